@@ -3,7 +3,7 @@ import type { MemoryAccount } from '../base/memory/account.js';
 import { nextTurn } from '../base/turn.js';
 import type { BrokerStats } from '../core/broker.js';
 import type { Journal, JournalStats } from '../core/ports/journal.js';
-import type { ClusterStatus } from './cluster-status.js';
+import type { ClusterSource } from './cluster-status.js';
 import { memoryMetrics } from './memory-report.js';
 import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.js';
 import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
@@ -19,7 +19,7 @@ export interface MetricsSources extends QueueSources {
   readonly connectors: () => readonly Pick<Connector, 'name' | 'status' | 'slowMetrics'>[];
   readonly routeMetrics?: () => Promise<readonly MetricFamily[]>;
   /** Absent on a single node. */
-  readonly cluster?: (() => ClusterStatus) | undefined;
+  readonly cluster?: ClusterSource | undefined;
   readonly security: () => SecurityStats;
   readonly version: string;
   readonly memory?: MemoryAccount;

@@ -25,7 +25,7 @@ export function leaderSources(
     broker,
     stats: () => broker.stats(),
     journal,
-    cluster: () => membership.status(),
+    cluster: membership.statusSource(),
     readiness: () => {
       if (!leadership.held) return readiness(phase(), NO_LEASE, NO_LEASE);
       const { resourceAlarm, outage } = broker.stats();
@@ -78,7 +78,7 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
       },
     },
     partitionOf: (target) => node.access.catalog.partitionOf(target),
-    cluster: () => ({ ...membership.status(), partitions: partitionsOf(node, membership) }),
+    cluster: membership.statusSource(() => ({ partitions: partitionsOf(node, membership) })),
     // Trouble in one partition is no outage of this node: it still serves the others, and every other node would fail the same calls.
     readiness: () =>
       node.access.isCurrent

@@ -4,6 +4,7 @@ import type { Log } from '../../base/log.js';
 import { ForwardedConnections } from '../../cluster/connections.js';
 import type { Bus, Coordinator, MemberAbout } from '../../cluster/contract.js';
 import { withFeatures } from '../../cluster/features.js';
+import type { HealthMonitor } from '../../cluster/health/monitor.js';
 import { openNatsBus } from '../../cluster/nats/bus.js';
 import { connectNats } from '../../cluster/nats/connection.js';
 import { openNatsCoordinator } from '../../cluster/nats/coordinator.js';
@@ -15,7 +16,7 @@ import { NodeProblems } from '../../cluster/problems.js';
 import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { natsStreamNames, partitionCount } from '../../journal/jetstream/index.js';
-import { checkSyncInterval } from '../../journal/jetstream/sync-check.js';
+import { createHealthMonitor } from './health.js';
 import { bucketName, planClusterStreams } from './streams.js';
 import { JournalGuard } from './inventory/guard.js';
 import { Inventory } from './inventory/inventory.js';
@@ -34,10 +35,9 @@ export interface Cluster {
   readonly problems: NodeProblems;
   readonly inventory: Inventory;
   readonly guard: JournalGuard;
+  readonly health: HealthMonitor;
   /** Leaves the cluster and releases every leadership. */
   close(): Promise<void>;
-  /** Logs a warning unless the servers are known to sync every write. */
-  checkSyncInterval(): Promise<void>;
 }
 
 /** Joins the configured cluster. Rejects with the reason when NATS cannot be used. */
@@ -57,7 +57,6 @@ export async function joinCluster(parts: {
   requireNatsFiles(nats);
   const inOrder = nats.inOrder && parts.isRetry !== true;
   const nc = await connectNats({ ...natsAccess(parts.config), inOrder, name: `polymq ${id}`, log });
-  const serverVersion = nc.info?.version ?? '';
   const problems = new NodeProblems();
   try {
     await requirePermissions(nc, nats.name);
@@ -88,6 +87,7 @@ export async function joinCluster(parts: {
     };
     await inventory.load().catch(leave);
     const bus = await openNatsBus({ subjects, coordinator, prefix: nats.name, clock, log }).catch(leave);
+    const health = await createHealthMonitor({ ...parts, nc, coordinator, bus });
     return {
       coordinator,
       bus,
@@ -101,11 +101,9 @@ export async function joinCluster(parts: {
       }),
       inventory,
       guard,
-      checkSyncInterval: () => {
-        const monitorUrls = listOf(nats.monitorUrl).filter((url) => url !== '');
-        return checkSyncInterval({ serverVersion, monitorUrls, log });
-      },
+      health,
       close: async () => {
+        health.stop();
         await guard.close();
         await bus.close();
         await coordinator.close();

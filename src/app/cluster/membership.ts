@@ -1,9 +1,9 @@
 import { deferred } from '../../base/deferred.js';
-import type { MemberAbout } from '../../cluster/contract.js';
+import type { Member, MemberAbout } from '../../cluster/contract.js';
 import { leadershipNameOf } from '../../cluster/partitions/leadership-name.js';
 import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
 import type { JournalRequest } from '../../cluster/partitions/replica.js';
-import { controllerReportOf } from '../../cluster/partitions/reports.js';
+import { controllerReportOf, type ControllerReport } from '../../cluster/partitions/reports.js';
 import type { Address } from '../../connectors/kit/connector.js';
 import { ForwardedSocket } from '../../transport/net/forwarded-socket.js';
 import { LEAVING } from '../../transport/net/tcp-listener.js';
@@ -11,7 +11,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { Journal } from '../../core/ports/journal.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { openJetStreamJournal, type JetStreamJournalOptions } from '../../journal/jetstream/index.js';
-import type { ClusterStatus } from '../../ops/cluster-status.js';
+import type { ClusterSource, ClusterStatus } from '../../ops/cluster-status.js';
 import type { InstanceParts } from '../instance.js';
 import type { Stage } from '../serving/lifecycle.js';
 import type { Serving } from '../serving/serving.js';
@@ -61,8 +61,18 @@ export class Membership {
       node: this.#id,
       ...(leadership && { leaseLeftMs: Math.round(leadership.leaseLeftMs) }),
       // A role arrives as text from the other node.
-      members: this.cluster.coordinator.members().map(controllerReportOf) as ClusterStatus['members'],
+      members: this.cluster.coordinator.members().map(memberStatusOf) as ClusterStatus['members'],
+      health: this.cluster.health.current(),
     };
+  }
+
+  /** `more` adds the fields that the membership does not know. */
+  statusSource(more?: () => Partial<ClusterStatus>): ClusterSource {
+    const refresh = async (isFresh: boolean): Promise<void> => {
+      if (isFresh) await this.cluster.health.check();
+      else this.cluster.health.readSoon();
+    };
+    return Object.assign(() => ({ ...this.status(), ...more?.() }), { refresh });
   }
 
   stage(): Stage {
@@ -110,7 +120,7 @@ export class Membership {
       connections,
       ownConnectors: this.#ownConnectors.promise,
       onlyControllerPorts: config.nats.partitions > 1,
-      status: () => this.status(),
+      status: this.statusSource(),
       phase: () => election.phase,
       hasLeader: async () => (await coordinator.leaderOf(leadershipNameOf(CONTROLLER))) !== undefined,
       version: VERSION,
@@ -160,14 +170,21 @@ export class Membership {
         partitions: config.nats.gateway ? 1 : config.nats.partitions,
         isPatient,
       });
-      // `isPatient` means a restart within this process, so the check has already run.
-      if (!isPatient) await cluster.checkSyncInterval();
+      await cluster.health.start({ isRestart: isPatient });
       return cluster;
     } catch (error) {
       await cluster.close();
       throw error;
     }
   }
+}
+
+function memberStatusOf(member: Member): ControllerReport & { readonly clockOffsetMs?: number } {
+  const offsetMs = member.about?.['clockOffsetMs'];
+  return {
+    ...controllerReportOf(member),
+    ...(typeof offsetMs === 'number' && { clockOffsetMs: Math.round(offsetMs) }),
+  };
 }
 
 /** Rejects too low a partition count, with which the other partitions' channels would seem to be gone. */

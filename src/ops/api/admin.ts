@@ -12,7 +12,7 @@ import type { RoutingTarget } from '../../core/ports/placement.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
-import type { ClusterStatus } from '../cluster-status.js';
+import type { ClusterSource } from '../cluster-status.js';
 import { aliasRoutes } from './channels/aliases.js';
 import { backupRoutes } from './broker/backups.js';
 import type { Backups } from '../backup/backups.js';
@@ -57,7 +57,15 @@ const BODY_BYTES_MAX = 64 * 1024;
 /** Longest path segment: a channel name with every byte escaped, or a binding's id, which is escaped twice. */
 const PATH_PART_MAX = 6 * CHANNEL_NAME_BYTES_MAX;
 
-export const clusterQuery = v.object({ channel: v.optional(v.string('may be given only once')) });
+export const clusterQuery = v.object({
+  channel: v.optional(v.string('may be given only once')),
+  fresh: v.optional(
+    v.pipe(
+      v.picklist(['true', 'false'], 'must be true or false'),
+      v.description('Wait for a new reading of `health`, which takes a few seconds.'),
+    ),
+  ),
+});
 
 export interface AdminOptions extends ApiAccess {
   readonly clock: Clock;
@@ -66,7 +74,7 @@ export interface AdminOptions extends ApiAccess {
   /** Absent: memory is neither counted nor limited. */
   readonly memory?: MemoryAccount | undefined;
   /** Absent on a single node. */
-  readonly cluster?: (() => ClusterStatus) | undefined;
+  readonly cluster?: ClusterSource | undefined;
   /** Absent when there is only one partition. */
   readonly partitionOf?: ((target: RoutingTarget) => number) | undefined;
   readonly overview: OverviewSources;
@@ -125,7 +133,8 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   app.get('/api/v1/cluster', async (request): Promise<Json<'Cluster'>> => {
     if (options.cluster === undefined)
       throw new BrokerError('not-found', 'This broker is a single node, not part of a cluster.');
-    const { channel } = readBody(clusterQuery, request.query);
+    const { channel, fresh } = readBody(clusterQuery, request.query);
+    await options.cluster.refresh?.(fresh === 'true');
     if (channel === undefined) return options.cluster();
     const [broker, name] = [clients.brokerOf(request), channelName(channel)];
     await broker.refresh([]);

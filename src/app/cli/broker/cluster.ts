@@ -1,12 +1,13 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient } from '../client/api-client.js';
+import { addApi, ApiClient, withQuery } from '../client/api-client.js';
 import type { Terminal } from '../terminal/output.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
 import { table } from '../terminal/table.js';
+import { asUnknown, formatHealth, requireYes } from './cluster-health.js';
 
 const status = v.object(
-  fieldsOf(responses.Cluster, 'node', 'leaseLeftMs', 'members', 'channel', 'partitions'),
+  fieldsOf(responses.Cluster, 'node', 'leaseLeftMs', 'members', 'channel', 'partitions', 'health'),
 );
 
 type Partitions = NonNullable<v.InferOutput<typeof status>['partitions']>;
@@ -30,37 +31,48 @@ function partitionsTable(partitions: Partitions): string {
   ]);
 }
 
+function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): void {
+  const { node, leaseLeftMs } = found;
+  terminal.out(
+    table(found.members, [
+      { heading: 'MEMBER', value: ({ id }) => (id === node ? `${id} *` : id) },
+      { heading: 'HOST', value: ({ host }) => host },
+      { heading: 'ROLE', value: ({ role }) => role },
+      { heading: 'EPOCH', value: ({ epoch }) => epoch },
+      { heading: 'LAG', value: ({ lag }) => lag },
+    ]),
+  );
+  if (leaseLeftMs !== undefined)
+    terminal.out(
+      `The leadership lease of this node (*) expires in ${leaseLeftMs} ms unless it is renewed.\n`,
+    );
+  const offsets = found.members.map(
+    ({ id, clockOffsetMs: ms }) => `${id.slice(0, SHORT_ID)} ${ms === undefined ? 'unknown' : `${ms} ms`}`,
+  );
+  terminal.out(`Clock offsets: ${offsets.join(', ')}\n`);
+  if (found.partitions !== undefined) terminal.out(`\n${partitionsTable(found.partitions)}`);
+  if (found.channel !== undefined)
+    terminal.out(`${found.channel.name} is in partition ${found.channel.partition}\n`);
+  terminal.out(formatHealth(found.health));
+}
+
 /** `polymq cluster status`, asked of any node, whether it serves or waits. */
 export function clusterCommand(program: Command, terminal: Terminal): void {
   const group = program.command('cluster').description('inspect a cluster');
   const show = addApi(group.command('status'), terminal)
-    .description('show the nodes, the leader of each partition, and the lag of the followers')
+    .description('show the nodes, partitions and NATS servers, and whether the cluster can lose a host')
     .option('--channel <name>', 'also show which partition holds this queue or log')
+    .option('--check', 'exit with 0 if the cluster can lose a host now, 1 if not, and 3 if that is unknown')
     .option('--json', 'print the result as JSON')
     .action(async () => {
-      const { json, channel } = show.opts<{ json?: boolean; channel?: string }>();
-      const query = channel === undefined ? '' : `?channel=${encodeURIComponent(channel)}`;
-      const found = await new ApiClient(show).get(status, `cluster${query}`);
-      if (json === true) {
-        terminal.out(`${JSON.stringify(found)}\n`);
-        return;
-      }
-      const { node, leaseLeftMs } = found;
-      terminal.out(
-        table(found.members, [
-          { heading: 'MEMBER', value: ({ id }) => (id === node ? `${id} *` : id) },
-          { heading: 'HOST', value: ({ host }) => host },
-          { heading: 'ROLE', value: ({ role }) => role },
-          { heading: 'EPOCH', value: ({ epoch }) => epoch },
-          { heading: 'LAG', value: ({ lag }) => lag },
-        ]),
-      );
-      if (leaseLeftMs !== undefined)
-        terminal.out(
-          `The leadership lease of this node (*) expires in ${leaseLeftMs} ms unless it is renewed.\n`,
-        );
-      if (found.partitions !== undefined) terminal.out(`\n${partitionsTable(found.partitions)}`);
-      if (found.channel !== undefined)
-        terminal.out(`${found.channel.name} is in partition ${found.channel.partition}\n`);
+      const { json, channel, check } = show.opts<{ json?: boolean; channel?: string; check?: boolean }>();
+      const found = await new ApiClient(show)
+        .get(status, withQuery('cluster', { channel, fresh: 'true' }))
+        .catch((error: unknown) => {
+          throw check === true ? asUnknown(error) : error;
+        });
+      if (json === true) terminal.out(`${JSON.stringify(found)}\n`);
+      else printStatus(found, terminal);
+      if (check === true) requireYes(found.health);
     });
 }

@@ -74,11 +74,16 @@ export class StandbyApi {
       if (code !== 200) return reply.status(code).send();
       return reply.type(this.#metrics.contentType).send(await this.#metrics.render());
     });
-    app.get('/api/v1/cluster', (request, reply) => {
+    app.get('/api/v1/cluster', async (request, reply) => {
+      const [, query = ''] = request.url.split('?');
+      const isFresh = query === 'fresh=true';
       // Only the leader can authenticate clients and look up a channel.
-      if (config.authentication.enable || request.url.includes('?'))
+      if (config.authentication.enable || (query !== '' && !isFresh)) {
         this.#forward(request.raw, reply.hijack().raw);
-      else void reply.send(status());
+        return undefined;
+      }
+      await status.refresh?.(isFresh);
+      return status();
     });
   }
 

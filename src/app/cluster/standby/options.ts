@@ -4,7 +4,7 @@ import type { Log } from '../../../base/log.js';
 import type { ForwardedConnections } from '../../../cluster/connections.js';
 import type { FollowerPhase } from '../../../cluster/partitions/controller-election.js';
 import type { TlsSource } from '../../../transport/net/tls-gate.js';
-import type { ClusterStatus } from '../../../ops/cluster-status.js';
+import type { ClusterSource } from '../../../ops/cluster-status.js';
 import type { Config } from '../../settings.js';
 
 export const STANDBY_LIMITS = {
@@ -25,7 +25,7 @@ export interface StandbyOptions {
   readonly ownConnectors: Promise<Admit>;
   /** Forward only the connectors that run on the controller. Default: all connectors and the API. */
   readonly onlyControllerPorts?: boolean;
-  readonly status: () => ClusterStatus;
+  readonly status: ClusterSource;
   /** Whether the controller partition has a leader now. */
   readonly hasLeader: () => Promise<boolean>;
   readonly phase: () => FollowerPhase;

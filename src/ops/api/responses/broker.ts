@@ -71,6 +71,35 @@ export const Memory = object({
 
 const LAG = integer('Journal messages that the node has not read yet.');
 
+const CLUSTER_HEALTH = object(
+  {
+    canLoseHost: choice(['yes', 'no', 'unknown'], 'Whether any one node and its NATS server may fail now.'),
+    reasons: list(
+      object({
+        answer: choice(['no', 'unknown']),
+        code: text('A stable name, such as `server-missing`.'),
+        message: text(),
+      }),
+      'Empty if the answer is yes.',
+    ),
+    servers: list(
+      object({
+        name: text(),
+        state: choice(['current', 'lagging', 'missing', 'unknown']),
+        replicas: integer("Its replicas of this cluster's streams."),
+        replicasBehind: integer('Those that lag or do not answer.'),
+        syncsAlways: v.optional(boolean('Whether it uses `sync_interval: always`.')),
+        usedBytes: v.optional(integer()),
+        limitBytes: v.optional(integer('Its `max_file_store`.')),
+      }),
+      'The NATS servers. A field is absent if its value is unknown.',
+    ),
+    freeBytes: v.optional(integer('What can still be stored in NATS. Absent if unknown.')),
+    ageMs: v.optional(integer('The age of the reading of NATS. Absent if there is no recent one.')),
+  },
+  'Absent if a node of an older release answers.',
+);
+
 export const Cluster = object({
   node: text('The id of the node that answers.'),
   leaseLeftMs: v.optional(integer('On the leader of partition 0: the rest of its lease.')),
@@ -84,6 +113,7 @@ export const Cluster = object({
       ),
       epoch: integer(),
       lag: LAG,
+      clockOffsetMs: v.optional(integer("Its clock minus the other nodes'. Absent if unknown.")),
     }),
   ),
   partitions: v.optional(
@@ -100,6 +130,7 @@ export const Cluster = object({
       'Absent in a cluster with one partition.',
     ),
   ),
+  health: v.optional(CLUSTER_HEALTH),
   channel: v.optional(object({ name: text(), partition: integer() }, 'The channel that was asked for.')),
 });
 

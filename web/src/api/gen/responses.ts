@@ -102,6 +102,7 @@ export type Cluster = {
     /** `owner` leads partition 0. */ readonly role: "owner" | "standby" | "loading" | "gateway" | "draining" | "unknown";
     readonly epoch: number;
     /** Journal messages that the node has not read yet. */ readonly lag: number;
+    /** Its clock minus the other nodes'. Absent if unknown. */ readonly clockOffsetMs?: number;
   }>;
   /** Absent in a cluster with one partition. */ readonly partitions?: ReadonlyArray<{
     readonly partition: number;
@@ -115,6 +116,25 @@ export type Cluster = {
       /** Journal messages that the node has not read yet. */ readonly lag: number;
     }>;
   }>;
+  /** Absent if a node of an older release answers. */ readonly health?: {
+    /** Whether any one node and its NATS server may fail now. */ readonly canLoseHost: "yes" | "no" | "unknown";
+    /** Empty if the answer is yes. */ readonly reasons: ReadonlyArray<{
+      readonly answer: "no" | "unknown";
+      /** A stable name, such as `server-missing`. */ readonly code: string;
+      readonly message: string;
+    }>;
+    /** The NATS servers. A field is absent if its value is unknown. */ readonly servers: ReadonlyArray<{
+      readonly name: string;
+      readonly state: "current" | "lagging" | "missing" | "unknown";
+      /** Its replicas of this cluster's streams. */ readonly replicas: number;
+      /** Those that lag or do not answer. */ readonly replicasBehind: number;
+      /** Whether it uses `sync_interval: always`. */ readonly syncsAlways?: boolean;
+      readonly usedBytes?: number;
+      /** Its `max_file_store`. */ readonly limitBytes?: number;
+    }>;
+    /** What can still be stored in NATS. Absent if unknown. */ readonly freeBytes?: number;
+    /** The age of the reading of NATS. Absent if there is no recent one. */ readonly ageMs?: number;
+  };
   /** The channel that was asked for. */ readonly channel?: {
     readonly name: string;
     readonly partition: number;

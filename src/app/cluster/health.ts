@@ -1,0 +1,86 @@
+import { jetstreamManager } from '@nats-io/jetstream';
+import type { NatsConnection } from '@nats-io/transport-node';
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import type { Bus, Coordinator, Member } from '../../cluster/contract.js';
+import { HealthMonitor } from '../../cluster/health/monitor.js';
+import { readStream, type ReplicaSources } from '../../cluster/health/replicas.js';
+import { readServers } from '../../cluster/health/servers.js';
+import { pause } from '../../cluster/held-calls.js';
+import { reportOf } from '../../cluster/partitions/reports.js';
+import { BrokerError } from '../../core/errors.js';
+import { supports } from '../../journal/jetstream/compat/index.js';
+import { journalNames } from '../../journal/jetstream/index.js';
+import type { Config } from '../settings.js';
+import { bucketName } from './streams.js';
+
+const ANSWER_TIMEOUT_MS = 2_000;
+/** No node has this service. Nodes of every release say so, which shows that they are alive. */
+const PING_SERVICE = 'ping';
+
+interface HealthParts {
+  readonly nc: NatsConnection;
+  readonly config: Config;
+  readonly coordinator: Coordinator;
+  readonly bus: Bus;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** Wires up the health monitor. It asks nothing until it is started. */
+export async function createHealthMonitor(parts: HealthParts): Promise<HealthMonitor> {
+  const { nc, config, coordinator, clock, log } = parts;
+  const { name, replicas, partitions, monitorUrl } = config.nats;
+  const manager = await jetstreamManager(nc, { timeout: ANSWER_TIMEOUT_MS, checkAPI: false });
+  const monitorUrls = monitorUrl
+    .split(',')
+    .map((url) => url.trim())
+    .filter((url) => url !== '');
+  const monotonicMs = (): number => performance.now();
+  const sources: ReplicaSources = {
+    infoOf: (stream) => manager.streams.info(stream),
+    replicas,
+    serverName: () => nc.info?.server_name ?? '',
+    monotonicMs,
+    pause: (ms) => pause(clock, ms),
+  };
+  const health = new HealthMonitor({
+    readStreams: (heardAfterMs) =>
+      Promise.all(streamNames(parts).map((stream) => readStream(sources, stream, heardAfterMs))),
+    readServers: () => readServers({ nc, name, monitorUrls }),
+    canSync: () => nc.info === undefined || supports(nc.info.version, 'syncAlways'),
+    members: () => coordinator.members(),
+    findSilentMembers: () => findSilentMembers(parts),
+    partitions,
+    replicas,
+    clock,
+    monotonicMs,
+    log,
+  });
+  coordinator.watchMembers(() => health.readSoon());
+  void (async () => {
+    for await (const { type } of nc.status()) if (type === 'disconnect') health.forget();
+  })();
+  return health;
+}
+
+function streamNames({ config, coordinator }: HealthParts): readonly string[] {
+  // Other nodes have more partitions while NATS_PARTITIONS is being raised.
+  const length = Math.max(config.nats.partitions, ...coordinator.members().map((one) => reportOf(one).takes));
+  const journals = Array.from({ length }, (_, partition) => journalNames(config.nats.name, partition));
+  return [
+    `KV_${bucketName(config)}`,
+    ...journals.flatMap(({ stream, checkpoints }) => [stream, checkpoints]),
+  ];
+}
+
+async function findSilentMembers({ coordinator, bus }: HealthParts): Promise<readonly string[]> {
+  const answers = (member: Member): Promise<boolean> =>
+    bus.request(member, PING_SERVICE, new Uint8Array(0), ANSWER_TIMEOUT_MS).then(
+      () => true,
+      (error: unknown) => BrokerError.from(error).errorCode === 'missing-service',
+    );
+  const others = coordinator.members().filter(({ id }) => id !== coordinator.self.id);
+  const answered = await Promise.all(others.map(answers));
+  return others.filter((_, i) => answered[i] !== true).map(({ id }) => id);
+}

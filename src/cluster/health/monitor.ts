@@ -1,0 +1,184 @@
+import type { Clock, Timer } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import type { Member } from '../contract.js';
+import { natsReasons, serversOf, syncReasons, type NatsReading, type ServerHealth } from './nats-reasons.js';
+import { nodeReasons } from './node-reasons.js';
+import { answerOf, no, unknown, type Reason } from './reason.js';
+import { isInSync, type StreamReading } from './replicas.js';
+import type { ServersReading } from './servers.js';
+
+/** A reading costs one request for each stream, so a healthy cluster that nobody watches is read rarely. */
+const POLL_MS = 45_000;
+const POLL_SOON_MS = 5_000;
+const STALE_MS = 60_000;
+/** How long a replica may have been silent when a background reading begins. */
+const SILENCE_MS_MAX = 2_000;
+/** With fewer replicas, the loss of one leaves no majority. */
+const REPLICAS_MIN = 3;
+/** The other reasons are normal while nodes start and stop, or are logged by the node that finds them. */
+const WARNED = new Set(['server-missing', 'replica-lagging', 'stream-unsafe', 'sync-off', 'sync-unseen']);
+
+export interface ClusterHealth {
+  readonly canLoseHost: ReturnType<typeof answerOf>;
+  readonly reasons: readonly Reason[];
+  readonly servers: readonly ServerHealth[];
+  readonly ageMs?: number;
+}
+
+export interface MonitorParts {
+  /** See `readStream`. */
+  readonly readStreams: (heardAfterMs: number) => Promise<readonly StreamReading[]>;
+  readonly readServers: () => Promise<ServersReading>;
+  readonly canSync: () => boolean;
+  readonly members: () => readonly Member[];
+  /** Calls the other members, and returns the ids of those that do not answer. */
+  readonly findSilentMembers: () => Promise<readonly string[]>;
+  readonly partitions: number;
+  readonly replicas: number;
+  readonly clock: Clock;
+  readonly monotonicMs: () => number;
+  readonly log: Log;
+}
+
+interface Reading {
+  readonly atMs: number;
+  readonly reasons: readonly Reason[];
+  readonly servers: readonly ServerHealth[];
+  readonly silent: readonly string[];
+}
+
+/** Answers whether the cluster can lose a host right now, and logs each change once. See docs/adr/0073. */
+export class HealthMonitor {
+  readonly #parts: MonitorParts;
+  #reading: Reading | undefined;
+  #running = Promise.resolve();
+  /** The check that waits for the running reading. All callers share it, so requests cannot multiply the work. */
+  #nextCheck: Promise<void> | undefined;
+  #timer: Timer | undefined;
+  #isDueSoon = true;
+  #isStopped = false;
+  #warned = new Set<string>();
+  #loggedAnswer: string | undefined;
+
+  constructor(parts: MonitorParts) {
+    this.#parts = parts;
+  }
+
+  /** Warns about syncing before it resolves, unless this process has done so before. The streams are read in the background. */
+  async start({ isRestart }: { readonly isRestart: boolean }): Promise<void> {
+    const { readServers, canSync } = this.#parts;
+    if (!isRestart)
+      this.#warn(syncReasons({ streams: [], servers: await readServers(), canSync: canSync() }), false);
+    this.#poll();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** The answer from the last reading of NATS and the members' latest heartbeats. */
+  current(): ClusterHealth {
+    const { members, partitions, replicas, monotonicMs } = this.#parts;
+    const ageMs = Math.round(monotonicMs() - (this.#reading?.atMs ?? -Infinity));
+    const reading = ageMs <= STALE_MS ? this.#reading : undefined;
+    const reasons = [
+      ...nodeReasons(members(), partitions, reading?.silent ?? []),
+      ...(reading?.reasons ?? [unknown('nats-unseen', 'This node has no recent reading of NATS')]),
+    ];
+    if (replicas < REPLICAS_MIN)
+      reasons.push(
+        no(
+          'too-few-replicas',
+          `NATS_REPLICAS is ${replicas}, but it takes ${REPLICAS_MIN} to survive the loss of a server`,
+        ),
+      );
+    return {
+      canLoseHost: answerOf(reasons),
+      reasons,
+      servers: reading?.servers ?? [],
+      ...(reading && { ageMs }),
+    };
+  }
+
+  /** Takes a reading in which only signs of life from after this call count. */
+  check(): Promise<void> {
+    if (this.#nextCheck === undefined) {
+      this.#nextCheck = this.#running.then(() => {
+        this.#nextCheck = undefined;
+        return this.#read(0);
+      });
+      this.#running = this.#nextCheck;
+    }
+    return this.#nextCheck;
+  }
+
+  /** Brings the next reading forward, because something has changed or somebody is watching. */
+  readSoon(): void {
+    if (!this.#isDueSoon) this.#schedule(true);
+  }
+
+  /** Drops the last reading, because the connection to NATS was lost. */
+  forget(): void {
+    this.#reading = undefined;
+    this.readSoon();
+  }
+
+  #poll(): void {
+    this.#running = this.#running.then(() => this.#read(SILENCE_MS_MAX));
+  }
+
+  #schedule(isSoon: boolean): void {
+    this.#timer?.cancel();
+    this.#isDueSoon = isSoon;
+    if (!this.#isStopped)
+      this.#timer = this.#parts.clock.after(isSoon ? POLL_SOON_MS : POLL_MS, () => this.#poll());
+  }
+
+  async #read(silenceMsMax: number): Promise<void> {
+    const { readStreams, readServers, findSilentMembers, canSync, monotonicMs, log } = this.#parts;
+    this.#timer?.cancel();
+    this.#isDueSoon = true;
+    const atMs = monotonicMs();
+    try {
+      const [streams, servers, silent] = await Promise.all([
+        readStreams(atMs - silenceMsMax),
+        readServers(),
+        // In the background, it is enough that a dead node's lease expires.
+        silenceMsMax === 0 ? findSilentMembers() : [],
+      ]);
+      const nats = { streams, servers, canSync: canSync() };
+      this.#reading = { atMs, reasons: natsReasons(nats), servers: serversOf(nats), silent };
+      if (!this.#isStopped) this.#logChanges(nats);
+      this.#schedule(silent.length > 0 || !streams.every(isInSync));
+    } catch (error) {
+      log.error("Internal error while reading the cluster's health", { error });
+      this.#reading = undefined;
+      this.#schedule(false);
+    }
+  }
+
+  #logChanges({ streams }: NatsReading): void {
+    const { canLoseHost, reasons } = this.current();
+    const led = streams.filter(({ state }) => state === 'led').length;
+    if (led > 0) this.#warn(reasons, led === streams.length);
+    if (canLoseHost === this.#loggedAnswer) return;
+    this.#loggedAnswer = canLoseHost;
+    const codes = [...new Set(reasons.map(({ code }) => code))];
+    this.#parts.log.info(`Can this cluster lose a host: ${canLoseHost}`, { reasons: codes });
+  }
+
+  /** Only a complete reading shows that a cause has ended. */
+  #warn(reasons: readonly Reason[], isComplete: boolean): void {
+    const { log } = this.#parts;
+    const messages = new Set(reasons.filter(({ code }) => WARNED.has(code)).map(({ message }) => message));
+    for (const message of messages) {
+      if (!this.#warned.has(message)) log.warn(message);
+      this.#warned.add(message);
+    }
+    if (!isComplete) return;
+    for (const warning of this.#warned)
+      if (!messages.has(warning)) log.info('A warning about NATS no longer applies', { warning });
+    this.#warned = messages;
+  }
+}

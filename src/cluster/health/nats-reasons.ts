@@ -1,0 +1,118 @@
+import { listSome, no, unknown, type Reason } from './reason.js';
+import type { ReplicaReading, StreamReading } from './replicas.js';
+import type { ServersReading } from './servers.js';
+
+const RISK = 'a power failure of even one NATS server can lose confirmed messages';
+
+export interface NatsReading {
+  readonly streams: readonly StreamReading[];
+  readonly servers: ServersReading;
+  /** Whether the connected server's version has `sync_interval: always`. */
+  readonly canSync: boolean;
+}
+
+/** A NATS server. What it has not reported is absent. */
+export interface ServerHealth {
+  readonly name: string;
+  readonly state: ReplicaReading['state'] | 'unknown';
+  readonly replicas: number;
+  readonly replicasBehind: number;
+  readonly syncsAlways?: boolean;
+  readonly usedBytes?: number;
+  readonly limitBytes?: number;
+}
+
+export function serversOf({ streams, servers: { reports, offline } }: NatsReading): readonly ServerHealth[] {
+  const all = streams.flatMap(({ replicas }) => replicas);
+  const names = new Set([...all.map(({ server }) => server), ...reports.map(({ name }) => name), ...offline]);
+  return [...names].sort().map((name) => {
+    const own = all.filter(({ server }) => server === name);
+    const replicasBehind = own.filter(({ state }) => state !== 'current').length;
+    let state: ServerHealth['state'] = replicasBehind > 0 ? 'lagging' : 'current';
+    if (own.length === 0) state = offline.includes(name) ? 'missing' : 'unknown';
+    else if (own.every((replica) => replica.state === 'missing')) state = 'missing';
+    return { name, state, replicas: own.length, replicasBehind, ...reports.find((one) => one.name === name) };
+  });
+}
+
+/** What a reading of NATS says against losing a host. */
+export function natsReasons(reading: NatsReading): readonly Reason[] {
+  const reasons: Reason[] = [];
+  for (const { name, state } of serversOf(reading)) {
+    if (state === 'missing')
+      reasons.push(
+        no(
+          'server-missing',
+          `The NATS server ${name} is missing, and so are its replicas. Start or replace it`,
+        ),
+      );
+    if (state === 'lagging')
+      reasons.push(no('replica-lagging', `The NATS server ${name} has replicas that have not caught up`));
+  }
+  return [...reasons, ...streamReasons(reading.streams), ...syncReasons(reading)];
+}
+
+function streamReasons(streams: readonly StreamReading[]): readonly Reason[] {
+  const namesOf = (test: (stream: StreamReading) => boolean): string =>
+    listSome(streams.filter(test).map(({ name }) => name));
+  const leaderless = namesOf(({ state }) => state === 'leaderless');
+  const absent = namesOf(({ state }) => state === 'absent');
+  const reasons: Reason[] = [];
+  if (streams.every(({ state }) => state === 'leaderless'))
+    reasons.push(
+      unknown('nats-unseen', 'No NATS stream answers. This node is cut off, or NATS has no majority'),
+    );
+  else if (leaderless !== '')
+    reasons.push(no('stream-without-leader', `NATS streams whose leader does not answer: ${leaderless}`));
+  if (absent !== '') reasons.push(no('stream-missing', `NATS streams that do not exist: ${absent}`));
+  for (const setting of new Set(streams.flatMap(({ unsafe }) => unsafe))) {
+    const names = namesOf(({ unsafe }) => unsafe.includes(setting));
+    reasons.push(
+      no(
+        'stream-unsafe',
+        `NATS streams can lose data, because they have ${setting}: ${names}. See \`nats stream info\` and \`nats stream edit\``,
+      ),
+    );
+  }
+  return reasons;
+}
+
+export function syncReasons(reading: NatsReading): readonly Reason[] {
+  if (!reading.canSync)
+    return [no('sync-off', `NATS before 2.10 has no "sync_interval: always", so ${RISK}. Upgrade NATS`)];
+  const { reports, failures } = reading.servers;
+  const reasons = reports
+    .filter(({ syncsAlways }) => !syncsAlways)
+    .map(({ name }) =>
+      no(
+        'sync-off',
+        `The NATS server ${name} does not use "sync_interval: always", so ${RISK}. Set it in the server's jetstream block`,
+      ),
+    );
+  return [...reasons, ...(failures.length > 0 ? failures.map(unreadablePort) : unseenServers(reading))];
+}
+
+function unreadablePort(failure: string): Reason {
+  return unknown(
+    'sync-unseen',
+    `Cannot check the sync_interval of a NATS server (${failure}). Check NATS_MONITOR_URL`,
+  );
+}
+
+function unseenServers(reading: NatsReading): readonly Reason[] {
+  if (reading.servers.reports.length === 0)
+    return [
+      unknown(
+        'sync-unseen',
+        `Cannot check that the NATS servers use "sync_interval: always". Without it, ${RISK}. Set NATS_MONITOR_URL to have it checked`,
+      ),
+    ];
+  return serversOf(reading)
+    .filter(({ state, syncsAlways }) => state !== 'missing' && syncsAlways === undefined)
+    .map(({ name }) =>
+      unknown(
+        'sync-unseen',
+        `The NATS server ${name} did not report its sync_interval and storage. If NATS_MONITOR_URL is set, it must list every server`,
+      ),
+    );
+}

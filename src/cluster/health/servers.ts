@@ -1,0 +1,103 @@
+// Reads what an ordinary NATS account cannot ask for: each server's storage and `sync_interval`. See docs/adr/0073.
+import type { NatsConnection } from '@nats-io/transport-node';
+import * as v from 'valibot';
+import { tryParseJson } from '../../base/json.js';
+
+const ANSWER_TIMEOUT_MS = 2_000;
+
+/** The part of `/varz` that is used here. NATS leaves out fields that are false. */
+const varzShape = v.object({
+  server_name: v.string(),
+  jetstream: v.object({
+    config: v.object({ max_storage: v.number(), sync_always: v.optional(v.boolean(), false) }),
+    stats: v.object({ storage: v.number() }),
+    meta: v.optional(
+      v.object({
+        cluster_size: v.number(),
+        replicas: v.optional(v.array(v.object({ name: v.string(), offline: v.optional(v.boolean()) }))),
+      }),
+    ),
+  }),
+});
+const serviceAnswerShape = v.object({ data: varzShape });
+
+type Varz = v.InferOutput<typeof varzShape>;
+
+interface ServerReport {
+  readonly name: string;
+  readonly syncsAlways: boolean;
+  readonly usedBytes: number;
+  readonly limitBytes: number;
+}
+
+export interface ServersReading {
+  readonly reports: readonly ServerReport[];
+  /** The servers that JetStream's leader misses. They count for its majority even if they hold none of our streams. */
+  readonly offline: readonly string[];
+  /** Each monitoring URL that could not be read, with the reason. */
+  readonly failures: readonly string[];
+}
+
+interface ServerSources {
+  readonly nc: NatsConnection;
+  /** `NATS_NAME` */
+  readonly name: string;
+  readonly monitorUrls: readonly string[];
+}
+
+/** Asks the imported system service, or else the monitoring ports. Never rejects. */
+export async function readServers(sources: ServerSources): Promise<ServersReading> {
+  const imported = await askService(sources);
+  const answers = imported.length > 0 ? imported : await Promise.all(sources.monitorUrls.map(askPort));
+  const all = answers.filter((answer) => typeof answer !== 'string');
+  return {
+    reports: all.map(({ server_name: name, jetstream: { config, stats } }) => ({
+      name,
+      syncsAlways: config.sync_always,
+      usedBytes: stats.storage,
+      limitBytes: config.max_storage,
+    })),
+    offline: all
+      .flatMap(({ jetstream }) => jetstream.meta?.replicas ?? [])
+      .flatMap(({ name, offline }) => (offline === true ? [name] : [])),
+    failures: answers.filter((answer) => typeof answer === 'string'),
+  };
+}
+
+async function askService({ nc, name }: ServerSources): Promise<readonly Varz[]> {
+  const all: Varz[] = [];
+  let offline = 0;
+  try {
+    const options = { strategy: 'timer', maxWait: ANSWER_TIMEOUT_MS } as const;
+    for await (const message of await nc.requestMany(`${name}.bus.nats.varz`, '', options)) {
+      const answer = v.safeParse(serviceAnswerShape, tryParseJson(message.string()));
+      if (!answer.success) continue;
+      const { meta } = answer.output.data.jetstream;
+      all.push(answer.output.data);
+      offline += meta?.replicas?.filter((one) => one.offline === true).length ?? 0;
+      if (all.length + offline >= (meta?.cluster_size ?? 1)) break;
+    }
+  } catch {
+    // The account does not import the service, or the connection is down.
+  }
+  return all;
+}
+
+/** Returns the reason if the port cannot be read. */
+async function askPort(url: string): Promise<Varz | string> {
+  try {
+    const response = await fetch(`${url.replace(/(\/varz)?\/?$/, '')}/varz`, {
+      redirect: 'error',
+      signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS),
+    });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`HTTP status ${response.status}`);
+    const varz = v.safeParse(varzShape, tryParseJson(text));
+    if (!varz.success) throw new Error('the answer is not from a NATS server with JetStream');
+    return varz.output;
+  } catch (error) {
+    const reason = error instanceof Error && error.cause instanceof Error ? error.cause : error;
+    // Every user of the API sees this text, so a password in the URL is left out.
+    return `${url}: ${reason instanceof Error ? reason.message : String(reason)}`.replace(/\/\/\S*@/g, '//');
+  }
+}
