@@ -21,7 +21,7 @@ const PAYLOAD_BYTES_MAX = 4096;
 const OPEN_TRIES = 30;
 const names = journalNames('sim', 0);
 
-type Servers = 'sound' | 'old' | 'differing' | 'current-differing';
+type Servers = 'sound' | 'old' | 'differing' | 'current-differing' | 'truncated' | 'silent';
 
 /** One leader, and what its journal reported to it. */
 class Leader {
@@ -119,6 +119,7 @@ async function run(seed: number, servers: Servers): Promise<void> {
   stream.isOld = servers === 'old' || servers === 'differing';
   stream.isReplicated = servers !== 'sound';
   stream.wrongShare = servers.endsWith('differing') ? 0.1 : 0;
+  stream.hasSilentReplica = servers === 'silent';
   const connect = (): SimulatedConnection =>
     new SimulatedConnection({ stream, clock, random, payloadBytesMax: PAYLOAD_BYTES_MAX });
   const leaders: Leader[] = [];
@@ -144,6 +145,7 @@ async function run(seed: number, servers: Servers): Promise<void> {
       await turn(clock);
     }
     if (random.chance(0.5)) leader.connection.cut();
+    if (servers === 'truncated') stream.truncate(random);
   }
   for (const leader of leaders) leader.connection.faults = NO_FAULTS;
   for (let i = 0; i < 1500; i++) await turn(clock);
@@ -174,17 +176,19 @@ function check(leaders: readonly Leader[], last: Leader): void {
   });
 }
 
-describe.each<[string, Servers]>([
-  ['refuses a message that expects another sequence', 'sound'],
-  ['stores a message whatever it expects', 'old'],
-  ['has a replica with lost messages in the place of stored ones', 'differing'],
-  ['has such a replica, and refuses a message that expects another sequence', 'current-differing'],
-])('the journal with lost, late and doubled messages, on a stream that %s', (_how, servers) => {
+describe.each<[string, Servers, number]>([
+  ['refuses a message that expects another sequence', 'sound', SEEDS],
+  ['stores a message whatever it expects', 'old', SEEDS],
+  ['has a replica with lost messages in the place of stored ones', 'differing', SEEDS],
+  ['has such a replica, and refuses a message that expects another sequence', 'current-differing', SEEDS],
+  ['has a replica that loses parts of its files', 'truncated', scaled(50)],
+  ['has a silent replica', 'silent', scaled(15)],
+])('the journal with lost, late and doubled messages, on a stream that %s', (_how, servers, seeds) => {
   it(
-    `keeps what it confirmed and fences former leaders, ${SEEDS} seeds`,
+    `keeps what it confirmed and fences former leaders, ${seeds} seeds`,
     { timeout: TIMEOUT_MS },
     async () => {
-      for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+      for (let seed = FIRST_SEED; seed < FIRST_SEED + seeds; seed++) {
         try {
           await run(seed, servers);
         } catch (error) {

@@ -73,6 +73,26 @@ describe('checkpoints in a stream', () => {
     expect(await rig.newest()).toBe('state at 100');
   });
 
+  it("are loaded and continued, whichever messages the stream's leader has lost", async () => {
+    for (let seed = 1; seed <= 40; seed++) {
+      const rig = new Rig(seed);
+      rig.stream.isReplicated = true;
+      const connection = rig.connect();
+      // An older head then remains for the damaged replica to show.
+      if (seed % 2 === 0) connection.purge = () => Promise.resolve();
+      const first = await rig.leader(1, connection);
+      for (const position of [100, 200]) await rig.write(first, position);
+      rig.stream.truncate(randomFrom(seed));
+      rig.stream.wrongOneLeads = true;
+      expect(await rig.newest(), `seed ${seed}`).toBe('state at 200');
+      const second = await rig.leader(2);
+      expect(await rig.newest(), `seed ${seed}`).toBe('state at 200');
+      await expect(rig.write(first, 250)).rejects.toMatchObject({ kind: 'unavailable' });
+      await rig.write(second, 300);
+      expect(await rig.newest(), `seed ${seed}`).toBe('state at 300');
+    }
+  });
+
   it('keep the parts of a head whose acknowledgement was lost, and accept later writes', async () => {
     const rig = new Rig();
     const connection = rig.connect();

@@ -9,6 +9,8 @@ import type { JournalIdentity } from './identity.js';
 import type { JournalNames } from './names.js';
 import { readRange } from './range.js';
 import { PublishError, type FencedStream, type StoredMessage } from './stream.js';
+import { lastOnAnyReplica } from './survey.js';
+import { byVote } from './vote.js';
 import { nextTurn } from '../../base/turn.js';
 
 /** Two checkpoints are kept: the newest, and one to fall back to if the newest is damaged. */
@@ -286,20 +288,30 @@ export class Checkpoints {
 
   /** Reads the current head and returns the epoch of its writer, or 0 if there is no head. */
   async #readHead(): Promise<number> {
-    const head = (await this.#stream.last(this.#names.head)) ?? (await this.#requireHeadUnlessEmpty());
-    this.#headSeq = head?.seq ?? 0;
+    const shown = await this.#stream.last(this.#names.head);
+    const head = await this.#newestHead(shown);
+    // The stream's leader checks a compare-and-set against its own replica.
+    this.#headSeq = shown?.seq ?? 0;
     const read = head === undefined ? undefined : (JSON.parse(Buffer.from(head.payload).toString()) as Head);
     this.#known = read?.known ?? [];
     return read?.writer ?? 0;
   }
 
   /**
-   * Every leader begins by writing a head. If the stream has messages but no head, the NATS server that leads it has
-   * diverged from the other replicas, and reporting "no checkpoint" would be wrong.
+   * Returns the head that the stream's leader has `shown`, or a newer one that it has lost. Every leader begins by
+   * writing a head, so if the stream has messages and no head is found, reporting "no checkpoint" would be wrong.
    */
-  async #requireHeadUnlessEmpty(): Promise<StoredMessage | undefined> {
-    if (this.#stream.mayDiffer !== true || (await this.#stream.lastSeq()) === 0) return undefined;
-    const head = await this.#stream.last(this.#names.head);
+  async #newestHead(shown: StoredMessage | undefined): Promise<StoredMessage | undefined> {
+    const stream = this.#stream;
+    const subject = this.#names.head;
+    const found = await lastOnAnyReplica(stream, subject, shown);
+    const isNewer = found !== undefined && found !== shown;
+    const newer = isNewer ? await byVote({ stream, clock: this.#clock }, found) : undefined;
+    if (newer?.subject === subject && (shown !== undefined || stream.replicasMayReject !== true))
+      return newer;
+    if (shown !== undefined || stream.mayDiffer !== true) return shown;
+    if (found === undefined && (await stream.lastSeq()) === 0) return undefined;
+    const head = await stream.last(subject);
     if (head !== undefined) return head;
     const { checkpoints } = this.#names;
     throw new BrokerError(

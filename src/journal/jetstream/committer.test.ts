@@ -168,7 +168,7 @@ describe('a leader', () => {
       },
       lastSeq: () => Promise.resolve(2),
       next: () => Promise.resolve(sent),
-      get: () => Promise.resolve({ seq: 2, subject: names.fencingRecord, payload: record }),
+      sample: () => Promise.resolve({ seq: 2, subject: names.fencingRecord, payload: record }),
     };
     const end = deferred<string>();
     const calls = { stored: () => end.resolve('stored'), fenced: () => end.resolve('fenced') };

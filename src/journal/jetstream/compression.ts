@@ -31,6 +31,7 @@ export function withCompression(stream: FencedStream, writes: boolean): FencedSt
   return decorated(stream, {
     publish: (subject, payload, expected) => publisher.publish(subject, payload, expected),
     get: (seq) => stream.get(seq).then(decompressed),
+    sample: (query, timeoutMs) => stream.sample(query, timeoutMs).then(decompressed),
     next: (seq) => stream.next(seq).then(decompressed),
     last: (subject) => stream.last(subject).then(decompressed),
   });

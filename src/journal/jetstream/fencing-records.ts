@@ -8,6 +8,7 @@ import type { JournalIdentity } from './identity.js';
 import type { JournalNames } from './names.js';
 import type { FencingRecord } from './replay.js';
 import { PublishError, type Expected, type FencedStream } from './stream.js';
+import { firstFrom } from './survey.js';
 import { byVote } from './vote.js';
 
 const DEFAULT_EXTENT_BYTES = 32 << 20;
@@ -106,9 +107,10 @@ async function lastFencingRecord(options: FencingOptions): Promise<LastFencingRe
     const before = subject === names.fencingRecord ? last.seq : 0;
     return { expected: { lastSubjectSeq: last.seq }, before, header: readGroup(payload) };
   }
-  const any = stream.mayDiffer === true ? await stream.next(1) : undefined;
-  if (any === undefined || any.subject === names.fencingRecord)
-    return { expected: { lastSubjectSeq: 0 }, before: 0, header: undefined };
+  const any = stream.mayDiffer === true ? await firstFrom(stream, 1) : undefined;
+  // If the stream's leader has the record now, another node has just written it, and this attempt must fail.
+  const isNew = any?.subject === names.fencingRecord && (await stream.last(any.subject)) !== undefined;
+  if (any === undefined || isNew) return { expected: { lastSubjectSeq: 0 }, before: 0, header: undefined };
   // Each replica checks "no message on this subject" by itself, so the others would reject a record that the stream's
   // leader acknowledges.
   return { expected: {}, before: 0, header: readGroup(any.payload) };
@@ -143,7 +145,7 @@ export async function renewFencingRecord(
     // The stream's leader may accept the record after another writer's record that it has not stored yet, or has lost.
     // So the messages in between are checked. Readers detect this case by the predecessor that the record names.
     for (let at = record.storedSeq + 1; at <= seq;) {
-      const shown = await options.stream.next(at);
+      const shown = await firstFrom(options.stream, at);
       if (shown === undefined) return undefined;
       const { subject, payload } = await byVote(options, shown);
       // An identical record is an earlier attempt of this writer whose answer was lost.

@@ -10,14 +10,19 @@ import {
   type JetStreamManager,
   type LastForMsgRequest,
   type NextMsgRequest,
+  type SeqMsgRequest,
   type StreamInfo,
 } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import type { Clock } from '../../base/clock.js';
+import { realTime, type Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import { withWorkarounds, type ServerStream } from './compat/index.js';
 import { withCompression } from './compression.js';
-import { PublishError, type Expected, type FencedStream, type StoredMessage } from './stream.js';
+import { DamageWatch, type ProblemList } from './damage-watch.js';
+import { avoidingSilentReplicas, hedged, unlessOverdue, type HedgingParts } from './hedging.js';
+import { directGet, replicaProbes } from './nats-replicas.js';
+import { PublishError, type Expected, type FencedStream, type Query, type StoredMessage } from './stream.js';
 
 const REQUEST_TIMEOUT_MS = 2_000;
 /** JetStream's error codes for a stream, an account or a server that is out of space. */
@@ -30,11 +35,13 @@ const FULL: ReadonlySet<number> = new Set([10077, 10002, 10047, 10023, 10028, 10
 const NOT_DELETED: ReadonlySet<number> = new Set([10043, 10057]);
 /** JetStream's error code while its servers have no leader. */
 const TEMPORARILY_UNAVAILABLE = 10008;
-const HEDGE_MS = 300;
 
 export interface NatsStreamOptions {
   readonly nc: NatsConnection;
   readonly clock: Clock;
+  /** A damaged replica is reported to these two. */
+  readonly log?: Log;
+  readonly problems?: ProblemList;
   readonly name: string;
   /** The subject that the stream captures. It may end in `>`. */
   readonly subject: string;
@@ -56,7 +63,7 @@ export interface NatsStreamOptions {
 export async function openNatsStream(options: NatsStreamOptions): Promise<FencedStream> {
   const { nc, name, subject, replicas, bytesMax } = options;
   const jsm = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2, checkAPI: false });
-  let info = await infoOf(jsm, name);
+  let info = await hedged(hedgingOf(options), () => infoOf(jsm, name));
   if (info === undefined) {
     if (options.mustExist === true) throw new BrokerError('not-found', `NATS has no stream ${name}`);
     try {
@@ -121,13 +128,17 @@ class NatsStream implements ServerStream {
   readonly mayDiffer: boolean;
   readonly isReplicated: boolean;
   readonly isBounded: boolean;
+  readonly get: FencedStream['get'];
+  readonly #hedging: HedgingParts;
+  readonly #damage: DamageWatch;
   readonly #jsm: JetStreamManager;
   readonly #js: JetStreamClient;
   readonly #nc: NatsConnection;
   readonly #name: string;
   readonly #accountFreeBytes: NatsStreamOptions['accountFreeBytes'];
 
-  constructor({ nc, accountFreeBytes }: NatsStreamOptions, jsm: JetStreamManager, { config }: StreamInfo) {
+  constructor(options: NatsStreamOptions, jsm: JetStreamManager, { config }: StreamInfo) {
+    const { nc, accountFreeBytes } = options;
     this.#nc = nc;
     this.isBounded = config.max_bytes > 0;
     this.isReplicated = config.num_replicas > 1;
@@ -138,6 +149,12 @@ class NatsStream implements ServerStream {
     this.#js = jetstream(nc, { timeout: REQUEST_TIMEOUT_MS });
     this.#name = config.name;
     this.payloadBytesMax = nc.info?.max_payload ?? 1 << 20;
+    this.#hedging = hedgingOf(options);
+    const fromLeader: FencedStream['get'] = (seq) => this.#askLeader({ seq });
+    this.get = avoidingSilentReplicas(this.#hedging, (seq) => this.#askAny({ seq }), fromLeader);
+    const clock = realTime(options.clock);
+    const probes = replicaProbes({ ...options, clock, fromLeader, info: () => this.#info() });
+    this.#damage = new DamageWatch({ ...options, clock, probes });
   }
 
   get serverVersion(): string | undefined {
@@ -167,10 +184,17 @@ class NatsStream implements ServerStream {
     }
   }
 
-  /** A direct get: any replica may answer, and the payload is not base64-encoded. */
-  async get(seq: number): Promise<StoredMessage | undefined> {
-    const found = await orUnavailable(this.#jsm.direct.getMessage(this.#name, { seq }));
-    return found === null ? undefined : { seq: found.seq, subject: found.subject, payload: found.data };
+  sample(query: Query, timeoutMs: number): Promise<StoredMessage | undefined> {
+    return unlessOverdue(this.#hedging, timeoutMs, this.#askAny(query));
+  }
+
+  reportMissing(seq: number): void {
+    if (this.isReplicated) this.#damage.report(seq);
+  }
+
+  /** Cheaper than asking the leader, whose answer is base64-encoded. */
+  #askAny(query: Query): Promise<StoredMessage | undefined> {
+    return orUnavailable(directGet({ nc: this.#nc, name: this.#name }, query));
   }
 
   /**
@@ -182,17 +206,23 @@ class NatsStream implements ServerStream {
   }
 
   async last(subject: string): Promise<StoredMessage | undefined> {
-    return hedged(() => this.#askLeader({ last_by_subj: subject }));
+    return hedged(this.#hedging, () => this.#askLeader({ last_by_subj: subject }));
   }
 
-  async #askLeader(query: NextMsgRequest | LastForMsgRequest): Promise<StoredMessage | undefined> {
-    // The client's type covers only one of the two queries, but the server accepts both.
+  async #askLeader(
+    query: SeqMsgRequest | NextMsgRequest | LastForMsgRequest,
+  ): Promise<StoredMessage | undefined> {
+    // The client's type lacks `next_by_subj`, but the server accepts it.
     const found = await orUnavailable(this.#jsm.streams.getMessage(this.#name, query as LastForMsgRequest));
     return found === null ? undefined : { seq: found.seq, subject: found.subject, payload: found.data };
   }
 
   async lastSeq(): Promise<number> {
-    return (await hedged(() => orUnavailable(this.#jsm.streams.info(this.#name)))).state.last_seq;
+    return (await this.#info()).state.last_seq;
+  }
+
+  #info(options?: { subjects_filter: string }): Promise<StreamInfo> {
+    return hedged(this.#hedging, () => orUnavailable(this.#jsm.streams.info(this.#name, options)));
   }
 
   async purge(subject: string, below?: number): Promise<void> {
@@ -203,7 +233,7 @@ class NatsStream implements ServerStream {
   }
 
   find(subject: string, seq: number): Promise<StoredMessage | undefined> {
-    return this.#askLeader({ seq, next_by_subj: subject });
+    return hedged(this.#hedging, () => this.#askLeader({ seq, next_by_subj: subject }));
   }
 
   async remove(seq: number): Promise<void> {
@@ -215,7 +245,7 @@ class NatsStream implements ServerStream {
   }
 
   async subjects(): Promise<readonly string[]> {
-    const info = await orUnavailable(this.#jsm.streams.info(this.#name, { subjects_filter: '>' }));
+    const info = await this.#info({ subjects_filter: '>' });
     return Object.keys(info.state.subjects ?? {});
   }
 
@@ -227,17 +257,8 @@ class NatsStream implements ServerStream {
   }
 }
 
-/**
- * Repeats a small request every 300 ms until one attempt succeeds or the first attempt fails. A stream drops requests
- * while it elects a leader, so a single attempt would wait for its whole timeout even though a leader is soon
- * available.
- */
-function hedged<T>(ask: () => Promise<T>): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  return new Promise<T>((resolve, reject) => {
-    ask().then(resolve, reject);
-    timer = setInterval(() => void ask().then(resolve, () => undefined), HEDGE_MS).unref();
-  }).finally(() => clearInterval(timer));
+function hedgingOf({ nc, clock }: Pick<NatsStreamOptions, 'nc' | 'clock'>): HedgingParts {
+  return { clock: realTime(clock), ping: () => nc.flush() };
 }
 
 async function orUnavailable<T>(request: Promise<T>): Promise<T> {

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import { CongestionWindow } from '../../base/congestion-window.js';
 import { BrokerError } from '../../core/errors.js';
 import type { FencedStream, StoredMessage } from './stream.js';
+import { firstFrom } from './survey.js';
 
 /** The most messages that are requested ahead. */
 const READS_IN_FLIGHT = 32;
@@ -33,7 +34,7 @@ export async function readRange(parts: ReadParts, { from, to }: Range, visit: Vi
   for (let at = from; ;) {
     at = await readAvailable(parts, { from: at, to }, visit);
     if (at > to) return;
-    const next = await withRetries(parts, () => parts.stream.next(at));
+    const next = await withRetries(parts, () => firstFrom(parts.stream, at));
     // The next round reads this message again with the rest of the range.
     at = Math.max(at, next.seq);
   }
@@ -58,7 +59,7 @@ export async function readAvailable(
   let ahead = from;
   while (at <= to) {
     for (; asked.length < window.size && ahead <= to; ahead++) asked.push(ask(ahead));
-    const message = (await asked.shift()) ?? (await orNothing(stream.next(at)));
+    const message = (await asked.shift()) ?? (await orNothing(afterMiss(stream, at)));
     if (message === undefined) return at;
     if (message.seq <= to) await visit(message);
     // Drop the requests for the sequences that were skipped, which hold no message.
@@ -70,7 +71,7 @@ export async function readAvailable(
 }
 
 /**
- * Returns the message at `seq`, or undefined if a server has shown that there is none. Rejects with `unavailable` if no
+ * Returns the message at `seq`, or undefined if the servers have shown that there is none. Rejects with `unavailable` if no
  * server can say.
  */
 export async function readMessage(
@@ -79,9 +80,16 @@ export async function readMessage(
   tries = TRIES,
 ): Promise<StoredMessage | undefined> {
   const read = async (): Promise<StoredMessage | undefined> =>
-    (await stream.get(seq)) ?? (await stream.next(seq));
+    (await stream.get(seq)) ?? (await afterMiss(stream, seq));
   const found = await withRetries({ stream, clock }, read, tries);
   return found.seq === seq ? found : undefined;
+}
+
+/** Looks further for a message that one replica did not return. */
+async function afterMiss(stream: FencedStream, seq: number): Promise<StoredMessage | undefined> {
+  const found = await firstFrom(stream, seq);
+  if (found?.seq === seq) stream.reportMissing?.(seq);
+  return found;
 }
 
 /** Treats a failed request as "no message". The caller asks again. */

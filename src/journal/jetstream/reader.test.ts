@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { sampleBy } from '../../../test/support/simulated/stream.js';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import type { RecentBytes } from '../recent/recent-bytes.js';
@@ -62,7 +63,7 @@ describe('where replicas may differ', () => {
   async function readAmong(first: StoredMessage, agreed: readonly StoredMessage[]): Promise<string> {
     const answers = [first];
     const get = (seq: number) => Promise.resolve(answers.shift() ?? agreed[seq - 2]);
-    return readFrom({ get, next: get, mayDiffer: true } as unknown as FencedStream);
+    return readFrom({ get, next: get, sample: sampleBy(get), mayDiffer: true } as unknown as FencedStream);
   }
 
   it('is not misled by the first message of another leader that began at the same position', async () => {
@@ -75,7 +76,7 @@ describe('where replicas may differ', () => {
     index.thinBefore(6);
     const held = [0, 1, 900, 2, 3, 4].map((start, i) => stored(i + 1, start, String(start)));
     const get = (seq: number) => Promise.resolve(held[seq - 1]);
-    const stream = { get, next: get, mayDiffer: true } as unknown as FencedStream;
+    const stream = { get, next: get, sample: sampleBy(get), mayDiffer: true } as unknown as FencedStream;
     const reader = new Reader({ stream, clock: new ManualClock(), log: silentLog }, NOTHING_RECENT, index);
     expect(Buffer.from(await reader.read(0, 5)).toString()).toBe('01234');
   });

@@ -6,6 +6,7 @@ import type { ExtentIndex, Place } from './extent-index.js';
 import { GROUP_HEADER_BYTES, readGroup, type GroupHeader } from './group.js';
 import { readMessage, type ReadParts } from './range.js';
 import type { StoredMessage } from './stream.js';
+import { firstFrom } from './survey.js';
 import { byVote } from './vote.js';
 import { guessSeq, RunSearch } from './run-search.js';
 
@@ -109,7 +110,7 @@ export class Reader {
   /** Reads through a run on the stream's leader. A replica that has messages at other sequences can mislead the search. */
   async #walk(run: Place, position: Position): Promise<Block | undefined> {
     for (let { seq } = run; seq < run.seq + (run.count ?? 1) + COPY_WITHIN;) {
-      const shown = await this.#parts.stream.next(seq);
+      const shown = await firstFrom(this.#parts.stream, seq);
       if (shown === undefined) break;
       const block = await this.#blockOf(run, shown);
       if (block !== undefined && view(block, position, 1) !== undefined) return block;
@@ -227,7 +228,7 @@ export async function readPlace(
   // The replay may have read the message from the only replica that has it at this sequence. The others then have the
   // copy that was published next.
   for (let { seq } = place; stream.mayDiffer === true && seq < place.seq + COPY_WITHIN;) {
-    const shown = await stream.next(seq + 1);
+    const shown = await firstFrom(stream, seq + 1);
     if (shown === undefined) break;
     const { payload } = await byVote(parts, shown);
     const header = headerAt(place, { ...shown, payload });

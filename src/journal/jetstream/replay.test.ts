@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { finish, turn } from '../../../test/support/harness/finish.js';
+import { sampleBy } from '../../../test/support/simulated/stream.js';
 import { ManualClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
@@ -28,7 +29,7 @@ async function endOf(
   stored: readonly Buffer[],
   seq: number,
   wrong: Buffer,
-  follows = false,
+  { follows = false, ownRecord = stored.at(-1)! } = {},
 ): Promise<number> {
   const clock = new ManualClock();
   const once = new Map([[seq, wrong]]);
@@ -37,9 +38,15 @@ async function endOf(
     once.delete(at);
     return Promise.resolve(payload && { seq: at, subject: '', payload });
   };
-  const stream = { mayDiffer: true, get, next: get, lastSeq: () => Promise.resolve(stored.length) };
+  const stream = {
+    mayDiffer: true,
+    get,
+    next: get,
+    sample: sampleBy(get),
+    lastSeq: () => Promise.resolve(stored.length),
+  };
   const own = deferred<FencingRecord>();
-  const takeOver = (): void => own.resolve({ leaderEpoch: 1, epoch: stored.length, payload: stored.at(-1)! });
+  const takeOver = (): void => own.resolve({ leaderEpoch: 1, epoch: stored.length, payload: ownRecord });
   if (!follows) takeOver();
   const reader = new LogReader(undefined, () => undefined);
   const parts = {
@@ -75,9 +82,18 @@ describe('a replay that reads one wrong message from a replica', () => {
     expect(await endOf([fencingRecord(0), entries(0), fencingRecord(1)], 3, entries(100))).toBe(100);
   });
 
+  it('must start again if a truncated replica stored its fencing record where the others have entries', async () => {
+    const ownRecord = fencingRecord(1);
+    await expect(endOf([fencingRecord(0), entries(0)], 2, ownRecord, { ownRecord })).rejects.toMatchObject(
+      mustStartAgain,
+    );
+  });
+
   it('must start again if it followed past its own fencing record without seeing it', async () => {
     await expect(
-      endOf([fencingRecord(0), entries(0), fencingRecord(1)], 3, entries(100, GroupKind.first), true),
+      endOf([fencingRecord(0), entries(0), fencingRecord(1)], 3, entries(100, GroupKind.first), {
+        follows: true,
+      }),
     ).rejects.toMatchObject(mustStartAgain);
   });
 });

@@ -6,7 +6,7 @@ import { GroupKind, readGroup } from './group.js';
 import type { LogReader } from './log-reader.js';
 import { readRange, readAvailable } from './range.js';
 import type { FencedStream, StoredMessage } from './stream.js';
-import { byVote } from './vote.js';
+import { byVote, isOutvoted } from './vote.js';
 
 /** How often a follower polls the stream for new messages. */
 const FOLLOW_MS = 100;
@@ -133,6 +133,8 @@ export class Replay {
    */
   async #take(message: StoredMessage): Promise<void> {
     const own = message.seq === this.#own?.epoch ? { ...message, payload: this.#own.payload } : undefined;
+    // A stream leader that has lost the end of its replica gives out sequences at which the others hold confirmed messages.
+    if (own !== undefined && (await isOutvoted(this.#parts, own))) throw notAsStored(own.seq);
     if (own !== undefined || !this.#apply(() => this.#reader.takeIfNext(message))) {
       const voted = own ?? (await byVote(this.#parts, message));
       this.#apply(() => this.#reader.take(voted));

@@ -31,12 +31,16 @@ export interface Expected {
   readonly lastSubjectSeq?: number;
 }
 
+/** A read of the message at a sequence, of the first one from a sequence on, or of a subject's last one. */
+export type Query = { readonly seq: number } | { readonly from: number } | { readonly lastOf: string };
+
 /**
  * What the journal needs from a replicated stream. JetStream implements it, and so does a model in the tests.
  *
  * Any server may answer a read, and that server may be behind: a replica, a new leader, or a leader that is cut off and
  * has not noticed yet. A message that it returns is stored, but a message that it does not return may be stored too.
- * Every server stores messages in order, so returning one proves that it has all earlier ones.
+ * Every server stores messages in order, so returning one proves that it has received all earlier ones. It may have
+ * lost them since, if replicas may differ.
  */
 export interface FencedStream {
   /** The largest payload of one message. */
@@ -46,6 +50,8 @@ export interface FencedStream {
    * message with `byVote` before relying on it.
    */
   readonly mayDiffer?: boolean;
+  /** Whether every replica checks the condition "no message on this subject" by itself, as before NATS 2.12. */
+  readonly replicasMayReject?: boolean;
   /**
    * Resolves with the sequence once the message is stored as safely as the stream allows. Rejects only with
    * `PublishError`.
@@ -53,9 +59,13 @@ export interface FencedStream {
   publish(subject: string, payload: Uint8Array, expected: Expected): Promise<number>;
   /** Returns the message at `seq`. Undefined does not prove that there is none. */
   get(seq: number): Promise<StoredMessage | undefined>;
+  /** Asks one random replica, once. Rejects if it has not answered after `timeoutMs`. */
+  sample(query: Query, timeoutMs: number): Promise<StoredMessage | undefined>;
+  /** Reports that one replica lacked a message that another had. */
+  reportMissing?(seq: number): void;
   /**
-   * Returns the first message at or after `seq`. The answer comes from one server, so it proves that there is no
-   * message in between. Undefined proves nothing.
+   * Returns the first message at or after `seq` that the stream's leader has. Undefined proves nothing. To learn that
+   * there is no message in between, use `firstFrom`.
    */
   next(seq: number): Promise<StoredMessage | undefined>;
   /** Returns the subject's last message that the answering server knows. There may be a later one. */
@@ -78,8 +88,11 @@ export function decorated(stream: FencedStream, changed: Partial<FencedStream>):
   return {
     payloadBytesMax: stream.payloadBytesMax,
     mayDiffer: stream.mayDiffer === true,
+    replicasMayReject: stream.replicasMayReject === true,
     publish: (subject, payload, expected) => stream.publish(subject, payload, expected),
     get: (seq) => stream.get(seq),
+    sample: (query, timeoutMs) => stream.sample(query, timeoutMs),
+    reportMissing: (seq) => stream.reportMissing?.(seq),
     next: (seq) => stream.next(seq),
     last: (subject) => stream.last(subject),
     lastSeq: () => stream.lastSeq(),

@@ -22,7 +22,7 @@ interface Replica {
 async function vote(shown: StoredMessage, replicas: readonly Replica[], seed = 1) {
   const [clock, random] = [new ManualClock(), randomFrom(seed)];
   const asked = { all: 0, open: 0, atOnce: 0 };
-  const get = (): Promise<StoredMessage | undefined> => {
+  const sample = (): Promise<StoredMessage | undefined> => {
     const { holds, afterMs = 1 } = replicas[random.below(replicas.length)] ?? {};
     asked.all += 1;
     asked.atOnce = Math.max(asked.atOnce, ++asked.open);
@@ -31,7 +31,7 @@ async function vote(shown: StoredMessage, replicas: readonly Replica[], seed = 1
     }).finally(() => asked.open--);
   };
   const beganAt = clock.now();
-  const { subject } = await finish(clock, byVote({ stream: { get, mayDiffer: true }, clock }, shown));
+  const { subject } = await finish(clock, byVote({ stream: { sample, mayDiffer: true }, clock }, shown));
   return { subject, tookMs: clock.now() - beganAt, ...asked };
 }
 
@@ -41,7 +41,7 @@ describe('a vote of the replicas', () => {
   });
 
   it('is skipped if they cannot differ', async () => {
-    const stream = { get: () => Promise.reject(new Error('asked')) };
+    const stream = { sample: () => Promise.reject(new Error('asked')) };
     expect(await byVote({ stream, clock: new ManualClock() }, WRONG)).toBe(WRONG);
   });
 

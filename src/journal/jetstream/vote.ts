@@ -15,11 +15,13 @@ const ROUND_MAX = 8;
 const ROUND_BYTES_MAX = 1 << 20;
 /** How long a round waits for a further answer. A server that is cut off never answers. */
 const STRAGGLER_MS = 100;
-const EMPTY_ROUNDS_MAX = 4;
+/** How long a round waits for its first answer. Each round without one doubles it. */
+const TIMEOUT_MS = 300;
+const EMPTY_ROUNDS_MAX = 5;
 const RETRY_MS = 100;
 
 export interface VoteParts {
-  readonly stream: Pick<FencedStream, 'get' | 'mayDiffer'>;
+  readonly stream: Pick<FencedStream, 'sample' | 'mayDiffer'>;
   readonly clock: Clock;
   readonly log?: Log;
 }
@@ -38,7 +40,7 @@ export async function byVote(parts: VoteParts, shown: StoredMessage): Promise<St
   if (parts.stream.mayDiffer !== true) return shown;
   const variants: Variant[] = [{ message: shown, count: 0 }];
   for (let answers = 0, emptyRounds = 0; answers < ANSWERS_MAX && emptyRounds < EMPTY_ROUNDS_MAX;) {
-    const found = await round(parts, shown);
+    const found = await round(parts, shown, TIMEOUT_MS * 2 ** emptyRounds);
     answers += found.length;
     for (const message of found) {
       const known = variants.find((one) => Buffer.compare(one.message.payload, message.payload) === 0);
@@ -65,11 +67,31 @@ export async function byVote(parts: VoteParts, shown: StoredMessage): Promise<St
 }
 
 /**
+ * Whether most replicas hold another message at the sequence of one that was just stored. A vote is taken only if one
+ * of them shows another, because they may not have applied the new message yet.
+ */
+export async function isOutvoted(parts: VoteParts, stored: StoredMessage): Promise<boolean> {
+  if (parts.stream.mayDiffer !== true) return false;
+  const found = await round(parts, stored, TIMEOUT_MS);
+  if (found.every(({ payload }) => Buffer.compare(payload, stored.payload) === 0)) return false;
+  return (await byVote(parts, stored)) !== stored;
+}
+
+/** How many copies of a message may be requested at once. */
+export function roundSize(bytes: number, sizeMax: number): number {
+  return Math.max(2, Math.min(sizeMax, Math.floor(ROUND_BYTES_MAX / bytes)));
+}
+
+/**
  * Reads the message several times at once. It waits for all answers, not only the first few, because the nearest server
  * may be the wrong one.
  */
-function round({ stream, clock }: VoteParts, { seq, payload }: StoredMessage): Promise<StoredMessage[]> {
-  const size = Math.max(2, Math.min(ROUND_MAX, Math.floor(ROUND_BYTES_MAX / payload.byteLength)));
+function round(
+  { stream, clock }: VoteParts,
+  { seq, payload }: StoredMessage,
+  timeoutMs: number,
+): Promise<StoredMessage[]> {
+  const size = roundSize(payload.byteLength, ROUND_MAX);
   return new Promise((resolve) => {
     const answers: (StoredMessage | undefined)[] = [];
     let timer: Timer | undefined;
@@ -79,6 +101,7 @@ function round({ stream, clock }: VoteParts, { seq, payload }: StoredMessage): P
       if (answers.push(answer) === size) end();
       else timer = clock.after(STRAGGLER_MS, end);
     };
-    for (let i = 0; i < size; i++) stream.get(seq).then(onAnswer, () => onAnswer(undefined));
+    for (let i = 0; i < size; i++)
+      stream.sample({ seq }, timeoutMs).then(onAnswer, () => onAnswer(undefined));
   });
 }

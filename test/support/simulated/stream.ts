@@ -1,9 +1,15 @@
 import type { Clock } from '../../../src/base/clock.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import {
+  avoidingSilentReplicas,
+  unlessOverdue,
+  type HedgingParts,
+} from '../../../src/journal/jetstream/hedging.js';
+import {
   PublishError,
   type Expected,
   type FencedStream,
+  type Query,
   type StoredMessage,
 } from '../../../src/journal/jetstream/stream.js';
 import type { Random } from '../harness/random.js';
@@ -27,11 +33,25 @@ export const NO_FAULTS: StreamFaults = { lost: 0, ackLost: 0, late: 0, full: 0, 
 const TRIP_MS_MAX = 5;
 const TIMEOUT_MS = 50;
 const LATE_MS_MAX = 400;
+const HOLE_MAX = 20;
 
 /** One server's copy of a stream. */
 interface Replica {
   readonly messages: readonly StoredMessage[];
   readonly lastSeq: number;
+}
+
+function lookUp({ messages }: Replica, query: Query): StoredMessage | undefined {
+  if ('lastOf' in query) return messages.findLast(({ subject }) => subject === query.lastOf);
+  return messages.find(({ seq }) => ('from' in query ? seq >= query.from : seq === query.seq));
+}
+
+/** The `sample` of a scripted stream without gaps, whose replicas answer as `get` does. */
+export function sampleBy(get: FencedStream['get']): FencedStream['sample'] {
+  return (query) => {
+    if ('lastOf' in query) throw new Error('A scripted stream has no subjects');
+    return get('from' in query ? query.from : query.seq);
+  };
 }
 
 /** Which server answers a query. `certain` means the leader, with a reply that is never lost. */
@@ -55,6 +75,10 @@ export class SimulatedStream {
   wrongOneLeads = false;
   /** The probability that a lost message was stored by that one replica. */
   wrongShare = 0;
+  /** The sequences that this replica has lost from its files. */
+  readonly holes = new Set<number>();
+  /** One replica of three, which is not the leader, never answers. */
+  hasSilentReplica = false;
   /** An injected fault: the stream accepts every message, whatever sequence it expects. */
   isUnfenced = false;
   #lastSeq = 0;
@@ -116,6 +140,13 @@ export class SimulatedStream {
     this.behindShare = share;
   }
 
+  /** Makes that one replica lose a run of messages, in the middle or up to the end of what is stored now. */
+  truncate(random: Random): void {
+    const from = 1 + random.below(this.#lastSeq + 1);
+    const to = random.chance(0.5) ? this.#lastSeq : Math.min(this.#lastSeq, from + random.below(HOLE_MAX));
+    for (let seq = from; seq <= to; seq++) this.holes.add(seq);
+  }
+
   /** Brings all servers up to date. */
   catchUp(): void {
     this.#behind = undefined;
@@ -125,13 +156,14 @@ export class SimulatedStream {
   answerer(random: Random, asked: Asked): Replica {
     if (this.#behind !== undefined && random.chance(this.behindShare)) return this.#behind;
     return this.#replica(
-      this.wrong.size > 0 && (asked === 'any' ? random.chance(1 / 3) : this.wrongOneLeads),
+      this.wrong.size + this.holes.size > 0 && (asked === 'any' ? random.chance(1 / 3) : this.wrongOneLeads),
     );
   }
 
   #replica(isWrong: boolean): Replica {
     if (!isWrong) return this;
-    return { messages: this.messages.map((one) => this.wrong.get(one.seq) ?? one), lastSeq: this.#lastSeq };
+    const kept = this.messages.filter(({ seq }) => !this.holes.has(seq));
+    return { messages: kept.map((one) => this.wrong.get(one.seq) ?? one), lastSeq: this.#lastSeq };
   }
 
   purge(subject: string, below = Infinity): void {
@@ -166,6 +198,8 @@ export class SimulatedConnection implements FencedStream {
   readonly #clock: Pick<Clock, 'after'>;
   readonly #own: { after: Clock['after']; input(run: () => void): void };
   readonly #random: Random;
+  readonly #hedging: HedgingParts;
+  readonly #getAroundSilence: FencedStream['get'];
   #isCut = false;
 
   constructor(parts: ConnectionParts) {
@@ -175,10 +209,20 @@ export class SimulatedConnection implements FencedStream {
     this.#own = parts.own ?? { after: (delayMs, run) => clock.after(delayMs, run), input: (run) => run() };
     this.#random = random;
     this.payloadBytesMax = payloadBytesMax;
+    this.#hedging = { clock: this.#own, ping: () => Promise.resolve() };
+    this.#getAroundSilence = avoidingSilentReplicas(
+      this.#hedging,
+      (seq) => this.#askAny({ seq }),
+      (seq) => this.#ask((replica) => lookUp(replica, { seq })),
+    );
   }
 
   get mayDiffer(): boolean {
     return this.#stream.isOld || this.#stream.isReplicated;
+  }
+
+  get replicasMayReject(): boolean {
+    return this.#stream.isOld;
   }
 
   /** Simulates the death of the process. What it has sent may still arrive, but it gets no replies. */
@@ -237,15 +281,25 @@ export class SimulatedConnection implements FencedStream {
   }
 
   get(seq: number): Promise<StoredMessage | undefined> {
-    return this.#ask(({ messages }) => messages.find((message) => message.seq === seq), 'any');
+    return this.#stream.hasSilentReplica ? this.#getAroundSilence(seq) : this.#askAny({ seq });
+  }
+
+  sample(query: Query, timeoutMs: number): Promise<StoredMessage | undefined> {
+    const answer = this.#askAny(query);
+    return this.#stream.hasSilentReplica ? unlessOverdue(this.#hedging, timeoutMs, answer) : answer;
+  }
+
+  #askAny(query: Query): Promise<StoredMessage | undefined> {
+    if (this.#stream.hasSilentReplica && this.#random.chance(1 / 3)) return new Promise(() => undefined);
+    return this.#ask((replica) => lookUp(replica, query), 'any');
   }
 
   next(seq: number): Promise<StoredMessage | undefined> {
-    return this.#ask(({ messages }) => messages.find((message) => message.seq >= seq));
+    return this.#ask((replica) => lookUp(replica, { from: seq }));
   }
 
   last(subject: string): Promise<StoredMessage | undefined> {
-    return this.#ask(({ messages }) => messages.findLast((message) => message.subject === subject));
+    return this.#ask((replica) => lookUp(replica, { lastOf: subject }));
   }
 
   lastSeq(): Promise<number> {

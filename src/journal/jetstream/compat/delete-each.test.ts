@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { sampleBy } from '../../../../test/support/simulated/stream.js';
 import { ManualClock } from '../../../base/clock.js';
 import { deleteEach } from './delete-each.js';
 import type { StoredMessage } from '../stream.js';
@@ -11,7 +12,7 @@ it("does not delete a sequence at which only the stream's leader has a message o
   const removed: number[] = [];
   const stream = {
     mayDiffer: true,
-    get: (seq: number) => Promise.resolve(others[seq - 1]),
+    sample: sampleBy((seq) => Promise.resolve(others[seq - 1])),
     find: (_subject: string, seq: number) => Promise.resolve(leader[seq - 1]),
     remove: (seq: number) => Promise.resolve(void removed.push(seq)),
   };

@@ -7,6 +7,8 @@ const FIRST_RELEASE = {
    * issue 4196). Work-around: `delete-each.ts`.
    */
   safePurge: [2, 10],
+  /** The servers report which way a message takes. */
+  messageTracing: [2, 11],
   /**
    * The stream's leader rejects a message before it is replicated. Earlier, each replica rejects it on its own, and the replicas can
    * diverge. Work-around: `without-refusals.ts`.

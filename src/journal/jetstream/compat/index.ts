@@ -20,6 +20,7 @@ export interface ServerStream extends FencedStream, SingleMessages {
 export function withWorkarounds(server: ServerStream, clock: Clock): FencedStream {
   if (!server.isReplicated) return server;
   const stream = decorated(server, {
+    replicasMayReject: !supports(server.serverVersion, 'safeRejection'),
     // The version is checked for each purge, because the node may have reconnected to an older server.
     purge: (subject, below, known = []) =>
       supports(server.serverVersion, 'safePurge')
