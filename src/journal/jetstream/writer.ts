@@ -168,6 +168,11 @@ export class Writer {
     this.#limit = 0;
   }
 
+  /** The next entry begins a new extent. */
+  endExtent(): void {
+    this.#limit = 0;
+  }
+
   /** Stops accepting entries and sends those that are waiting. */
   closing(): void {
     if (this.#state !== 'running') return;
