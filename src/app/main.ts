@@ -13,6 +13,7 @@ const code = await runProgram(process.argv.slice(2), {
   environment: process.env,
   out: (text) => output.write(text),
   flush: () => output.flush(),
+  sync: () => output.sync(),
   error: (text) => process.stderr.write(text),
   interactive: process.stderr.isTTY,
   outIsTerminal: process.stdout.isTTY,

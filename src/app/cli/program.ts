@@ -1,6 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { VERSION } from '../version.js';
-import { CommandFailure, escaping, EXIT, written, type Terminal } from './terminal/output.js';
+import { CommandFailure, escaping, EXIT, synced, written, type Terminal } from './terminal/output.js';
 
 type Define = (
   program: Command,
@@ -84,7 +84,7 @@ export async function runProgram(argv: readonly string[], outputs: Terminal): Pr
   const terminal = escaping(outputs);
   const program = await programFor(argv, terminal);
   const ending = await failureOf(program.parseAsync([...argv], { from: 'user' }));
-  const output = await failureOf(written(terminal));
+  const output = await failureOf(written(terminal).then(() => synced(terminal)));
   // A command that stopped because of its output has the same lines twice.
   for (const line of new Set([...ending.lines, ...output.lines])) terminal.error(`polymq: ${line}\n`);
   return ending.code === EXIT.ok ? output.code : ending.code;

@@ -1,6 +1,7 @@
 import { constants, createReadStream } from 'node:fs';
-import { access, open, stat } from 'node:fs/promises';
+import { access, stat } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
+import { writeNewFile } from '../../base/files/durable.js';
 import { BrokerError } from '../../core/errors.js';
 import type { PortableStats, PortableItem } from '../../core/recovery/portable.js';
 
@@ -20,13 +21,12 @@ const WRITE_BYTES = 1 << 20;
 const WRITES_PER_SYNC = 4;
 const Kind = { body: 1, state: 2, end: 3 } as const;
 
-/** Rejects if the file exists. A failed export leaves a partial file, which an import rejects. */
-export async function writeStoreFile(
+/** Rejects if the file exists. The file gets its name only when it is complete. */
+export function writeStoreFile(
   path: string,
   items: AsyncGenerator<PortableItem, PortableStats>,
 ): Promise<PortableStats> {
-  const file = await open(path, 'wx', 0o600);
-  try {
+  return writeNewFile(path, 0o600, async (file) => {
     await file.appendFile(MAGIC);
     const unwritten: Buffer[] = [];
     for (let frames = 0, bytes = 0, writes = 0; ; frames++) {
@@ -35,7 +35,6 @@ export async function writeStoreFile(
         const count = Buffer.alloc(8);
         count.writeBigUInt64LE(BigInt(frames));
         await file.appendFile(Buffer.concat([...unwritten, frame(Kind.end, count)]));
-        await file.sync();
         return next.value;
       }
       const framed = frameOf(next.value);
@@ -46,9 +45,7 @@ export async function writeStoreFile(
       bytes = 0;
       if (++writes % WRITES_PER_SYNC === 0) await file.datasync();
     }
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 function frameOf(item: PortableItem): Buffer {

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
-import { codeOf, retryWhileBusy, syncDirectory } from './platform.js';
+import { codeOf, retryWhileBusy, SYNC_UNSUPPORTED, syncDirectory } from './platform.js';
 
 /**
  * Creates a file, which gets its name only when it is complete and synced. Rejects with `EEXIST` if the name is taken.
@@ -50,6 +50,17 @@ export async function makeDirectory(path: string, mode?: number): Promise<readon
     if (codeOf(error) !== 'ENOENT' || dirname(path) === path) throw error;
   }
   return [...(await makeDirectory(dirname(path))), ...(await makeOneDirectory(path, mode))];
+}
+
+/** Syncs a file that another process has opened, such as a shell for `>`. Only Linux reveals its directory, which is then synced too. */
+export async function syncInheritedFile(descriptor: number): Promise<void> {
+  try {
+    fs.fsyncSync(descriptor);
+  } catch (error) {
+    if (!SYNC_UNSUPPORTED.has(codeOf(error))) throw error;
+  }
+  const path = await fs.promises.realpath(`/proc/self/fd/${descriptor}`).catch(() => undefined);
+  if (path !== undefined) await syncParent(path);
 }
 
 /** Takes back files and directories after a failure, last first. It leaves a directory that is not empty, and never rejects. */

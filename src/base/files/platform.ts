@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 /* File operations that differ between operating systems. */
 
 /** Errors of file systems that cannot sync a directory: SMB, and some virtual machines' shared folders. */
-const SYNC_UNSUPPORTED = new Set(['EINVAL', 'ENOTSUP', 'ENOSYS']);
+export const SYNC_UNSUPPORTED = new Set(['EINVAL', 'ENOTSUP', 'ENOSYS']);
 
 /** Errors on Windows while a virus scanner or the search indexer has a file open. */
 const BUSY = new Set(['EPERM', 'EACCES', 'EBUSY']);

@@ -251,6 +251,7 @@ export function foreignTools(extended: boolean): readonly ForeignTool[] {
     { name: 'NATS server 2.9', found: oldNatsServer(), debianPackages: ['nats-server'] },
     { name: 'Chromium', found: program('chromium'), debianPackages: ['chromium'] },
     { name: 'promtool', found: program('promtool'), debianPackages: ['prometheus'] },
+    { name: 'strace', found: program('strace'), debianPackages: ['strace'] },
     { name: 'zsh', found: program('zsh'), debianPackages: ['zsh'] },
     { name: 'fish', found: program('fish'), debianPackages: ['fish'] },
     { name: 'BusyBox', found: program('busybox', 'true'), debianPackages: ['busybox'] },

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import type { Timer } from '../../../base/clock.js';
 import { addApi, ApiClient, inPath } from '../client/api-client.js';
 import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, seconds, whole } from './message-commands.js';
-import { CommandFailure, EXIT, printBody, written, type Terminal } from '../terminal/output.js';
+import { CommandFailure, EXIT, printBody, synced, written, type Terminal } from '../terminal/output.js';
 import { countOf } from '../terminal/table.js';
 import { warnOfNamesakes } from '../broker/warnings.js';
 
@@ -39,7 +39,7 @@ export function receiveCommand(program: Command, terminal: Terminal): void {
     });
 }
 
-/** Leases messages, and acknowledges each only after its output was written. */
+/** Leases messages, and acknowledges each only after its output was written and synced. */
 class Receiver {
   readonly #api: ApiClient;
   readonly #terminal: Terminal;
@@ -112,6 +112,7 @@ class Receiver {
   }
 
   async #acknowledge(count: number): Promise<void> {
+    await synced(this.#terminal);
     const refused = await this.#settle('ack', this.#held.splice(0, count));
     if (refused > 0)
       throw new CommandFailure(EXIT.failed, [

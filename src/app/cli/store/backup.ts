@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as v from 'valibot';
 import { DamagedBytes } from '../../../core/ports/journal.js';
@@ -30,13 +29,11 @@ export function backupCommand(program: Command, terminal: Terminal): void {
     });
 }
 
-/** The file gets its name only when it is complete. */
 async function backUp(api: ApiClient, terminal: Terminal, file: string): Promise<PortableStats> {
   const { exportSnapshots } = await import('../../backup/export-snapshots.js');
   const interrupted = terminal.interruption?.();
   const backup = await api.post(openBackup, 'backups', {});
   const path = `backups/${backup.id}`;
-  const partial = `${file}.${backup.id.slice(0, 8)}.partial`;
   const progress = new Progress(terminal, 'MiB backed up');
   // If this fails, so does the next read.
   const keep = setInterval(
@@ -44,7 +41,6 @@ async function backUp(api: ApiClient, terminal: Terminal, file: string): Promise
     BACKUP_IDLE_MS / 6,
   );
   const write = async (detectsDamage: boolean): Promise<PortableStats> => {
-    await rm(partial, { force: true });
     const items = exportSnapshots({
       backup,
       detectsDamage,
@@ -60,19 +56,16 @@ async function backUp(api: ApiClient, terminal: Terminal, file: string): Promise
       clock: terminal.clock,
       log: errorLog(terminal),
     });
-    return writeStoreFile(partial, items);
+    return writeStoreFile(file, items);
   };
   try {
-    const stats = await write(false).catch((error: unknown) => {
+    return await write(false).catch((error: unknown) => {
       if (error instanceof DamagedBytes) return write(true);
       throw error;
     });
-    await rename(partial, file);
-    return stats;
   } finally {
     clearInterval(keep);
     progress.end();
-    await rm(partial, { force: true });
     // The backup expires by itself if the broker cannot be reached.
     await api.delete(v.unknown(), path).catch(() => undefined);
   }

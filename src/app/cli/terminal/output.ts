@@ -11,6 +11,8 @@ export interface Terminal {
   readonly out: (text: string) => void;
   /** Waits until all of `out` has been written, and returns the error if that failed. Absent: `out` cannot fail. */
   readonly flush?: () => Promise<NodeJS.ErrnoException | undefined>;
+  /** Syncs `out` to disk if it is a file. */
+  readonly sync?: () => Promise<void>;
   readonly error: (text: string) => void;
   /** Somebody looks at it, so progress may be shown. */
   readonly interactive?: boolean;
@@ -51,7 +53,18 @@ export async function written(terminal: Terminal): Promise<void> {
   if (error === undefined) return;
   if (READER_GONE.includes(error.code ?? '')) throw new CommandFailure(EXIT.ok, []);
   if (error.code === 'EINTR') throw new CommandFailure(EXIT.interrupted, []);
-  throw new CommandFailure(EXIT.failed, [`Cannot write to standard output: ${reasonOf(error)}`]);
+  throw outputFailure(error);
+}
+
+/** Waits until the output so far would survive a power cut, if it goes to a file. */
+export async function synced(terminal: Terminal): Promise<void> {
+  await terminal.sync?.().catch((error: unknown) => {
+    throw outputFailure(error);
+  });
+}
+
+function outputFailure(error: unknown): CommandFailure {
+  return new CommandFailure(EXIT.failed, [`Cannot write to standard output: ${reasonOf(error)}`]);
 }
 
 /** Exit codes of the program. */

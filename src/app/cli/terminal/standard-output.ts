@@ -1,4 +1,5 @@
 import { fstatSync, writeSync, type Stats } from 'node:fs';
+import { syncInheritedFile } from '../../../base/files/durable.js';
 
 const STDOUT = 1;
 
@@ -8,6 +9,7 @@ export class StandardOutput {
   readonly isPipe: boolean;
   readonly #isFile: boolean;
   #failure: NodeJS.ErrnoException | undefined;
+  #hasUnsyncedWrites = false;
   #pendingWrites = 0;
   readonly #flushes: (() => void)[] = [];
 
@@ -21,6 +23,7 @@ export class StandardOutput {
   write(text: string): void {
     if (this.#failure !== undefined) return;
     if (this.#isFile) {
+      this.#hasUnsyncedWrites = true;
       this.#writeToFile(Buffer.from(text));
       return;
     }
@@ -36,6 +39,13 @@ export class StandardOutput {
     if (this.#pendingWrites > 0 && this.#failure === undefined)
       await new Promise<void>((resolve) => this.#flushes.push(resolve));
     return this.#failure;
+  }
+
+  /** If the output is a file, makes what was written to it survive a power cut. */
+  async sync(): Promise<void> {
+    if (!this.#hasUnsyncedWrites) return;
+    this.#hasUnsyncedWrites = false;
+    await syncInheritedFile(STDOUT);
   }
 
   /** Fails the writes that a reader is blocking, with the code `EINTR`. */
