@@ -26,8 +26,7 @@ persistence:
 cluster:
   replicas: 3
   nats:
-    # Required. Comma-separated servers, NATS 2.12 or later with `sync_interval: always`.
-    # Give the nodes NATS_MONITOR_URL to have that checked at start.
+    # Required. Comma-separated servers, NATS 2.12 or later with the settings in deploy/README.md.
     url: ''
     # A Secret with a NATS credentials file under the key nats.creds. For a password or a token, use existingSecrets.
     credentialsSecret: ''

@@ -105,6 +105,12 @@ describe('the NATS servers of cluster.yaml', () => {
     }
   });
 
+  it('keep the streams in the account, cluster and folder in which released versions stored them', () => {
+    expect(natsConf).not.toMatch(/^\s*accounts\b/m);
+    expect(natsConf).toContain('name: polymq\n');
+    expect(natsConf).toContain('store_dir: "/data"');
+  });
+
   it('are the store of every node, with three replicas', async () => {
     for (const { environment = {} } of servicesOf('cluster.yaml', 'polymq')) {
       expect(await deployedConfig(environment)).toMatchObject({
@@ -123,12 +129,12 @@ describe('the NATS servers of cluster.yaml', () => {
 
   it.skipIf(natsServer() === undefined)('have a configuration that nats-server accepts', () => {
     const run = (...args: string[]) => spawnSync(natsServer() ?? '', args, { encoding: 'utf8' });
-    // NATS 2.9, which Debian 12 ships, does not know sync_interval. It checks the rest.
+    // NATS 2.9, which Debian 12 ships, does not know sync_interval or the routes' own pings. It checks the rest.
     const isOld = natsServer() === oldNatsServer();
     const scratch = temporaryFolder();
     onTestFinished(() => scratch.remove());
     const file = join(scratch.path, 'nats.conf');
-    writeFileSync(file, isOld ? natsConf.replace(SYNC_ALWAYS, '') : natsConf);
+    writeFileSync(file, isOld ? natsConf.replace(SYNC_ALWAYS, '').replaceAll(/^ +ping_.*$/gm, '') : natsConf);
     expect(run('-t', '--config', file, '--name', 'nats-1')).toMatchObject({ status: 0 });
   });
 });
