@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Rig, times, type Member } from '../../../test/support/cluster/coordinator-rig.js';
+import { leadershipKey } from './bucket.js';
 
 describe('a leadership', () => {
   it('is renewed for as long as NATS answers', async () => {
@@ -87,6 +88,25 @@ describe('a leadership', () => {
     }
   });
 
+  it("keeps its holder and its epoch when the bucket's leader loses the record, and that server is named", async () => {
+    const rig = new Rig();
+    const one = await rig.member('one');
+    const two = await rig.member('two');
+    await rig.acquire(one);
+    await rig.pass(times.beatMs);
+    rig.bucket.kept.delete(leadershipKey('p'));
+    expect(await rig.acquire(two)).toBeUndefined();
+    expect(await rig.finish(two.coordinator.leaderOf('p'))).toEqual({ id: 'one' });
+    await rig.pass(11_000);
+    expect(rig.problems.list()).toEqual([
+      { code: 'replica-damaged', message: expect.stringContaining('server n0 ') as string },
+    ]);
+    one.clock.end();
+    expect((await rig.acquireInTime(two)).epoch).toBe(2);
+    await rig.pass(11_000);
+    expect(rig.problems.list()).toEqual([]);
+  });
+
   it('notifies the watchers when it is released', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
@@ -119,6 +139,21 @@ describe('a member that is out of contact with the bucket', () => {
     one.client.isSevered = true;
     await rig.pass(times.leaseMs * 3);
     expect(ids()).toEqual(['other']);
+  });
+
+  it('drops only the dead member within a lease after an election, although no watch can be started', async () => {
+    const rig = new Rig();
+    const dead = await rig.member('dead');
+    const survivors = [await rig.member('one'), await rig.member('two')];
+    await rig.pass(times.leaseMs);
+    dead.clock.end();
+    rig.bucket.hasNoLeader = true;
+    for (const { client } of survivors) client.watch = () => Promise.reject(new Error('timeout'));
+    await rig.pass(times.leaseMs * 4);
+    rig.bucket.hasNoLeader = false;
+    await rig.pass(times.leaseMs);
+    for (const { coordinator } of survivors)
+      expect(coordinator.members()).toEqual([{ id: 'one' }, { id: 'two' }]);
   });
 
   it('forgets a member whose key was removed in the meantime', async () => {

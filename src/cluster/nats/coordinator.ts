@@ -1,24 +1,22 @@
-import { jetstream, JetStreamApiError, jetstreamManager } from '@nats-io/jetstream';
-import { Kvm, type KV, type KvWatchEntry } from '@nats-io/kv';
-import type { NatsConnection } from '@nats-io/transport-node';
+import type { KvWatchEntry } from '@nats-io/kv';
 import type { Clock, Timer } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { AcquiredLeadership, Coordinator, HeartbeatWatcher, Member, MemberAbout } from '../contract.js';
+import type { NodeProblems } from '../problems.js';
 import { heartbeatOf, LEADERSHIPS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
+import { BucketDamage } from './bucket-damage.js';
 import { watchBucket } from './bucket-watch.js';
+import { probeReach } from './isolation.js';
 import { Leaderships } from './leaderships.js';
-import { OUT_OF_CONTACT_BEATS, Members } from './members.js';
+import { FRESH_BEATS, OUT_OF_CONTACT_BEATS, Members } from './members.js';
+import { openBucket, removeOldDeleteMarkers, type BucketOptions } from './open-bucket.js';
 import { OwnLease, type CoordinatorTimes, type Server } from './own-lease.js';
 import { explainDenial } from './permissions.js';
 import { knownServers } from './server-pool.js';
 
 const DEFAULT_TIMES: CoordinatorTimes = { leaseMs: 2_000, beatMs: 400 };
-const FORGET_AFTER_MS = 60_000;
-const REQUEST_TIMEOUT_MS = 1_000;
-/** JetStream's codes for: too many streams, not enough storage, and replicas on a single server. Waiting does not help with these. */
-const FINAL_REFUSALS: ReadonlySet<number> = new Set([10027, 10047, 10074]);
 
 export interface CoordinatorOptions {
   /** Unique in the cluster; letters, digits, `-` and `_`. */
@@ -26,24 +24,23 @@ export interface CoordinatorOptions {
   readonly times?: CoordinatorTimes;
   /** Returns the report that this node sends with each heartbeat. */
   readonly about?: () => MemberAbout;
+  readonly problems?: NodeProblems;
   readonly clock: Clock;
   /** A monotonic clock in ms, which neither an operator nor a time server can move. */
   readonly monotonicMs: () => number;
   readonly log: Log;
 }
 
-export interface NatsCoordinatorOptions extends CoordinatorOptions {
-  readonly nc: NatsConnection;
-  /** The name of the cluster's KV bucket. */
-  readonly bucket: string;
-  readonly replicas: number;
-  /** The size limit of a new bucket. */
-  readonly bytesMax?: number | undefined;
+export interface NatsCoordinatorOptions extends CoordinatorOptions, BucketOptions {
+  /** The cluster's other streams. Their state shows whether a server is cut off from its peers. */
+  readonly streams?: readonly string[];
 }
 
 export interface BucketAccess {
   readonly kv: LeaseBucket;
   readonly server: Server;
+  /** The name of the server that leads the bucket. */
+  readonly bucketLeader: () => Promise<string | undefined>;
 }
 
 /**
@@ -69,8 +66,11 @@ export async function openNatsCoordinator(options: NatsCoordinatorOptions): Prom
   const leave = (): void => {
     if (knownServers(nc).length > 1) nc.reconnect().catch(() => undefined);
   };
-  const server = { ping: async () => nc.rtt(), leave };
-  const coordinator = await startCoordinator({ kv, server }, options);
+  const streams = [`KV_${options.bucket}`, ...(options.streams ?? [])];
+  const server: Server = { ping: async () => nc.rtt(), reach: () => probeReach(nc, streams), leave };
+  const bucketLeader = async (): Promise<string | undefined> =>
+    (await bucket.status()).streamInfo.cluster?.leader;
+  const coordinator = await startCoordinator({ kv, server, bucketLeader }, options);
   // Other failures of a watch are temporary, and the coordinator tries again.
   const failure = explainDenial(await firstWatch.promise);
   if (failure instanceof BrokerError && failure.kind === 'precondition') {
@@ -80,36 +80,6 @@ export async function openNatsCoordinator(options: NatsCoordinatorOptions): Prom
   // Remove the delete markers of nodes that left long ago. This runs in the background, because nothing depends on it.
   removeOldDeleteMarkers(bucket, options).catch(() => undefined);
   return coordinator;
-}
-
-async function openBucket({ nc, bucket, replicas, bytesMax }: NatsCoordinatorOptions): Promise<KV> {
-  try {
-    return await new Kvm(jetstream(nc, { timeout: REQUEST_TIMEOUT_MS })).create(bucket, {
-      replicas,
-      history: 1,
-      // Read from the stream's leader, because a replica may not have the latest leadership record yet.
-      allow_direct: false,
-      ...(bytesMax !== undefined && { max_bytes: bytesMax }),
-    });
-  } catch (error) {
-    if (!(error instanceof JetStreamApiError)) throw error;
-    const why = `Cannot open the NATS stream KV_${bucket} with ${replicas} replicas: ${error.message}. Check NATS_REPLICAS and the JetStream limits`;
-    throw new BrokerError(FINAL_REFUSALS.has(error.code) ? 'precondition' : 'unavailable', why, {
-      cause: error,
-    });
-  }
-}
-
-/**
- * Deletes the markers one by one. A purge is unsafe: a NATS 2.9 replica that restarts would repeat it on all keys, and
- * lose the epochs of the leaderships.
- */
-async function removeOldDeleteMarkers(kv: KV, { nc, bucket, clock }: NatsCoordinatorOptions): Promise<void> {
-  const { streams } = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS, checkAPI: false });
-  for await (const { operation, created, revision } of await kv.history({ key: memberKey('>') })) {
-    if (operation !== 'PUT' && created.getTime() < clock.now() - FORGET_AFTER_MS)
-      await streams.deleteMessage(`KV_${bucket}`, revision, false);
-  }
 }
 
 /** Joins the cluster that uses this bucket. Resolves when the first heartbeat is stored. */
@@ -134,6 +104,7 @@ class NatsCoordinator implements Coordinator {
   #timer: Timer | undefined;
   #ticking: Promise<void> = Promise.resolve();
   #updatedAt: number;
+  #restartedAt = -Infinity;
   #updates: { stop(): void } | undefined;
   #watching: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
@@ -148,10 +119,17 @@ class NatsCoordinator implements Coordinator {
       ...shared,
       about: () => options.about?.(),
       termEnded: (reason) => this.#leaderships.loseAll(reason),
+      renewed: () => this.#members.noteContact(),
       heldAgain: () => this.#leaderships.notify(),
     });
     this.#members = new Members(shared);
-    this.#leaderships = new Leaderships({ ...shared, lease: this.#lease, members: this.#members });
+    const damage = new BucketDamage({ ...shared, isClosed: () => this.#stopping() });
+    this.#leaderships = new Leaderships({
+      ...shared,
+      lease: this.#lease,
+      members: this.#members,
+      onMissing: (keys) => damage.report(keys),
+    });
     this.#updatedAt = options.monotonicMs();
   }
 
@@ -219,20 +197,27 @@ class NatsCoordinator implements Coordinator {
   }
 
   #arm(): void {
-    this.#timer = this.#options.clock.after(this.#times.beatMs, () => {
+    const { beatMs } = this.#times;
+    const isUrgent = this.#isWatchSilent || this.#members.isAnyOverdue;
+    this.#timer = this.#options.clock.after(isUrgent ? beatMs / 2 : beatMs, () => {
       this.#ticking = this.#tick().finally(() => {
         if (this.#closing === undefined) this.#arm();
       });
     });
   }
 
+  get #isWatchSilent(): boolean {
+    return this.#options.monotonicMs() - this.#updatedAt > this.#times.beatMs * FRESH_BEATS;
+  }
+
   async #tick(): Promise<void> {
+    // A new watch needs a leader for all of JetStream, and NATS may place it on a silent server. Reads need only the bucket's leader.
+    if (this.#isWatchSilent) void this.#members.refresh();
     const now = this.#options.monotonicMs();
     // The watch has delivered nothing for several intervals, not even this node's own heartbeats, so it is restarted.
-    if (now - this.#updatedAt > this.#times.beatMs * OUT_OF_CONTACT_BEATS) {
-      this.#updatedAt = now;
+    if (now - Math.max(this.#updatedAt, this.#restartedAt) > this.#times.beatMs * OUT_OF_CONTACT_BEATS) {
+      this.#restartedAt = now;
       this.#updates?.stop();
-      return;
     }
     await this.#members.endExpiredLeases();
     await this.#leaderships.releaseOrphaned();

@@ -12,7 +12,7 @@ import {
   type LeadershipRecord,
   type LeaseBucket,
 } from './bucket.js';
-import type { Members } from './members.js';
+import type { Holder, Members } from './members.js';
 import type { OwnLease } from './own-lease.js';
 
 export interface LeadershipsParts {
@@ -20,6 +20,8 @@ export interface LeadershipsParts {
   readonly kv: LeaseBucket;
   readonly lease: OwnLease;
   readonly members: Members;
+  /** Called with the keys of all known leaderships when the bucket lacks one of them. */
+  readonly onMissing: (keys: readonly string[]) => void;
   readonly log: Log;
 }
 
@@ -46,6 +48,8 @@ export class Leaderships {
   readonly #acquiring = new Set<string>();
   /** The leaderships that the bucket attributes to this node. */
   readonly #listed = new Map<string, Stored>();
+  /** The last record seen of each leadership. None is ever deleted, so it stands in for one that a damaged replica has lost. */
+  readonly #seen = new Map<string, LeadershipRecord>();
 
   constructor(parts: LeadershipsParts) {
     this.#parts = parts;
@@ -70,13 +74,14 @@ export class Leaderships {
     const { self, members } = this.#parts;
     const { owner, term, revision } = await this.#read(name);
     if (owner === undefined || owner === self) return owner;
-    return (await members.seemsValid({ id: owner, term, revision })) ? owner : undefined;
+    return (await members.seemsValid(holderOf(owner, term, revision))) ? owner : undefined;
   }
 
   /** Handles a watch update for a leadership's key. */
   onUpdate(entry: KvEntry): void {
     const name = nameInLeadershipKey(entry.key);
     const stored = { ...leadershipRecordOf(entry), revision: entry.revision };
+    this.#seen.set(name, stored);
     if (stored.owner === this.#parts.self) this.#listed.set(name, stored);
     else this.#listed.delete(name);
     // Another node may take over a leadership that this node holds, because NATS 2.9 can accept a renewal together with
@@ -138,7 +143,7 @@ export class Leaderships {
       );
     const record = { owner: self, term: lease.term, epoch: before.epoch + 1 };
     const isFree = owner === undefined || owner === self;
-    if (!isFree && !(await members.end({ id: owner, term: before.term, revision }))) return undefined;
+    if (!isFree && !(await members.end(holderOf(owner, before.term, revision)))) return undefined;
     const stored = { ...record, revision: await writeAt(kv, { key: leadershipKey(name), revision }, record) };
     // NATS 2.9 may accept two simultaneous writes. Read the key again, so that the earlier writer withdraws before it
     // fences the journal.
@@ -149,7 +154,9 @@ export class Leaderships {
   async #read(name: string): Promise<Stored> {
     const entry = await this.#parts.kv.get(leadershipKey(name));
     this.#parts.members.noteContact();
-    return { ...leadershipRecordOf(entry), revision: entry?.revision ?? 0 };
+    if (entry !== null) this.#seen.set(name, leadershipRecordOf(entry));
+    else if (this.#seen.has(name)) this.#parts.onMissing([...this.#seen.keys()].map(leadershipKey));
+    return { ...(this.#seen.get(name) ?? leadershipRecordOf(null)), revision: entry?.revision ?? 0 };
   }
 
   #hold(name: string, stored: Stored): AcquiredLeadership {
@@ -193,4 +200,9 @@ export class Leaderships {
     await writeAt(this.#parts.kv, { key: leadershipKey(name), revision }, { term: 0, epoch });
     if (this.#listed.get(name)?.revision === revision) this.#listed.delete(name);
   }
+}
+
+/** A record that the bucket has lost has no revision, so no deletion of its holder's key is known to be later. */
+function holderOf(id: string, term: number, revision: number): Holder {
+  return { id, term, revision: revision === 0 ? Infinity : revision };
 }

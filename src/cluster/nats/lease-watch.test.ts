@@ -46,15 +46,14 @@ describe('LeaseWatch', () => {
     expect(watch.ended('a', 1, 5000)).toBe(false);
   });
 
-  it('ends no lease while out of contact, and restarts the count when contact returns', () => {
+  it('ends no lease while out of contact, and leaves time for a renewal when contact returns', () => {
     const watch = new LeaseWatch(1000, 500);
     keepContact(watch, 0, 300);
     watch.see('a', 7, 300);
     expect(watch.ended('a', 7, 5000)).toBe(false);
-    // Contact is back. The holder may have renewed throughout, so it gets one more full lease.
-    keepContact(watch, 5000, 5900);
-    expect(watch.ended('a', 7, 5900)).toBe(false);
-    keepContact(watch, 6000, 6000);
-    expect(watch.ended('a', 7, 6000)).toBe(true);
+    // Contact is back. The holder may have renewed throughout, so it gets time to show that.
+    keepContact(watch, 5000, 5700);
+    expect(watch.ended('a', 7, 5749)).toBe(false);
+    expect(watch.ended('a', 7, 5750)).toBe(true);
   });
 });

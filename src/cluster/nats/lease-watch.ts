@@ -1,3 +1,9 @@
+/**
+ * The share of a lease that a holder gets to renew after the bucket was unreachable. A renewal that was dropped times out after 0.4
+ * leases. Safety does not depend on this.
+ */
+const GRACE_SHARE = 0.75;
+
 interface SeenRevision {
   readonly revision: number;
   readonly seenAt: number;
@@ -5,8 +11,8 @@ interface SeenRevision {
 
 /**
  * Decides when the leases of other nodes have expired, using only this node's clock. A lease has expired when no
- * renewal was seen for its whole length, counted from when this node saw the last one. Time during which this node was
- * out of contact with the bucket does not count. The clocks of different machines are never compared.
+ * renewal was seen for its whole length, counted from when this node saw the last one. After this node was
+ * out of contact with the bucket, every holder first gets time to renew. The clocks of different machines are never compared.
  */
 export class LeaseWatch {
   readonly #leaseMs: number;
@@ -55,6 +61,6 @@ export class LeaseWatch {
   ended(name: string, revision: number, now: number): boolean {
     const known = [this.#seen.get(name), this.#older.get(name)].find((one) => one?.revision === revision);
     if (known === undefined || now - this.#contactAt > this.#outOfContactMs) return false;
-    return now - Math.max(known.seenAt, this.#contactSince) >= this.#leaseMs;
+    return now - known.seenAt >= this.#leaseMs && now - this.#contactSince >= this.#leaseMs * GRACE_SHARE;
   }
 }

@@ -17,7 +17,7 @@ import type { CoordinatorTimes } from './own-lease.js';
  */
 export const OUT_OF_CONTACT_BEATS = 4;
 /** A node whose heartbeat was seen within this many intervals counts as alive without a read from the bucket. */
-const FRESH_BEATS = 2;
+export const FRESH_BEATS = 2;
 
 export interface MembersParts {
   readonly self: string;
@@ -77,6 +77,21 @@ export class Members {
     this.#notify();
   }
 
+  /** Whether another member's heartbeat is late. */
+  get isAnyOverdue(): boolean {
+    return [...this.#heartbeats].some(([id, { term }]) => !this.#isFresh({ id, term }));
+  }
+
+  /** Reads the known members' keys, in place of a watch that delivers nothing. Never rejects. */
+  async refresh(): Promise<void> {
+    const refreshOne = async (id: string): Promise<void> => {
+      const entry = await this.#read(id);
+      if (entry !== null && entry.revision > (this.#heartbeats.get(id)?.revision ?? Infinity))
+        this.onUpdate(entry);
+    };
+    await Promise.allSettled([...this.#heartbeats.keys()].map(refreshOne));
+  }
+
   /** Ends the leases that have expired. A node that is in fact alive rejoins with a new term. Never rejects. */
   async endExpiredLeases(): Promise<void> {
     for (const [id, { revision }] of [...this.#heartbeats]) {
@@ -123,7 +138,7 @@ export class Members {
     return this.#endLease(id, await writeAt(this.#parts.kv, place, { term: 0 }));
   }
 
-  #isFresh({ id, term }: Holder): boolean {
+  #isFresh({ id, term }: Omit<Holder, 'revision'>): boolean {
     const { times, monotonicMs } = this.#parts;
     return (
       this.#heartbeats.get(id)?.term === term &&

@@ -77,6 +77,23 @@ describe('a node lease', () => {
     expect(await rig.acquire(two)).toBeUndefined();
   });
 
+  it.each([
+    ['isolated', 3],
+    ['unknown', 1],
+  ] as const)(
+    'that cannot be renewed through servers that are %s makes the node try %i more',
+    async (reach, moves) => {
+      const rig = new Rig();
+      const { client } = await rig.member('one');
+      client.lost = 1;
+      client.reach = reach;
+      await rig.pass(times.leaseMs * 1.25);
+      expect(client.serversLeft).toBe(1);
+      await rig.pass(times.leaseMs * 4);
+      expect(client.serversLeft).toBe(moves);
+    },
+  );
+
   it('cannot be renewed by a node that was considered dead, which rejoins without its leaderships', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];

@@ -2,6 +2,7 @@ import type { Clock, Timer } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import type { MemberAbout } from '../contract.js';
 import { isConflict, memberKey, heartbeatOf, writeAt, type LeaseBucket } from './bucket.js';
+import type { Reach } from './isolation.js';
 
 /**
  * The share of a lease that its holder leaves unused, because clocks run at slightly different speeds. The holder also
@@ -22,6 +23,8 @@ const TRIES_PER_BEAT = 8;
  */
 const UNRENEWED_LEASES_MAX = 6;
 const UNANSWERED_LEASES_MAX = 2.5;
+/** How many isolated servers a node leaves in a row. After that, NATS has probably lost its majority, and no server is better. */
+const MOVES_MAX = 3;
 
 /**
  * One moment on both clocks. An operator can move the wall clock, and the monotonic clock stops while the machine
@@ -45,6 +48,8 @@ export interface CoordinatorTimes {
 export interface Server {
   /** Resolves when the server answers, even if JetStream is unavailable. */
   ping(): Promise<unknown>;
+  /** Finds out whether the server is cut off from its peers. Never rejects. */
+  reach(): Promise<Reach>;
   /** Reconnects to another server, if there is one. */
   leave(): void;
 }
@@ -57,6 +62,8 @@ export interface OwnLeaseParts {
   readonly server: Server;
   /** Called when the term has ended, and all its leaderships with it. */
   readonly termEnded: (reason: string) => void;
+  /** Called after each renewal. */
+  readonly renewed: () => void;
   /** Called when the lease is valid again after a time in which it was not. */
   readonly heldAgain: () => void;
   readonly clock: Clock;
@@ -93,6 +100,10 @@ export class OwnLease {
   #timer: Timer | undefined;
   #beating: Promise<void> | undefined;
   #pinging: Promise<void> | undefined;
+  /** When the last check for an isolated server ended, or Infinity while one runs. */
+  #probedAt = -Infinity;
+  /** The isolated servers that this node has left since its last renewal. */
+  #moves = 0;
   #hasNewReport = false;
   #isStopped = false;
 
@@ -187,6 +198,8 @@ export class OwnLease {
     const setBacks = this.#setBacks;
     const place = { key: memberKey(id), revision: this.#revision, timeoutMs: Math.ceil(times.beatMs * 2) };
     this.#revision = await writeAt(kv, place, { term: this.term, about: about() });
+    this.#moves = 0;
+    this.#parts.renewed();
     this.#answeredAt = monotonicMs();
     this.#checkClocks();
     const wasDoubted = this.#isDoubted;
@@ -231,6 +244,21 @@ export class OwnLease {
       return;
     }
     this.#pinging ??= this.#ping().finally(() => (this.#pinging = undefined));
+    if (unrenewedMs > times.leaseMs && now - this.#probedAt > times.beatMs && this.#moves < MOVES_MAX)
+      void this.#leaveIfIsolated();
+  }
+
+  async #leaveIfIsolated(): Promise<void> {
+    const { server, monotonicMs } = this.#parts;
+    const renewed = this.#renewed;
+    this.#probedAt = Infinity;
+    const reach = await server.reach();
+    this.#probedAt = monotonicMs();
+    if (this.#isStopped || this.#renewed !== renewed) return;
+    // If a second server gets no answers either, an election is the likelier reason.
+    if (reach === 'connected' || (reach === 'unknown' && this.#moves > 0)) return;
+    this.#moves += 1;
+    server.leave();
   }
 
   /**

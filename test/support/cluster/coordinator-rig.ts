@@ -1,6 +1,7 @@
 import { silentLog } from '../../../src/base/log.js';
 import type { AcquiredLeadership, Coordinator } from '../../../src/cluster/contract.js';
 import { startCoordinator } from '../../../src/cluster/nats/coordinator.js';
+import { NodeProblems } from '../../../src/cluster/problems.js';
 import { randomFrom } from '../harness/random.js';
 import { SimulatedBucket, SimulatedBucketClient } from '../simulated/bucket.js';
 import { ProcessClock, SimulatedTime, type ClockFaults } from '../simulated/time.js';
@@ -11,6 +12,8 @@ export const times = { leaseMs: 1000, beatMs: 200 };
 export class Rig {
   readonly time = new SimulatedTime();
   readonly bucket = new SimulatedBucket();
+  /** What any member reports. */
+  readonly problems = new NodeProblems();
 
   async member(id: string, faults: ClockFaults = { wallOffsetMs: 0, rate: 1 }): Promise<Member> {
     const clock = new ProcessClock(this.time, faults);
@@ -18,7 +21,14 @@ export class Rig {
     const client = new SimulatedBucketClient(this.bucket, parts);
     const { monotonicMs } = clock;
     const coordinator = await this.finish(
-      startCoordinator(client.access, { id, times, clock, monotonicMs, log: silentLog }),
+      startCoordinator(client.access, {
+        id,
+        times,
+        clock,
+        monotonicMs,
+        problems: this.problems,
+        log: silentLog,
+      }),
     );
     return { clock, client, coordinator, faults };
   }

@@ -3,6 +3,7 @@ import type { KvEntry, KvWatchEntry } from '@nats-io/kv';
 import type { QueuedIterator } from '@nats-io/transport-node';
 import type { LeaseBucket } from '../../../src/cluster/nats/bucket.js';
 import type { BucketAccess } from '../../../src/cluster/nats/coordinator.js';
+import type { Reach } from '../../../src/cluster/nats/isolation.js';
 import type { Random } from '../harness/random.js';
 import type { ProcessClock, SimulatedTime } from './time.js';
 
@@ -54,6 +55,8 @@ export class SimulatedBucketClient implements LeaseBucket {
   /** When set, no message gets through in either direction. */
   isSevered = false;
   serversLeft = 0;
+  /** What a check for an isolated server finds. */
+  reach: Reach = 'connected';
   /** Watch updates come from a replica whose revisions differ from the leader's by this number. */
   revisionShift = 0;
   readonly #bucket: SimulatedBucket;
@@ -71,7 +74,8 @@ export class SimulatedBucketClient implements LeaseBucket {
   /** What a coordinator needs to use this connection. */
   get access(): BucketAccess {
     const ping = (): Promise<void> => (this.isSevered ? new Promise(() => undefined) : Promise.resolve());
-    return { kv: this, server: { ping, leave: () => this.serversLeft++ } };
+    const server = { ping, reach: () => Promise.resolve(this.reach), leave: () => this.serversLeft++ };
+    return { kv: this, server, bucketLeader: () => Promise.resolve('n0') };
   }
 
   get(key: string): Promise<KvEntry | null> {

@@ -1,0 +1,51 @@
+import { jetstream, JetStreamApiError, jetstreamManager } from '@nats-io/jetstream';
+import { Kvm, type KV } from '@nats-io/kv';
+import type { NatsConnection } from '@nats-io/transport-node';
+import type { Clock } from '../../base/clock.js';
+import { BrokerError } from '../../core/errors.js';
+import { memberKey } from './bucket.js';
+
+const FORGET_AFTER_MS = 60_000;
+const REQUEST_TIMEOUT_MS = 1_000;
+/** JetStream's codes for: too many streams, not enough storage, and replicas on a single server. Waiting does not help with these. */
+const FINAL_REFUSALS: ReadonlySet<number> = new Set([10027, 10047, 10074]);
+
+export interface BucketOptions {
+  readonly nc: NatsConnection;
+  /** The name of the cluster's KV bucket. */
+  readonly bucket: string;
+  readonly replicas: number;
+  /** The size limit of a new bucket. */
+  readonly bytesMax?: number | undefined;
+  readonly clock: Clock;
+}
+
+export async function openBucket({ nc, bucket, replicas, bytesMax }: BucketOptions): Promise<KV> {
+  try {
+    return await new Kvm(jetstream(nc, { timeout: REQUEST_TIMEOUT_MS })).create(bucket, {
+      replicas,
+      history: 1,
+      // Read from the stream's leader, because a replica may not have the latest leadership record yet.
+      allow_direct: false,
+      ...(bytesMax !== undefined && { max_bytes: bytesMax }),
+    });
+  } catch (error) {
+    if (!(error instanceof JetStreamApiError)) throw error;
+    const why = `Cannot open the NATS stream KV_${bucket} with ${replicas} replicas: ${error.message}. Check NATS_REPLICAS and the JetStream limits`;
+    throw new BrokerError(FINAL_REFUSALS.has(error.code) ? 'precondition' : 'unavailable', why, {
+      cause: error,
+    });
+  }
+}
+
+/**
+ * Deletes the markers one by one. A purge is unsafe: a NATS 2.9 replica that restarts would repeat it on all keys, and
+ * lose the epochs of the leaderships.
+ */
+export async function removeOldDeleteMarkers(kv: KV, { nc, bucket, clock }: BucketOptions): Promise<void> {
+  const { streams } = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS, checkAPI: false });
+  for await (const { operation, created, revision } of await kv.history({ key: memberKey('>') })) {
+    if (operation !== 'PUT' && created.getTime() < clock.now() - FORGET_AFTER_MS)
+      await streams.deleteMessage(`KV_${bucket}`, revision, false);
+  }
+}
