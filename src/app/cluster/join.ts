@@ -15,11 +15,11 @@ import { aboutBlocked } from '../../cluster/partitions/reports.js';
 import { NodeProblems } from '../../cluster/problems.js';
 import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { natsStreamNames, partitionCount } from '../../journal/jetstream/index.js';
+import { journalNames, natsStreamNames, partitionCount } from '../../journal/jetstream/index.js';
 import { createHealthMonitor } from './health.js';
 import { bucketName, planClusterStreams } from './streams.js';
 import { JournalGuard } from './inventory/guard.js';
-import { Inventory } from './inventory/inventory.js';
+import { Inventory, upTo } from './inventory/inventory.js';
 import { openRecords } from './inventory/records.js';
 import { natsFiles, requireNatsFiles } from './nats-files.js';
 import type { Config } from '../settings.js';
@@ -74,6 +74,8 @@ export async function joinCluster(parts: {
       id,
       about: () => withFeatures({ ...about(), ...problems.about(), ...aboutBlocked(guard.blocked) }),
       bucket: bucketName(parts.config),
+      streams: streamNames(parts.config),
+      problems,
       bytesMax: streams.bucketBytes,
       replicas: nats.replicas,
       times: { leaseMs: nats.leaseMs, beatMs: nats.leaseMs / BEATS_PER_LEASE },
@@ -114,6 +116,12 @@ export async function joinCluster(parts: {
     await nc.close();
     throw explainDenial(error);
   }
+}
+
+function streamNames({ nats }: Config): readonly string[] {
+  return upTo(nats.partitions)
+    .map((partition) => journalNames(nats.name, partition))
+    .flatMap(({ stream, checkpoints }) => [stream, checkpoints]);
 }
 
 async function requireCluster(nc: NatsConnection, config: Config): Promise<void> {
