@@ -4,8 +4,9 @@ import { DEFAULT_CORE_LIMITS } from '../../core/core-context.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { CONTROLLER_PREFIXES } from '../serving/connectors.js';
-import { coreLimits, indexLimits } from '../core-limits.js';
+import { indexLimits } from '../core-limits.js';
 import type { InstanceParts } from '../instance.js';
+import { clusterLimits } from './cluster-limits.js';
 import type { Membership } from './membership.js';
 
 /**
@@ -21,9 +22,6 @@ const PARTITION_SIZES = {
   backlogShare: 1 / 4,
 } as const;
 
-/** Replay fetches each commit as a separate stream message. A thousand take about a third of a second. */
-const CHECKPOINT_EVERY_COMMITS = 1_000;
-
 /** Wires up a node of a cluster with several partitions. */
 export function createNode(
   parts: InstanceParts,
@@ -32,7 +30,7 @@ export function createNode(
 ): ClusterNode {
   const { config, clock, clusterClock = clock, ids } = parts;
   const { checkpointEveryBytes, backlogShare, ...journalSizes } = PARTITION_SIZES;
-  const limits = coreLimits(config);
+  const limits = clusterLimits(config);
   const backlogBytesMax = (limits.backlogBytesMax ?? DEFAULT_CORE_LIMITS.backlogBytesMax) * backlogShare;
   return new ClusterNode({
     ...membership.cluster,
@@ -44,7 +42,6 @@ export function createNode(
     limitsOf: (partition) => ({
       ...limits,
       ...indexLimits((limits.memoryBytesMax ?? Infinity) / config.nats.partitions),
-      checkpointEveryCommits: CHECKPOINT_EVERY_COMMITS,
       ...(partition !== CONTROLLER && { checkpointEveryBytes, backlogBytesMax }),
       ...parts.limits,
     }),

@@ -16,7 +16,6 @@ import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Phase } from '../../ops/health.js';
 import { registerControllerTranslators, runsOnController } from '../serving/connectors.js';
-import { coreLimits } from '../core-limits.js';
 import {
   started,
   TakeOverFailed,
@@ -30,6 +29,7 @@ import { withReleasedNames, type PublicBroker } from '../released-names.js';
 import { Serving } from '../serving/serving.js';
 import type { Config } from '../settings.js';
 import { leaderSources, nodeSources } from './api-sources.js';
+import { clusterLimits } from './cluster-limits.js';
 import { clusterNodes } from './cluster-nodes.js';
 import { Membership, requirePartitions } from './membership.js';
 
@@ -234,7 +234,7 @@ export class ClusterRoot implements Instance, RunningBroker {
               ...request,
               ...options,
               memory: this.#serving.memory,
-              limits: { ...coreLimits(config), ...limits },
+              limits: { ...clusterLimits(config), ...limits },
             }),
           startStandby: () => membership.startStandby(),
           lead: (opened) => node?.leadController(opened),
