@@ -31,7 +31,10 @@ export interface RunningBroker {
   address(name: string): Address;
   /** Drains within `graceMs` (default: the configured one; 0 = none), then closes everything. Idempotent. */
   stop(graceMs?: number): Promise<void>;
-  /** Resolves with the reason when another process has taken over the store or the controller partition. Stop this broker then. */
+  /**
+   * Resolves with the reason when another process has taken over the store or the controller partition, or when a cluster node must join
+   * again because of a lost NATS or a wrong clock. Stop this broker then.
+   */
   readonly ended: Promise<string>;
   /** Reloads certificates, token key and policy. An invalid file is logged, and the old one stays in use. */
   reload(): void;

@@ -17,6 +17,8 @@ export interface Clock {
   onRewind?(run: (ms: number) => void): Timer;
   /** How far such a clock is ahead of real time or, during a jump, will be at its end. */
   readonly aheadMs?: number;
+  /** Set while a cluster cannot confirm this clock: since when nothing expires. See `expiryTime`. */
+  readonly expirySuspendedAt?: number | undefined;
 }
 
 /**

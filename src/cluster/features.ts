@@ -13,6 +13,8 @@ const NODE_FEATURES = [
   'browse',
   'take',
   'inspect',
+  // Services between nodes.
+  'clock',
   // Services of the admin API (`Peers`).
   'ops.audit',
   'ops.backup',

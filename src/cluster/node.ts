@@ -43,6 +43,8 @@ export interface NodeParts {
   /** New channels with these prefixes go to the controller partition. */
   readonly controllerPrefixes: readonly string[];
   readonly leaseMs: number;
+  /** See `BalancerParts.mayLead`. */
+  readonly mayLead?: () => boolean;
   /** For every partition except the controller. */
   readonly openJournal: (request: JournalRequest) => Promise<Journal>;
   /** How often a loss of the partition's data has been accepted. */

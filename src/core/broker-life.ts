@@ -77,7 +77,11 @@ export class BrokerLife {
       pipeline: new Pipeline(journal, () => {
         this.#afterCommit();
       }),
-      queues: new QueueStore(new LiveExtents(journal.extentBytes, journal.violated), journal.violated),
+      queues: new QueueStore(
+        new LiveExtents(journal.extentBytes, journal.violated),
+        journal.violated,
+        options.clock,
+      ),
       scheduler,
       timeouts,
       translators: new Map(),

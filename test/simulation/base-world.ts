@@ -47,7 +47,7 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
   readonly seed: number;
   readonly time = new SimulatedTime();
   readonly random: Random;
-  readonly bucket = new SimulatedBucket();
+  readonly bucket = new SimulatedBucket(this.time);
   /** Indexed by partition. */
   readonly journals: readonly StoredJournal[];
   readonly nodeNames = Array.from({ length: NODES }, (_, i) => `n${i}`);

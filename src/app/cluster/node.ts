@@ -27,6 +27,7 @@ export function createNode(
   parts: InstanceParts,
   membership: Membership,
   { events, memory }: { readonly events: MessageEvents; readonly memory: MemoryAccount },
+  mayLead: () => boolean,
 ): ClusterNode {
   const { config, clock, clusterClock = clock, ids } = parts;
   const { checkpointEveryBytes, backlogShare, ...journalSizes } = PARTITION_SIZES;
@@ -47,6 +48,7 @@ export function createNode(
     }),
     clock,
     clusterClock,
+    mayLead,
     monotonicMs: () => performance.now(),
     ids,
     events,

@@ -31,7 +31,9 @@ import type { Config } from '../settings.js';
 import { leaderSources, nodeSources } from './api-sources.js';
 import { clusterLimits } from './cluster-limits.js';
 import { clusterNodes } from './cluster-nodes.js';
+import { withInterimProbes } from './interim-probes.js';
 import { Membership, requirePartitions } from './membership.js';
+import { SelfChecks } from './self-checks.js';
 
 /** How often a starting node checks whether it can go on. */
 const POLL_MS = 20;
@@ -51,6 +53,7 @@ export class ClusterRoot implements Instance, RunningBroker {
   readonly #serving: Serving;
   readonly #election: ControllerElection;
   readonly #membership: Membership;
+  readonly #checks: SelfChecks;
   readonly #life: Lifecycle;
   /** Only with several partitions. */
   #node: ClusterNode | undefined;
@@ -60,17 +63,20 @@ export class ClusterRoot implements Instance, RunningBroker {
   #takingOver = Promise.resolve();
   #stopping: Promise<void> | undefined;
 
-  constructor(parts: InstanceParts) {
-    const { config, clusterClock: clock = parts.clock } = parts;
+  constructor(given: InstanceParts) {
+    const { config, clusterClock: clock = given.clock } = given;
+    const checks = new SelfChecks(given);
+    const parts = { ...given, clock: checks.clock, clusterClock: clock };
     const log = parts.log.child({ component: 'cluster' });
     const serving = new Serving(parts);
     serving.backups.sources = {
       led: () => this.#node?.own.all() ?? (this.#controller === undefined ? [] : [this.#controller]),
       partitionCount: () => this.#node?.partitionCount ?? 1,
     };
-    const election = new ControllerElection({ isGateway: config.nats.gateway });
+    const election = new ControllerElection({ isGateway: config.nats.gateway, mayLead: checks.mayLead });
     const about = (): MemberAbout => ({
       ...election.about(),
+      ...checks.about(),
       ...this.#node?.about(),
       ...this.#aboutEndpoints(),
     });
@@ -81,6 +87,7 @@ export class ClusterRoot implements Instance, RunningBroker {
     this.#log = log;
     this.#serving = serving;
     this.#election = election;
+    this.#checks = checks;
     this.#membership = membership;
     serving.nodes = clusterNodes(membership, election, () => this.#node);
 
@@ -96,6 +103,7 @@ export class ClusterRoot implements Instance, RunningBroker {
         serving.securityStage(),
         serving.spanExportStage(),
         membership.stage(),
+        checks.stage(membership, election, serving),
         this.#partitionsStage(),
         // With several partitions the API starts early, so that probes are answered while the controller replays its journal.
         ...(config.nats.partitions > 1 ? [api, connectors] : [connectors, api]),
@@ -141,7 +149,7 @@ export class ClusterRoot implements Instance, RunningBroker {
       this.#controller === undefined
         ? lost
         : `This node failed to lead the controller partition (partition 0): ${String(error)}`;
-    return Promise.race([lost, this.#takingOver.then(() => lost, failed)]);
+    return Promise.race([lost, this.#checks.failed, this.#takingOver.then(() => lost, failed)]);
   }
 
   address(name: string): Address {
@@ -153,8 +161,16 @@ export class ClusterRoot implements Instance, RunningBroker {
   }
 
   async start(): Promise<RunningBroker> {
+    const starting = this.#life.start();
     try {
-      await this.#life.start();
+      // The standby of a single partition has clients while it is still starting. A library's caller would not start it again.
+      const reason = await (this.#parts.waitsForNats === true
+        ? Promise.race([starting, this.#checks.failed])
+        : starting);
+      if (typeof reason === 'string') {
+        await this.stop(0);
+        throw new BrokerError('unavailable', reason);
+      }
     } catch (error) {
       throw this.#membership.hasJoined ? TakeOverFailed.ifUnavailable(error) : error;
     }
@@ -180,7 +196,9 @@ export class ClusterRoot implements Instance, RunningBroker {
     // Connectors must not be stopped while they are starting.
     if (this.#controller !== undefined) await this.#takingOver.catch(() => undefined);
     if (isServing) await this.#handOverController(graceMs);
-    await this.#life.stop(this.#clientGraceMs(graceMs));
+    const stopped = this.#life.stop(this.#clientGraceMs(graceMs));
+    // A node that will join again stops without grace, which takes seconds if NATS does not answer.
+    await (graceMs === 0 ? withInterimProbes(this.#parts, this.#serving, stopped) : stopped);
   }
 
   /** Does all that is possible while the controller still serves the other nodes, which keeps their pause short. */
@@ -221,7 +239,12 @@ export class ClusterRoot implements Instance, RunningBroker {
       start: async () => {
         const node =
           config.nats.partitions > 1
-            ? (await import('./node.js')).createNode(this.#parts, membership, this.#serving)
+            ? (await import('./node.js')).createNode(
+                this.#parts,
+                membership,
+                this.#serving,
+                this.#checks.mayLead,
+              )
             : undefined;
         this.#node = node;
         if (node !== undefined) this.#serving.serve(node.broker, node.placement);

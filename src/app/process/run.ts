@@ -30,7 +30,7 @@ export interface RunParts {
 }
 
 /**
- * Runs instances until a stop is requested. A node starts again when it is fenced, or when NATS is
+ * Runs instances until a stop is requested. A node starts again when it has `ended`, or when NATS is
  * unavailable as it takes over. Rejects with `StartFailed`, `StoreLost` or the error of a failed stop.
  */
 export async function runUntilStopped(parts: RunParts): Promise<void> {
@@ -45,7 +45,7 @@ export async function runUntilStopped(parts: RunParts): Promise<void> {
       if (reason === undefined || stopAsked()) break;
       // A store on disk has no standby: the other process keeps it.
       if (running.config.store.engine === 'disk') throw new StoreLost(reason);
-      log.warn('This node is no longer the leader and is becoming a standby', { reason });
+      log.warn('This node is closing its connections and will join the cluster again', { reason });
       await instance.stop(0);
       // A stop requested meanwhile applied to the old instance, so do not create a new one.
       if (stopAsked()) break;
@@ -65,7 +65,7 @@ async function started(instance: Instance, { stopAsked, log }: RunParts): Promis
   } catch (error) {
     if (stopAsked()) return undefined;
     if (!(error instanceof TakeOverFailed)) throw new StartFailed(error);
-    log.warn('Failed to take over as leader; returning to standby', { error: error.message });
+    log.warn('This node cannot serve and will join the cluster again', { error: error.message });
     return undefined;
   }
 }

@@ -17,6 +17,8 @@ export interface BalancerParts extends ReplicaParts<OwnPartition> {
   readonly pollMs: number;
   /** Whether this node's catalog is current. Without that, its partitions cannot serve. */
   readonly hasCatalog: () => boolean;
+  /** While this is false, the node hands over its partitions and acquires none. */
+  readonly mayLead?: () => boolean;
 }
 
 /** Which node should lead which partition, for one list of willing nodes. */
@@ -71,6 +73,7 @@ export class Balancer {
 
   /** See `Report.takes`. */
   get takes(): number {
+    if (this.#parts.mayLead?.() === false) return 0;
     return this.#isWilling && this.#pollsWithoutCatalog < CUT_OFF_POLLS ? this.#parts.partitions : 0;
   }
 

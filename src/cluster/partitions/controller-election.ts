@@ -43,6 +43,7 @@ export interface ElectionParts extends Pick<
  */
 export class ControllerElection {
   readonly #isGateway: boolean;
+  readonly #mayLead: () => boolean;
   readonly #leading = deferred<Opened>();
   readonly #failed = deferred<never>();
   readonly #lost = deferred<string>();
@@ -58,7 +59,9 @@ export class ControllerElection {
   /** Since when the partition has been seen without a leader. */
   #leaderlessSince: number | undefined;
 
-  constructor({ isGateway }: { isGateway: boolean }) {
+  /** While `mayLead` is false, the node only follows. It reports itself as a gateway, so that nodes of any release do not wait for it. */
+  constructor({ isGateway, mayLead = () => true }: { isGateway: boolean; mayLead?: () => boolean }) {
+    this.#mayLead = mayLead;
     this.#isGateway = isGateway;
     // Only a node that is still starting listens to these.
     for (const { promise } of [this.#leading, this.#failed]) promise.catch(() => undefined);
@@ -101,7 +104,7 @@ export class ControllerElection {
   about(): MemberAbout {
     const epoch = this.leadership?.epoch ?? 0;
     if (this.leadership?.held === true) return { host: hostname(), role: 'owner', epoch, lag: 0 };
-    const role = this.#isGateway && !this.#isCancelled ? 'gateway' : this.phase;
+    const role = (this.#isGateway || !this.#mayLead()) && !this.#isCancelled ? 'gateway' : this.phase;
     return { host: hostname(), role, epoch, lag: this.#replica?.lag ?? 0 };
   }
 
@@ -162,7 +165,7 @@ export class ControllerElection {
   async #campaign(parts: ElectionParts): Promise<void> {
     const followers = this.#caughtUpFollowers();
     // Leave the leadership to a caught-up follower, or the whole cluster would wait for this node's replay.
-    const mayAcquire = this.#hasCaughtUp || followers.length === 0;
+    const mayAcquire = this.#mayLead() && (this.#hasCaughtUp || followers.length === 0);
     const replica = (this.#replica ??= this.#newReplica(parts, mayAcquire));
     if (mayAcquire && replica.leadership === undefined && (await this.#isNextInLine(parts, followers)))
       await replica.acquire();

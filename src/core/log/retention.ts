@@ -1,3 +1,4 @@
+import { expiryCheckAt, expiryTime } from '../../base/expiry.js';
 import { DeadlineHeap } from '../../base/deadline-heap.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
@@ -112,12 +113,18 @@ export class Retention {
     const { retentionCount, retentionBytes, retentionMs } = settings;
     const hasLimit = retentionCount > 0 || retentionBytes > 0 || retentionMs > 0;
     if (!hasLimit && (pages[0]?.start ?? Infinity) >= log.firstKey) return;
-    const walk = new ExpiryWalk(log, this.#core.clock.now());
+    const walk = new ExpiryWalk(log, expiryTime(this.#core.clock));
     const needed = this.#walk(log, walk);
     countLogDrops(this.#core, log, 'log-retention', () => this.#host.dropBefore(log, walk.key));
     if (needed !== undefined) this.#load(log, needed);
     else if (retentionMs > 0 && (pages.length > 0 || index.first <= log.committed))
-      this.#checks.set(log.id, (pages[0]?.firstStoredAt ?? index.storedAt(index.first)) + retentionMs);
+      this.#checks.set(
+        log.id,
+        expiryCheckAt(
+          this.#core.clock,
+          (pages[0]?.firstStoredAt ?? index.storedAt(index.first)) + retentionMs,
+        ),
+      );
   }
 
   /** Returns the page without which the walk cannot go on. */

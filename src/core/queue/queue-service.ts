@@ -1,3 +1,4 @@
+import { expiryTime } from '../../base/expiry.js';
 import { SystemIds, type IdSource } from '../../base/ids.js';
 import type { DeadlineSource } from '../../base/scheduler.js';
 import { isInternal, type ChannelName } from '../channel-name.js';
@@ -272,7 +273,7 @@ export class QueueService {
 
   async peek(name: ChannelName, max: number, options: PeekOptions = {}): Promise<readonly PeekedMessage[]> {
     const { table } = this.#core.queues;
-    const now = this.#core.clock.now();
+    const now = expiryTime(this.#core.clock);
     const slots: number[] = [];
     let bytesLeft = options.maxBytes ?? Infinity;
     for (const slot of this.#slotsIn(name, options.state)) {

@@ -2,6 +2,7 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
+import { ManualClock } from '../../../src/base/clock.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { startServer, type ServerOptions } from '../../support/broker/server.js';
 import { AdminApi } from '../../support/clients/admin-api.js';
@@ -97,6 +98,21 @@ describe('with the test API', () => {
     await watcher.receive({ payload: 'will' });
     await advance(3600);
     expect((await open(persistent('away'))).connack).toMatchObject({ sessionPresent: false });
+  });
+
+  it('keeps sessions and messages while expiry is suspended', async () => {
+    const clock = new ManualClock();
+    const { open, api } = await start({ clock });
+    const away = await open(persistent('away'));
+    await away.subscribe('data', { qos: 2 });
+    await away.drop();
+    await (
+      await open()
+    ).publish('data', 'kept', { qos: 2, retain: true, properties: { messageExpiryInterval: 300 } });
+    Object.assign(clock, { expirySuspendedAt: clock.now() });
+    clock.advance(7_200_000);
+    expect(await api.names('kind=mqtt-retained')).toEqual(['data']);
+    await (await open(persistent('away'))).receive({ payload: 'kept' });
   });
 
   it('keeps the subscriptions of connected clients in a reset, and restores what is declared', async () => {

@@ -1,11 +1,14 @@
 import { deferred } from '../../../src/base/deferred.js';
 import { SeededIds } from '../../../src/base/ids.js';
+import { ClockGuard } from '../../../src/cluster/clocks/clock-guard.js';
+import { MessageClock } from '../../../src/cluster/clocks/message-clock.js';
 import type { Bus, Coordinator } from '../../../src/cluster/contract.js';
 import { withFeatures } from '../../../src/cluster/features.js';
 import { pause } from '../../../src/cluster/held-calls.js';
 import { openNatsBus } from '../../../src/cluster/nats/bus.js';
 import { ClusterNode } from '../../../src/cluster/node.js';
 import { ControllerElection } from '../../../src/cluster/partitions/controller-election.js';
+import { NodeProblems } from '../../../src/cluster/problems.js';
 import { openBroker, type BrokerOptions, type OpenBroker } from '../../../src/core/broker.js';
 import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
@@ -32,6 +35,8 @@ export class PartitionedProcess extends BaseProcess {
   readonly #stopped: Promise<void>;
   readonly #stopAsked = deferred<undefined>();
   #election: ControllerElection | undefined;
+  #guard: ClockGuard | undefined;
+  readonly #mayLead = (): boolean => this.#guard?.mayLead ?? true;
 
   constructor(world: PartitionedWorld, name: string, faults: ClockFaults) {
     super(world, name, faults);
@@ -79,16 +84,30 @@ export class PartitionedProcess extends BaseProcess {
   async #live(): Promise<void> {
     const { clock, isGateway } = this;
     const log = this.#world.logOf(this.name);
-    const election = new ControllerElection({ isGateway });
+    const guard = this.#world.wrongClock && new ClockGuard(new MessageClock(clock, clock.monotonicMs));
+    this.#guard = guard;
+    const restart = deferred<string>();
+    const election = new ControllerElection({ isGateway, mayLead: this.#mayLead });
     this.#election = election;
     let [coordinator, bus, node]: [Coordinator?, Bus?, ClusterNode?] = [];
     try {
-      coordinator = await this.join(election, () => withFeatures({ ...election.about(), ...node?.about() }));
+      coordinator = await this.join(election, () =>
+        withFeatures({ ...election.about(), ...guard?.about(), ...node?.about() }),
+      );
       bus = await openNatsBus({
         subjects: this.#world.network.connect(this),
         coordinator,
         prefix: 'sim',
         clock,
+        log,
+      });
+      await guard?.start({
+        coordinator,
+        bus,
+        problems: new NodeProblems(),
+        expectsPeers: true,
+        leadsController: () => election.leadership !== undefined,
+        restart: restart.resolve,
         log,
       });
       const joined = this.#newNode(coordinator, bus);
@@ -101,7 +120,7 @@ export class PartitionedProcess extends BaseProcess {
           joined.lead();
         },
       });
-      await this.#serve(node, Promise.race([this.#stopAsked.promise, election.lost]));
+      await this.#serve(node, Promise.race([this.#stopAsked.promise, election.lost, restart.promise]));
     } catch (error) {
       this.rethrowIfBug(error);
     }
@@ -116,6 +135,7 @@ export class PartitionedProcess extends BaseProcess {
     // A journal that does not answer cannot be closed cleanly.
     await node?.close().catch((error: unknown) => this.rethrowIfBug(error));
     this.member = undefined;
+    guard?.stop();
     await election.close();
     await bus?.close();
     await coordinator?.close();
@@ -149,7 +169,8 @@ export class PartitionedProcess extends BaseProcess {
       limitsOf: () => LIMITS,
       largeBytes,
       openBroker: (options) => this.#openWatched(options, node),
-      clock,
+      mayLead: this.#mayLead,
+      clock: this.#guard?.clock ?? clock,
       clusterClock: clock,
       monotonicMs,
       ids: new SeededIds(random.below(2 ** 32)),

@@ -21,6 +21,7 @@ import { mishapsOf } from './mishaps.js';
 import { PartitionedProcess } from './node.js';
 import { Remakes } from './remakes.js';
 import { Traffic } from './traffic.js';
+import { WrongClock } from './wrong-clock.js';
 
 /** How long faults are injected, and the longest pause between two client jobs. */
 const TROUBLE_MS = 3_000;
@@ -41,14 +42,18 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   readonly queues: ChannelName[] = [WORK, DEAD, PLAIN, FIFO, ON_CONTROLLER];
   readonly remakes = new Remakes(this);
   readonly lockedGroups: LockedGroups | undefined;
+  readonly wrongClock: WrongClock | undefined;
   readonly #traffic = new Traffic(this);
   readonly #changes = new Changes(this, this.#traffic);
   /** One bit for each partition that had a leader after the last step. */
   #held = 0;
 
-  constructor(options: BaseWorldOptions & { readonly withLocks?: boolean }) {
+  constructor(
+    options: BaseWorldOptions & { readonly withLocks?: boolean; readonly withWrongClock?: boolean },
+  ) {
     super(options, 3 + (options.seed % 2));
     this.lockedGroups = options.withLocks === true ? new LockedGroups(this) : undefined;
+    this.wrongClock = options.withWrongClock === true ? new WrongClock(this) : undefined;
   }
 
   get members(): readonly Member[] {
@@ -67,6 +72,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
       if (lockedGroups !== undefined) await this.finish(lockedGroups.setUp());
       const disasters = new Disasters(this, mishapsOf(this, this.#changes));
       disasters.begin();
+      this.wrongClock?.begin();
       this.calls.supervise(this.#clients());
       this.calls.supervise(this.remakes.run());
       if (lockedGroups !== undefined) this.calls.supervise(lockedGroups.run());
@@ -74,6 +80,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
       this.isEnding = true;
       this.tell('the faults have ended');
       disasters.end();
+      await this.wrongClock?.end();
       await new Ending(this).run();
       await lockedGroups?.check();
       return this;
@@ -122,7 +129,9 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
    */
   async #setUp(): Promise<void> {
     await this.pass(() => this.members.some(({ answers }) => answers) || this.time.now > SET_UP_MS);
-    await this.finish(this.calls.anyMember().then(({ node }) => node.broker.change(SET_UP)));
+    await this.finish(
+      this.calls.anyMember().then(({ node }) => node.broker.change(this.wrongClock?.setUp ?? SET_UP)),
+    );
   }
 
   /** Jobs do not wait for each other, so a node that hangs delays only its own calls. */

@@ -11,7 +11,7 @@ export const times = { leaseMs: 1000, beatMs: 200 };
 /** Cluster members on a simulated bucket, each with its own clocks. */
 export class Rig {
   readonly time = new SimulatedTime();
-  readonly bucket = new SimulatedBucket();
+  readonly bucket = new SimulatedBucket(this.time);
   /** What any member reports. */
   readonly problems = new NodeProblems();
 

@@ -8,7 +8,7 @@ export type NatsSettings = NonNullable<ConfigOverrides['nats']>;
 /** Starts a node without connectors, by default with one partition and one replica. It is stopped when the test ends. */
 export async function startNatsNode(
   nats: NatsSettings,
-  options: Pick<StartOptions, 'log' | 'limits'> = {},
+  options: Pick<StartOptions, 'log' | 'limits' | 'clock'> = {},
 ): Promise<RunningBroker> {
   const node = await startPolymq({
     config: {

@@ -5,11 +5,12 @@ import type { LeaseBucket } from '../../../src/cluster/nats/bucket.js';
 import type { BucketAccess } from '../../../src/cluster/nats/coordinator.js';
 import type { Reach } from '../../../src/cluster/nats/isolation.js';
 import type { Random } from '../harness/random.js';
-import type { ProcessClock, SimulatedTime } from './time.js';
+import { EPOCH_MS, type ProcessClock, type SimulatedTime } from './time.js';
 
 interface Kept {
   readonly key: string;
   readonly revision: number;
+  readonly storedAt: number;
   /** Undefined if the key was deleted. */
   readonly value: string | undefined;
 }
@@ -23,7 +24,14 @@ export class SimulatedBucket {
   readonly watchers = new Set<(kept: Kept) => void>();
   /** When set, the servers answer pings but no requests to the bucket. */
   hasNoLeader = false;
+  /** How far the servers' clock is ahead of the simulation's time. */
+  wallOffsetMs = 0;
+  readonly #time: SimulatedTime;
   #revision = 0;
+
+  constructor(time: SimulatedTime) {
+    this.#time = time;
+  }
 
   /**
    * Throws JetStream's conflict error if `expected` is not the current revision. 0 means that the key must not exist.
@@ -33,7 +41,12 @@ export class SimulatedBucket {
     const revision = known?.value === undefined ? 0 : known.revision;
     if (expected !== undefined && expected !== revision && expected !== known?.revision)
       throw wrongRevision();
-    const kept = { key, value, revision: ++this.#revision };
+    const kept = {
+      key,
+      value,
+      revision: ++this.#revision,
+      storedAt: EPOCH_MS + this.#time.now + this.wallOffsetMs,
+    };
     this.kept.set(key, kept);
     for (const watcher of [...this.watchers]) watcher(kept);
     return kept.revision;
@@ -158,8 +171,14 @@ export class SimulatedBucketClient implements LeaseBucket {
   }
 }
 
-function entryOf({ key, revision, value }: Kept): KvWatchEntry {
+function entryOf({ key, revision, value, storedAt }: Kept): KvWatchEntry {
   const operation = value === undefined ? 'DEL' : 'PUT';
-  const entry: Partial<KvWatchEntry> = { key, revision, operation, string: () => value ?? '' };
+  const entry: Partial<KvWatchEntry> = {
+    key,
+    revision,
+    operation,
+    created: new Date(storedAt),
+    string: () => value ?? '',
+  };
   return entry as KvWatchEntry;
 }

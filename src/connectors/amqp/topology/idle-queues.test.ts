@@ -61,6 +61,20 @@ describe('queues that expire', () => {
     expect(clock.pending).toBe(0);
   });
 
+  it('stay while expiry is suspended', () => {
+    const clock = new ManualClock();
+    const gone: string[] = [];
+    new IdleQueues({ clock, inUse: () => false, onIdle: (one) => gone.push(one.name) }).add(
+      queue('idle', 1000),
+    );
+    Object.assign(clock, { expirySuspendedAt: clock.now() });
+    clock.advance(600_000);
+    expect(gone).toEqual([]);
+    Object.assign(clock, { expirySuspendedAt: undefined });
+    clock.advance(60_000);
+    expect(gone).toEqual(['idle']);
+  });
+
   it('restart their idle time when it is changed', () => {
     const clock = new ManualClock();
     const gone: string[] = [];

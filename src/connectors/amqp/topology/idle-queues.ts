@@ -1,3 +1,4 @@
+import { expiryCheckAt } from '../../../base/expiry.js';
 import { afterJump, type Clock } from '../../../base/clock.js';
 import { Scheduler, Timeouts } from '../../../base/scheduler.js';
 import type { Broker } from '../../../core/broker-api.js';
@@ -98,7 +99,7 @@ export class IdleQueues {
     // A consumer that is present during a jump of the clock counts as present until the end of the
     // jump.
     if (used) queue.usedAt = afterJump(this.#options.clock);
-    const due = queue.usedAt + expiresMs;
+    const due = expiryCheckAt(this.#options.clock, queue.usedAt + expiresMs);
     if (due > this.#options.clock.now()) this.#scheduleCheck(queue, expiresMs, due);
     else this.#options.onIdle(queue);
   }

@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../base/expiry.js';
 import { inSlices } from '../../../base/slices.js';
 import { GCP_LIMITS } from '../config.js';
 import type { TopicInfo } from '../registry/records.js';
@@ -15,7 +16,7 @@ export function dropAckedMessages(services: Services): Promise<void> {
     const log = topicChannel(topic.id);
     if (placement?.isHere({ log }) === false || (catalog.broker.logStats(log)?.events ?? 0) === 0) return;
     if (snapshots.mayNeedLogOf(topic)) return;
-    ownBrokerOf(catalog).trimConsumed(log, clock.now() - replayWindowMs(services, topic));
+    ownBrokerOf(catalog).trimConsumed(log, expiryTime(clock) - replayWindowMs(services, topic));
   });
 }
 

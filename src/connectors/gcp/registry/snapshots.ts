@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../base/expiry.js';
 import type { Clock } from '../../../base/clock.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change, RegistryEntry, RegistryIndex } from '../../../core/registry/types.js';
@@ -79,7 +80,7 @@ export class Snapshots {
   }
 
   *#unexpired(entries: Iterable<RegistryEntry>): Generator<SnapshotInfo> {
-    const now = this.#clock.now();
+    const now = expiryTime(this.#clock);
     for (const entry of entries) {
       const info = snapshotInfo(entry);
       if (expiresAt(info) > now) yield info;
@@ -97,7 +98,7 @@ export class Snapshots {
   find(id: string): SnapshotInfo | undefined {
     const entry = this.#broker.registry.get(SNAPSHOT_KIND, id);
     const info = entry === undefined ? undefined : snapshotInfo(entry);
-    return info !== undefined && expiresAt(info) > this.#clock.now() ? info : undefined;
+    return info !== undefined && expiresAt(info) > expiryTime(this.#clock) ? info : undefined;
   }
 
   /** The snapshot a full name stands for; throws `invalid-argument` or `not-found`. */
@@ -172,7 +173,7 @@ export class Snapshots {
 
   /** Removes the expired snapshots. */
   async sweep(): Promise<void> {
-    const now = this.#clock.now();
+    const now = expiryTime(this.#clock);
     for (const info of this.#all()) {
       if (expiresAt(info) <= now) await this.#broker.change(this.deletion(info));
     }

@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../base/expiry.js';
 import type { Change } from '../../../core/registry/types.js';
 import { GCP_LIMITS } from '../config.js';
 import { durationMs } from '../requests/durations.js';
@@ -69,7 +70,10 @@ export class Expiration {
       if (ttl === undefined || placement?.isHere(subscriptionTarget(info.id)) === false) continue;
       const noted = this.#noted(info);
       const used = Math.max(noted, isPush(info.resource) ? now : subscriptions.usedAt(info.id, now));
-      if (now - Math.max(used, this.#renewedAt, this.#unseenUse(info, now)) > durationMs(ttl)) {
+      if (
+        expiryTime(clock, now) - Math.max(used, this.#renewedAt, this.#unseenUse(info, now)) >
+        durationMs(ttl)
+      ) {
         await broker.change(removalOf(broker, info));
         log.info('Deleted a Pub/Sub subscription that expired through inactivity', { subscription: info.id });
       } else if (used - noted >= NOTE_EVERY_MS) notes.push(note(info, used));

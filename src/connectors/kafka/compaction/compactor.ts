@@ -128,6 +128,8 @@ export class Compactor {
       const isSame = topic?.id === id && this.#rulesOf(topic) === rules;
       return isSame && !this.#isStopped && placement?.isHere({ log: channel }) !== false;
     };
+    // Age decides which records and tombstones a pass removes.
+    if (clock.expirySuspendedAt !== undefined) return;
     if (clock.now() < entry.pausedUntil || !mayGoOn()) return;
     try {
       await entry.partition.compactIfDue(rules, () => {

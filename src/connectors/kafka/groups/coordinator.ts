@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../base/expiry.js';
 import { periodOf, type Timer } from '../../../base/clock.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -291,7 +292,7 @@ export class GroupCoordinator {
 
   /** An offset expires when both its commit and its group's last member are older than the retention. */
   #expire(batch: Batch): void {
-    const now = this.context.clock.now();
+    const now = expiryTime(this.context.clock);
     const oldest = now - this.context.config.offsetsRetentionMs;
     for (const [id, { isUnused, record }] of this.#groups) {
       if (!isUnused || this.#committing.has(id) || this.pendingOffsets(id).length > 0) continue;

@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../base/expiry.js';
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -257,7 +258,7 @@ export class TransactionCoordinator {
   }
 
   async #expireIds(): Promise<void> {
-    const oldest = this.clock.now() - this.config.transactionalIdExpirationMs;
+    const oldest = expiryTime(this.clock) - this.config.transactionalIdExpirationMs;
     const isExpired = (one: Transaction | undefined): boolean =>
       one !== undefined && !isActive(one) && one.updatedAt <= oldest;
     const expired = this.#registry

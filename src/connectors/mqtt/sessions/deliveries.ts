@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../base/expiry.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import type { Drop } from '../../../core/drop-reasons.js';
 import { NumberMap } from '../../../base/number-map.js';
@@ -250,7 +251,12 @@ export class Deliveries {
     const { subscription, share } = source.options;
     const isOwn = subscription === undefined;
     const now = this.#parts.context.clock.now();
-    if (isOwn && qos === 2 && !delivery.redelivered && isExpired(copy, now)) {
+    if (
+      isOwn &&
+      qos === 2 &&
+      !delivery.redelivered &&
+      isExpired(copy, expiryTime(this.#parts.context.clock, now))
+    ) {
       this.#drop(pending, { dropReason: 'expired', reason: 'its Message Expiry Interval has passed' });
       return;
     }

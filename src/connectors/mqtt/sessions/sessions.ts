@@ -1,3 +1,4 @@
+import { expiryCheckAt } from '../../../base/expiry.js';
 import { BrokerError } from '../../../core/errors.js';
 import { NEVER } from '../config.js';
 import type { Parts } from '../parts.js';
@@ -228,8 +229,10 @@ export class Sessions {
   #runDue(session: Session): number {
     const { disconnectedAt, expirySeconds, will } = session;
     if (session.isEnded || session.link !== undefined || disconnectedAt === undefined) return Infinity;
-    const now = this.#parts.context.clock.now();
-    const endsAt = expirySeconds === NEVER ? Infinity : disconnectedAt + expirySeconds * 1000;
+    const { clock } = this.#parts.context;
+    const now = clock.now();
+    const endsAt =
+      expirySeconds === NEVER ? Infinity : expiryCheckAt(clock, disconnectedAt + expirySeconds * 1000);
     const willAt = will === undefined ? Infinity : disconnectedAt + will.note.delaySeconds * 1000;
     if (endsAt <= now) {
       this.#parts.counters.expired_sessions_total++;

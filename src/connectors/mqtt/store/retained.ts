@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../base/expiry.js';
 import { periodOf, type Clock, type Timer } from '../../../base/clock.js';
 import type { Holding, MemoryAccount, StoredState } from '../../../base/memory/account.js';
 import { SortedKeys } from '../../../base/sorted-keys.js';
@@ -62,7 +63,9 @@ export class Retained implements StoredState {
 
   get(topic: string): RetainedMessage | undefined {
     const retained = this.#messages.get(topic);
-    return retained !== undefined && isExpired(retained.message, this.#clock.now()) ? undefined : retained;
+    return retained !== undefined && isExpired(retained.message, expiryTime(this.#clock))
+      ? undefined
+      : retained;
   }
 
   /** In code unit order. */
@@ -147,7 +150,7 @@ export class Retained implements StoredState {
   #sweepLater(): void {
     this.#sweep ??= this.#clock.after(periodOf(this.#clock, SWEEP_MS), () => {
       this.#sweep = undefined;
-      const now = this.#clock.now();
+      const now = expiryTime(this.#clock);
       const messages: OutgoingMessage[] = [];
       for (const [topic, { message }] of this.#messages) {
         if (isExpired(message, now)) {

@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../base/expiry.js';
 import { periodOf, type Timer } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { RegistryIndex } from '../../../core/registry/types.js';
@@ -181,7 +182,7 @@ export class Usage {
 
   #isIdle(entity: Entity): boolean {
     const { ownBroker, clock } = this.#context;
-    const since = clock.now() - idleMsOf(entity);
+    const since = expiryTime(clock) - idleMsOf(entity);
     const wasUsed = (one: Entity): boolean =>
       Math.max(
         one.updatedAt,

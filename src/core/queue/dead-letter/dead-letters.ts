@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../base/expiry.js';
 import { Slice } from '../../../base/slices.js';
 import { countDrops, reportDrop } from '../reports/drops.js';
 import { afterJump } from '../../../base/clock.js';
@@ -87,13 +88,16 @@ export class DeadLetters {
 
   pastLife(slot: number, now: number): boolean {
     const expiresAt = this.#core.queues.table.extras.get(slot)?.expiresAt ?? 0;
-    return expiresAt > 0 && expiresAt <= now;
+    return expiresAt > 0 && expiresAt <= expiryTime(this.#core.clock, now);
   }
 
   /** Whether the message is older than the queue's retention period. */
   pastRetention(groupedQueue: GroupedQueue, slot: number, now: number): boolean {
     const { retentionMs } = groupedQueue.settings;
-    return retentionMs > 0 && this.#core.queues.table.enqueuedAt(slot) + retentionMs <= now;
+    return (
+      retentionMs > 0 &&
+      this.#core.queues.table.enqueuedAt(slot) + retentionMs <= expiryTime(this.#core.clock, now)
+    );
   }
 
   /** Removes a message past its TTL or retention, else returns false. `later` collects pending disk reads. */

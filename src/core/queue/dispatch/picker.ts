@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../base/expiry.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import type { ReceiveRequest } from '../../queue-types.js';
@@ -137,7 +138,7 @@ export class Picker {
       if (slot < 0) return -1;
       if (table.sequence(slot) > (queue.leased?.[0] ?? Infinity) && queue.lock === undefined) return -1;
       if (table.extras.size > 0 || retentionMs > 0) {
-        const now = this.#core.clock.now();
+        const now = expiryTime(this.#core.clock);
         const expiresAt = table.extras.get(slot)?.expiresAt ?? 0;
         if (expiresAt > 0 && expiresAt <= now && !store.landed.has(slot)) {
           void this.#deadLetters.moveToDeadLetter(queue, slot, 'expired');

@@ -1,3 +1,4 @@
+import { expiryCheckAt, expiryTime } from '../../../base/expiry.js';
 import type { CoreContext } from '../../core-context.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import { takeDue } from './due-slots.js';
@@ -47,7 +48,7 @@ export class Sweeper {
       for (const list of member.lists) {
         for (let slot = list.head; slot >= 0; slot = list.head) {
           const enqueuedAt = store.table.enqueuedAt(slot);
-          if (enqueuedAt + retentionMs > now) {
+          if (enqueuedAt + retentionMs > expiryTime(this.#core.clock, now)) {
             oldest = Math.min(oldest, enqueuedAt);
             break;
           }
@@ -94,8 +95,9 @@ export class Sweeper {
     } else if (state === State.ready) {
       // It became ready in this tick. Waiting consumers get it first, and the dispatcher expires it.
       if (store.landed.has(slot)) return;
-      // If it has not expired, the settings have changed since its deadline was set.
-      if (!this.#deadLetters.endLife(queue, slot, { now })) store.armLife(queue.groupedQueue, slot);
+      // If it has not expired, the settings have changed since its deadline was set, or expiry is suspended.
+      if (!this.#deadLetters.endLife(queue, slot, { now }))
+        store.armLife(queue.groupedQueue, slot, expiryCheckAt(this.#core.clock, 0));
     } else if (state === State.inFlight) {
       const slots = expired.get(queue.groupedQueue);
       if (slots === undefined) expired.set(queue.groupedQueue, [slot]);

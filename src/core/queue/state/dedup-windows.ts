@@ -1,3 +1,4 @@
+import type { Clock } from '../../../base/clock.js';
 import { DeadlineHeap } from '../../../base/deadline-heap.js';
 import { LinkedMap } from '../../../base/linked-map.js';
 import type { DeadlineSource } from '../../../base/scheduler.js';
@@ -19,12 +20,17 @@ export class DedupWindows {
   forgotten = 0;
   /** By queue id: when the queue's window is swept next. */
   readonly #ends = new DeadlineHeap();
+  readonly #clock: Clock | undefined;
+
+  constructor(clock?: Clock) {
+    this.#clock = clock;
+  }
 
   /** The first send with this id, while its window lasts. */
   recall(groupedQueue: GroupedQueue, dedupId: string | undefined, now: number): DedupEntry | undefined {
     if (dedupId === undefined || groupedQueue.settings.dedupWindowMs === 0) return undefined;
     const known = groupedQueue.dedup.get(dedupId);
-    return known === undefined || known.at + groupedQueue.settings.dedupWindowMs <= now ? undefined : known;
+    return known === undefined || this.#endOf(groupedQueue, known) <= now ? undefined : known;
   }
 
   /** Adds an accepted id and removes ids that have expired. */
@@ -67,11 +73,19 @@ export class DedupWindows {
         this.#expire(groupedQueue, now);
         const { oldest } = groupedQueue.dedup;
         if (oldest === undefined) continue;
-        const expiresAt = oldest[1].at + groupedQueue.settings.dedupWindowMs;
+        const expiresAt = this.#endOf(groupedQueue, oldest[1]);
         ends.set(id, expiresAt <= now ? now + 1 : Math.max(expiresAt, now + SWEEP_EVERY_MS));
       }
     };
     return { deadlines: ends, run };
+  }
+
+  /**
+   * While expiry is suspended, an id lasts until this node has itself seen a whole window pass. Keeping it for longer would drop new
+   * messages that reuse it.
+   */
+  #endOf({ settings }: GroupedQueue, { at }: DedupEntry): number {
+    return Math.max(at, this.#clock?.expirySuspendedAt ?? at) + settings.dedupWindowMs;
   }
 
   #delete(groupedQueue: GroupedQueue, dedupId: string): void {
@@ -79,10 +93,9 @@ export class DedupWindows {
   }
 
   #expire(groupedQueue: GroupedQueue, now: number): void {
-    const cutoff = now - groupedQueue.settings.dedupWindowMs;
     for (let left = EXPIRED_PER_STEP_MAX; left > 0; left--) {
       const { oldest } = groupedQueue.dedup;
-      if (oldest === undefined || oldest[1].at > cutoff) return;
+      if (oldest === undefined || this.#endOf(groupedQueue, oldest[1]) > now) return;
       this.#delete(groupedQueue, oldest[0]);
     }
   }

@@ -1,3 +1,4 @@
+import type { Clock } from '../../../base/clock.js';
 import { DeadlineHeap } from '../../../base/deadline-heap.js';
 import { NumberMap } from '../../../base/number-map.js';
 import type { ChannelName } from '../../channel-name.js';
@@ -38,7 +39,7 @@ export class QueueStore {
   readonly deadlines = new DeadlineHeap();
   /** By queue id: when to check the queue's retention next. */
   readonly retention = new DeadlineHeap();
-  readonly dedupIds = new DedupWindows();
+  readonly dedupIds: DedupWindows;
   readonly heldDeadLetters = new HeldDeadLetters();
   readonly directory = new Directory();
   readonly byId = this.directory.byId;
@@ -64,7 +65,8 @@ export class QueueStore {
   /** Messages and events that were set aside because their stored bytes are damaged. */
   damaged = 0;
 
-  constructor(live: LiveExtents, violated?: OnViolation) {
+  constructor(live: LiveExtents, violated?: OnViolation, clock?: Clock) {
+    this.dedupIds = new DedupWindows(clock);
     this.table = new MessageTable(violated);
     this.live = live;
     this.groupStates = new GroupStates(this);
@@ -321,7 +323,7 @@ export class QueueStore {
    * Sets the expiry deadline of a ready message. The retention sweep checks only the heads of the lists, so a
    * requeued or delayed message, which may stand behind younger ones, gets its own retention deadline.
    */
-  armLife(groupedQueue: GroupedQueue, slot: number): void {
+  armLife(groupedQueue: GroupedQueue, slot: number, notBefore = 0): void {
     const { table } = this;
     const extras = table.extras.size > 0 ? table.extras.get(slot) : undefined;
     let endsAt = extras?.expiresAt ?? 0;
@@ -330,7 +332,7 @@ export class QueueStore {
       const keptUntil = table.enqueuedAt(slot) + retentionMs;
       if (endsAt === 0 || keptUntil < endsAt) endsAt = keptUntil;
     }
-    if (endsAt > 0) this.deadlines.set(slot, endsAt);
+    if (endsAt > 0) this.deadlines.set(slot, Math.max(endsAt, notBefore));
   }
 
   /** Whether the message was dispatched before, including uncounted deliveries. */

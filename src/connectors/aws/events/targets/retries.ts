@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../../base/expiry.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { RetryDecision } from '../../../kit/delivery/outcome.js';
@@ -27,7 +28,7 @@ export function decide(job: Job, failure: Failure, counters: TargetCounters): Re
     return giveUp(job, failure, counters, 'MaximumRetryAttempts');
   const backoffMs = Math.min(1000 * 2 ** (delivery.receiveCount - 1), DELAY_MS_MAX);
   const delayMs = Math.max(backoffMs, failure.retryAfterMs ?? 0);
-  if (services.clock.now() + delayMs - delivery.enqueuedAt > MaximumEventAgeInSeconds * 1000)
+  if (expiryTime(services.clock) + delayMs - delivery.enqueuedAt > MaximumEventAgeInSeconds * 1000)
     return giveUp(job, failure, counters, 'MaximumEventAgeInSeconds');
   counters.retries++;
   return { kind: 'retry', delayMs };

@@ -1,3 +1,4 @@
+import { expiryTime } from '../../../../base/expiry.js';
 import type { Broker } from '../../../../core/broker-api.js';
 import type { Change } from '../../../../core/registry/types.js';
 import type { IdSource } from '../../../../base/ids.js';
@@ -91,7 +92,7 @@ export class TokenSweeper {
   }
 
   async #removeOld(): Promise<void> {
-    const now = this.#clock.now();
+    const now = expiryTime(this.#clock);
     for (const { key, value } of this.#broker.registry.list<TokenRecord>(TOKEN_KIND)) {
       if (value.createdAt + TOKEN_LIFE_MS > now) continue;
       const changes: Change[] = [{ do: 'remove', kind: TOKEN_KIND, key }];

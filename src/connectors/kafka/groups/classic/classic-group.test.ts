@@ -287,6 +287,16 @@ describe('a classic group', () => {
     expect([world.storedKinds(), await world.groups.list(undefined)]).toEqual([[], []]);
   });
 
+  it('keeps its offsets while expiry is suspended', async () => {
+    const { world, a, b } = await pair();
+    await world.commit(1, a.claim);
+    await world.groups.leave({ groupId: 'g', members: [a.claim, b.claim] });
+    const { clock } = world.coordinator.context;
+    Object.assign(clock, { expirySuspendedAt: clock.now() });
+    await world.jump(8 * DAY_MS);
+    expect(world.offsets()).toEqual([1]);
+  });
+
   it('keeps only connected members through a reset', async () => {
     const { world, a, b } = await pair();
     await world.commit(1, a.claim);

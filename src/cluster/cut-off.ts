@@ -1,0 +1,33 @@
+import type { Clock, Timer } from '../base/clock.js';
+import type { Coordinator } from './contract.js';
+
+/** NATS needs up to ten seconds for an election, and the node must have had time to try another server. */
+const CUT_OFF_MS_MIN = 15_000;
+const CUT_OFF_LEASES = 7.5;
+const POLL_MS = 1_000;
+
+interface CutOffParts {
+  readonly coordinator: Pick<Coordinator, 'hasLease'>;
+  readonly leaseMs: number;
+  readonly clock: Clock;
+}
+
+/**
+ * Calls `cutOff` once, when this node has had no node lease for longer than an election explains. It counts polls and reads no clock, so
+ * that neither a frozen process nor a clock that jumps looks like a lost NATS.
+ */
+export function watchForCutOff(
+  { coordinator, leaseMs, clock }: CutOffParts,
+  cutOff: (reason: string) => void,
+): Timer {
+  const limitMs = Math.max(CUT_OFF_MS_MIN, leaseMs * CUT_OFF_LEASES);
+  let expiredMs = 0;
+  const poll = (): void => {
+    expiredMs = coordinator.hasLease === false ? expiredMs + POLL_MS : 0;
+    // The last renewal was one lease before it expired.
+    if (leaseMs + expiredMs < limitMs) timer = clock.after(POLL_MS, poll);
+    else cutOff(`This node could not write to NATS for ${Math.round(limitMs / 1000)} s`);
+  };
+  let timer = clock.after(POLL_MS, poll);
+  return { cancel: () => timer.cancel() };
+}

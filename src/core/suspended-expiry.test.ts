@@ -1,0 +1,83 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { ManualClock } from '../base/clock.js';
+import { silentLog } from '../base/log.js';
+import { MemoryJournal } from '../journal/memory/index.js';
+import { openBroker } from './broker.js';
+import { channelName } from './channel-name.js';
+import type { Change } from './registry/types.js';
+
+const channel = channelName('orders');
+const MINUTE = 60_000;
+
+class SuspendableClock extends ManualClock {
+  expirySuspendedAt: number | undefined;
+}
+
+/** Stores one message, and opens the store again under a clock that is an hour ahead and unconfirmed. */
+async function reopened(create: Change) {
+  const journal = new MemoryJournal();
+  const clock = new SuspendableClock();
+  const first = await openBroker({ journal, clock, log: silentLog });
+  await first.change([create]);
+  const messages = [{ channel, body: Buffer.from('x'), dedupId: 'a' }];
+  await (create.do === 'create-log' ? first.append(messages) : first.send(messages));
+  await first.close();
+  clock.advance(60 * MINUTE);
+  clock.expirySuspendedAt = clock.now();
+  const broker = await openBroker({
+    journal: new MemoryJournal({ image: journal.image() }),
+    clock,
+    log: silentLog,
+  });
+  onTestFinished(() => broker.close());
+  const resume = (): void => {
+    clock.expirySuspendedAt = undefined;
+    clock.advance(MINUTE);
+  };
+  return { broker, clock, resume };
+}
+
+describe('while expiry is suspended', () => {
+  it.each(['messageTtlMs', 'retentionMs'])(
+    'a message outlives %s, and its lease still ends',
+    async (limit) => {
+      const { broker, clock, resume } = await reopened({
+        do: 'create-queue',
+        channel,
+        settings: { [limit]: MINUTE },
+      });
+      clock.advance(MINUTE);
+      expect(await broker.peek(channel, 1)).toHaveLength(1);
+      const dispatchMode = { kind: 'lease', leaseMs: 1_000 } as const;
+      expect(await broker.receive({ channel, max: 1, waitMs: 0, dispatchMode })).toHaveLength(1);
+      clock.advance(10 * MINUTE);
+      expect(broker.queueStats(channel)?.ready).toBe(1);
+      resume();
+      expect(broker.queueStats(channel)?.ready).toBe(0);
+    },
+  );
+
+  it('a log keeps its old events', async () => {
+    const { broker, clock, resume } = await reopened({
+      do: 'create-log',
+      channel,
+      settings: { retentionMs: MINUTE },
+    });
+    clock.advance(10 * MINUTE);
+    expect(broker.logStats(channel)?.events).toBe(1);
+    resume();
+    expect(broker.logStats(channel)?.events).toBe(0);
+  });
+
+  it('a deduplication id lasts for one more window', async () => {
+    const { broker, clock } = await reopened({
+      do: 'create-queue',
+      channel,
+      settings: { dedupWindowMs: MINUTE },
+    });
+    clock.advance(MINUTE - 1);
+    expect(broker.remembers(channel, 'a')).toBe(true);
+    clock.advance(1);
+    expect(broker.remembers(channel, 'a')).toBe(false);
+  });
+});
