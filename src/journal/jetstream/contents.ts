@@ -1,11 +1,13 @@
 // Examines and repairs a partition's two streams from outside, while no journal is open on them. See docs/adr/0072.
 import type { Clock } from '../../base/clock.js';
+import { BrokerError } from '../../core/errors.js';
 import type { Head } from './checkpoints.js';
 import { GroupKind, readGroup } from './group.js';
 import type { JournalIdentity } from './identity.js';
 import type { JournalNames } from './names.js';
 import { readRange } from './range.js';
 import type { FencedStream, StoredMessage } from './stream.js';
+import { firstFrom, lastOnAnyReplica } from './survey.js';
 
 interface JournalStreams {
   readonly stream: FencedStream;
@@ -31,11 +33,17 @@ export interface JournalContents {
   readonly leaderEpoch: number;
 }
 
+/** Whom a read asks. The leaders of the streams are cheap to ask, but one with a damaged replica shows too little. */
+export type Asked = 'leaders' | 'replicas';
+
 /** Writes nothing, and may run beside a leader. */
-export async function readContents({ stream, checkpoints, names }: JournalStreams): Promise<JournalContents> {
+export async function readContents(
+  { stream, checkpoints, names }: JournalStreams,
+  asked: Asked,
+): Promise<JournalContents> {
   // In this order, the journal is never older than its checkpoints.
-  const { last: lastHead, ...ofCheckpoints } = await readEnd(checkpoints, names.head);
-  const { last: lastRecord, ...ofJournal } = await readEnd(stream, names.fencingRecord);
+  const { last: lastHead, ...ofCheckpoints } = await readEnd(checkpoints, names.head, asked);
+  const { last: lastRecord, ...ofJournal } = await readEnd(stream, names.fencingRecord, asked);
   const head = headOf(lastHead);
   const header = lastRecord && readGroup(lastRecord.payload);
   const record = header?.kind === GroupKind.fencingRecord ? header : undefined;
@@ -51,9 +59,23 @@ export async function readContents({ stream, checkpoints, names }: JournalStream
 async function readEnd(
   stream: FencedStream,
   subject: string,
+  asked: Asked,
 ): Promise<Omit<StreamContents, 'cluster'> & { readonly last: StoredMessage | undefined }> {
-  const [last, lastSeq] = await Promise.all([stream.last(subject), stream.lastSeq()]);
-  const isEmpty = last === undefined && (lastSeq === 0 || (await stream.next(1)) === undefined);
+  const [shown, shownSeq] = await Promise.all([stream.last(subject), stream.lastSeq()]);
+  if (asked === 'leaders' && (shown !== undefined || shownSeq === 0))
+    return { last: shown, lastSeq: shownSeq, isEmpty: shown === undefined };
+  const [last, later] = await Promise.all([
+    lastOnAnyReplica(stream, subject, shown),
+    firstFrom(stream, shownSeq + 1),
+  ]);
+  const lastSeq = later === undefined ? shownSeq : await stream.lastSeq();
+  // This is no loss, but that server would give out sequences that are taken.
+  if (later !== undefined && lastSeq < later.seq)
+    throw new BrokerError(
+      'unavailable',
+      `The NATS server that leads the stream of ${subject} is missing messages that other replicas have. If this lasts, stop that server`,
+    );
+  const isEmpty = last === undefined && (lastSeq === 0 || (await firstFrom(stream, 1)) === undefined);
   return { last, lastSeq, isEmpty };
 }
 
@@ -87,14 +109,15 @@ async function usableCheckpoints(
   { stream, checkpoints, names }: JournalStreams,
   clock: Clock,
 ): Promise<Head['known'] | undefined> {
-  const { lastSeq: to, isEmpty } = await readEnd(stream, names.fencingRecord);
+  const { lastSeq: to, isEmpty } = await readEnd(stream, names.fencingRecord, 'replicas');
   if (isEmpty) return undefined;
   const isCompleteFrom = async (from: number): Promise<boolean> => {
     let count = 0;
     await readRange({ stream, clock }, { from, to }, () => void count++);
     return count === to + 1 - from;
   };
-  for (const manifest of headOf(await checkpoints.last(names.head)).known.toReversed())
+  const { last: lastHead } = await readEnd(checkpoints, names.head, 'replicas');
+  for (const manifest of headOf(lastHead).known.toReversed())
     if (await isCompleteFrom(manifest.replay.seq)) return [manifest];
   return (await isCompleteFrom(1)) ? [] : undefined;
 }

@@ -89,7 +89,7 @@ export class DamageWatch {
       log?.info('The replicas of a NATS stream agree again on a message', { stream: name, seq });
       return;
     }
-    const message = `The NATS server ${server} has lost messages of stream ${name}, which the other replicas still have. While the other servers are running, stop it, empty its store_dir and start it again`;
+    const message = `The NATS server ${server} has lost messages of stream ${name}, which the other replicas still have. Before you restart any other server, stop this one, empty its store_dir and start it again`;
     problems?.set(subject, { code: 'replica-damaged', message });
     log?.warn(message, { server, stream: name, seq });
   }

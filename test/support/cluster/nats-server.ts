@@ -42,9 +42,11 @@ export interface NatsServers {
   readonly url: string;
   /** Names of the servers: `n0`, `n1`, `n2`. */
   readonly names: readonly string[];
+  /** A server's `store_dir`. */
+  storeDir(index: number): string;
   signal(index: number, signal: NodeJS.Signals): void;
-  /** Kills a server with SIGKILL and waits for it to exit. */
-  kill(index: number): Promise<void>;
+  /** Kills a server, by default with SIGKILL, and waits for it to exit. */
+  kill(index: number, signal?: NodeJS.Signals): Promise<void>;
   /** Restarts a killed server with the same port and data folder. */
   restart(index: number): Promise<void>;
   stop(): Promise<void>;
@@ -90,12 +92,12 @@ export async function startNats(options: NatsOptions = {}): Promise<NatsServers>
     writeFileSync(configFile, lines.join('\n'));
     return { name, port: ports[i] as number, program, configFile, process: undefined, output: '' };
   });
-  const kill = async (index: number): Promise<void> => {
+  const kill = async (index: number, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> => {
     const child = nodes[index]?.process;
     if (child === undefined) return;
     (nodes[index] as Node).process = undefined;
     const ended = new Promise((resolve) => child.once('close', resolve));
-    child.kill('SIGKILL');
+    child.kill(signal);
     await ended;
   };
   const stop = async (): Promise<void> => {
@@ -113,6 +115,7 @@ export async function startNats(options: NatsOptions = {}): Promise<NatsServers>
   return {
     url,
     names: nodes.map((node) => node.name),
+    storeDir: (index) => join(folder.path, `n${index}`),
     signal: (index, signal) => void nodes[index]?.process?.kill(signal),
     kill,
     restart: async (index) => {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/clock.js';
 import { pause } from '../../../cluster/held-calls.js';
 import { BrokerError } from '../../../core/errors.js';
-import { readContents, type JournalContents } from '../../../journal/jetstream/contents.js';
+import { readContents, type Asked, type JournalContents } from '../../../journal/jetstream/contents.js';
 import type { JournalIdentity } from '../../../journal/jetstream/identity.js';
 import { isStreamMissing, journalNames, partitionCount } from '../../../journal/jetstream/index.js';
 import type { ClusterStreams, Streams } from '../streams.js';
@@ -64,6 +64,7 @@ export class Inventory {
     const known = await records.cluster.read();
     this.#journals = partitionCount(name, await streams.names());
     this.#record = known ?? (await this.#rebuild());
+    await Promise.all(upTo(this.#journals).map((partition) => this.#restoreEpoch(partition)));
   }
 
   /** Begins a new cluster in the place of one whose journals were all deleted. */
@@ -87,10 +88,10 @@ export class Inventory {
 
   /** Checks a partition's streams without writing to them. Rejects with `unavailable` if NATS cannot say. */
   async inspect(partition: number): Promise<Inspection> {
-    let inspection = await this.#inspect(partition);
+    let inspection = await this.#inspect(partition, 'leaders');
     for (let i = 0; i < CONFIRMATIONS && inspection.finding !== undefined; i++) {
       await pause(this.#parts.clock, CONFIRMATION_MS);
-      inspection = await this.#inspect(partition);
+      inspection = await this.#inspect(partition, 'replicas');
     }
     return inspection;
   }
@@ -128,11 +129,11 @@ export class Inventory {
       : { cluster, generation: 0, generationMin: 0, journal: 0, checkpoints: 0 };
   }
 
-  async #inspect(partition: number): Promise<Inspection> {
+  async #inspect(partition: number, asked: Asked): Promise<Inspection> {
     const names = journalNames(this.#parts.name, partition);
     // The record comes first, because a leader may raise it at any time.
     const record = await this.recordOf(partition);
-    const read = await this.#read(partition);
+    const read = await this.#read(partition, asked);
     if (read === undefined) {
       const existing = await this.#parts.streams.names();
       const missing = [names.stream, names.checkpoints].filter((name) => !existing.includes(name));
@@ -147,11 +148,14 @@ export class Inventory {
   }
 
   /** Undefined if a stream is missing. */
-  async #read(partition: number): Promise<{ streams: Streams; contents: JournalContents } | undefined> {
+  async #read(
+    partition: number,
+    asked: Asked,
+  ): Promise<{ streams: Streams; contents: JournalContents } | undefined> {
     try {
       const streams = this.#streams.get(partition) ?? (await this.#parts.streams.open(partition));
       this.#streams.set(partition, streams);
-      return { streams, contents: await readContents(streams) };
+      return { streams, contents: await readContents(streams, asked) };
     } catch (error) {
       if (!isStreamMissing(error)) throw error;
       this.#streams.delete(partition);
@@ -159,10 +163,20 @@ export class Inventory {
     }
   }
 
+  /** A journal refuses a leader whose epoch is lower than that of its last one, so a leadership that the bucket has lost gets that epoch. */
+  async #restoreEpoch(partition: number): Promise<void> {
+    const leadership = this.#parts.records.leadership(partition);
+    if ((await leadership.read()) !== undefined) return;
+    const epoch = (await this.#read(partition, 'replicas'))?.contents.leaderEpoch ?? 0;
+    if (epoch > 0) await leadership.update((known) => (known === undefined ? { term: 0, epoch } : undefined));
+  }
+
   /** For a new cluster, one from a release without an inventory, and one whose bucket was lost. */
   async #rebuild(): Promise<ClusterRecord> {
     const { records, nodeId } = this.#parts;
-    const all = await Promise.all(upTo(this.#journals).map(async (one) => (await this.#read(one))?.contents));
+    const all = await Promise.all(
+      upTo(this.#journals).map(async (one) => (await this.#read(one, 'leaders'))?.contents),
+    );
     const identities = all.flatMap((contents) => contents?.identity ?? []);
     const votes = ({ cluster }: JournalIdentity): number =>
       identities.filter((one) => one.cluster === cluster).length;
@@ -173,13 +187,6 @@ export class Inventory {
     );
     // In every release, a partition that has had a leader has had streams.
     while ((await records.leadership(partitions).read()) !== undefined) partitions++;
-    // A journal refuses a leader whose epoch is lower than that of its last one.
-    for (const [partition, contents] of all.entries()) {
-      const epoch = contents?.leaderEpoch ?? 0;
-      await records
-        .leadership(partition)
-        .update((known) => (known === undefined && epoch > 0 ? { term: 0, epoch } : undefined));
-    }
     const rebuilt = { cluster, partitions };
     await records.cluster.update((known) => (known === undefined ? rebuilt : undefined));
     return (await records.cluster.read()) ?? rebuilt;
