@@ -138,6 +138,26 @@ groups:
             Run `polymq cluster status`. Check that NATS has a quorum, that the nodes can reach it, and that at least one running
             node is not a gateway.
 
+      - alert: PolymqClusterCannotLoseHost
+        expr: max by (job) (polymq_cluster_can_lose_host{answer="no"}) == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The cluster {{ $labels.job }} may stop or lose messages if a host fails.'
+          description: >-
+            Run `polymq cluster status`, which gives the reasons, such as a missing NATS server, a replica that lags, low storage
+            or a wrong clock. Do not restart a healthy host until it says yes.
+
+      - alert: PolymqClusterHealthUnknown
+        expr: polymq_cluster_can_lose_host{answer="unknown"} == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot tell whether its cluster can lose a host.'
+          description: >-
+            Run `polymq cluster status` against this node. Check its connection to NATS. If you configured NATS yourself, list
+            every server in NATS_MONITOR_URL.
+
       - alert: PolymqConsumerLag
         expr: polymq_kafka_group_lag > 1000 and deriv(polymq_kafka_group_lag[15m]) > 0
         for: 5m

@@ -45,7 +45,7 @@ export function createMetrics(sources: MetricsSources): Metrics {
   metrics.counter('messages_dropped_total', 'Messages that the broker discarded, by reason.', () =>
     Array.from(sources.drops ?? [], ([reason, value]) => ({ labels: { reason }, value })),
   );
-  journalMetrics(metrics, sources.journal);
+  journalMetrics(metrics, sources);
   connectorMetrics(metrics, () => statuses);
   securityMetrics(metrics, sources.security);
   if (sources.cluster !== undefined) clusterMetrics(metrics, sources.cluster);
@@ -132,7 +132,7 @@ function brokerMetrics(metrics: MetricSet, stats: () => BrokerStats): void {
   );
 }
 
-function journalMetrics(metrics: MetricSet, journal: MetricsSources['journal']): void {
+function journalMetrics(metrics: MetricSet, { journal, cluster }: MetricsSources): void {
   const stats = (): JournalStats => journal.stats();
   metrics.counter(
     ['journal_entries_total', 'journal_entries'],
@@ -172,8 +172,11 @@ function journalMetrics(metrics: MetricSet, journal: MetricsSources['journal']):
   metrics.gauge('store_used_bytes', 'Size of the store in bytes.', () => journal.space().usedBytes);
   metrics.gauge(
     'store_free_bytes',
-    'Free space in bytes that is available to the store.',
-    () => journal.space().freeBytes,
+    'Free space in bytes that is available to the store. NaN on a cluster node that cannot see the limit of NATS.',
+    () => {
+      const { freeBytes } = journal.space();
+      return cluster !== undefined && freeBytes === Number.MAX_SAFE_INTEGER ? NaN : freeBytes;
+    },
   );
   metrics.gauge(
     'store_low',

@@ -1,4 +1,5 @@
 import { monitorEventLoopDelay, type IntervalHistogram } from 'node:perf_hooks';
+import { clusterHealthMetrics } from './cluster-health-metrics.js';
 import type { ClusterPartition, ClusterStatus } from './cluster-status.js';
 import type { MetricName, MetricSet } from './metric-set.js';
 
@@ -43,6 +44,7 @@ export function clusterMetrics(metrics: MetricSet, status: () => ClusterStatus):
       .members.filter(({ role }) => role === 'standby' || role === 'loading')
       .map(({ id, host, lag }) => ({ labels: { member: id, host }, value: lag })),
   );
+  clusterHealthMetrics(metrics, status);
   if (status().partitions !== undefined) partitionMetrics(metrics, status);
 }
 

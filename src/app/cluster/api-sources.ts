@@ -65,7 +65,7 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
       },
       space: () => {
         const all = journals().map((journal) => journal.space());
-        const freeBytes = Math.min(Number.MAX_SAFE_INTEGER, ...all.map((space) => space.freeBytes));
+        const freeBytes = membership.cluster.health.storage.leastFreeBytes;
         return { ...sums(all, ['usedBytes']), freeBytes };
       },
       stats: () => {

@@ -3,11 +3,14 @@ import type { NatsConnection } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import type { Bus, Coordinator, Member } from '../../cluster/contract.js';
+import { probeCluster, probeServer } from '../../cluster/health/capacity-probe.js';
+import { CapacityReader } from '../../cluster/health/capacity.js';
 import { HealthMonitor } from '../../cluster/health/monitor.js';
 import { readStream, type ReplicaSources } from '../../cluster/health/replicas.js';
 import { readServers } from '../../cluster/health/servers.js';
+import { NatsStorage } from '../../cluster/health/storage.js';
 import { pause } from '../../cluster/held-calls.js';
-import { reportOf } from '../../cluster/partitions/reports.js';
+import { controllerReportOf, reportOf } from '../../cluster/partitions/reports.js';
 import { BrokerError } from '../../core/errors.js';
 import { supports } from '../../journal/jetstream/compat/index.js';
 import { journalNames } from '../../journal/jetstream/index.js';
@@ -44,10 +47,30 @@ export async function createHealthMonitor(parts: HealthParts): Promise<HealthMon
     monotonicMs,
     pause: (ms) => pause(clock, ms),
   };
-  const health = new HealthMonitor({
+  const capacity = new CapacityReader({
+    readAccount: () => manager.getAccountInfo(),
+    readServers: () => readServers({ nc, name, monitorUrls }),
+    holders: () => health.holders,
+    isClustered: () => nc.info === undefined || nc.info.cluster !== undefined,
+    probeCluster: () => probeCluster(manager, name),
+    probeServer: () => probeServer(manager, name, bucketName(config)),
+    isReserved: config.nats.maxBytes > 0,
+    replicas,
+    monotonicMs,
+  });
+  const storage = new NatsStorage({
+    read: (isLow) => capacity.read(isLow),
+    writers: () => Math.min(partitions, coordinator.members().filter(mayLead).length),
+    partitions,
+    minFreeBytes: config.store.minFreeBytes,
+    clock,
+    monotonicMs,
+  });
+  const health: HealthMonitor = new HealthMonitor({
     readStreams: (heardAfterMs) =>
       Promise.all(streamNames(parts).map((stream) => readStream(sources, stream, heardAfterMs))),
     readServers: () => readServers({ nc, name, monitorUrls }),
+    storage,
     canSync: () => nc.info === undefined || supports(nc.info.version, 'syncAlways'),
     members: () => coordinator.members(),
     findSilentMembers: () => findSilentMembers(parts),
@@ -62,6 +85,10 @@ export async function createHealthMonitor(parts: HealthParts): Promise<HealthMon
     for await (const { type } of nc.status()) if (type === 'disconnect') health.forget();
   })();
   return health;
+}
+
+function mayLead(member: Member): boolean {
+  return controllerReportOf(member).role !== 'gateway';
 }
 
 function streamNames({ config, coordinator }: HealthParts): readonly string[] {

@@ -18,6 +18,7 @@ import type { Serving } from '../serving/serving.js';
 import type { Config } from '../settings.js';
 import { VERSION } from '../version.js';
 import { prepareToServe } from './inventory/prepare-to-serve.js';
+import { formatClusterId } from './inventory/findings.js';
 import { joinCluster, type Cluster } from './join.js';
 import { peersOn } from './peers.js';
 import type { StandbyListeners } from './standby/listeners.js';
@@ -57,7 +58,9 @@ export class Membership {
 
   status(): ClusterStatus {
     const { leadership } = this.#parts.election;
+    const { clusterId } = this.cluster.inventory;
     return {
+      ...(clusterId !== 0 && { id: formatClusterId(clusterId) }),
       node: this.#id,
       ...(leadership && { leaseLeftMs: Math.round(leadership.leaseLeftMs) }),
       // A role arrives as text from the other node.
@@ -102,7 +105,8 @@ export class Membership {
     return openJetStreamJournal({
       ...request,
       ...streams,
-      minFreeBytes: Math.max(minFreeBytes, streams.accountReserveBytes ?? 0),
+      minFreeBytes,
+      storage: this.cluster.health.storage,
       clock,
       monotonicMs: () => performance.now(),
       log: log.child({ partition }),

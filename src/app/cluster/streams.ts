@@ -2,7 +2,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
-import { planStreams, storageOf, type AccountInfo } from '../../cluster/nats/account-limits.js';
+import { planStreams } from '../../cluster/nats/account-limits.js';
 import { explainDenial } from '../../cluster/nats/permissions.js';
 import type { NodeProblems } from '../../cluster/problems.js';
 import {
@@ -16,13 +16,8 @@ import type { Config } from '../settings.js';
 const ACCOUNT_INFO_TIMEOUT_MS = 4_000;
 /** Partitions whose streams are created together. Each new stream waits for an election. */
 const CREATIONS_AT_ONCE = 16;
-/** The share of an account's storage limit that is kept free, so that consumers and leases can still write. */
-const ACCOUNT_RESERVE_SHARE = 1 / 10;
 
-export interface Streams extends Pick<JetStreamJournalOptions, 'names' | 'stream' | 'checkpoints'> {
-  /** Sends are rejected below this much free space. Set when the NATS account has a storage limit. */
-  readonly accountReserveBytes?: number;
-}
+export type Streams = Pick<JetStreamJournalOptions, 'names' | 'stream' | 'checkpoints'>;
 
 /** A cluster's streams in its NATS account. */
 export interface ClusterStreams {
@@ -52,9 +47,8 @@ export async function planClusterStreams(parts: {
   const { nc, config, problems, clock, log } = parts;
   const { name, replicas, maxBytes, compression: compresses } = config.nats;
   const manager = await jetstreamManager(nc, { timeout: ACCOUNT_INFO_TIMEOUT_MS, checkAPI: false });
-  const readAccount = (): Promise<AccountInfo> => manager.getAccountInfo();
   // In this order, a stream that another node creates meanwhile is not counted both as used and as missing.
-  const account = await readAccount();
+  const account = await manager.getAccountInfo();
   const existing = new Set(await natsStreamNames(nc));
   const all = Array.from({ length: parts.partitions }, (_, partition) => journalNames(name, partition));
   const countMissing = (streams: readonly string[]): number =>
@@ -65,11 +59,6 @@ export async function planClusterStreams(parts: {
     checkpoints: countMissing(all.map(({ checkpoints }) => checkpoints)),
   };
   const sizes = planStreams(account, { replicas, maxBytes, missing });
-  const storage = storageOf(account, replicas);
-  const accountFreeBytes = storage && (async () => storageOf(await readAccount(), replicas)?.freeBytes);
-  const reserve = storage && {
-    accountReserveBytes: Math.min(config.store.minFreeBytes, storage.limitBytes * ACCOUNT_RESERVE_SHARE),
-  };
   const shared = { nc, clock, log, problems, replicas, compresses };
 
   const open = async (partition: number, mustExist: boolean): Promise<Streams> => {
@@ -89,9 +78,8 @@ export async function planClusterStreams(parts: {
         name: names.stream,
         subject: names.all,
         bytesMax: sizes.journal,
-        accountFreeBytes,
       });
-      return { names, stream, checkpoints, ...reserve };
+      return { names, stream, checkpoints };
     } catch (error) {
       throw explainDenial(error);
     }

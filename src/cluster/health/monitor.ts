@@ -6,6 +6,7 @@ import { nodeReasons } from './node-reasons.js';
 import { answerOf, no, unknown, type Reason } from './reason.js';
 import { isInSync, type StreamReading } from './replicas.js';
 import type { ServersReading } from './servers.js';
+import type { NatsStorage } from './storage.js';
 
 /** A reading costs one request for each stream, so a healthy cluster that nobody watches is read rarely. */
 const POLL_MS = 45_000;
@@ -16,12 +17,21 @@ const SILENCE_MS_MAX = 2_000;
 /** With fewer replicas, the loss of one leaves no majority. */
 const REPLICAS_MIN = 3;
 /** The other reasons are normal while nodes start and stop, or are logged by the node that finds them. */
-const WARNED = new Set(['server-missing', 'replica-lagging', 'stream-unsafe', 'sync-off', 'sync-unseen']);
+const WARNED = new Set([
+  'server-missing',
+  'replica-lagging',
+  'stream-unsafe',
+  'sync-off',
+  'sync-unseen',
+  'storage-low',
+  'storage-full',
+]);
 
 export interface ClusterHealth {
   readonly canLoseHost: ReturnType<typeof answerOf>;
   readonly reasons: readonly Reason[];
   readonly servers: readonly ServerHealth[];
+  readonly freeBytes?: number;
   readonly ageMs?: number;
 }
 
@@ -29,6 +39,7 @@ export interface MonitorParts {
   /** See `readStream`. */
   readonly readStreams: (heardAfterMs: number) => Promise<readonly StreamReading[]>;
   readonly readServers: () => Promise<ServersReading>;
+  readonly storage: NatsStorage;
   readonly canSync: () => boolean;
   readonly members: () => readonly Member[];
   /** Calls the other members, and returns the ids of those that do not answer. */
@@ -49,6 +60,9 @@ interface Reading {
 
 /** Answers whether the cluster can lose a host right now, and logs each change once. See docs/adr/0073. */
 export class HealthMonitor {
+  readonly storage: NatsStorage;
+  /** The servers that had a replica at the last reading in which every stream answered. */
+  holders: readonly string[] = [];
   readonly #parts: MonitorParts;
   #reading: Reading | undefined;
   #running = Promise.resolve();
@@ -62,18 +76,23 @@ export class HealthMonitor {
 
   constructor(parts: MonitorParts) {
     this.#parts = parts;
+    this.storage = parts.storage;
   }
 
   /** Warns about syncing before it resolves, unless this process has done so before. The streams are read in the background. */
   async start({ isRestart }: { readonly isRestart: boolean }): Promise<void> {
     const { readServers, canSync } = this.#parts;
-    if (!isRestart)
+    const measured = this.storage.refresh();
+    if (!isRestart) {
       this.#warn(syncReasons({ streams: [], servers: await readServers(), canSync: canSync() }), false);
+      await measured;
+    }
     this.#poll();
   }
 
   stop(): void {
     this.#isStopped = true;
+    this.storage.stop();
     this.#timer?.cancel();
   }
 
@@ -86,6 +105,16 @@ export class HealthMonitor {
       ...nodeReasons(members(), partitions, reading?.silent ?? []),
       ...(reading?.reasons ?? [unknown('nats-unseen', 'This node has no recent reading of NATS')]),
     ];
+    const freeBytes = this.storage.measuredBytes;
+    if (freeBytes === undefined)
+      reasons.push(unknown('storage-unseen', 'The free storage of NATS is unknown'));
+    else if (freeBytes < this.storage.reserveBytes)
+      reasons.push(
+        no(
+          'storage-low',
+          "The storage of NATS is nearly full, so sends are refused. Drain or purge queues, or raise the servers' max_file_store or the account's max_file",
+        ),
+      );
     if (replicas < REPLICAS_MIN)
       reasons.push(
         no(
@@ -97,6 +126,7 @@ export class HealthMonitor {
       canLoseHost: answerOf(reasons),
       reasons,
       servers: reading?.servers ?? [],
+      ...(freeBytes !== undefined && { freeBytes }),
       ...(reading && { ageMs }),
     };
   }
@@ -148,6 +178,10 @@ export class HealthMonitor {
         silenceMsMax === 0 ? findSilentMembers() : [],
       ]);
       const nats = { streams, servers, canSync: canSync() };
+      if (streams.every(({ state }) => state !== 'leaderless'))
+        this.holders = [...new Set(streams.flatMap(({ replicas }) => replicas.map(({ server }) => server)))];
+      // A probe for the servers' limit needs the holders.
+      if (this.storage.measuredBytes === undefined) await this.storage.refresh();
       this.#reading = { atMs, reasons: natsReasons(nats), servers: serversOf(nats), silent };
       if (!this.#isStopped) this.#logChanges(nats);
       this.#schedule(silent.length > 0 || !streams.every(isInSync));
@@ -158,10 +192,10 @@ export class HealthMonitor {
     }
   }
 
-  #logChanges({ streams }: NatsReading): void {
+  #logChanges({ streams, servers }: NatsReading): void {
     const { canLoseHost, reasons } = this.current();
     const led = streams.filter(({ state }) => state === 'led').length;
-    if (led > 0) this.#warn(reasons, led === streams.length);
+    if (led > 0 || servers.reports.length > 0) this.#warn(reasons, led === streams.length);
     if (canLoseHost === this.#loggedAnswer) return;
     this.#loggedAnswer = canLoseHost;
     const codes = [...new Set(reasons.map(({ code }) => code))];

@@ -38,7 +38,14 @@ export function serversOf({ streams, servers: { reports, offline } }: NatsReadin
 /** What a reading of NATS says against losing a host. */
 export function natsReasons(reading: NatsReading): readonly Reason[] {
   const reasons: Reason[] = [];
-  for (const { name, state } of serversOf(reading)) {
+  for (const { name, state, usedBytes = 0, limitBytes = Infinity } of serversOf(reading)) {
+    if (usedBytes >= limitBytes)
+      reasons.push(
+        no(
+          'storage-full',
+          `The NATS server ${name} is full and accepts no writes. Raise its max_file_store, and reload or restart it`,
+        ),
+      );
     if (state === 'missing')
       reasons.push(
         no(
@@ -89,7 +96,12 @@ export function syncReasons(reading: NatsReading): readonly Reason[] {
         `The NATS server ${name} does not use "sync_interval: always", so ${RISK}. Set it in the server's jetstream block`,
       ),
     );
-  return [...reasons, ...(failures.length > 0 ? failures.map(unreadablePort) : unseenServers(reading))];
+  // A missing server explains one port that does not answer.
+  const missing = serversOf(reading).filter(({ state }) => state === 'missing');
+  return [
+    ...reasons,
+    ...(failures.length > missing.length ? failures.map(unreadablePort) : unseenServers(reading)),
+  ];
 }
 
 function unreadablePort(failure: string): Reason {

@@ -97,7 +97,6 @@ async function askPort(url: string): Promise<Varz | string> {
     return varz.output;
   } catch (error) {
     const reason = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-    // Every user of the API sees this text, so a password in the URL is left out.
-    return `${url}: ${reason instanceof Error ? reason.message : String(reason)}`.replace(/\/\/\S*@/g, '//');
+    return `${url}: ${reason instanceof Error ? reason.message : String(reason)}`;
   }
 }

@@ -7,6 +7,7 @@ import { JetStreamJournal, type JetStreamJournalParts } from './journal.js';
 import type { JournalIdentity } from './identity.js';
 import type { JournalNames } from './names.js';
 import { closedWhileFollowing, writeFencingRecord } from './fencing-records.js';
+import type { SharedStorage } from './stream-space.js';
 import type { FencedStream } from './stream.js';
 
 export { journalNames, partitionCount } from './names.js';
@@ -35,6 +36,7 @@ export interface JetStreamJournalOptions {
   readonly cacheBytesMax?: number;
   /** The journal raises a resource alarm when the stream has fewer free bytes than this. */
   readonly minFreeBytes?: number;
+  readonly storage?: SharedStorage | undefined;
   /** If the stream does not answer for this long, the uncommitted entries are reported as lost. */
   readonly giveUpMs?: number;
   readonly clock: Clock;

@@ -22,7 +22,7 @@ import type { JournalIdentity } from './identity.js';
 import type { JournalNames } from './names.js';
 import { Reader, readPlace } from './reader.js';
 import { fellBehind, Replay, type FencingRecord, type ReplayParts } from './replay.js';
-import { StreamSpace } from './stream-space.js';
+import { StreamSpace, type SharedStorage } from './stream-space.js';
 import type { FencedStream } from './stream.js';
 import { Writer } from './writer.js';
 
@@ -43,6 +43,7 @@ export interface JetStreamJournalParts {
   readonly freshBytesMax: number;
   readonly cacheBytesMax?: number;
   readonly minFreeBytes: number;
+  readonly storage?: SharedStorage | undefined;
   readonly giveUpMs: number;
   readonly takenOver: ReplayParts['takenOver'];
   /** Called by `close`. A follower then no longer takes over, and `takenOver` rejects. */
@@ -103,6 +104,7 @@ export class JetStreamJournal implements Journal {
     if (this.#loaded === undefined) return undefined;
     const { position, replay, data } = this.#loaded;
     this.#replayFrom = { position, state: replay };
+    this.#space.checkpointBytes = data.byteLength;
     return { position, data };
   }
 
@@ -198,7 +200,9 @@ export class JetStreamJournal implements Journal {
     if (this.#writer === undefined)
       throw new BrokerError('unavailable', 'The journal is not open for writing');
     checkEntry(entry);
-    return this.#writer.append(entry, synced);
+    const position = this.#writer.append(entry, synced);
+    this.#parts.storage?.wrote(entry.byteLength);
+    return position;
   }
 
   peek(position: Position, length: number): Uint8Array | undefined {
@@ -219,6 +223,7 @@ export class JetStreamJournal implements Journal {
       const state = await this.#stateAt(position);
       if (this.#thinsIndex) this.#index.thinBefore(state.seq - 1);
       const { extentBytes } = this;
+      this.#space.admitCheckpoint(parts);
       await this.#checkpoints.write({ position, replay: state, extentBytes }, this.#index.encode(), parts);
       this.#replayFrom = { position, state };
       this.#freeDiscarded();
@@ -253,6 +258,11 @@ export class JetStreamJournal implements Journal {
     this.#freeDiscarded();
   }
 
+  withRoom(work: () => Promise<void>, { newExtent }: { readonly newExtent: boolean }): Promise<void> {
+    if (newExtent) this.#writer?.endExtent();
+    return work();
+  }
+
   space(): JournalSpace {
     return {
       freeBytes: this.#space.freeBytes,
@@ -265,10 +275,8 @@ export class JetStreamJournal implements Journal {
   }
 
   get resourceAlarm(): string | undefined {
-    const refusal = this.#writer?.refusal;
-    if (refusal !== undefined) return refusal;
-    if (this.#space.isLow)
-      return "the journal's NATS stream is nearly full (see NATS_MAX_BYTES and the NATS account's max_file)";
+    const alarm = this.#writer?.refusal ?? this.#space.alarm;
+    if (alarm !== undefined) return alarm;
     return this.#isSlow ? 'NATS cannot keep up with writes' : undefined;
   }
 

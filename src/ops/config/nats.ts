@@ -21,8 +21,8 @@ export const natsSettings = v.object({
       'comma-separated http:// or https:// URLs without a user name',
     ),
     '',
-    'Comma-separated monitoring URLs of the NATS servers, such as `http://nats-1:8222`. A node reads them at start ' +
-      'and warns about each server that does not use `sync_interval: always`.',
+    "Comma-separated monitoring URLs of the NATS servers, such as `http://nats-1:8222`. Nodes read each server's storage " +
+      'and `sync_interval` there. A cluster made by `polymq cluster init` does not need it.',
   ),
   name: setting(
     textLike(/^[A-Za-z0-9_-]{1,32}$/, '1 to 32 letters, digits, hyphens or underscores'),

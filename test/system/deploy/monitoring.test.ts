@@ -63,6 +63,10 @@ const CASES: readonly (readonly [string | undefined, Samples])[] = [
   ['PolymqClusterWithoutLeader', { 'polymq_cluster_controller_leader{}': '0+0x30' }],
   [undefined, { 'polymq_kafka_group_lag{group="billing"}': '9000-100x30' }],
   ['PolymqConsumerLag', { 'polymq_kafka_group_lag{group="billing"}': '0+100x30' }],
+  [undefined, { 'polymq_cluster_can_lose_host{answer="yes"}': '1+0x30' }],
+  [undefined, { 'polymq_cluster_can_lose_host{answer="no"}': '0+0x27 1+0x2' }],
+  ['PolymqClusterCannotLoseHost', { 'polymq_cluster_can_lose_host{answer="no"}': '1+0x30' }],
+  ['PolymqClusterHealthUnknown', { 'polymq_cluster_can_lose_host{answer="unknown"}': '1+0x30' }],
   ['PolymqOverloaded', { 'polymq_event_loop_delay_seconds{quantile="0.99"}': '0.5+0x30' }],
   ['PolymqDown', { 'up{}': '0+0x30' }],
 ];

@@ -1,31 +1,14 @@
 import { hasStatus } from '../api/client.js';
+import type { Cluster } from '../api/gen/responses.js';
 import { count } from '../lib/format.js';
 import { useApi } from '../lib/use-api.js';
 import { Card, PageHeader } from '../ui/layout.js';
 import { Await, Empty } from '../ui/states.js';
 import { Table, type Column } from '../ui/table.js';
+import { ClusterHealth } from './cluster-health.js';
 
-interface Member {
-  readonly id: string;
-  readonly host: string;
-  readonly role: string;
-  readonly epoch: number;
-  readonly lag: number;
-}
-
-interface Partition {
-  readonly partition: number;
-  readonly channels: number;
-  readonly owner?: string;
-  readonly epoch?: number;
-  readonly letters?: number;
-}
-
-interface Cluster {
-  readonly node: string;
-  readonly members: readonly Member[];
-  readonly partitions?: readonly Partition[];
-}
+type Member = Cluster['members'][number];
+type Partition = NonNullable<Cluster['partitions']>[number];
 
 const MEMBER_COLUMNS: readonly Column<Member>[] = [
   { title: 'Node', look: 'main', show: ({ id }) => id },
@@ -33,6 +16,11 @@ const MEMBER_COLUMNS: readonly Column<Member>[] = [
   { title: 'Role', show: ({ role }) => <span class="badge">{role === 'owner' ? 'leader' : role}</span> },
   { title: 'Epoch', look: 'number', show: ({ epoch }) => count(epoch) },
   { title: 'Lag (messages)', look: 'number', show: ({ lag }) => count(lag) },
+  {
+    title: 'Clock offset',
+    look: 'number',
+    show: ({ clockOffsetMs: ms }) => (ms === undefined ? 'unknown' : `${count(ms)} ms`),
+  },
 ];
 
 const PARTITION_COLUMNS: readonly Column<Partition>[] = [
@@ -62,8 +50,9 @@ export function ClusterPage() {
         </Card>
       ) : (
         <Await of={cluster}>
-          {({ members, partitions }) => (
+          {({ members, partitions, health }) => (
             <>
+              <ClusterHealth health={cluster.error === undefined ? health : undefined} />
               <Card title="Nodes">
                 <Table label="Nodes" columns={MEMBER_COLUMNS} rows={members} keyOf={({ id }) => id} />
               </Card>

@@ -30,6 +30,7 @@ export function formatHealth(health: ClusterHealth | undefined): string {
   ]);
   return [
     health.servers.length > 0 ? `\n${servers}` : '',
+    `Free storage: ${formatMib(health.freeBytes)}\n`,
     `\n${QUESTION} ${health.canLoseHost}\n`,
     ...health.reasons.map(({ message }) => `- ${message}\n`),
   ].join('');

@@ -7,7 +7,7 @@ import { table } from '../terminal/table.js';
 import { asUnknown, formatHealth, requireYes } from './cluster-health.js';
 
 const status = v.object(
-  fieldsOf(responses.Cluster, 'node', 'leaseLeftMs', 'members', 'channel', 'partitions', 'health'),
+  fieldsOf(responses.Cluster, 'id', 'node', 'leaseLeftMs', 'members', 'channel', 'partitions', 'health'),
 );
 
 type Partitions = NonNullable<v.InferOutput<typeof status>['partitions']>;
@@ -46,6 +46,7 @@ function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): v
     terminal.out(
       `The leadership lease of this node (*) expires in ${leaseLeftMs} ms unless it is renewed.\n`,
     );
+  if (found.id !== undefined) terminal.out(`Cluster id: ${found.id}\n`);
   const offsets = found.members.map(
     ({ id, clockOffsetMs: ms }) => `${id.slice(0, SHORT_ID)} ${ms === undefined ? 'unknown' : `${ms} ms`}`,
   );
@@ -58,7 +59,7 @@ function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): v
 
 /** `polymq cluster status`, asked of any node, whether it serves or waits. */
 export function clusterCommand(program: Command, terminal: Terminal): void {
-  const group = program.command('cluster').description('inspect a cluster');
+  const group = program.command('cluster').description('set up, inspect and repair a cluster');
   const show = addApi(group.command('status'), terminal)
     .description('show the nodes, partitions and NATS servers, and whether the cluster can lose a host')
     .option('--channel <name>', 'also show which partition holds this queue or log')

@@ -101,6 +101,7 @@ const CLUSTER_HEALTH = object(
 );
 
 export const Cluster = object({
+  id: v.optional(text("The cluster's identity. Absent until it has one.")),
   node: text('The id of the node that answers.'),
   leaseLeftMs: v.optional(integer('On the leader of partition 0: the rest of its lease.')),
   members: list(

@@ -94,6 +94,7 @@ export type Clock = {
   /** Message time. Unix time in milliseconds. */ readonly now: number;
 };
 export type Cluster = {
+  /** The cluster's identity. Absent until it has one. */ readonly id?: string;
   /** The id of the node that answers. */ readonly node: string;
   /** On the leader of partition 0: the rest of its lease. */ readonly leaseLeftMs?: number;
   readonly members: ReadonlyArray<{

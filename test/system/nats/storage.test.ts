@@ -1,0 +1,99 @@
+import { randomBytes } from 'node:crypto';
+import { connect } from '@nats-io/transport-node';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { RunningBroker } from '../../../src/app/index.js';
+import { channelName, type ChannelName } from '../../../src/core/channel-name.js';
+import { natsStreamNames } from '../../../src/journal/jetstream/index.js';
+import { urlOf } from '../../support/broker/server.js';
+import { startNatsNode } from '../../support/cluster/nats-node.js';
+import {
+  NATS_RELEASES,
+  natsIsAtLeast,
+  startNats,
+  type NatsOptions,
+} from '../../support/cluster/nats-server.js';
+import { IMPORTED_VARZ } from '../../support/cluster/nats-system-services.js';
+
+const MIB = 1 << 20;
+const LIMIT_BYTES = 32 * MIB;
+const SERVER_LIMIT = `max_file_store: ${LIMIT_BYTES}`;
+const ACCOUNT_LIMIT = `accounts { APP { jetstream { max_file: ${LIMIT_BYTES} }, users: [{ user: app, password: app }] } }\nno_auth_user: app`;
+const PATIENT = { timeout: 60_000, interval: 200 };
+const QUEUES = ['a', 'b', 'c'].map((name) => channelName(name));
+const body = randomBytes(MIB / 4);
+
+async function startServers(options: NatsOptions) {
+  const nats = await startNats(options);
+  onTestFinished(() => nats.stop());
+  // The long lease keeps a busy machine from causing a failover.
+  return { url: nats.url, replicas: options.servers ?? 1, leaseMs: 30_000 };
+}
+
+async function freeBytesOf(node: RunningBroker): Promise<number> {
+  const metrics = await (await fetch(`${urlOf(node, 'api')}/metrics`)).text();
+  return Number(/^polymq_store_free_bytes (.*)/m.exec(metrics)?.[1]);
+}
+
+async function drain({ broker }: RunningBroker, channel: ChannelName): Promise<number> {
+  const dispatchMode = { kind: 'lease', leaseMs: 600_000 } as const;
+  for (let count = 0; ;) {
+    const tokens = await broker.receive({ channel, max: 10, waitMs: 0, dispatchMode });
+    if (tokens.length === 0) return count;
+    await broker.settle({ tokens, settlement: { kind: 'ack' }, durable: true });
+    count += tokens.length;
+  }
+}
+
+describe('the storage of NATS', () => {
+  it.skipIf(!natsIsAtLeast(10)).each<[string, NatsOptions]>([
+    ['a reported max_file_store', { jetstream: SERVER_LIMIT, config: IMPORTED_VARZ }],
+    ["an account's max_file", { config: ACCOUNT_LIMIT }],
+    ['the unseen max_file_store of three servers', { jetstream: SERVER_LIMIT, servers: 3 }],
+  ])(
+    'refuses a burst before %s, and accepts sends again when it is drained',
+    async (_, options) => {
+      const settings = { ...(await startServers(options)), partitions: 3 };
+      const first = await startNatsNode(settings);
+      const nodes = [first, await startNatsNode(settings)];
+      await expect.poll(() => nodes.map((node) => node.partitions?.length), PATIENT).toEqual([2, 1]);
+      for (const node of nodes)
+        await expect.poll(() => freeBytesOf(node), PATIENT).toBeLessThanOrEqual(LIMIT_BYTES);
+
+      let confirmed = 0;
+      const send = async ({ broker }: RunningBroker, channel: ChannelName): Promise<void> => {
+        await broker.send([{ channel, body }], { createMissing: true });
+        confirmed++;
+      };
+      const flood = async (node: RunningBroker, channel: ChannelName): Promise<never> => {
+        for (;;) await send(node, channel);
+      };
+      const refusals = new Set<string>();
+      await vi.waitFor(async () => {
+        const floods = nodes.flatMap((node) => QUEUES.map((queue) => flood(node, queue).catch(String)));
+        for (const refusal of await Promise.all(floods)) refusals.add(refusal);
+        expect(await freeBytesOf(first)).toBeLessThan(LIMIT_BYTES * 0.21);
+      }, PATIENT);
+      expect([...refusals].join()).toContain('nearly full');
+      expect([...refusals].join()).not.toContain('is full');
+      expect(confirmed * body.length).toBeGreaterThan(LIMIT_BYTES * 0.7);
+
+      const drained = await Promise.all(QUEUES.map((queue) => drain(first, queue)));
+      expect(drained.reduce((sum, count) => sum + count)).toBe(confirmed);
+      for (const queue of QUEUES) await vi.waitFor(() => send(first, queue), PATIENT);
+    },
+    180_000,
+  );
+
+  it.each(NATS_RELEASES.flatMap((release) => ([1, 3] as const).map((servers) => ({ release, servers }))))(
+    'is measured on $servers $release servers without monitoring, and no stream is left behind',
+    async (options) => {
+      const settings = await startServers({ ...options, jetstream: SERVER_LIMIT });
+      const node = await startNatsNode(settings);
+      await expect.poll(async () => (await freeBytesOf(node)) / LIMIT_BYTES, PATIENT).toBeCloseTo(1, 1);
+      const nc = await connect({ servers: settings.url.split(',') });
+      onTestFinished(() => nc.close());
+      expect(await natsStreamNames(nc)).not.toContain('polymq-probe');
+    },
+    90_000,
+  );
+});
