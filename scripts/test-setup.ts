@@ -7,13 +7,11 @@ import { devNull } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import {
-  CURRENT_NATS,
   DOTNET_PREFIX,
   dotnetSdk,
   foreignTools,
   lookAgain,
   missingDebianPackages,
-  natsVersion,
   program,
   TOOLS,
   WINDOWS_NODE,
@@ -25,6 +23,7 @@ import {
   MAVEN_TEST,
   TESTING_EXAMPLES,
 } from '../test/support/deploy/testing-examples.js';
+import { buildCurrentNats } from './build-nats.js';
 import { buildRelease, RELEASE, RELEASE_BEFORE_KAFKA } from './build-release.js';
 import { installDebianPackages } from './debian-packages.js';
 import { hasNodeBinaries, NEWEST_NODE, nodeBinary } from './node-binaries.js';
@@ -68,18 +67,6 @@ function installDotnet(): void {
     'dotnet-sdk=8',
     'dotnet-aspnetcore=8',
   ]);
-}
-
-function buildCurrentNats(): void {
-  const { version, path } = CURRENT_NATS;
-  if (natsVersion(path) === version) return;
-  const go = program('go', 'version');
-  if (go !== undefined) {
-    console.log(`Building NATS ${version} into .cache/tools`);
-    const env = { ...process.env, GOBIN: dirname(path), CGO_ENABLED: '0' };
-    if (run(go, ['install', `github.com/nats-io/nats-server/v2@v${version}`], { env, shell: false })) return;
-  }
-  console.log(`Cannot build NATS ${version}, which needs Go 1.26. Tests will use the nats-server on PATH.`);
 }
 
 function buildH2spec(): void {
@@ -159,7 +146,7 @@ const background = Promise.all([
 ]);
 installDebianPackages(missingDebianPackages(extended));
 installCondaPackages();
-buildCurrentNats();
+if (!buildCurrentNats()) console.log('Tests will use the nats-server on PATH.');
 if (extended) {
   buildH2spec();
   installDotnet();

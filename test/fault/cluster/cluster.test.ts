@@ -1,26 +1,25 @@
 import { describe, expect, it } from 'vitest';
-import { natsMissing } from '../../support/cluster/nats-server.js';
 import { scaled, scaledTimeout, seedOr } from '../../support/harness/switches.js';
 import type { Fault } from '../../rig/deployments/faults.js';
-import { networkMissing } from '../../rig/deployments/network.js';
+import { hostsMissing } from '../../rig/deployments/hosts.js';
 import { runClusterFaults } from './schedule.js';
 
-const missing = networkMissing ?? natsMissing;
-/** Every kind of fault. */
+const missing = hostsMissing();
+/** Faults of processes, links, hosts and disks. */
 const SAMPLE: readonly Fault[] = [
   'slow-network+kill-owner',
-  'cut-owner',
-  'kill-nats-leader',
+  'silence-owner-host',
   'stop-owner+part-owner-from-nats-leader',
   'freeze-owner',
   'mute-owner',
-  'starve-all',
+  'power-cut-all',
 ];
 /** A larger scale adds the others. `npm run fault -- cluster` runs all faults and pairs. */
 const FAULTS: readonly Fault[] = [
   ...SAMPLE,
-  'kill-owner',
-  'stop-owner',
+  'cut-owner',
+  'kill-nats-leader',
+  'starve-all',
   'kill-standby',
   'cut-nats-follower',
   'deafen-owner',
@@ -30,13 +29,13 @@ const ROUNDS = Math.max(SAMPLE.length, scaled(FAULTS.length));
 const PARTITIONS = ROUNDS > SAMPLE.length ? undefined : 4;
 const SEED = seedOr(1);
 /** Leaves two cores some idle time, so that the faults are the only cause of elections. */
-const BETWEEN_SENDS_MS = 400;
+const BETWEEN_SENDS_MS = 1_000;
 
 describe.skipIf(missing !== undefined)(
-  `a cluster in network namespaces${missing ? `: ${missing}` : ''}`,
+  `three hosts from cluster init${missing ? `: ${missing}` : ''}`,
   () => {
     it(
-      `keeps its guarantees when nodes and NATS servers crash or lose their network (seed ${SEED})`,
+      `keep their guarantees when they crash or lose their network or power (seed ${SEED})`,
       { timeout: scaledTimeout(1_200_000) },
       async () => {
         const lines: string[] = [];
@@ -47,9 +46,8 @@ describe.skipIf(missing !== undefined)(
           faults: FAULTS,
           betweenSendsMs: BETWEEN_SENDS_MS,
           log: (line) => lines.push(line),
-        });
-        console.log(lines.join('\n'));
-        expect(lines).toHaveLength(ROUNDS + 1);
+        }).finally(() => console.log(lines.join('\n')));
+        expect(lines.filter((line) => line.startsWith('round '))).toHaveLength(ROUNDS);
       },
     );
   },

@@ -1,7 +1,12 @@
+import { appendFileSync } from 'node:fs';
+import { cpus } from 'node:os';
+import { join } from 'node:path';
 import { PROTOCOLS } from '../../rig/clients/index.js';
-import type { Cluster } from '../../rig/deployments/cluster.js';
+import type { Deployment } from '../../rig/deployments/deployment.js';
 import { StallWatch } from '../../rig/stall-watch.js';
 import { Workload } from '../../rig/workload/workload.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { formatPauses, formatSeconds, type Pauses } from './pauses.js';
 
 /** The shortest that Pub/Sub allows. */
 const LEASE_MS = 10_000;
@@ -17,8 +22,8 @@ const NOTES = [
 
 export interface Round {
   readonly name: string;
-  /** Disturbs the cluster, and resolves when it has settled. */
-  readonly play: () => Promise<void>;
+  /** Disturbs the cluster, and resolves when it has settled. `note` adds an event to the round's summary. */
+  readonly play: (note: (text: string) => void) => Promise<Pauses>;
 }
 
 export interface LoadOptions {
@@ -29,12 +34,13 @@ export interface LoadOptions {
 
 /**
  * Starts the cluster, and plays the rounds while clients of every protocol send and consume through all nodes. Logs each
- * round's pauses and the final counts. Throws at the first violated guarantee.
+ * round's pauses, the final counts and a table of the pauses. Throws at the first violated guarantee, and keeps the logs.
  */
 export async function playRounds(
-  cluster: Cluster,
-  rounds: readonly Round[],
+  cluster: Deployment,
+  rounds: Iterable<Round>,
   { betweenSendsMs, log }: LoadOptions,
+  prepare?: () => Promise<void>,
 ): Promise<void> {
   const flows = PROTOCOLS.map((protocol) => ({
     protocol,
@@ -45,37 +51,88 @@ export async function playRounds(
   const workload = new Workload(cluster, flows);
   const stalls = new StallWatch();
   const notedAt = new Map<string, number>();
+  const trials = new Map<string, Pauses[]>();
+  const logs = temporaryFolder();
+  const keep = (name: string, line: string): void =>
+    appendFileSync(join(logs.path, `${name}.log`), `${line}\n`);
   for (const program of cluster.programs) {
     program.on('line', (line) => {
+      keep(program.name, line);
       for (const [pattern, note] of NOTES) if (pattern.test(line)) notedAt.set(note, performance.now());
     });
   }
   let where = 'at the start';
+  let count = 0;
+  const note = (text: string): void => {
+    notedAt.set(text, performance.now());
+    keep('rounds', `${new Date().toISOString()} ${where}: ${text}`);
+  };
   try {
     await cluster.start();
+    await prepare?.();
     await workload.create();
-    for (const [i, { name, play }] of rounds.entries()) {
-      if (i % DRAIN_EVERY === 0) await workload.start();
-      where = `round ${i + 1} of ${rounds.length}, ${name}`;
+    for (const { name, play } of rounds) {
+      if (count++ % DRAIN_EVERY === 0) await workload.start();
+      where = `round ${count}, ${name}`;
+      const describeLoad = watchLoad(stalls);
       const startedAt = performance.now();
-      const stalledBefore = stalls.totalMs;
       notedAt.clear();
       workload.takePauses();
-      await play();
+      const queues = await play(note);
       await workload.progress();
-      const notes = [...notedAt].map(([note, at]) => `${note} after ${(at - startedAt).toFixed(0)} ms`);
-      const stalledMs = stalls.totalMs - stalledBefore;
-      if (stalledMs > 0) notes.push(`this process stood still for ${stalledMs.toFixed(0)} ms`);
-      log([where, ...notes, `longest pause of sends/receives in ms: ${workload.takePauses()}`].join('; '));
-      if ((i + 1) % DRAIN_EVERY === 0 || i + 1 === rounds.length) await workload.drain();
+      note('over');
+      const { pauses, text } = takePauses(workload, queues);
+      trials.set(name, [...(trials.get(name) ?? []), pauses]);
+      const notes = [...notedAt].map(([event, at]) => `${event} at ${formatSeconds(at - startedAt)} s`);
+      log([where, ...notes, describeLoad(), text].join('; '));
+      if (count % DRAIN_EVERY === 0) await workload.drain();
     }
+    if (count % DRAIN_EVERY !== 0) await workload.drain();
     log(`nothing lost:\n${workload.summary}`);
   } catch (error) {
     await workload.stop();
-    throw await workload.explain(where, error);
+    const explained = await workload.explain(where, error);
+    keep('rounds', explained.message);
+    log(`${where} failed. The logs of all programs are in ${logs.path}`);
+    throw explained;
   } finally {
+    log(formatPauses(trials));
     stalls.stop();
     await workload.stop();
     await cluster.close();
   }
+  logs.remove();
+}
+
+/** Adds the libraries' pauses to those of the queues. */
+function takePauses(workload: Workload, queues: Pauses): { pauses: Pauses; text: string } {
+  const flows = workload.takePauses();
+  const backMs = queues.failover ?? queues.recovery;
+  const back = backMs === undefined ? '' : `every queue was back after ${formatSeconds(backMs)} s; `;
+  const each = flows.map(
+    ({ name, sendsMs, receivesMs }) => `${name} ${formatSeconds(sendsMs)}/${formatSeconds(receivesMs)}`,
+  );
+  return {
+    pauses: {
+      ...queues,
+      sends: Math.max(...flows.map(({ sendsMs }) => sendsMs)),
+      receives: Math.max(...flows.map(({ receivesMs }) => receivesMs)),
+    },
+    text: `${back}longest pause of sends/receives in s: ${each.join(', ')}`,
+  };
+}
+
+/** Returns a function that says how busy the machine has been since this call. */
+function watchLoad(stalls: StallWatch): () => string {
+  const busyMs = (): number =>
+    cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
+  const busyBefore = busyMs();
+  const stalledBefore = stalls.totalMs;
+  const startedAt = performance.now();
+  return () => {
+    const cores = (busyMs() - busyBefore) / (performance.now() - startedAt);
+    const stalledMs = stalls.totalMs - stalledBefore;
+    const stalled = stalledMs > 0 ? `, and this process stood still for ${formatSeconds(stalledMs)} s` : '';
+    return `${cores.toFixed(1)} of ${cpus().length} cores were busy${stalled}`;
+  };
 }

@@ -8,7 +8,7 @@ const DOWN_MS = 1_000;
 
 /**
  * Upgrades a cluster one node at a time, under load, from the release whose main file is `release` to this checkout.
- * Throws if a confirmed message is lost.
+ * Then it goes back to the release. Throws if a confirmed message is lost.
  */
 export function upgrade(release: string, partitions: number, betweenSendsMs: number): Promise<void> {
   const cluster = new Cluster({ partitions, program: [release] });
@@ -20,12 +20,19 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
       await stop();
       await sleep(DOWN_MS);
       await cluster.start();
+      return {};
     },
   });
 
   const replace = (node: BrokerNode): Promise<void> => {
     old.delete(node);
     node.command = serveCommand();
+    return node.end('SIGTERM');
+  };
+
+  const goBack = (node: BrokerNode): Promise<void> => {
+    old.add(node);
+    node.command = serveCommand([release]);
     return node.end('SIGTERM');
   };
 
@@ -44,6 +51,11 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
       await replace(old.has(leader) ? leader : [...old][0]!);
     }),
     round('upgrade the last node', () => replace([...old][0]!)),
+    round('take a follower back to the release', async () => goBack(await cluster.follower())),
+    // The old node must then lead every partition, from what the new ones have written.
+    round('take the others back', async () => {
+      for (const node of cluster.nodes) if (!old.has(node)) await goBack(node);
+    }),
   ];
   return playRounds(cluster, rounds, {
     betweenSendsMs,

@@ -34,7 +34,10 @@ export function openAws(endpoint: Endpoint, signal?: AbortSignal) {
     config: {
       endpoint: `${ca === undefined ? 'http' : 'https'}://${host}:${port}`,
       region: REGION,
-      credentials: { accessKeyId: login?.user ?? 'test', secretAccessKey: login?.token ?? 'test' },
+      credentials: {
+        accessKeyId: login?.user ?? 'test',
+        secretAccessKey: login?.signingKey ?? login?.token ?? 'test',
+      },
       defaultsMode: 'legacy' as const,
       maxAttempts: 1,
       requestHandler: { httpAgent, httpsAgent },

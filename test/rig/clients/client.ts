@@ -20,6 +20,10 @@ export interface Login {
   readonly user: string;
   /** A JSON Web Token, a password or a secret key. */
   readonly token: string;
+  /** For clients that sign their requests. Default: `token`. */
+  readonly signingKey?: string;
+  /** For clients that send no user name. Default: `token`. */
+  readonly bearer?: string;
 }
 
 /** One way to use a protocol. A client with special abilities extends `Client`, and exposes its library's objects. */

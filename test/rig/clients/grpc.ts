@@ -1,7 +1,7 @@
 /* What the clients on grpc-js share. */
 import { credentials, status, type ChannelCredentials } from '@grpc/grpc-js';
 import type { Endpoint } from './client.js';
-import type { Lifetime } from './parts.js';
+import { KEEP_ALIVE_MS, type Lifetime } from './parts.js';
 
 /** A broker that shuts down may end a stream with OK. */
 const RETRYABLE_CODES = [status.OK, status.RESOURCE_EXHAUSTED, status.UNAVAILABLE];
@@ -19,7 +19,7 @@ export function credentialsOf({ authority }: Endpoint, lifetime: Lifetime): Chan
     const connector = createConnector(target, named, callCredentials);
     const connect = connector.connect.bind(connector);
     connector.connect = async (socket) => {
-      const connected = await connect(socket);
+      const connected = await connect(socket.setKeepAlive(true, KEEP_ALIVE_MS));
       lifetime.onEnd(() => setImmediate(() => connected.socket.destroy()));
       return connected;
     };

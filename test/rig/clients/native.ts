@@ -13,7 +13,7 @@ import { addressOf, defined, Inbox, Lifetime, mapValues, toBuffer, toSeconds } f
 const START_AT_SEQUENCE = 4;
 const TAKE_MAX = 1000;
 const TRANSIENT =
-  /no longer the leader|does not lead|cannot reach|at the moment|leadership is moving|the other node|link to another node|waiting for another node|nearly full|cannot keep up|is overloaded|not responding|(NATS|JetStream) request failed|server is shutting down|after ending it|shutdown mode|closed|ended|(connected|connection) to NATS|between nodes|(left|member of) the cluster|did not reply|opening a stream|newer leader|the journal|loading the store|being loaded|does not provide service|try again|unavailable|space/i;
+  /no longer the leader|does not lead|cannot reach|at the moment|leadership is moving|the other node|link to another node|waiting for another node|nearly full|cannot keep up|is overloaded|not responding|(NATS|JetStream) request failed|server is shutting down|after ending it|shutdown mode|closed|ended|(connected|connection) to NATS|between nodes|(left|member of) the cluster|did not reply|opening a stream|newer leader|the journal|loading the store|being loaded|does not provide service|is not served|try again|unavailable|space/i;
 /** A transaction ends when its partition's leader or the link to it fails. Its messages are then redelivered. */
 const ENDED_TRANSACTION = /invalid ack sequence/;
 
@@ -44,7 +44,10 @@ function decode({ Body, Tags, Metadata }: Pick<ReceivedEvent, 'Body' | 'Tags' | 
 
 function open(endpoint: Endpoint, lifetime: Lifetime, type: 'queues' | 'events_store') {
   const { host, port } = addressOf(endpoint, native);
-  const options = defined({ credentials: credentialsOf(endpoint, lifetime), token: endpoint.login?.token });
+  const options = defined({
+    credentials: credentialsOf(endpoint, lifetime),
+    token: endpoint.login?.bearer ?? endpoint.login?.token,
+  });
   const client = new NativeClient(`${host}:${port}`, endpoint.login?.user, options);
   lifetime.onEnd(() => client.close());
   const manage = async (Metadata: string, channel: string): Promise<void> => {
@@ -138,6 +141,21 @@ export const native: Protocol<NativeApiClient> = {
   },
 };
 
+/** A group promises no order, and may repeat events after a failover. A gap holds back all later events, so they count as lost. */
+function inSequence(first: number): (event: ReceivedEvent) => ReceivedEvent[] {
+  const early = new Map<number, ReceivedEvent>();
+  let next = first;
+  return (event) => {
+    if (Number(event.Sequence) >= next) early.set(Number(event.Sequence), event);
+    const due: ReceivedEvent[] = [];
+    for (; early.has(next); next++) {
+      due.push(early.get(next)!);
+      early.delete(next);
+    }
+    return due;
+  };
+}
+
 /** A consumer starts at `from`, or at the first event. The broker keeps no position for it. */
 export const eventsStore: Protocol<NativeApiClient> = {
   ...native,
@@ -155,10 +173,13 @@ export const eventsStore: Protocol<NativeApiClient> = {
       },
       async consume(Channel, { from = 0 } = {}) {
         const start = from > 0 && { EventsStoreTypeData: START_AT_SEQUENCE, EventsStoreTypeValue: from };
-        const subscription = client.subscribe({ Channel, ClientID: randomUUID(), ...start });
+        // A login replaces the client id, so only a new group has no stored position.
+        const group = endpoint.login && { Group: randomUUID() };
+        const subscription = client.subscribe({ Channel, ClientID: randomUUID(), ...group, ...start });
         const inbox = new Inbox<Delivery>(lifetime);
+        const arrange = group ? inSequence(Math.max(from, 1)) : (event: ReceivedEvent) => [event];
         const forward = (): void => {
-          for (const event of subscription.events.splice(0))
+          for (const event of subscription.events.splice(0).flatMap(arrange))
             inbox.add({ ...decode(event), id: event.EventID, position: Number(event.Sequence) });
           void subscription.has(1).then(forward);
         };

@@ -5,6 +5,9 @@ import type { Endpoint, Protocol } from './client.js';
 
 type Listeners = Pick<Protocol, 'listener' | 'tlsListener'>;
 
+/** Without TCP keep-alive, a consumer that only listens would never notice that the broker's host has lost power. */
+export const KEEP_ALIVE_MS = 2_000;
+
 export function addressOf(endpoint: Endpoint, { listener, tlsListener = listener }: Listeners) {
   return {
     host: endpoint.host ?? '127.0.0.1',
@@ -57,6 +60,7 @@ export function openSocket(endpoint: Endpoint, listeners: Listeners, lifetime: L
   const socket =
     ca === undefined ? connect(address) : connectTls({ ...address, ca, servername: 'localhost' });
   lifetime.onEnd((reason) => socket.destroy(reason));
+  socket.once('connect', () => socket.setKeepAlive(true, KEEP_ALIVE_MS));
   socket.on('error', lifetime.end);
   socket.on('close', () => lifetime.end(new Error('The broker closed the connection')));
   return socket.setNoDelay();

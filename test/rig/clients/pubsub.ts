@@ -66,7 +66,9 @@ async function connect(endpoint: Endpoint, signal?: AbortSignal): Promise<PubSub
   await Promise.all([publisher.initialize(), subscriber.initialize()]);
   // A stream that was just requested opens a few ticks later, and would throw on a closed channel.
   lifetime.onEnd(() => setImmediate(() => void Promise.allSettled([publisher.close(), subscriber.close()])));
-  const headers = endpoint.login ? { authorization: `Bearer ${endpoint.login.token}` } : {};
+  const headers = endpoint.login
+    ? { authorization: `Bearer ${endpoint.login.bearer ?? endpoint.login.token}` }
+    : {};
   const call = { retry: null, otherArgs: { headers } };
 
   const pulling = (subscription: string) => ({

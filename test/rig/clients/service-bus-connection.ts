@@ -33,7 +33,7 @@ export class ServiceBusConnection {
     const { host, port } = addressOf(endpoint, LISTENERS);
     const { authority: ca, login } = endpoint;
     const address = ca === undefined ? `${host}:${port};UseDevelopmentEmulator=true` : `localhost:${port}`;
-    const key = `SharedAccessKeyName=${login?.user ?? 'nobody'};SharedAccessKey=${login?.token ?? 'none'}`;
+    const key = `SharedAccessKeyName=${login?.user ?? 'nobody'};SharedAccessKey=${login?.signingKey ?? login?.token ?? 'none'}`;
     const credential =
       login === undefined && endpoint.now !== undefined ? `SharedAccessSignature=${LASTING_SIGNATURE}` : key;
     this.lifetime = lifetime;
@@ -41,7 +41,7 @@ export class ServiceBusConnection {
     this.admin = new ServiceBusAdministrationClient(`Endpoint=sb://${address};${key}`, {
       ...NO_RETRY,
       // Unlike the SDK's own agent, these keep no connection open after a request.
-      agent: ca === undefined ? new Agent() : new TlsAgent({ ca }),
+      agent: ca === undefined ? new Agent() : new TlsAgent({ ca, host, servername: 'localhost' }),
     });
     const context = (this.sdk as unknown as { _connectionContext: ConnectionContext })._connectionContext;
     context.refreshConnection = () => undefined;

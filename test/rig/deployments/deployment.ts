@@ -4,7 +4,7 @@ import type { Endpoint } from '../clients/client.js';
 import { until, type Poll } from '../patience.js';
 import { Program, type Environment } from './program.js';
 
-const ANSWER_MS = 3_000;
+export const ANSWER_MS = 3_000;
 
 export interface DeploymentOptions {
   /** Further settings for every node. All protocols are enabled. */
@@ -23,8 +23,6 @@ export class BrokerNode extends Program implements Endpoint {
 
   constructor(name: string, host: string, command: readonly string[], environment: Environment) {
     super(name, command, {
-      POLYMQ_HOST: host,
-      CONNECTORS_KAFKA_ADVERTISED_HOST: host,
       CONNECTORS_KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '0',
       LOG_FORMAT: 'json',
       ...environment,
@@ -117,6 +115,14 @@ export abstract class Deployment {
     const queue = answer?.queues.find((one) => one.channel === channel);
     // The bytes also count messages that are being read from the disk for a receiver.
     return queue !== undefined && queue.ready + queue.delayed + queue.inFlight + queue.bytes === 0;
+  }
+
+  partitionOf(channel: string): Promise<number> {
+    const path = `/api/v1/cluster?channel=${encodeURIComponent(channel)}`;
+    return this.until(`the partition of ${channel}`, async () => {
+      const status = await this.nodes[0]!.get<{ channel?: { partition: number } }>(path);
+      return status?.channel?.partition;
+    });
   }
 
   /** Like `until`, but fails as soon as a program has ended by itself. */

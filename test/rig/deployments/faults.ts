@@ -1,32 +1,60 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster } from './cluster.js';
+import {
+  cut,
+  cutFromClients,
+  cutFromPeers,
+  deafen,
+  end,
+  freeze,
+  inTurn,
+  mute,
+  part,
+  shiftClock,
+  silence,
+  slow,
+  starve,
+  type Action,
+} from './actions.js';
 import type { Deployment } from './deployment.js';
-import type { Network, Side } from './network.js';
+import { asHosts } from './hosts.js';
+import { NatsDeployment } from './nats-deployment.js';
 import type { Program } from './program.js';
+import { fillStorage, powerOff, removeStreams, truncateReplicas } from './storage-actions.js';
 
-type Undo = () => unknown;
 type Target = (deployment: Deployment) => Promise<readonly Program[]>;
-type Action = (victims: readonly Program[], deployment: Deployment) => Undo | Promise<Undo>;
 
-/** How long a starved program waits for each turn. The longest waits are around the node lease of 2 seconds. */
-const STARVED_WAITS_MS = [200, 900, 100, 1_700, 300, 2_100];
-const STARVED_TURN_MS = 150;
-
-function clusterOf(deployment: Deployment): Cluster {
-  if (deployment instanceof Cluster) return deployment;
-  throw new Error('This fault needs a cluster');
+interface Traits {
+  /** The cluster need not serve until the fault has ended. */
+  readonly mayStopService?: boolean;
+  /** It destroys one replica, so the other two servers must stay healthy. */
+  readonly destroysReplica?: boolean;
+  /** It harms only a node. */
+  readonly sparesNats?: boolean;
+  /** It needs a working cluster to begin or to end, so it is not paired. */
+  readonly isAlone?: boolean;
+  /** It must last until nodes have started and could have been given partitions. */
+  readonly isSlow?: boolean;
 }
 
-function networkOf(deployment: Deployment): Network {
-  const { network } = clusterOf(deployment);
-  if (network !== undefined) return network;
-  throw new Error('This fault needs a cluster in network namespaces');
+type Row = readonly [Action, Target, Traits?];
+
+const TWO_HOURS_MS = 7_200_000;
+const NODE: Traits = { sparesNats: true };
+const OUTAGE: Traits = { mayStopService: true };
+const CLOCK: Traits = { isSlow: true };
+const RESTORE: Traits = { ...OUTAGE, isAlone: true, isSlow: true };
+
+function clusterOf(deployment: Deployment): NatsDeployment {
+  if (deployment instanceof NatsDeployment) return deployment;
+  throw new Error('This fault needs a cluster');
 }
 
 const leader: Target = async (deployment) => [await deployment.leader()];
 const follower: Target = async (deployment) => [await clusterOf(deployment).follower()];
 const natsLeader: Target = async (deployment) => [await clusterOf(deployment).natsLeader()];
 const natsFollower: Target = async (deployment) => [await clusterOf(deployment).natsFollower()];
+const bucketLeader: Target = async (deployment) => [
+  await clusterOf(deployment).natsLeader('KV_polymq-cluster'),
+];
 const natsServers: Target = async (deployment) => clusterOf(deployment).servers;
 const everything: Target = async ({ programs }) => programs;
 
@@ -34,96 +62,104 @@ function both(one: Target, other: Target): Target {
   return async (deployment) => [...(await one(deployment)), ...(await other(deployment))];
 }
 
-function end(signal: NodeJS.Signals): Action {
-  return async (victims) => {
-    await Promise.all(victims.map((victim) => victim.end(signal)));
-    return () => victims.forEach((victim) => victim.start());
-  };
+function hostOf(target: Target, parts: readonly ('node' | 'server')[] = ['node', 'server']): Target {
+  return async (deployment) =>
+    asHosts(deployment)
+      .hostsOf(await target(deployment))
+      .flatMap((one) => parts.map((name) => one[name]));
 }
 
-function freeze(victims: readonly Program[]): Undo {
-  for (const victim of victims) victim.signal('SIGSTOP');
-  return () => victims.forEach((victim) => victim.signal('SIGCONT'));
+function host(number: number): Target {
+  return hostOf(async ({ nodes }) => [nodes[number - 1]!]);
 }
 
-/** Gives the programs a seventh of the time, in irregular turns, as an overloaded host does. */
-function starve(victims: readonly Program[]): Undo {
-  let isOver = false;
-  const loop = async (): Promise<void> => {
-    for (let turn = 0; !isOver; turn++) {
-      const resume = freeze(victims);
-      await sleep(STARVED_WAITS_MS[turn % STARVED_WAITS_MS.length]);
-      resume();
-      await sleep(STARVED_TURN_MS);
-    }
-  };
-  const looping = loop();
-  return () => {
-    isOver = true;
-    return looping;
-  };
-}
-
-function onLinks(sides: readonly Side[], harm: (network: Network, host: string, side: Side) => void): Action {
-  return (victims, deployment) => {
-    const network = networkOf(deployment);
-    const links = victims.flatMap(({ name }) => sides.map((side) => [name, side] as const));
-    for (const link of links) harm(network, ...link);
-    return () => links.forEach((link) => network.heal(...link));
-  };
-}
-
-const cut = onLinks(['nats'], (network, ...link) => network.cut(...link));
-const isolate = onLinks(['nats', 'clients'], (network, ...link) => network.cut(...link));
-const deafen = onLinks(['nats'], (network, ...link) => network.cutOneWay(...link, 'to'));
-const mute = onLinks(['nats'], (network, ...link) => network.cutOneWay(...link, 'from'));
-const slow = onLinks(['nats'], (network, ...link) => network.slow(...link));
-
-const part: Action = ([one, other], deployment) => {
-  const network = networkOf(deployment);
-  network.part(one!.name, other!.name, 'nats');
-  return () => network.join(one!.name, other!.name, 'nats');
-};
-
-/** In these names, the owner is the controller's leader or the single process, and a standby is another node. */
+/**
+ * In these names, the owner is the controller's leader or the single process, and a standby is another node. The NATS
+ * leader leads the controller's journal, and the bucket holds the node leases.
+ */
 const FAULTS = {
-  'kill-owner': [end('SIGKILL'), leader],
-  'kill-standby': [end('SIGKILL'), follower],
+  'kill-owner': [end('SIGKILL'), leader, NODE],
+  'kill-standby': [end('SIGKILL'), follower, NODE],
   'kill-nats-leader': [end('SIGKILL'), natsLeader],
   'kill-nats-follower': [end('SIGKILL'), natsFollower],
-  'stop-owner': [end('SIGTERM'), leader],
-  'freeze-owner': [freeze, leader],
-  'freeze-standby': [freeze, follower],
+  'stop-owner': [end('SIGTERM'), leader, NODE],
+  'freeze-owner': [freeze, leader, NODE],
+  'freeze-standby': [freeze, follower, NODE],
   'freeze-nats-leader': [freeze, natsLeader],
-  'starve-owner': [starve, leader],
-  'starve-nats': [starve, natsServers],
-  'starve-all': [starve, everything],
-  'cut-owner': [cut, leader],
-  'cut-owner-from-all': [isolate, leader],
-  'cut-standby': [cut, follower],
+  'starve-owner': [starve, leader, { ...NODE, ...OUTAGE }],
+  'starve-nats': [starve, natsServers, OUTAGE],
+  'starve-all': [starve, everything, OUTAGE],
+  'cut-owner': [cut, leader, NODE],
+  'cut-owner-from-all': [inTurn(cut, cutFromClients), leader, NODE],
+  'cut-standby': [cut, follower, NODE],
   'cut-nats-leader': [cut, natsLeader],
   'cut-nats-follower': [cut, natsFollower],
-  'deafen-owner': [deafen, leader],
+  'cut-owners-nats-from-peers': [cutFromPeers, hostOf(leader, ['server'])],
+  'deafen-owner': [deafen, leader, NODE],
   'deafen-nats-leader': [deafen, natsLeader],
-  'mute-owner': [mute, leader],
+  'deafen-owner-host': [deafen, hostOf(leader)],
+  'mute-owner': [mute, leader, NODE],
   'mute-nats-leader': [mute, natsLeader],
-  'part-owner-from-nats-leader': [part, both(leader, natsLeader)],
-  'part-nats-leader-from-follower': [part, both(natsLeader, natsFollower)],
-  'slow-network': [slow, everything],
+  'mute-owner-host': [mute, hostOf(leader)],
+  'part-owner-from-its-nats': [part, hostOf(leader), NODE],
+  'part-owner-from-nats-leader': [part, both(leader, natsLeader), NODE],
+  'part-nats-leader-from-follower': [part, both(natsLeader, natsFollower), OUTAGE],
+  'slow-network': [slow, everything, OUTAGE],
+  'silence-host-1': [silence, host(1)],
+  'silence-host-2': [silence, host(2)],
+  'silence-host-3': [silence, host(3)],
+  'silence-owner-host': [silence, hostOf(leader)],
+  'silence-bucket-host': [silence, hostOf(bucketLeader)],
+  'power-cut-owner-host': [powerOff('cutPower'), hostOf(leader)],
+  'power-cut-all': [powerOff('cutPower'), everything, OUTAGE],
+  'empty-disk': [powerOff('format'), hostOf(natsLeader), { destroysReplica: true }],
+  'truncate-replica': [truncateReplicas, hostOf(leader), { destroysReplica: true }],
+  'clock-ahead': [shiftClock(TWO_HOURS_MS, 'at-start'), follower, CLOCK],
+  'clock-behind': [shiftClock(-TWO_HOURS_MS, 'at-start'), follower, CLOCK],
+  'clock-jumps-ahead': [shiftClock(TWO_HOURS_MS, 'running'), leader, CLOCK],
+  'clock-jumps-back': [shiftClock(-TWO_HOURS_MS, 'running'), leader, CLOCK],
+  'fill-storage': [fillStorage, natsServers, { ...OUTAGE, isAlone: true }],
+  'remove-controller-streams': [removeStreams(0), everything, RESTORE],
+  'remove-partition-streams': [removeStreams(1), everything, RESTORE],
   // It shows the pauses that a busy machine causes by itself.
   nothing: [freeze, async () => []],
-} satisfies Record<string, [Action, Target]>;
+} satisfies Record<string, Row>;
 
-type SingleFault = keyof typeof FAULTS;
+export type SingleFault = keyof typeof FAULTS;
 /** `a+b` means both at once. */
 export type Fault = SingleFault | `${SingleFault}+${string}`;
 
-export const SINGLE_FAULTS = Object.keys(FAULTS).filter((name) => name !== 'nothing') as Fault[];
+export const SINGLE_FAULTS = Object.keys(FAULTS).filter((name) => name !== 'nothing') as SingleFault[];
 
 export function parseFault(text: string): Fault {
   const unknown = text.split('+').find((name) => !Object.hasOwn(FAULTS, name));
   if (unknown === undefined) return text as Fault;
   throw new Error(`There is no fault ${unknown}. The faults are ${SINGLE_FAULTS.join(', ')}`);
+}
+
+function rowsOf(fault: Fault): Row[] {
+  return parseFault(fault)
+    .split('+')
+    .map((name) => FAULTS[name as SingleFault]);
+}
+
+/** Whether any part of the fault has the trait. */
+export function hasTrait(fault: Fault, trait: keyof Traits): boolean {
+  return rowsOf(fault).some(([, , traits]) => traits?.[trait]);
+}
+
+/** Injects a fault, and resolves with its victims and the function that undoes it. */
+export async function inject(deployment: Deployment, fault: Fault) {
+  const strikes: Action[] = [];
+  const victims: Program[] = [];
+  // All victims are chosen first, because one fault may change who leads.
+  for (const [action, target] of rowsOf(fault)) {
+    const chosen = await target(deployment);
+    victims.push(...chosen);
+    strikes.push(() => action(chosen, deployment));
+  }
+  const struckAt = performance.now();
+  return { victims, struckAt, undo: await inTurn(...strikes)(victims, deployment) };
 }
 
 /** Injects a fault, undoes it when `meanwhile` has ended, and waits until the deployment has settled. */
@@ -132,19 +168,11 @@ export async function suffer(
   fault: Fault,
   meanwhile?: () => Promise<unknown>,
 ): Promise<void> {
-  const strikes: (() => Undo | Promise<Undo>)[] = [];
-  // All victims are chosen first, because one fault may change who leads.
-  for (const name of parseFault(fault).split('+')) {
-    const [action, target]: [Action, Target] = FAULTS[name as SingleFault];
-    const victims = await target(deployment);
-    strikes.push(() => action(victims, deployment));
-  }
-  const undos: Undo[] = [];
+  const { undo } = await inject(deployment, fault);
   try {
-    for (const strike of strikes) undos.unshift(await strike());
     await meanwhile?.();
   } finally {
-    for (const undo of undos) await undo();
+    await undo();
   }
   await deployment.settled();
 }

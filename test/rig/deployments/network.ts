@@ -1,11 +1,13 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 
-/** Every machine has two networks: one for clients and one for NATS. */
-export type Side = 'clients' | 'nats';
-const SIDES: readonly Side[] = ['clients', 'nats'];
-
+const DEVICE = 'eth0';
+/** A bridge would otherwise borrow the address of one of its ports, and change it when that host is detached. */
+const BRIDGE_MAC = '02:00:00:00:00:01';
+/** The routing rule that delivers a host's own packets. The rules that drop packets come before it. */
+const DELIVERY_PRIORITY = 32_000;
 const HOST_PART = 254;
 /** Alternative queueing disciplines for a device's outgoing packets. The first that the kernel supports is used. */
 type Disciplines = readonly (readonly string[])[];
@@ -16,8 +18,6 @@ const SLOW: Disciplines = [
   ['netem', 'delay', '80ms', '40ms', 'loss', '3%'],
   ['tbf', 'rate', '2mbit', 'burst', '4kb', 'latency', '200ms'],
 ];
-/** Drops every packet silently. */
-const NOTHING: Disciplines = [['blackhole'], ['bfifo', 'limit', '1']];
 
 /** Why network namespaces cannot be created here, or undefined if they can. */
 export const networkMissing: string | undefined = whyMissing();
@@ -44,28 +44,24 @@ function ip(...args: readonly string[]): void {
   if (status !== 0) throw new Error(`ip ${args.join(' ')}: ${error?.message ?? stderr}`);
 }
 
-interface Device {
-  readonly name: string;
-  readonly space?: string;
+/** Runs several commands of `ip` in a namespace, nearly at once. */
+function ipIn(space: string, commands: readonly string[]): void {
+  execFileSync('ip', ['-n', space, '-batch', '-'], { input: commands.join('\n') });
 }
 
 /** Sets or removes the queueing discipline of a device's outgoing packets. */
-function tc(verb: 'replace' | 'del', { name, space }: Device, discipline: readonly string[] = []): boolean {
-  const inside = space === undefined ? [] : ['-n', space];
-  const command = [...inside, 'qdisc', verb, 'dev', name, 'root', ...discipline];
-  return spawnSync('tc', command, { stdio: 'ignore' }).status === 0;
+function tc(verb: 'replace' | 'del', device: string, discipline: readonly string[] = []): boolean {
+  return (
+    spawnSync('tc', ['qdisc', verb, 'dev', device, 'root', ...discipline], { stdio: 'ignore' }).status === 0
+  );
 }
 
-function queue(device: Device, disciplines: Disciplines): void {
-  if (disciplines.some((discipline) => tc('replace', device, discipline))) return;
-  throw new Error(`tc cannot make a ${disciplines.map(([kind]) => kind).join(' or a ')} here`);
-}
-
-function both(one: string, other: string): readonly (readonly [string, string])[] {
-  return [
-    [one, other],
-    [other, one],
-  ];
+/** TCP packets from one address to another. */
+export interface Packets {
+  readonly from: string;
+  readonly to: string;
+  /** Their source or destination port. Default: any. */
+  readonly port?: `${'sport' | 'dport'} ${number}`;
 }
 
 let networks = 0;
@@ -74,17 +70,21 @@ process.on('exit', () => {
   for (const network of living) network.remove();
 });
 
-/** Machines in their own network namespaces, connected by two bridges. This process has an address on both. */
+/** Hosts in their own network namespaces, connected by a bridge. Each fault returns the function that ends it. */
 export class Network {
-  readonly #names: readonly string[];
-  readonly #id: string;
-  readonly #prefixes: Readonly<Record<Side, string>>;
+  /** A host is known by its address. */
+  readonly hosts: readonly string[];
+  /** The address of this process. */
+  readonly clientAddress: string;
+  readonly #id = `pq${process.pid}${String.fromCharCode(97 + (networks++ % 26))}`;
+  readonly #bridge = `${this.#id}c`;
+  #drops = 0;
 
-  constructor(names: readonly string[]) {
+  constructor(count: number) {
     sweep();
-    this.#names = names;
-    this.#id = `pq${process.pid}${String.fromCharCode(97 + (networks++ % 26))}`;
-    this.#prefixes = freePrefixes();
+    const prefix = freePrefix();
+    this.hosts = Array.from({ length: count }, (_, i) => `${prefix}.${i + 1}`);
+    this.clientAddress = `${prefix}.${HOST_PART}`;
     living.add(this);
     try {
       this.#build();
@@ -94,109 +94,89 @@ export class Network {
     }
   }
 
-  address(name: string, side: Side): string {
-    return `${this.#prefixes[side]}.${this.#indexOf(name) + 1}`;
+  /** The prefix that makes a command run on a host. */
+  on(host: string): readonly string[] {
+    return ['ip', 'netns', 'exec', this.#name(host)];
   }
 
-  /** The prefix that makes a command run on a machine. */
-  on(name: string): readonly string[] {
-    return ['ip', 'netns', 'exec', this.#space(name)];
+  /** Detaches the host from the bridge. Both ends keep their link, but nothing gets through. */
+  detach(host: string): () => void {
+    ip('link', 'set', this.#name(host), 'nomaster');
+    return () => ip('link', 'set', this.#name(host), 'master', this.#bridge);
   }
 
-  /** Detaches the machine from the bridge. Both ends keep their link, but nothing gets through. */
-  cut(name: string, side: Side): void {
-    ip('link', 'set', this.#port(name, side), 'nomaster');
+  /** Makes a detached host forget its connections, if the kernel can. It would otherwise close them when it is back. */
+  forgetConnections(host: string): void {
+    ran('netns', 'exec', this.#name(host), 'ss', '--kill', '--tcp');
   }
 
-  /** Restores the machine's link, at full speed and in both directions. */
-  heal(name: string, side: Side): void {
-    ip('link', 'set', this.#port(name, side), 'master', this.#bridge(side));
-    for (const device of this.#ends(name, side)) tc('del', device);
+  /** Delays and drops the packets that go to the host. */
+  slow(host: string): () => void {
+    if (!SLOW.some((discipline) => tc('replace', this.#name(host), discipline)))
+      throw new Error('tc can neither delay nor throttle packets here');
+    return () => void tc('del', this.#name(host));
   }
 
-  /** Delays and drops the packets that go to the machine. */
-  slow(name: string, side: Side): void {
-    queue(this.#ends(name, side)[0], SLOW);
-  }
-
-  /** Drops all packets to the machine, or all packets from it. The other direction works. */
-  cutOneWay(name: string, side: Side, direction: 'to' | 'from'): void {
-    queue(this.#ends(name, side)[direction === 'to' ? 0 : 1], NOTHING);
-  }
-
-  /** Separates two machines from each other, while all others reach both. */
-  part(one: string, other: string, side: Side): void {
-    for (const [name, peer] of both(one, other))
-      ip('-n', this.#space(name), 'route', 'add', 'blackhole', this.address(peer, side));
-  }
-
-  join(one: string, other: string, side: Side): void {
-    for (const [name, peer] of both(one, other))
-      ip('-n', this.#space(name), 'route', 'del', 'blackhole', this.address(peer, side));
+  /** Drops packets where they arrive, so their sender learns nothing. Only within one host does a new connection fail at once. */
+  drop(packets: readonly Packets[]): () => void {
+    const priority = 1 + (this.#drops++ % (DELIVERY_PRIORITY - 1));
+    const change = (verb: 'add' | 'del'): void => {
+      for (const host of this.hosts) {
+        const rules = packets
+          .filter(({ to }) => to === host)
+          .map(({ from, to, port = '' }) => {
+            const action = from === to ? 'unreachable' : 'blackhole';
+            return `rule ${verb} priority ${priority} from ${from} to ${to} ipproto 6 ${port} ${action}`;
+          });
+        ipIn(this.#name(host), [...new Set(rules)]);
+      }
+    };
+    change('add');
+    return () => change('del');
   }
 
   remove(): void {
     living.delete(this);
-    for (const name of this.#names) {
-      for (const side of SIDES) ran('link', 'del', this.#port(name, side));
-      ran('netns', 'del', this.#space(name));
+    for (const host of this.hosts) {
+      ran('link', 'del', this.#name(host));
+      ran('netns', 'del', this.#name(host));
     }
-    for (const side of SIDES) ran('link', 'del', this.#bridge(side));
+    ran('link', 'del', this.#bridge);
   }
 
   #build(): void {
-    for (const side of SIDES) {
-      ip('link', 'add', this.#bridge(side), 'type', 'bridge');
-      ip('addr', 'add', `${this.#prefixes[side]}.${HOST_PART}/24`, 'dev', this.#bridge(side));
-      ip('link', 'set', this.#bridge(side), 'up');
+    ip('link', 'add', this.#bridge, 'address', BRIDGE_MAC, 'type', 'bridge');
+    ip('addr', 'add', `${this.clientAddress}/24`, 'dev', this.#bridge);
+    ip('link', 'set', this.#bridge, 'up');
+    for (const host of this.hosts) {
+      const name = this.#name(host);
+      ip('netns', 'add', name);
+      ip('link', 'add', name, 'type', 'veth', 'peer', 'name', DEVICE, 'netns', name);
+      ip('link', 'set', name, 'master', this.#bridge, 'up');
+      ipIn(name, [
+        'link set lo up',
+        `addr add ${host}/24 dev ${DEVICE}`,
+        `link set ${DEVICE} up`,
+        `rule add priority ${DELIVERY_PRIORITY} lookup local`,
+        'rule del priority 0',
+      ]);
     }
-    for (const name of this.#names) {
-      const space = this.#space(name);
-      ip('netns', 'add', space);
-      ip('-n', space, 'link', 'set', 'lo', 'up');
-      for (const side of SIDES) {
-        ip('link', 'add', this.#port(name, side), 'type', 'veth', 'peer', 'name', side, 'netns', space);
-        ip('link', 'set', this.#port(name, side), 'master', this.#bridge(side), 'up');
-        ip('-n', space, 'addr', 'add', `${this.address(name, side)}/24`, 'dev', side);
-        ip('-n', space, 'link', 'set', side, 'up');
-      }
-    }
   }
 
-  /** Both ends of a machine's link. Packets that leave the first, at the bridge, go to the machine. */
-  #ends(name: string, side: Side): readonly [Device, Device] {
-    return [{ name: this.#port(name, side) }, { name: side, space: this.#space(name) }];
-  }
-
-  #indexOf(name: string): number {
-    const index = this.#names.indexOf(name);
-    if (index < 0) throw new Error(`no machine ${name}`);
-    return index;
-  }
-
-  #space(name: string): string {
-    return `${this.#id}-${name}`;
-  }
-
-  #bridge(side: Side): string {
-    return `${this.#id}${side[0]}`;
-  }
-
-  /** The bridge's end of a machine's link. */
-  #port(name: string, side: Side): string {
-    return `${this.#id}${this.#indexOf(name)}${side[0]}`;
+  /** The name of a host's namespace, and of the bridge's end of its link. */
+  #name(host: string): string {
+    const index = this.hosts.indexOf(host);
+    if (index < 0) throw new Error(`There is no host ${host}`);
+    return `${this.#id}-${index}`;
   }
 }
 
-/** Finds two /24 networks that no local interface uses. */
-function freePrefixes(): Record<Side, string> {
+/** Finds a /24 network that no local interface uses. */
+function freePrefix(): string {
   const taken = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
   for (let tries = 0; tries < 100; tries++) {
-    const second = 64 + Math.floor(Math.random() * 128);
-    const third = 2 * Math.floor(Math.random() * 128);
-    const prefixes = { clients: `10.${second}.${third}`, nats: `10.${second}.${third + 1}` };
-    if (!taken.some((address) => SIDES.some((side) => address.startsWith(`${prefixes[side]}.`))))
-      return prefixes;
+    const prefix = `10.${randomInt(64, 192)}.${randomInt(256)}`;
+    if (!taken.some((address) => address.startsWith(`${prefix}.`))) return prefix;
   }
   throw new Error('no free private network');
 }
@@ -208,7 +188,7 @@ function sweep(): void {
     if (!existsSync(`/proc/${pid}`)) ran('netns', 'del', space);
   }
   for (const name of Object.keys(networkInterfaces())) {
-    const pid = /^pq(\d+)[a-z][cn]$/.exec(name)?.[1];
+    const pid = /^pq(\d+)[a-z]c$/.exec(name)?.[1];
     if (pid !== undefined && !existsSync(`/proc/${pid}`)) ran('link', 'del', name);
   }
 }

@@ -1,5 +1,5 @@
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
-import { connect } from '@nats-io/transport-node';
+import { connect, type NodeConnectionOptions } from '@nats-io/transport-node';
 import { readGroup } from '../../../src/journal/jetstream/group.js';
 import { journalNames } from '../../../src/journal/jetstream/index.js';
 
@@ -22,10 +22,11 @@ interface Listed {
  */
 export async function replicasReport(
   servers: readonly { readonly name: string; readonly address: string }[],
+  login: NodeConnectionOptions,
 ): Promise<string> {
   const reports = servers.map(async ({ name, address }) => {
     try {
-      return `--- ${name}'s replica: ${await replicaReport(address)}`;
+      return `--- ${name}'s replica: ${await replicaReport(address, login)}`;
     } catch (error) {
       return `--- ${name}'s replica: ${String(error)}`;
     }
@@ -33,8 +34,8 @@ export async function replicasReport(
   return (await Promise.all(reports)).join('\n');
 }
 
-async function replicaReport(address: string): Promise<string> {
-  const nc = await connect({ servers: address, timeout: TIMEOUT_MS, reconnect: false });
+async function replicaReport(address: string, login: NodeConnectionOptions): Promise<string> {
+  const nc = await connect({ ...login, servers: address, timeout: TIMEOUT_MS, reconnect: false });
   try {
     const { streams, direct } = await jetstreamManager(nc, { timeout: TIMEOUT_MS, checkAPI: false });
     const { cluster, state } = await streams.info(names.checkpoints);
@@ -60,9 +61,12 @@ const COMPARED = 100;
 const TOLD_MAX = 6;
 
 /** Where the replicas of a journal or of its checkpoints hold different messages under one sequence. */
-export async function divergences(addresses: readonly string[]): Promise<readonly string[]> {
+export async function divergences(
+  addresses: readonly string[],
+  login: NodeConnectionOptions,
+): Promise<readonly string[]> {
   const connections = await Promise.all(
-    addresses.map((servers) => connect({ servers, timeout: TIMEOUT_MS, reconnect: false })),
+    addresses.map((servers) => connect({ ...login, servers, timeout: TIMEOUT_MS, reconnect: false })),
   );
   try {
     const managers = await Promise.all(

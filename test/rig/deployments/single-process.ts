@@ -11,7 +11,11 @@ export class SingleProcess extends Deployment {
 
   constructor({ program, environment }: DeploymentOptions = {}) {
     super();
-    const settings = { ...loopbackEnvironment(this.folder.path), ...environment };
+    const settings = {
+      ...loopbackEnvironment(this.folder.path),
+      CONNECTORS_KAFKA_ADVERTISED_HOST: '127.0.0.1',
+      ...environment,
+    };
     this.node = new BrokerNode('broker', '127.0.0.1', serveCommand(program), settings);
     this.nodes = [this.node];
     this.node.on('line', (line) => {

@@ -32,12 +32,13 @@ export class Seals {
     createQueue: (protocol: Protocol, name: string) => Promise<void>,
   ): Promise<void> {
     await createQueue(amqp, 'seals');
-    for (const channel of channels) this.#partitions.set(channel, await this.#partitionOf(channel));
+    for (const channel of channels)
+      this.#partitions.set(channel, await this.#deployment.partitionOf(channel));
     let count = 0;
     await this.#deployment.until('a seal in every partition', async () => {
       const name = `seals-${count++}`;
       await createQueue(sqsFifo, name);
-      const partition = await this.#partitionOf(sqsFifo.channelOf(name));
+      const partition = await this.#deployment.partitionOf(sqsFifo.channelOf(name));
       if (partition !== CONTROLLER) this.#queues.set(partition, name);
       return [...this.#partitions.values()].every((one) => this.#queues.has(one));
     });
@@ -49,14 +50,6 @@ export class Seals {
     const open = partition === CONTROLLER ? openOnController : openOnPartition;
     const seal = await open(this.#queues.get(partition)!, connection).catch(broken);
     return () => seal().catch(broken);
-  }
-
-  #partitionOf(channel: string): Promise<number> {
-    const path = `/api/v1/cluster?channel=${encodeURIComponent(channel)}`;
-    return this.#deployment.until(`the partition of ${channel}`, async () => {
-      const status = await this.#deployment.nodes[0]!.get<{ channel?: { partition: number } }>(path);
-      return status?.channel?.partition;
-    });
   }
 }
 

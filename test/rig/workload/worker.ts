@@ -7,6 +7,8 @@ import { Violation } from '../history/violation.js';
 const ANSWER_TICKS = 60;
 const TICK_MS = 100;
 const AFTER_FAILURE_MS = 250;
+/** Clients that went on retrying quickly would take the cores from the starting nodes. */
+const AFTER_ALL_FAILED_MS = 1_000;
 
 export interface Connection<C extends Client = Client> {
   readonly client: C;
@@ -66,10 +68,12 @@ export class Worker<C extends Client = Client> {
   ): Promise<void> {
     const { deployment, protocol, troubles } = context;
     const isOver = (): boolean => this.#isStopped || deployment.isDown || troubles.failure !== undefined;
+    let quickFailures = 0;
     for (let turn = firstNode; !isOver(); turn++) {
       const node = deployment.nodes[turn % deployment.nodes.length]!;
       this.#attempt = new AbortController();
       const { signal } = this.#attempt;
+      const startedAt = performance.now();
       let ticks = 0;
       const deadline = setInterval(() => {
         if (deployment.isCluster && ++ticks > ANSWER_TICKS) this.#attempt.abort();
@@ -99,7 +103,31 @@ export class Worker<C extends Client = Client> {
         clearInterval(deadline);
         this.#attempt.abort();
       }
-      await sleep(AFTER_FAILURE_MS);
+      quickFailures = performance.now() - startedAt < AFTER_ALL_FAILED_MS ? quickFailures + 1 : 0;
+      const haveAllFailed = deployment.isCluster && quickFailures >= deployment.nodes.length;
+      await sleep(haveAllFailed ? AFTER_ALL_FAILED_MS : AFTER_FAILURE_MS);
     }
   }
+}
+
+/** Does some work, and repeats it after retryable errors. `check` may throw to end the wait. */
+export async function runWorker<C extends Client>(
+  deployment: Deployment,
+  protocol: Protocol<C>,
+  work: (connection: Connection<C>) => Promise<void>,
+  check?: () => void,
+): Promise<void> {
+  const troubles = new Troubles();
+  const worker = new Worker({ deployment, protocol, troubles }, 0, work);
+  try {
+    await deployment.until(`a client of ${protocol.name}`, () => {
+      check?.();
+      return worker.isDone;
+    });
+  } catch (error) {
+    throw new Error(`${String(error)}. ${String(troubles)}`, { cause: error });
+  } finally {
+    await worker.stop();
+  }
+  if (troubles.failure !== undefined) throw troubles.failure;
 }

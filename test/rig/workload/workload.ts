@@ -4,7 +4,7 @@ import type { Poll } from '../patience.js';
 import { Flow, type FlowOptions } from './flow.js';
 import type { Reader } from './reader.js';
 import { Seals } from './seals.js';
-import { Troubles, Worker } from './worker.js';
+import { runWorker } from './worker.js';
 
 /** How many sends and deliveries of each protocol show that the deployment works. */
 const PROGRESS = 5;
@@ -102,32 +102,25 @@ export class Workload {
 
   /** Does some work with a client, and repeats it after retryable errors. */
   async run<C extends Client>(protocol: Protocol<C>, work: (client: C) => Promise<void>): Promise<void> {
-    const troubles = new Troubles();
-    const worker = new Worker({ deployment: this.#deployment, protocol, troubles }, 0, ({ client }) =>
-      work(client),
+    await runWorker(
+      this.#deployment,
+      protocol,
+      ({ client }) => work(client),
+      () => this.check(),
     );
-    try {
-      await this.#until(`a client of ${protocol.name}`, () => worker.isDone);
-    } catch (error) {
-      throw new Error(`${String(error)}. ${String(troubles)}`, { cause: error });
-    } finally {
-      await worker.stop();
-    }
-    if (troubles.failure !== undefined) throw troubles.failure;
   }
 
   check(): void {
     for (const flow of this.flows) flow.check();
   }
 
-  /** The longest pauses of each flow's sends and receives since the last call, in milliseconds. */
-  takePauses(): string {
-    return this.flows
-      .map(
-        ({ name, history: { pauses } }) =>
-          `${name} ${pauses.sends.takeLongestMs().toFixed(0)}/${pauses.receives.takeLongestMs().toFixed(0)}`,
-      )
-      .join(', ');
+  /** The longest pauses of each flow's sends and receives since the last call. */
+  takePauses(): { name: string; sendsMs: number; receivesMs: number }[] {
+    return this.flows.map(({ name, history: { pauses } }) => ({
+      name,
+      sendsMs: pauses.sends.takeLongestMs(),
+      receivesMs: pauses.receives.takeLongestMs(),
+    }));
   }
 
   /** Adds to an error what the clients have retried and what the programs have printed. */

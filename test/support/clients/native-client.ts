@@ -72,6 +72,8 @@ export class NativeClient {
       'grpc.max_receive_message_length': 101 * 1024 * 1024,
       // Each client a connection of its own, as separate programs have.
       'grpc.use_local_subchannel_pool': 1,
+      // A longer back-off would count as a pause of a broker that has restarted.
+      'grpc.max_reconnect_backoff_ms': 1_000,
     });
   }
 
