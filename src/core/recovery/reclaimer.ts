@@ -10,7 +10,7 @@ const PAUSE_FACTOR = 10;
 const PAUSE_MS_MAX = 15_000;
 /** The share of an extent that compaction may copy on a full disk. The journal's reserve has room for it. */
 const FULL_DISK_COPY_SHARE = 1 / 64;
-/** While space is short, the extent being written is freed too, if it is empty and has reached this share of its size. */
+/** While space is short, the extent being written is freed too, if it is nearly empty and has reached this share of its size. */
 const CURRENT_EXTENT_SHARE_MIN = 1 / 16;
 /** The journal keeps two checkpoints, and retains the extents that replay from the older one needs. */
 const CHECKPOINTS_KEPT = 2;
@@ -86,7 +86,7 @@ export class Reclaimer {
     const newExtent =
       journal.withRoom !== undefined &&
       position % extentBytes >= extentBytes * CURRENT_EXTENT_SHARE_MIN &&
-      this.#liveBytesWith(current) === 0;
+      this.#liveBytesWith(current) <= extentBytes * FULL_DISK_COPY_SHARE;
     if (!newExtent && (sparse.size === 0 || describe(sparse) === this.#stuck)) return undefined;
     const work = (): Promise<void> => this.#free(copyBytes);
     return this.#attempt(() => journal.withRoom?.(work, { newExtent }) ?? work());
