@@ -50,8 +50,6 @@ export interface NatsStreamOptions {
   readonly mustExist?: boolean;
   /** The stream's size limit. Without it, only the servers' storage limits the stream. */
   readonly bytesMax?: number | undefined;
-  /** Reads the free storage of the account, where that is limited. */
-  readonly accountFreeBytes?: (() => Promise<number | undefined>) | undefined;
   /** Whether large messages are stored compressed. */
   readonly compresses?: boolean;
 }
@@ -135,16 +133,14 @@ class NatsStream implements ServerStream {
   readonly #js: JetStreamClient;
   readonly #nc: NatsConnection;
   readonly #name: string;
-  readonly #accountFreeBytes: NatsStreamOptions['accountFreeBytes'];
 
   constructor(options: NatsStreamOptions, jsm: JetStreamManager, { config }: StreamInfo) {
-    const { nc, accountFreeBytes } = options;
+    const { nc } = options;
     this.#nc = nc;
     this.isBounded = config.max_bytes > 0;
     this.isReplicated = config.num_replicas > 1;
     // In every NATS version, a power failure or a damaged file can leave one replica with other messages (docs/adr/0024).
     this.mayDiffer = this.isReplicated;
-    this.#accountFreeBytes = accountFreeBytes;
     this.#jsm = jsm;
     this.#js = jetstream(nc, { timeout: REQUEST_TIMEOUT_MS });
     this.#name = config.name;
@@ -251,9 +247,7 @@ class NatsStream implements ServerStream {
 
   async freeBytes(): Promise<number | undefined> {
     const { config, state } = await orUnavailable(this.#jsm.streams.info(this.#name));
-    const inStream = config.max_bytes > 0 ? Math.max(0, config.max_bytes - state.bytes) : undefined;
-    const inAccount = await orUnavailable(Promise.resolve(this.#accountFreeBytes?.()));
-    return inAccount === undefined ? inStream : Math.min(inAccount, inStream ?? Infinity);
+    return config.max_bytes > 0 ? Math.max(0, config.max_bytes - state.bytes) : undefined;
   }
 }
 
