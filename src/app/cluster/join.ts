@@ -6,6 +6,7 @@ import type { Bus, Coordinator, MemberAbout } from '../../cluster/contract.js';
 import { withFeatures } from '../../cluster/features.js';
 import type { HealthMonitor } from '../../cluster/health/monitor.js';
 import { openNatsBus } from '../../cluster/nats/bus.js';
+import { connectAgain } from '../../cluster/nats/connect-again.js';
 import { connectNats } from '../../cluster/nats/connection.js';
 import { openNatsCoordinator } from '../../cluster/nats/coordinator.js';
 import { explainDenial, requirePermissions } from '../../cluster/nats/permissions.js';
@@ -47,7 +48,7 @@ export async function joinCluster(parts: {
   readonly about: () => MemberAbout;
   /** Reject with `not-found`, and create nothing, if no cluster of that name exists. */
   readonly mustExist?: boolean;
-  /** A retry connects to any server, because the first may be reachable but cut off from the others. */
+  /** A retry may connect to any server, because the first may be reachable but cut off from the others. */
   readonly isRetry?: boolean;
   readonly clock: Clock;
   readonly log: Log;
@@ -55,8 +56,8 @@ export async function joinCluster(parts: {
   const { id, about, clock, log } = parts;
   const { nats } = parts.config;
   requireNatsFiles(nats);
-  const inOrder = nats.inOrder && parts.isRetry !== true;
-  const nc = await connectNats({ ...natsAccess(parts.config), inOrder, name: `polymq ${id}`, log });
+  const connect = parts.isRetry === true ? connectAgain : connectNats;
+  const nc = await connect({ ...natsAccess(parts.config), inOrder: nats.inOrder, name: `polymq ${id}`, log });
   const problems = new NodeProblems();
   try {
     await requirePermissions(nc, nats.name);

@@ -7,7 +7,7 @@ import { mustBeEmpty, type PortableStats } from '../../core/recovery/portable.js
 import type { Journal } from '../../core/ports/journal.js';
 import { openJetStreamJournal } from '../../journal/jetstream/index.js';
 import { problemOf } from './inventory/findings.js';
-import { joinCluster } from './join.js';
+import { joinAsTool } from './join-as-tool.js';
 import type { StoppedStoreParts } from '../store/stopped-store.js';
 import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from '../store/store-file.js';
 import { restoreRouting, targetsBy } from '../store/stored-channels.js';
@@ -48,8 +48,7 @@ async function withCluster<T>(
   { mustExist, partitionsMin }: { readonly mustExist: boolean; readonly partitionsMin: number },
   use: (cluster: StoppedCluster, found: number) => Promise<T>,
 ): Promise<T> {
-  const about = (): { role: string } => ({ role: 'tool' });
-  const cluster = await joinCluster({ config, id: ids.uuid(), about, mustExist, clock, log });
+  const cluster = await joinAsTool({ config, clock, ids, log }, mustExist);
   const opened: Journal[] = [];
   try {
     const { inventory, guard } = cluster;
