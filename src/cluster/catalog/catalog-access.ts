@@ -44,6 +44,7 @@ export class CatalogAccess {
   /** A caller found the catalog not current, so `becameCurrent` is due when it recovers. */
   #wasMissed = true;
   #timer: Timer | undefined;
+  #holdsCalls = true;
   #isClosed = false;
 
   constructor(parts: CatalogAccessParts) {
@@ -73,7 +74,13 @@ export class CatalogAccess {
   /** Runs the call when the catalog is current: immediately, or after the calls that are already waiting. */
   pass<T>(call: () => Promise<T>): Promise<T> {
     if (this.#held.size === 0 && this.isCurrent) return call();
-    return this.#isClosed ? Promise.reject(closed()) : this.#held.hold(call);
+    return this.#isClosed || !this.#holdsCalls ? Promise.reject(closed()) : this.#held.hold(call);
+  }
+
+  /** Rejects the calls that wait for the catalog, now and from now on. */
+  stopHolding(): void {
+    this.#holdsCalls = false;
+    this.#held.refuse(closed());
   }
 
   /** See `Placement.current`. */
@@ -90,7 +97,7 @@ export class CatalogAccess {
     if (this.#controller === undefined && !this.#isClosed)
       await new Promise<void>((resolve) => this.#follower.catchUp(resolve));
     while (this.#controller !== undefined && !this.#isClosed && !this.isCurrent)
-      await this.current()?.catch(() => undefined);
+      await this.#held.hold(() => Promise.resolve()).catch(() => undefined);
   }
 
   /** On the catalog leader: resolves when all nodes have every change made so far. */
