@@ -244,6 +244,13 @@ export class ClusterNode {
     for (const { broker } of this.own.all()) broker.drain();
   }
 
+  /** Drains, and rejects the calls that wait for the catalog or for a leader. */
+  refuseCalls(): void {
+    this.drain();
+    this.access.stopHolding();
+    this.#routes.close();
+  }
+
   /** Closes all partitions, and releases the leadership of all except the controller. */
   async close(): Promise<void> {
     this.drain();

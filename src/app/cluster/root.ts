@@ -39,6 +39,8 @@ import { SelfChecks } from './self-checks.js';
 const POLL_MS = 20;
 /** How long the controller's leader drains its clients when it has a successor. No node serves meanwhile. */
 const HAND_OVER_GRACE_MS = 100;
+/** How long a node without NATS takes to send its clients their last errors. */
+const REFUSAL_GRACE_MS = 250;
 
 /**
  * The composition root for a store in NATS. With several partitions, every node runs the connectors over a `ClusterNode`, which routes
@@ -196,6 +198,7 @@ export class ClusterRoot implements Instance, RunningBroker {
     // Connectors must not be stopped while they are starting.
     if (this.#controller !== undefined) await this.#takingOver.catch(() => undefined);
     if (isServing) await this.#handOverController(graceMs);
+    if (isServing && graceMs === 0) await this.#answerWaitingClients();
     const stopped = this.#life.stop(this.#clientGraceMs(graceMs));
     // A node that will join again stops without grace, which takes seconds if NATS does not answer.
     await (graceMs === 0 ? withInterimProbes(this.#parts, this.#serving, stopped) : stopped);
@@ -216,6 +219,14 @@ export class ClusterRoot implements Instance, RunningBroker {
         error,
       }),
     );
+  }
+
+  /** Without NATS, most clients have a call waiting. If their connection just closed, Service Bus's would wait a minute for the answer. */
+  async #answerWaitingClients(): Promise<void> {
+    if (this.#node === undefined || this.#membership.cluster.coordinator.hasLease !== false) return;
+    this.#node.refuseCalls();
+    const drained = this.#serving.drainConnectors(REFUSAL_GRACE_MS, (name) => !runsOnController(name));
+    await within(this.#clock, REFUSAL_GRACE_MS, Promise.allSettled([drained]));
   }
 
   #clientGraceMs(graceMs: number): number {

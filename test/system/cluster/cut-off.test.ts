@@ -1,6 +1,10 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { ServiceBusClient } from '@azure/service-bus';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { startPolymq } from '../../../src/app/index.js';
+import { HeldCalls } from '../../../src/cluster/held-calls.js';
+import { emulatorConnectionString } from '../../support/clients/service-bus.js';
 import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
@@ -17,6 +21,38 @@ function statusOf(node: BrokerProcess, listener: string, path: string): Promise<
 }
 
 describe.skipIf(natsMissing !== undefined)('a node that has lost NATS', { timeout: 240_000 }, () => {
+  it('answers a waiting Service Bus send before it closes the connection', async () => {
+    const nats = await startNats();
+    onTestFinished(() => nats.stop());
+    const node = await startPolymq({
+      config: {
+        host: '127.0.0.1',
+        api: { port: 0 },
+        grpc: { enable: false },
+        rest: { enable: false },
+        store: { engine: 'nats' },
+        nats: { url: nats.url, replicas: 1, partitions: 2 },
+        connectors: { serviceBus: { enable: true, port: 0, queues: [{ name: 'jobs' }] } },
+      },
+    });
+    onTestFinished(() => node.stop(0));
+    const client = new ServiceBusClient(emulatorConnectionString(node.address('service-bus').port), {
+      retryOptions: { maxRetries: 0 },
+    });
+    onTestFinished(() => client.close());
+    const sender = client.createSender('jobs');
+    await sender.sendMessages({ body: 'first' });
+    await nats.kill(0);
+    await node.ended;
+
+    const hold = vi.spyOn(HeldCalls.prototype, 'hold');
+    onTestFinished(() => hold.mockRestore());
+    const sent = sender.sendMessages({ body: 'second' }).catch((error: unknown) => error);
+    await expect.poll(() => hold.mock.calls.length, PATIENTLY).toBeGreaterThan(0);
+    await node.stop(0);
+    expect(await sent).toMatchObject({ code: 'ServiceBusy' });
+  });
+
   it('closes its clients and ports and answers probes until it is back, in every role', async () => {
     const nats = await startNats();
     const folder = temporaryFolder();
