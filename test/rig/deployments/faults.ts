@@ -33,6 +33,8 @@ interface Traits {
   readonly isAlone?: boolean;
   /** It must last until nodes have started and could have been given partitions. */
   readonly isSlow?: boolean;
+  /** Its action takes seconds to prepare the strike, so the pause counts from the action's end. */
+  readonly isStaged?: boolean;
 }
 
 type Row = readonly [Action, Target, Traits?];
@@ -40,7 +42,7 @@ type Row = readonly [Action, Target, Traits?];
 const TWO_HOURS_MS = 7_200_000;
 const NODE: Traits = { sparesNats: true };
 const OUTAGE: Traits = { mayStopService: true };
-const CLOCK: Traits = { isSlow: true };
+const CLOCK: Traits = { isSlow: true, isStaged: true };
 const RESTORE: Traits = { ...OUTAGE, isAlone: true, isSlow: true };
 
 function clusterOf(deployment: Deployment): NatsDeployment {
@@ -113,7 +115,7 @@ const FAULTS = {
   'power-cut-owner-host': [powerOff('cutPower'), hostOf(leader)],
   'power-cut-all': [powerOff('cutPower'), everything, OUTAGE],
   'empty-disk': [powerOff('format'), hostOf(natsLeader), { destroysReplica: true }],
-  'truncate-replica': [truncateReplicas, hostOf(leader), { destroysReplica: true }],
+  'truncate-replica': [truncateReplicas, hostOf(leader), { destroysReplica: true, isStaged: true }],
   'clock-ahead': [shiftClock(TWO_HOURS_MS, 'at-start'), follower, CLOCK],
   'clock-behind': [shiftClock(-TWO_HOURS_MS, 'at-start'), follower, CLOCK],
   'clock-jumps-ahead': [shiftClock(TWO_HOURS_MS, 'running'), leader, CLOCK],
@@ -158,8 +160,9 @@ export async function inject(deployment: Deployment, fault: Fault) {
     victims.push(...chosen);
     strikes.push(() => action(chosen, deployment));
   }
-  const struckAt = performance.now();
-  return { victims, struckAt, undo: await inTurn(...strikes)(victims, deployment) };
+  const beganAt = performance.now();
+  const undo = await inTurn(...strikes)(victims, deployment);
+  return { victims, undo, struckAt: hasTrait(fault, 'isStaged') ? performance.now() : beganAt };
 }
 
 /** Injects a fault, undoes it when `meanwhile` has ended, and waits until the deployment has settled. */

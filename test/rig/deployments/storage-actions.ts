@@ -12,6 +12,7 @@ import { CONTROLLER_JOURNAL } from './nats-deployment.js';
 import { preferLeader, takeStreamAway } from './stream-requests.js';
 
 const FILLER_BYTES = 512 * 1024;
+const FILLERS_AT_ONCE = 8;
 const STORAGE_FULL = /nearly full|space/i;
 /** The time that a damaged server gets to rejoin. It may never become current, so nothing waits for that. */
 const REJOIN_MS = 5_000;
@@ -64,18 +65,19 @@ export const truncateReplicas: Action = async (victims, deployment) => {
 /** Sends to one queue until the cluster refuses for lack of space. Only consuming that queue ends the fault. */
 export const fillStorage: Action = async (_victims, deployment) => {
   const backlog = new Backlog('filler', FILLER_BYTES);
-  await runWorker(deployment, native, async ({ client, answered }) => {
-    try {
-      while (backlog.history.counts.confirmed * FILLER_BYTES <= STORAGE_BYTES) {
-        answered();
-        await backlog.send(client);
-      }
-    } catch (error) {
-      if (STORAGE_FULL.test(String(error))) return;
-      throw error;
-    }
-    throw new Violation('unexpected', 'The cluster confirmed more than NATS can store');
-  });
+  const refusals: unknown[] = [];
+  while (refusals.length === 0) {
+    if (backlog.history.counts.confirmed * FILLER_BYTES > STORAGE_BYTES)
+      throw new Violation('unexpected', 'The cluster confirmed more than NATS can store');
+    await runWorker(deployment, native, async ({ client, answered }) => {
+      const send = (): Promise<void> =>
+        backlog.send(client).then(answered, (error: unknown) => {
+          if (!STORAGE_FULL.test(String(error))) throw error;
+          refusals.push(error);
+        });
+      await Promise.all(Array.from({ length: FILLERS_AT_ONCE }, send));
+    });
+  }
   return () => backlog.drain(deployment);
 };
 

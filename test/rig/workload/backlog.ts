@@ -9,6 +9,7 @@ import { runWorker } from './worker.js';
 /** Longer than any round, and shorter than the error of a wrong clock. */
 const TTL_MS = 3_600_000;
 const TAKE_BYTES = 2 * 1024 ** 2;
+const PART_MESSAGES = 64;
 const TAKE_MS = 200;
 
 /** Messages that wait in one queue until it is drained. It uses the native API. */
@@ -38,13 +39,24 @@ export class Backlog {
 
   /** Throws unless every confirmed message arrives, and the queue ends up empty. */
   async drain(deployment: Deployment): Promise<void> {
+    let isEmpty = false;
+    while (!isEmpty) isEmpty = await this.#drainSome(deployment);
+    this.history.emptied();
+    this.history.check();
+  }
+
+  /** Each part has its own time-out, so a large backlog only needs to make progress. Returns whether the queue is empty. */
+  async #drainSome(deployment: Deployment): Promise<boolean> {
     const { history } = this;
+    const goal = history.counts.received + PART_MESSAGES;
+    let isEmpty = false;
     await runWorker(deployment, native, async ({ client, answered }) => {
       const consumer = await client.consume(this.#channel);
-      for (;;) {
+      while (history.counts.received < goal) {
         answered();
         const deliveries = await consumer.take(Math.ceil(TAKE_BYTES / this.#body.length), TAKE_MS);
-        if (deliveries.length === 0 && (await deployment.isEmpty(this.#channel))) return;
+        isEmpty = deliveries.length === 0 && (await deployment.isEmpty(this.#channel));
+        if (isEmpty) return;
         if (deliveries.some(({ body }) => !this.#body.equals(body)))
           throw new Violation('altered', `${this.#channel}: a body has changed`);
         const numbers = deliveries.map(({ attributes }) =>
@@ -55,7 +67,6 @@ export class Backlog {
         for (const number of numbers) history.removed(number);
       }
     });
-    history.emptied();
-    history.check();
+    return isEmpty;
   }
 }
