@@ -73,6 +73,10 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
       log.isOld = checkpoints.isOld = options.seed % 2 === 1;
       log.wrongShare = options.seed % 4 === 3 ? WRONG_SHARE : 0;
       log.wrongOneLeads = options.seed % 8 === 7;
+      for (const stream of [log, checkpoints]) {
+        stream.isReplicated = options.seed % 8 === 2;
+        stream.hasSilentReplica = options.seed % 32 === 4;
+      }
     }
     this.machines = this.nodeNames.map(() => ({
       faults: { wallOffsetMs: this.random.below(2000) - 1000, rate: 0.98 + this.random.next() * 0.04 },

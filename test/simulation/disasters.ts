@@ -185,6 +185,11 @@ export class Disasters {
     const share = 0.2 + random.next() * 0.7;
     this.#world.tell('a leader changes');
     for (const stream of changing) stream.fallBehind(share);
+    // One server comes back with a damaged file, and may win the election.
+    for (const stream of changing.filter(({ isReplicated }) => isReplicated)) {
+      stream.truncate(random);
+      stream.wrongOneLeads = random.chance(0.5);
+    }
     const faults = random.next() * 0.5;
     for (const { process } of machines) process?.setFaults(faults, 0);
     time.after(50 + random.below(300), () => {
