@@ -21,6 +21,7 @@ const ALLOWED = {
   'src/app/cli/traces/trace-search.ts': "an older broker's admin API",
   'src/app/cli/client/connection-hints.ts': 'OpenSSL and Node.js',
   'src/base/file-error.ts': 'Node.js',
+  'src/cluster/health/capacity-probe.ts': 'NATS gives the reasons of a failed placement only as text',
   'src/cluster/nats/connect-errors.ts': 'OpenSSL',
   'src/cluster/nats/connection.ts': 'NATS',
   'src/cluster/nats/permissions.ts': 'NATS',

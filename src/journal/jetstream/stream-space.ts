@@ -6,6 +6,8 @@ import type { FencedStream } from './stream.js';
 const POLL_MS = 5_000;
 /** A stream that shares its storage and has no limit of its own is asked only at every so many polls whether it has been given one. */
 const UNLIMITED_POLLS = 24;
+/** Consumed data is freed below this many times the shared reserve, so that it alone rarely causes an alarm. */
+const RECLAIM_RESERVES = 2;
 /** A checkpoint up to this size is always attempted, because nothing is freed without one. */
 const SMALL_CHECKPOINT_BYTES = 1 << 20;
 
@@ -97,7 +99,7 @@ export class StreamSpace {
     storage?.wrote(bytes);
   }
 
-  /** `lacksSpace` is called after each poll that finds the space low. */
+  /** `lacksSpace` is called after each poll that finds the space low, or nearly so. */
   start(written: Written, lacksSpace: () => void): void {
     this.#written = written;
     this.#detach = this.#parts.storage?.attach(this);
@@ -115,7 +117,9 @@ export class StreamSpace {
     else await this.#ask();
     if (this.#isStopped) return;
     this.#timer = this.#parts.clock.after(POLL_MS, () => void this.#poll(lacksSpace));
-    if (this.alarm !== undefined) lacksSpace();
+    const { storage } = this.#parts;
+    const isNearlyLow = storage !== undefined && storage.freeBytes < storage.reserveBytes * RECLAIM_RESERVES;
+    if (isNearlyLow || this.alarm !== undefined) lacksSpace();
   }
 
   async #ask(): Promise<void> {

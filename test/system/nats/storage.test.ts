@@ -1,4 +1,7 @@
 import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
@@ -13,6 +16,7 @@ import {
   type NatsOptions,
 } from '../../support/cluster/nats-server.js';
 import { IMPORTED_VARZ } from '../../support/cluster/nats-system-services.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
 
 const MIB = 1 << 20;
 const LIMIT_BYTES = 32 * MIB;
@@ -59,6 +63,11 @@ describe('the storage of NATS', () => {
       for (const node of nodes)
         await expect.poll(() => freeBytesOf(node), PATIENT).toBeLessThanOrEqual(LIMIT_BYTES);
 
+      // A small message that stays must not keep the consumed data around it.
+      for (const name of ['x', 'y', 'z'])
+        await first.broker.send([{ channel: channelName(name), body: Buffer.from(name) }], {
+          createMissing: true,
+        });
       let confirmed = 0;
       const send = async ({ broker }: RunningBroker, channel: ChannelName): Promise<void> => {
         await broker.send([{ channel, body }], { createMissing: true });
@@ -82,6 +91,37 @@ describe('the storage of NATS', () => {
       for (const queue of QUEUES) await vi.waitFor(() => send(first, queue), PATIENT);
     },
     180_000,
+  );
+
+  it.skipIf(!natsIsAtLeast(14))(
+    'is used again when the limit of a full server is raised',
+    async () => {
+      const folder = temporaryFolder();
+      onTestFinished(() => folder.remove());
+      const file = join(folder.path, 'limit.conf');
+      writeFileSync(file, `max_file_store: ${2 * MIB}`);
+      // NATS resolves the path from its own temporary folder.
+      const nats = await startNats({
+        jetstream: `include "../${basename(folder.path)}/limit.conf"`,
+        config: IMPORTED_VARZ,
+      });
+      onTestFinished(() => nats.stop());
+      const { broker } = await startNatsNode({ url: nats.url, leaseMs: 30_000 });
+      const send = () => broker.send([{ channel: channelName('a'), body }], { createMissing: true });
+      await send();
+
+      const nc = await connect({ servers: nats.url });
+      onTestFinished(() => nc.close());
+      await (await jetstreamManager(nc)).streams.add({ name: 'other' });
+      for (let i = 0; i < 10; i++) await nc.request('other', body, { timeout: PATIENT.timeout });
+      await expect(send()).rejects.toThrow('full');
+
+      writeFileSync(file, SERVER_LIMIT);
+      nats.signal(0, 'SIGHUP');
+      await vi.waitFor(send, PATIENT);
+      expect(await broker.peek(channelName('a'), 10)).toHaveLength(2);
+    },
+    90_000,
   );
 
   it.each(NATS_RELEASES.flatMap((release) => ([1, 3] as const).map((servers) => ({ release, servers }))))(

@@ -36,7 +36,7 @@ async function serve(settings: Readonly<Record<string, string>>) {
   });
   const status = async (path: string): Promise<number> =>
     (await fetch(`http://127.0.0.1:${port}${path}`)).status;
-  return { child, exited, status, output: () => output };
+  return { port, child, exited, status, output: () => output };
 }
 
 async function natsWith(options: NatsOptions): Promise<NatsServers> {
@@ -68,6 +68,8 @@ describe.skipIf(natsMissing !== undefined)('a node that starts before NATS', () 
     const node = await serve({ NATS_URL: nats.url });
     await expect.poll(() => node.status('/health'), PATIENTLY).toBe(200);
     expect(await node.status('/ready')).toBe(503);
+    const cluster = await fetch(`http://127.0.0.1:${node.port}/api/v1/cluster`);
+    expect(await cluster.text()).toContain('has not joined its cluster: NATS does not answer');
     expect(node.output()).toMatch(/retrying.*connection refused|connection refused.*retrying/);
     await nats.restart(0);
     await expect.poll(() => node.status('/ready'), PATIENTLY).toBe(200);

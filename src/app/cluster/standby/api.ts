@@ -153,6 +153,12 @@ type ApiOptions = Pick<StandbyOptions, 'config' | 'tls' | 'clock' | 'log' | 'ver
 export function joiningApi(options: ApiOptions, reason: () => string): ApiListener {
   const addRoutes = (app: FastifyInstance): void => {
     for (const path of READY_PATHS) app.get(path, (_, reply) => sendReadiness(reply, 'starting', [reason()]));
+    app.get('/api/v1/cluster', (_, reply) =>
+      reply
+        .status(503)
+        .headers(RETRY_AFTER)
+        .send({ error: 'unavailable', message: `This node has not joined its cluster: ${reason()}` }),
+    );
   };
   return apiListener(options, addRoutes, (_, response) => refuse(response));
 }
