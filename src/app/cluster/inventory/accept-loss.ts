@@ -5,7 +5,8 @@ import { BrokerError } from '../../../core/errors.js';
 import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
 import { salvage } from '../../../journal/jetstream/contents.js';
 import type { StoppedStoreParts } from '../../store/stopped-store.js';
-import { joinCluster, type Cluster } from '../join.js';
+import type { Cluster } from '../join.js';
+import { joinAsTool } from '../join-as-tool.js';
 import { bucketName } from '../streams.js';
 import type { Finding } from './findings.js';
 import { upTo } from './inventory.js';
@@ -31,8 +32,7 @@ export async function acceptLoss(
   partitions: readonly number[],
   print: (line: string) => void,
 ): Promise<void> {
-  const about = (): { role: string } => ({ role: 'tool' });
-  const cluster = await joinCluster({ ...parts, id: parts.ids.uuid(), about, mustExist: true });
+  const cluster = await joinAsTool(parts, true);
   try {
     const findings = await findLosses(cluster, parts);
     const intact = partitions.filter((partition) => !findings.has(partition));
