@@ -83,6 +83,7 @@ describe('a subscriber of a log whose leader changes', () => {
     expect(legs[1]?.request).toMatchObject({
       eventsStoreType: EventsStoreType.startAtSequence,
       eventsStoreValue: 3n,
+      group: privateGroup('a.2'),
     });
   });
 

@@ -124,8 +124,11 @@ export class FollowingSubscriber {
 
   /** A private group has no stored position at which the next leader could continue. */
   #nextRequest(): Subscribe {
-    const request = this.#request;
-    if (this.#last === undefined || !isPrivateGroup(request.group)) return request;
+    const { group } = this.#request;
+    if (this.#legs === 1 || !isPrivateGroup(group)) return this.#request;
+    // After a broken link, the leader may still count the previous leg as a member, and would give it some of the events.
+    const request = { ...this.#request, group: `${group}.${this.#legs}` };
+    if (this.#last === undefined) return request;
     const eventsStoreValue = BigInt((this.#last.sequence ?? 0) + 1);
     return { ...request, eventsStoreType: EventsStoreType.startAtSequence, eventsStoreValue };
   }
