@@ -3,6 +3,7 @@ import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
 import { CatalogFollowers } from '../../../src/cluster/catalog/catalog-followers.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { Routes, type Call } from '../../../src/cluster/facade/route.js';
+import { Series } from '../../../src/cluster/catalog/lineage.js';
 import { ClusterNode } from '../../../src/cluster/node.js';
 import { OwnPartition } from '../../../src/cluster/partitions/own-partition.js';
 import { NotHere } from '../../../src/cluster/partitions/partition.js';
@@ -67,6 +68,15 @@ export const BUGS = {
   'a new leader reconciles its channels with a stale catalog': () => {
     const justOpened = new WeakSet<CatalogAccess>();
     const undo = [
+      // Only channels without a number, as older releases create them, can be deleted by mistake.
+      patch(
+        Series,
+        'nextIncarnation',
+        (real) =>
+          function (this: Series) {
+            return real.call(this).replace(':', '-');
+          },
+      ),
       patch(
         ClusterNode,
         'open',

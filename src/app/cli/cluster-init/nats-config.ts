@@ -79,7 +79,6 @@ accounts {
     users: [{ nkey: ${systemPublicKey} }]
     exports: [
       { service: "$SYS.REQ.SERVER.PING.VARZ", response_type: stream, accounts: [POLYMQ] }
-      { service: "$SYS.REQ.SERVER.PING.JSZ", response_type: stream, accounts: [POLYMQ] }
     ]
   }
   POLYMQ {
@@ -89,7 +88,6 @@ accounts {
     # Polymq reads the health of the servers here. The subjects begin with NATS_NAME.
     imports: [
       { service: { account: SYS, subject: "$SYS.REQ.SERVER.PING.VARZ" }, to: "polymq.bus.nats.varz" }
-      { service: { account: SYS, subject: "$SYS.REQ.SERVER.PING.JSZ" }, to: "polymq.bus.nats.jsz" }
     ]
   }
 }
