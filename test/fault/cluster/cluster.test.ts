@@ -29,7 +29,7 @@ const ROUNDS = Math.max(SAMPLE.length, scaled(FAULTS.length));
 const PARTITIONS = ROUNDS > SAMPLE.length ? undefined : 4;
 const SEED = seedOr(1);
 /** Leaves two cores some idle time, so that the faults are the only cause of elections. */
-const BETWEEN_SENDS_MS = 1_000;
+const BETWEEN_SENDS_MS = 1_500;
 
 describe.skipIf(missing !== undefined)(
   `three hosts from cluster init${missing ? `: ${missing}` : ''}`,
