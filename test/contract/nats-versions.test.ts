@@ -16,7 +16,7 @@ function recordingStream(serverVersion: string | undefined, isReplicated = true)
       record(lastSeq === undefined ? 'publish' : 'publish if last'),
     purge: () => record('purge').then(() => undefined),
     find: (_subject, seq) => Promise.resolve(seq === 1 ? stored : undefined),
-    get: () => Promise.resolve(stored),
+    sample: () => Promise.resolve(stored),
     remove: () => record('delete').then(() => undefined),
   } satisfies Partial<ServerStream>;
   return { calls, server, stream: withWorkarounds(server as unknown as ServerStream, new ManualClock()) };

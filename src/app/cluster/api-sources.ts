@@ -2,7 +2,7 @@ import { DurationHistogram } from '../../base/duration-histogram.js';
 import { COUNTED_EVENTS } from '../../core/queue/state/counted-events.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Opened } from '../../cluster/partitions/replica.js';
-import { reportOf } from '../../cluster/partitions/reports.js';
+import { blockedOf, reportOf } from '../../cluster/partitions/reports.js';
 import type { BrokerStats } from '../../core/broker.js';
 import type { Journal, JournalStats } from '../../core/ports/journal.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
@@ -14,6 +14,8 @@ import type { Membership } from './membership.js';
 
 const NO_LEASE = 'this node has no lease';
 const NO_CONTROLLER = 'this node does not reach the owner of the registry';
+const CONTROLLER_LOST =
+  'the data of partition 0 in NATS is missing or wrong. Run polymq cluster accept-loss to see why';
 
 /** What the API reports on the leader of a cluster's only partition. */
 export function leaderSources(
@@ -80,10 +82,12 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
     partitionOf: (target) => node.access.catalog.partitionOf(target),
     cluster: membership.statusSource(() => ({ partitions: partitionsOf(node, membership) })),
     // Trouble in one partition is no outage of this node: it still serves the others, and every other node would fail the same calls.
-    readiness: () =>
-      node.access.isCurrent
-        ? readiness(phase(), stats().resourceAlarm)
-        : readiness(phase(), NO_CONTROLLER, NO_CONTROLLER),
+    readiness: () => {
+      if (node.access.isCurrent) return readiness(phase(), stats().resourceAlarm);
+      const isLost = membership.cluster.coordinator.members().flatMap(blockedOf).includes(CONTROLLER);
+      const reason = isLost ? CONTROLLER_LOST : NO_CONTROLLER;
+      return readiness(phase(), reason, reason);
+    },
   };
 }
 

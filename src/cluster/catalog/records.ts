@@ -27,6 +27,8 @@ export interface ChannelRecord<K extends ChannelKind = ChannelKind> {
   /** Distinguishes it from an earlier channel of the same name. On the controller, it is the channel's id. */
   readonly incarnation: string;
   readonly settings: SettingsOf[K];
+  /** The channel has outlived its definition in a loss of the controller. Creating it again keeps its messages. */
+  readonly isAdopted?: true;
 }
 
 export interface CreatedRecord extends Pick<ChannelRecord, 'incarnation'> {

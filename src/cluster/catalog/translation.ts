@@ -55,6 +55,16 @@ export class Translation {
     const known = this.#parts.catalog.channels[kind].get(name);
     if (change.do === 'create-queue' || change.do === 'create-log') {
       if (known === undefined) return this.#create(change, kind, name);
+      if (known.isAdopted === true) {
+        const { partition, incarnation } = known;
+        const settings = change.settings === undefined ? known.settings : settingsOf(change);
+        return {
+          do: 'put',
+          kind: RECORD_KINDS[kind],
+          key: name,
+          value: { partition, incarnation, settings },
+        };
+      }
       if (change.ifMissing === true) return undefined;
       throw new BrokerError('already-exists', `Channel '${change.channel}' already exists`);
     }

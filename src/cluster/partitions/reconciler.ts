@@ -152,6 +152,7 @@ export class Reconciler {
       partition,
       incarnation: made.incarnation,
       settings: stats.settings,
+      isAdopted: true,
     };
     if (listed === undefined) await access.change([{ do: 'put', ...place, value, expected: 0 }]);
     return [{ do: 'put', ...place, value: this.#created(value.incarnation) }];

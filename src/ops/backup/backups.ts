@@ -101,7 +101,9 @@ export class Backups {
       const failures = prepared.flatMap((result) =>
         result.status === 'rejected' ? [BrokerError.from(result.reason).message] : [],
       );
-      const reason = [...new Set(failures)].join('. ') || 'Its leader is changing. Try again';
+      const reason =
+        [...new Set(failures)].join('. ') ||
+        'Its leader is changing, or it has none. Try again, or see polymq cluster status';
       throw new BrokerError('unavailable', `Cannot back up partition ${partition}. ${reason}`);
     }
     const leaders = nodes.filter((_, index) => (led[index]?.length ?? 0) > 0);

@@ -163,6 +163,9 @@ describe.skipIf(natsMissing !== undefined)('a cluster whose NATS has lost data',
     expect((await cluster.cli('cluster', 'accept-loss', '0')).out).toContain('It continues empty');
     const node = await cluster.start();
     for (const name of ['a', 'b']) await node.holds(name, ['first']);
+    await node.create('b');
+    await node.holds('b', ['first']);
+    await expect(node.create('b')).rejects.toMatchObject({ kind: 'already-exists' });
     await node.broker.change([{ do: 'delete-queue', channel: channelName('a') }]);
     await node.create('a');
     await node.holds('a', []);
