@@ -24,7 +24,7 @@ export function nodeReasons(
     for (const { code, message } of problemsOf(member)) reasons.push(no(code, `${node} reports: ${message}`));
     for (const { partition } of owns) led.add(partition);
     if (role === 'owner') led.add(CONTROLLER);
-    if (role === 'gateway') continue;
+    if (role === 'gateway' || role === 'tool') continue;
     partitionCount = Math.max(partitionCount, takes);
     const canLead = (role === 'owner' || role === 'standby') && (partitions === 1 || takes > 0);
     if (silent.includes(id)) reasons.push(no('node-missing', `${node} does not answer`));
