@@ -121,6 +121,8 @@ export class Reader {
         const certain = mayBeLate || performance.now() < heldUntil ? taken : [];
         connection.answered();
         await seal?.();
+        // The broker refuses such an acknowledgement by closing the connection, possibly after waiting for a leader.
+        if (seal !== undefined && ack === 'unanswered') await consumer.ack([]);
         for (const { number } of certain) {
           if (isCluster || ack === 'durable') this.history.removed(number);
           else this.history.acked(number);
