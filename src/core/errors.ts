@@ -29,7 +29,12 @@ export type ErrorKind =
  * - `version-conflict`: a compare-and-set of the registry failed. `detail` names the entry.
  */
 export type ErrorCode =
-  'message-too-large' | 'missing-channel' | 'missing-service' | 'queue-full' | 'unexpected' | 'version-conflict';
+  | 'message-too-large'
+  | 'missing-channel'
+  | 'missing-service'
+  | 'queue-full'
+  | 'unexpected'
+  | 'version-conflict';
 
 export interface BrokerErrorOptions extends ErrorOptions {
   readonly errorCode?: ErrorCode | undefined;

@@ -41,8 +41,7 @@ export interface Cluster {
   close(): Promise<void>;
 }
 
-/** Joins the configured cluster. Rejects with the reason when NATS cannot be used. */
-export async function joinCluster(parts: {
+interface JoinParts {
   readonly config: Config;
   readonly id: string;
   readonly about: () => MemberAbout;
@@ -52,7 +51,10 @@ export async function joinCluster(parts: {
   readonly isRetry?: boolean;
   readonly clock: Clock;
   readonly log: Log;
-}): Promise<Cluster> {
+}
+
+/** Joins the configured cluster. Rejects with the reason when NATS cannot be used. */
+export async function joinCluster(parts: JoinParts): Promise<Cluster> {
   const { id, about, clock, log } = parts;
   const { nats } = parts.config;
   requireNatsFiles(nats);

@@ -85,6 +85,8 @@ export class ClockGuard {
     const problem = this.#problem;
     const { correctionMs } = this.clock;
     this.#vote(offsets);
+    if (this.#isAgreed || this.#problem !== undefined || this.#aloneSince !== undefined)
+      this.#voted.resolve();
     if (this.#problem !== problem) this.#report(parts);
     if (!this.mayLead && parts.leadsController())
       parts.restart("This node's clock differs from the majority's");
@@ -115,8 +117,6 @@ export class ClockGuard {
       if (agreeing + silent > voters / 2) this.#awaitAnswers(offsets, true);
       else this.#dispute(offsets);
     } else this.#awaitAnswers(offsets, false);
-    if (this.#isAgreed || this.#problem !== undefined || this.#aloneSince !== undefined)
-      this.#voted.resolve();
   }
 
   #followMajority(offset: number): void {

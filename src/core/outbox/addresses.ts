@@ -102,9 +102,9 @@ export class Addresses implements OutboxPort {
   sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], hasRoom = false): void {
     let name: ChannelName | undefined;
     let place: ReturnType<Addresses['forSend']>;
-// Taken at once, because a consumer that this send wakes may send in turn.
-const { refusable } = this;
-this.refusable = undefined;
+    // Taken at once, because a consumer that this send wakes may send in turn.
+    const { refusable } = this;
+    this.refusable = undefined;
     messages.forEach((message, i) => {
       if (message.channel !== name) place = this.forSend(message.channel);
       name = message.channel;

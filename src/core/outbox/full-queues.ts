@@ -7,7 +7,11 @@ import type { Queue } from '../queue/state/grouped-queue.js';
 import { unsealed, type Envelope } from './outbox-messages.js';
 
 /** Whether a queue refuses further messages. A tap takes all that was confirmed. */
-export function isFull({ groupedQueue: { settings, base } }: Queue, bodyBytes: number, messages = 1): boolean {
+export function isFull(
+  { groupedQueue: { settings, base } }: Queue,
+  bodyBytes: number,
+  messages = 1,
+): boolean {
   return (
     settings.overflow !== 'drop-head' &&
     (exceeds(settings.maxLength, base.ready + base.arriving + messages) ||

@@ -33,7 +33,7 @@ export interface IntakeParts {
 
 /** An outbox message whose next destination is known. */
 export interface Incoming {
-readonly number: number;
+  readonly number: number;
   readonly envelope: Envelope;
   readonly at: number;
   readonly content: Uint8Array;
@@ -122,13 +122,20 @@ export class IntakeEntry {
   }
 
   /** The dead letters, possibly none, of a message that its queue refuses. Undefined if the queue takes it. */
-  #copiesIfRefused(queue: Queue, envelope: Envelope, view: MessageView): readonly DeadLetterCopy[] | undefined {
+  #copiesIfRefused(
+    queue: Queue,
+    envelope: Envelope,
+    view: MessageView,
+  ): readonly DeadLetterCopy[] | undefined {
     const { deadLetters } = this.#parts.queues;
     const { sender, refusable, reRoutedFrom, provenance } = envelope;
-    if (sender === 'refused') return deadLetters.copiesOfRefused(queue, view, provenance, provenance?.isKept) ?? [];
+    if (sender === 'refused')
+      return deadLetters.copiesOfRefused(queue, view, provenance, provenance?.isKept) ?? [];
     if (refusable !== true) return undefined;
     if (reRoutedFrom !== undefined)
-      return refusesDeadLetter(queue, view.bodyBytes) ? deadLetters.copiesOfRefused(queue, view, provenance) : undefined;
+      return refusesDeadLetter(queue, view.bodyBytes)
+        ? deadLetters.copiesOfRefused(queue, view, provenance)
+        : undefined;
     if (!isFull(queue, view.bodyBytes)) return undefined;
     // The send is confirmed, so a queue that cannot dead-letter the message exceeds its limit.
     const copies = deadLetters.copiesOfRefused(queue, view, provenance, true);

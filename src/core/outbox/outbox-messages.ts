@@ -10,9 +10,11 @@ const FORMAT = 1;
 const OUTBOX_MESSAGE_BYTES = 40;
 
 /** An outbox message's address and options. The outbox stores it in the message's `reRoutedFrom` field. */
-export type Envelope = Omit<Address, 'outbox'> & Handling & {
-/** Sent but never stored. Without it, the sender has been told that the message is accepted. */
-readonly sender?: 'waits' | 'refused' | undefined };
+export type Envelope = Omit<Address, 'outbox'> &
+  Handling & {
+    /** Sent but never stored. Without it, the sender has been told that the message is accepted. */
+    readonly sender?: 'waits' | 'refused' | undefined;
+  };
 
 export interface OutboxMessage {
   /** Its sequence number in the outbox. Numbers increase, but may have gaps. */

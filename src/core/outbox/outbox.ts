@@ -72,9 +72,9 @@ export class Outbox {
         this.#goOn();
       },
       (caught: unknown) => {
-if (this.senders.refuse(caught)) this.#goOn();
-else this.#pause(caught);
-},
+        if (this.senders.refuse(caught)) this.#goOn();
+        else this.#pause(caught);
+      },
     );
   }
 
@@ -162,7 +162,7 @@ else this.#pause(caught);
         contents.get(position) ?? Buffer.from(this.#bodies.peek(slot) ?? (await this.#bodies.read(slot)));
       contents.set(position, content);
       const number = table.sequence(slot);
-const envelope = this.senders.envelopeOf(number, table.extrasOf(slot).reRoutedFrom);
+      const envelope = this.senders.envelopeOf(number, table.extrasOf(slot).reRoutedFrom);
       outboxMessages.push({ number, at: table.enqueuedAt(slot), envelope, content });
     }
     return outboxMessages;

@@ -87,8 +87,8 @@ export class Outboxes {
   }
 
   sendersOf(queue: Queue): Senders {
-return (this.#byQueue.get(queue) as Outbox).senders;
-}
+    return (this.#byQueue.get(queue) as Outbox).senders;
+  }
 
   doubt(queue: Queue): void {
     const outbox = this.#byQueue.get(queue);

@@ -119,19 +119,24 @@ describe('a send with messages for another partition', () => {
     expect(found).toEqual([['a'], ['a'], ['q']]);
   });
 
-  it.each([{ maxLength: 2 }, { maxLengthBytes: 2 }])('gives their sender the outcomes of one node with %o', async (limit) => {
-    const p = await Partitions.open();
-    await p.queue('near', 0, { ...limit, overflow: 'reject' });
-    await p.queue('far', 2, { ...limit, overflow: 'reject' });
-    await p.queue('other', 2);
-    for (const name of ['near', 'far']) {
-      const outcomes = await p.at(0).send([...['a', 'b', 'c'].map((body) => message(name, body)), message('other', name)]);
-      const refusal = { ok: false, error: { kind: 'limit', message: `Queue '${name}' is full` } };
-      expect(outcomes).toMatchObject([{ ok: true }, { ok: true }, refusal, { ok: true }]);
-      expect(await p.bodies(name)).toEqual(['a', 'b']);
-    }
-    expect([await p.bodies('other'), p.at(0).outboxMessages]).toEqual([['near', 'far'], 0]);
-  });
+  it.each([{ maxLength: 2 }, { maxLengthBytes: 2 }])(
+    'gives their sender the outcomes of one node with %o',
+    async (limit) => {
+      const p = await Partitions.open();
+      await p.queue('near', 0, { ...limit, overflow: 'reject' });
+      await p.queue('far', 2, { ...limit, overflow: 'reject' });
+      await p.queue('other', 2);
+      for (const name of ['near', 'far']) {
+        const outcomes = await p
+          .at(0)
+          .send([...['a', 'b', 'c'].map((body) => message(name, body)), message('other', name)]);
+        const refusal = { ok: false, error: { kind: 'limit', message: `Queue '${name}' is full` } };
+        expect(outcomes).toMatchObject([{ ok: true }, { ok: true }, refusal, { ok: true }]);
+        expect(await p.bodies(name)).toEqual(['a', 'b']);
+      }
+      expect([await p.bodies('other'), p.at(0).outboxMessages]).toEqual([['near', 'far'], 0]);
+    },
+  );
 
   it('makes a full queue keep a batch that was accepted as a whole', async () => {
     const p = await Partitions.open();
@@ -143,7 +148,10 @@ describe('a send with messages for another partition', () => {
 
   it.each([
     ['rejects', { overflow: 'reject' }],
-    ['has an unknown dead-letter route', { overflow: 'reject-dead-letter', deadLetter: { target: { route: 'r:' }, reasons: ['overflow'] } }],
+    [
+      'has an unknown dead-letter route',
+      { overflow: 'reject-dead-letter', deadLetter: { target: { route: 'r:' }, reasons: ['overflow'] } },
+    ],
   ] as const)('makes a full queue that %s keep them once their sender is answered', async (_, settings) => {
     const p = await Partitions.open();
     await p.queue('q', 2, { maxLength: 1, ...settings });

@@ -113,7 +113,9 @@ async function usableCheckpoints(
   if (isEmpty) return undefined;
   const isCompleteFrom = async (from: number): Promise<boolean> => {
     let count = 0;
-    await readRange({ stream, clock }, { from, to }, () => void count++);
+    await readRange({ stream, clock }, { from, to }, () => {
+      count++;
+    });
     return count === to + 1 - from;
   };
   const { last: lastHead } = await readEnd(checkpoints, names.head, 'replicas');

@@ -29,7 +29,7 @@ class Watch {
       const { turn } = this;
       const answer = backlog.send(clients[turn % clients.length]!).then(() => this.#confirmed(turn), String);
       const trouble = await Promise.race([answer, sleep(ANSWER_MS, 'no answer')]);
-      if (this.turn === turn) this.trouble = `${backlog.history.name}: ${String(trouble)}`;
+      if (this.turn === turn) this.trouble = `${backlog.history.name}: ${trouble}`;
       await sleep(this.trouble === undefined ? AFTER_SUCCESS_MS : AFTER_FAILURE_MS);
       this.isDone =
         this.trouble === undefined && this.turn >= clients.length && performance.now() > this.endsAt;

@@ -11,7 +11,7 @@ export function exceeds(bound: number, amount: number): boolean {
 }
 
 export function queueIsFull(name: string): BrokerError {
-return new BrokerError('limit', `Queue '${name}' is full`);
+  return new BrokerError('limit', `Queue '${name}' is full`);
 }
 
 /** Whether the queue has a length limit and enforces it by dropping from the front. */
