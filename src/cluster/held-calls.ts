@@ -68,6 +68,26 @@ export class HeldCalls {
   }
 }
 
+/**
+ * Passes a settlement through a gate, and makes it anyway if the wait times out. Its caller may be gone, and a message lease without a
+ * deadline would never end. A leader whose node lease is in doubt applies it later. The caller still gets the gate's error.
+ */
+export function settleEventually<T>(
+  pass: (call: () => Promise<T>) => Promise<T>,
+  settle: () => Promise<T>,
+): Promise<T> {
+  const state = { hasRun: false };
+  const answer = pass(() => {
+    state.hasRun = true;
+    return settle();
+  });
+  if (state.hasRun) return answer;
+  return answer.catch((error: unknown) => {
+    if (!state.hasRun) settle().catch(() => undefined);
+    throw error;
+  });
+}
+
 export function pause(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.after(ms, resolve));
 }

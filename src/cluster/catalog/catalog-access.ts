@@ -51,7 +51,7 @@ export class CatalogAccess {
     this.#parts = parts;
     this.catalog = parts.catalog;
     this.#held = new HeldCalls(parts.clock, NO_CONTROLLER);
-    this.#follower = new CatalogFollower({ ...parts, granted: () => this.#releaseIfCurrent() });
+    this.#follower = new CatalogFollower({ ...parts, granted: () => this.releaseIfCurrent() });
     this.#following = this.#follower.run();
   }
 
@@ -66,7 +66,7 @@ export class CatalogAccess {
     if (this.#controller !== undefined && !this.#isClosed)
       this.#timer ??= this.#parts.clock.after(POLL_MS, () => {
         this.#timer = undefined;
-        this.#releaseIfCurrent();
+        this.releaseIfCurrent();
       });
     return false;
   }
@@ -135,7 +135,7 @@ export class CatalogAccess {
     );
     this.#controller = { catalogLeader, leadership, unserve };
     this.#wasMissed = true;
-    this.#releaseIfCurrent();
+    this.releaseIfCurrent();
   }
 
   /** On the catalog leader, call this after closing the partition and before releasing the leadership. */
@@ -155,7 +155,8 @@ export class CatalogAccess {
     );
   }
 
-  #releaseIfCurrent(): void {
+  /** Runs the waiting calls now, if the catalog is current. */
+  releaseIfCurrent(): void {
     if (!this.isCurrent) return;
     this.#held.release();
     if (!this.#wasMissed) return;

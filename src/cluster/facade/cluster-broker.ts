@@ -14,7 +14,7 @@ import type { Change, RegistryView } from '../../core/registry/types.js';
 import type { Catalog } from '../catalog/catalog.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
-import { pause } from '../held-calls.js';
+import { pause, settleEventually } from '../held-calls.js';
 import type { Extensions } from '../partitions/extensions.js';
 import { LateConsumer, LateSubscription } from '../partitions/late-readers.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
@@ -132,7 +132,11 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     const record = this.#catalog.find('queue', channel);
     if (record === undefined) throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
     const controller = record.partition === CONTROLLER ? this.#parts.own.get(CONTROLLER) : undefined;
-    if (controller !== undefined) return controller.broker.consume(request);
+    if (controller !== undefined) {
+      // The waiting calls may requeue messages, which the new consumer must get first.
+      this.#access.releaseIfCurrent();
+      return controller.broker.consume(request);
+    }
     let last: BrokerError | undefined;
     let refusal = undefined as BrokerError | undefined;
     const consumer = new LateConsumer(
@@ -160,7 +164,10 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   }
 
   settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
-    return this.#access.pass(() => settle(this.#dispatcher, request));
+    return settleEventually(
+      (call) => this.#access.pass(call),
+      () => settle(this.#dispatcher, request),
+    );
   }
 
   commit(commit: Commit): Promise<CommitResult> {

@@ -15,6 +15,7 @@ import type * as queues from '../../core/queue-types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
 import type { AcquiredLeadership } from '../contract.js';
+import { settleEventually } from '../held-calls.js';
 import type { NodeProblems } from '../problems.js';
 import { UNKNOWN_CHANNELS, UnknownChannelError } from './unknown-channels.js';
 import { Reconciler } from './reconciler.js';
@@ -186,7 +187,10 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     const { tokens, settlement } = request;
     if (settlement.kind !== 'move' && settlement.kind !== 'reject') return this.broker.settle(request);
     const of = settlement.kind === 'move' ? [settlement] : tokens;
-    return this.#gate.pass({ kind: 'queue', of, anywhere: true }, () => this.broker.settle(request));
+    return settleEventually(
+      (call) => this.#gate.pass({ kind: 'queue', of, anywhere: true }, call),
+      () => (this.#hasEnded ? Promise.reject(new NotHere()) : this.broker.settle(request)),
+    );
   }
 
   commit(commit: Commit): Promise<CommitResult> {

@@ -231,6 +231,8 @@ export class QueueService {
   }
 
   consume(request: ConsumeRequest): Consumer {
+    // What the previous consumer has requeued comes first.
+    this.#unanswered.settleAll();
     return this.dispatcher.consume(this.channels.forConsumer(request.channel, false), request);
   }
 

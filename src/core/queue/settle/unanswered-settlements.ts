@@ -41,13 +41,15 @@ export class UnansweredSettlements {
     const { timeouts, clock, scheduler } = this.#core;
     timeouts.set(clock.now() + NOT_HELD_RETRY_MS, () => {
       this.#looksAgain = false;
-      if (this.#core.leadership.held) this.#settleAll();
+      if (this.#core.leadership.held) this.settleAll();
       else this.#lookAgain();
     });
     scheduler.poke();
   }
 
-  #settleAll(): void {
+  /** The leadership must be held. */
+  settleAll(): void {
+    if (this.#decided.size === 0) return;
     const decided = [...this.#decided.values()];
     this.#decided.clear();
     for (const { token, settlement } of decided) {
