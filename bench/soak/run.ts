@@ -20,7 +20,7 @@ Runs a steady load on all protocols against one broker, and checks that memory, 
 
   --minutes N   length of the load (default 60; a verdict on flatness needs ${MINUTES_MIN})
   --rate N      factor for all rates (default 1, which is about 4,000 messages a second). The load generator
-                must stay below one core: use 0.5 on a 2 GHz processor
+                must stay below one core, so lower it on a slow processor
   --only LIST   parts of the load (default: all): ${Object.keys(PROTOCOLS).join(', ')}
   --build DIR   run the broker in DIR/dist instead of this checkout's
 `;

@@ -26,8 +26,8 @@ const OUTCOMES = {
   foreign: 'Its two streams are emptied',
 } as const;
 
-const KAFKA_ADVICE =
-  'Kafka topics in such a partition use their lost offsets again. Reset their consumer groups before producers resume, or the groups skip new records.';
+const OFFSETS_ADVICE =
+  'Topics with offsets use the lost ones again. Reset their consumer groups before producers resume, or the groups skip new records.';
 
 /** Gives up the lost data of these partitions, or with none, lists what is lost. The nodes may be running. */
 export async function acceptLoss(
@@ -51,7 +51,7 @@ export async function acceptLoss(
         : `Nothing was changed. With "polymq cluster accept-loss ${partition}": ${OUTCOMES[finding.kind]}`;
       print(`Partition ${partition}: ${finding.found}.\n  ${outcome}.`);
     }
-    print(findings.size === 0 ? 'No loss was found in any partition.' : KAFKA_ADVICE);
+    print(findings.size === 0 ? 'No loss was found in any partition.' : OFFSETS_ADVICE);
   } finally {
     await cluster.close();
   }
