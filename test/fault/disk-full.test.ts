@@ -26,7 +26,8 @@ describe.skipIf(fault !== undefined)('the disk is full', () => {
   async function start(minFreeMib: number): Promise<BrokerProcess> {
     const environment = { STORE_MIN_FREE_BYTES: String(minFreeMib * MIB) };
     broker = await spawnBroker({ folder: disk!.store, environment });
-    for (const probe of probes) await probe.connect(broker);
+    // A full disk may refuse even the creation of a queue that exists.
+    for (const probe of probes) await probe.connect(broker, { creates: probe.history.counts.sent === 0 });
     return broker;
   }
 

@@ -22,13 +22,13 @@ export class Probe {
   }
 
   /** Call it once after each start of the broker. */
-  async connect(broker: Endpoint): Promise<void> {
+  async connect(broker: Endpoint, { creates = true } = {}): Promise<void> {
     this.cut();
     this.history.restarted();
     this.#consumer = undefined;
     this.#sender = await this.protocol.connect(broker);
     this.#receiver = await this.protocol.connect(broker);
-    await this.#sender.create(this.name);
+    if (creates) await this.#sender.create(this.name);
   }
 
   async send(): Promise<void> {
