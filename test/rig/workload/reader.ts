@@ -170,7 +170,10 @@ export class Reader {
     } catch (error) {
       const { deployment, protocol } = this.#context;
       const needsAnotherNode = deployment.isCluster && protocol.isRetryable(error);
-      if (performance.now() < heldUntil || needsAnotherNode || isInternal(error)) throw error;
+      // A dispatch does not wait for the journal, so a leader that crashes may take the lease with it.
+      const mayBeForgotten = deployment.isCluster && protocol.guarantees.hasLease;
+      const isHeld = performance.now() < heldUntil && !mayBeForgotten;
+      if (isHeld || needsAnotherNode || isInternal(error)) throw error;
       return false;
     }
   }
