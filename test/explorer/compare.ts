@@ -48,6 +48,9 @@ function differences(expected: Expected, received: Received): string[] {
     ...(hasBody(expected, received) ? [] : ['body']),
     ...(expected.key !== undefined && 'key' in received && expected.key !== received.key ? ['key'] : []),
     ...PROPERTIES.filter((one) => expected[one] !== undefined && expected[one] !== received[one]),
+    ...(expected.absent ?? [])
+      .filter((name) => received.attributes?.some(([one]) => one === name))
+      .map((name) => `attribute ${name}`),
     ...names
       .filter((name) => valuesNamed(expected.attributes, name) !== valuesNamed(received.attributes, name))
       .map((name) => `attribute ${name}`),

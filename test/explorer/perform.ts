@@ -1,6 +1,8 @@
 /* What each step does to the broker. The model has already taken the step, and has predicted what the client sees. */
+import { deleteIfEmpty } from './clients/amqp.js';
 import { CLIENTS } from './clients/index.js';
-import { commitOffsets } from './clients/kafka.js';
+import { commitOffsets, consumeInGroup } from './clients/kafka.js';
+import { createSnapshot, seekSubscription } from './clients/pubsub.js';
 import { compare, formatMessage, Violation, type Received } from './compare.js';
 import { countQueues } from './invariants.js';
 import { excuse } from './known-faults.js';
@@ -40,12 +42,16 @@ async function receive(world: World, step: Step<'receive'>, prediction: Predicti
     : undefined;
   const count = counts ? counts.ready + counts.inFlight : expected.length;
   const received: Received[] = [];
-  await CLIENTS[step.via].receive!(world, { from, outcomes: step.outcomes, count, received }).catch(
-    (error: unknown) => {
-      if (error instanceof Violation) raise(compare(from.name, expected, received));
-      throw error;
-    },
-  );
+  await CLIENTS[step.via].receive!(world, {
+    from,
+    outcomes: step.outcomes,
+    count,
+    isPartial: step.count !== undefined,
+    received,
+  }).catch((error: unknown) => {
+    if (error instanceof Violation) raise(compare(from.name, expected, received));
+    throw error;
+  });
   raise(compare(from.name, expected, received));
   await checkDeliveries(world, from, expected, received);
   if (step.outcomes.includes('expire')) await broker.advance(EXPIRE_MINUTES * MINUTE_MS);
@@ -63,10 +69,26 @@ const ACTIONS: {
 } = {
   create: createResource,
   edit: editResource,
-  delete: (world, { name }) => deleteResource(world, world.model.deleted.get(name)!),
+  delete: (world, { name, ifEmpty }) =>
+    ifEmpty ? deleteIfEmpty(world, name) : deleteResource(world, world.model.deleted.get(name)!),
   purge: (world, { name }) => purgeResource(world, world.model.get(name)),
   send,
   receive,
+  consume: async (world, step, { received }) =>
+    raise(
+      compare(
+        `${step.from} in group ${step.group}`,
+        excuse(world.rules.faults, received!),
+        await consumeInGroup(world, step),
+      ),
+    ),
+  seek: (world, step) =>
+    step.group === undefined
+      ? seekSubscription(world, step)
+      : world.broker.api('POST', `/resources/kafka-group/${step.name}-${step.group}/reset-offsets`, {
+          to: step.to === 'start' ? 'earliest' : 'latest',
+        }),
+  snapshot: createSnapshot,
   select: async (world, { from, via }) =>
     raise(compare(from, [], await CLIENTS[via].select!(world, world.model.get(from)))),
   async offsets(world, step, prediction) {

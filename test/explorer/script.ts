@@ -63,6 +63,10 @@ export type Settings = Optional<{
   idleMinutes: number;
   rejectsWhenFull: boolean;
   keepsExpired: boolean;
+  /** A seek can bring acknowledged messages back. */
+  keepsAcked: boolean;
+  /** A released message waits this long at first, and then longer. */
+  retryMinutes: number;
   deduplicates: boolean;
   /** It delivers by message group, ordering key or session. */
   isGrouped: boolean;
@@ -96,11 +100,32 @@ export interface Steps {
   create: Resource;
   /** Replaces the resource's settings. */
   edit: Resource;
-  delete: { readonly name: string };
+  /** With `ifEmpty`, an AMQP client deletes the queue, and must be refused if it has messages. */
+  delete: { readonly name: string; readonly ifEmpty?: boolean | undefined };
   purge: { readonly name: string };
   send: Send;
-  /** Takes all ready messages. `outcomeOf` chooses each one's outcome. */
-  receive: { readonly from: string; readonly via: ClientName; readonly outcomes: readonly Outcome[] };
+  /** Takes the first `count` ready messages, or all. `outcomeOf` chooses each one's outcome. */
+  receive: {
+    readonly from: string;
+    readonly via: ClientName;
+    readonly outcomes: readonly Outcome[];
+    readonly count?: number | undefined;
+  };
+  /** A member of a Kafka group reads `count` records, or all, from the group's offsets on. */
+  consume: {
+    readonly from: string;
+    readonly group: string;
+    readonly commits: boolean;
+    readonly count?: number | undefined;
+  };
+  /** Moves a Pub/Sub subscription, or a `group` in a Kafka topic. */
+  seek: {
+    readonly name: string;
+    readonly to: 'start' | 'end' | 'snapshot';
+    readonly group?: string | undefined;
+  };
+  /** Makes the one snapshot of a Pub/Sub subscription. */
+  snapshot: { readonly name: string };
   /** Receives with a selector that matches nothing. */
   select: { readonly from: string; readonly via: ClientName };
   /** Commits the offsets 1, 2, … for a Kafka group, each inside or beside one open transaction. */

@@ -5,11 +5,12 @@ import type { Peer } from '../../rig/clients/amqp10-peer.js';
 import { amqp10 } from '../../rig/clients/amqp10.js';
 import type { Delivery, Client as RigClient } from '../../rig/clients/client.js';
 import { stomp } from '../../rig/clients/stomp.js';
-import type { Received } from '../compare.js';
+import { Violation, type Received } from '../compare.js';
 import { bridgeKey } from '../model/kinds/mqtt.js';
 import { kindName } from '../model/model.js';
 import type { Message, Resource } from '../script.js';
-import type { Client } from './client.js';
+import type { World } from '../world/world.js';
+import { answer, type Client, type Receiving } from './client.js';
 import { decode, encode, fromRheaValue } from './messages.js';
 import { ALL, takeFromLog, translate } from './translate.js';
 
@@ -22,7 +23,8 @@ const ADDRESSES = {
     encode(kindName(name) === 'mqtt-topic' ? { ...message, key: bridgeKey(name) } : message),
 };
 
-const consume = (client: RigClient, name: string) => client.consume(name, { prefetch: ALL });
+const consume = (client: RigClient, name: string, { isPartial }: Receiving) =>
+  client.consume(name, { prefetch: isPartial ? 0 : ALL });
 
 /** Only a message that came through one of the script's exchanges shows its key. */
 function decodeAmqp(delivery: Delivery): Received {
@@ -39,6 +41,14 @@ export const amqpClient: Client = {
       return (await takeFromLog(world, client, name, messageCount)).map(decodeAmqp);
     }),
 };
+
+export async function deleteIfEmpty(world: World, name: string): Promise<void> {
+  const result = await world.use(amqp, ({ channel }) => answer(channel.deleteQueue(name, { ifEmpty: true })));
+  if (result === true && world.model.has(name))
+    throw new Violation('lost', `${name} was deleted as empty, with its messages`);
+  if (result !== true && !(world.model.has(name) && result.includes('406')))
+    throw new Violation('refused', `${name} was not deleted: ${result}`);
+}
 
 export const stompClient = translate({ ...ADDRESSES, protocol: stomp, consume });
 

@@ -8,8 +8,10 @@ export type Answer = true | string;
 export interface Receiving {
   readonly from: Resource;
   readonly outcomes: readonly Outcome[];
-  /** The number of ready messages. */
+  /** The number of messages to wait for. */
   readonly count: number;
+  /** The client must not ask for more. */
+  readonly isPartial: boolean;
   /** The client adds each message as it arrives. */
   readonly received: Received[];
 }

@@ -1,3 +1,4 @@
+import kafkajs from 'kafkajs';
 import type { KafkaCluster, KafkaDelivery } from '../../rig/clients/kafka-cluster.js';
 import { kafka } from '../../rig/clients/kafka.js';
 import { defined } from '../../rig/clients/parts.js';
@@ -7,6 +8,16 @@ import type { World } from '../world/world.js';
 import { oneByOne, together, type Client } from './client.js';
 import { decode, encode } from './messages.js';
 import { translate } from './translate.js';
+
+const { MemberAssignment, MemberMetadata } = kafkajs.AssignerProtocol;
+const SESSION_MS = 120_000;
+
+/** The requests of a member, for which kafkajs has no types. */
+interface Membership {
+  joinGroup(request: object): Promise<{ memberId: string; generationId: number }>;
+  syncGroup(request: object): Promise<unknown>;
+  leaveGroup(request: object): Promise<unknown>;
+}
 
 function encodeRecord(message: Message, { partitions = 1 }: Resource) {
   const record = defined({
@@ -96,4 +107,60 @@ export async function commitOffsets(
     topics: [{ topic, partitions: [{ partition: 0, offset: '' }] }],
   });
   return Number(responses[0]!.partitions[0]!.offset);
+}
+
+/** Joins the group as its only member, reads from its offsets on, and leaves. */
+export function consumeInGroup(
+  world: World,
+  { from: topic, group, count = Infinity, commits }: Step<'consume'>,
+): Promise<Received[]> {
+  const groupId = `${topic}-${group}`;
+  return world.use(kafka, async ({ cluster }) => {
+    const firsts = await cluster.firstOffsets(topic);
+    const coordinator = await cluster.brokers.findGroupCoordinator({ groupId });
+    const membership = coordinator as unknown as Membership;
+    const { memberId, generationId } = await membership.joinGroup({
+      groupId,
+      sessionTimeout: SESSION_MS,
+      rebalanceTimeout: SESSION_MS,
+      groupProtocols: [
+        {
+          name: 'all',
+          metadata: MemberMetadata.encode({ version: 0, topics: [topic], userData: Buffer.alloc(0) }),
+        },
+      ],
+    });
+    const memberAssignment = MemberAssignment.encode({
+      version: 0,
+      assignment: { [topic]: [...firsts.keys()] },
+      userData: Buffer.alloc(0),
+    });
+    await membership.syncGroup({
+      groupId,
+      generationId,
+      memberId,
+      groupAssignment: [{ memberId, memberAssignment }],
+    });
+    const { responses } = await coordinator.offsetFetch({
+      groupId,
+      topics: [{ topic, partitions: firsts.map((_, partition) => ({ partition, offset: '' })) }],
+    });
+    const read: KafkaDelivery[] = [];
+    const partitions = [];
+    for (const { partition, offset } of responses[0]!.partitions) {
+      const start = Math.max(Number(offset), firsts[partition]!);
+      const records = (await readPartition(cluster, topic, partition, start)).slice(0, count - read.length);
+      read.push(...records);
+      partitions.push({ partition, offset: String((records.at(-1)?.position ?? start - 1) + 1) });
+    }
+    if (commits)
+      await coordinator.offsetCommit({
+        groupId,
+        groupGenerationId: generationId,
+        memberId,
+        topics: [{ topic, partitions }],
+      });
+    await membership.leaveGroup({ groupId, memberId });
+    return read.map(decodeRecord);
+  });
 }

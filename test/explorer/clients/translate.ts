@@ -78,7 +78,7 @@ async function receive<C extends Messenger>(
     if (acked.length > 0) await consumer.ack(acked);
   };
   await world.until('messages', async () => {
-    await admit(await consumer.take(ALL, 0));
+    await admit(await consumer.take(receiving.isPartial ? count - received.length : ALL, 0));
     return received.length >= count;
   });
   await consumer.stop?.();

@@ -24,7 +24,7 @@ const RESOURCES_MAX = 14;
 const NESTING_MAX = 3;
 
 /** How often each step is tried. A restart costs as much as a hundred sends. */
-const WEIGHTS: Readonly<Record<StepName, number>> = {
+const WEIGHTS: Readonly<Partial<Record<StepName, number>>> = {
   send: 80,
   receive: 40,
   create: 20,
@@ -93,7 +93,7 @@ export class Builder implements Dice {
     return this.some(...this.#kinds.filter((name) => test(KINDS[name]!)));
   }
 
-  readonly #generators: { readonly [Name in StepName]: () => Step<Name> } = {
+  readonly #generators: { readonly [Name in StepName]?: () => Step<Name> } = {
     create: () => {
       const deleted = [...this.#plan.model.deleted.values()].filter(
         ({ name }) => this.#kind(name).generate !== undefined,
@@ -157,7 +157,7 @@ export class Builder implements Dice {
 
   #try(name: StepName): void {
     try {
-      const step = this.#generators[name]();
+      const step = this.#generators[name]!();
       // Repeated receives reach a queue's delivery limit.
       this.#several(name === 'receive' ? [1, 1, 2, 5] : [1], () => this.#plan.add(step));
     } catch (error) {

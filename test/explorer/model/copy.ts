@@ -27,6 +27,10 @@ export interface Expected
       isOptional: boolean;
       /** It was on an at-least-once path during a crash. */
       mayRepeat: boolean;
+      /** Messages of a lower rank must arrive first, whatever their lanes are. */
+      rank: number;
+      /** The names of attributes that it must not have. */
+      absent: readonly string[];
     }> {}
 
 /** One message at one place in the model. Times are in minutes. */
@@ -56,6 +60,10 @@ export interface Copy
       /** The topics and forwarding queues that it has passed since a client could last receive it. */
       way: readonly Visit[];
       wasDeadLetter: boolean;
+      /** Its key is compared in every protocol. */
+      isKeyExact: boolean;
+      /** The Kafka groups whose offsets are beyond it. */
+      committedBy: readonly string[];
     }> {
   /** The protocols whose form it has had: the sender's first, and the current one last. */
   readonly protocols: readonly Protocol[];
@@ -104,7 +112,8 @@ export function viewAs(stored: Copy, protocol: Protocol): Copy {
   const copy = convert(stored, protocol);
   const isSenders = copy.protocols[0] === protocol;
   const hidden = PROPERTIES.filter((property) => !FIELDS[protocol].includes(property));
-  const isKeyKept = (isSenders && protocol === 'kafka') || /^k\d$/.test(copy.key ?? '');
+  const isKeyKept =
+    copy.isKeyExact === true || (isSenders && protocol === 'kafka') || /^k\d$/.test(copy.key ?? '');
   return {
     ...copy,
     ...Object.fromEntries(hidden.map((property) => [property, undefined])),
@@ -119,7 +128,25 @@ export function through(copy: Copy, part: string | undefined): Copy {
 }
 
 export function unordered(copy: Copy): Copy {
-  return { ...copy, lane: undefined };
+  return { ...copy, lane: undefined, rank: undefined };
+}
+
+/** The first messages that a receiver gets, or all. */
+export function firstOf(copies: readonly Copy[], count = Infinity): Copy[] {
+  if (count >= copies.length) return [...copies];
+  const precedes = (a: Copy, b: Copy): boolean =>
+    a.rank! < b.rank! || (a.lane !== undefined && a.lane === b.lane && copies.indexOf(a) < copies.indexOf(b));
+  const first = copies.filter(
+    (one) => copies.filter((other) => precedes(one, other)).length >= copies.length - count,
+  );
+  const rest = copies.filter((one) => !first.includes(one));
+  assume(
+    first.length === count &&
+      first.every((one) => rest.every((other) => precedes(one, other))) &&
+      !copies.some((one) => one.mayRepeat === true || one.isOptional),
+    'the first messages are known',
+  );
+  return first;
 }
 
 export function asDeadLetter(copy: Copy): Copy {

@@ -37,6 +37,8 @@ export interface Kind {
   /** Its definition in the admin API and the configuration file. */
   define?(self: Resource, model: Model): object;
   channel?(self: Resource, model: Model): string;
+  /** The resource has been created, or has replaced `old`. */
+  onPut?(self: Resource, old: Resource | undefined, model: Model): void;
   /** Calls `assume` for what must hold after every step. */
   check?(self: Resource, model: Model): void;
   /** Whether a queue passes all its messages on, so that no client can receive from it. */
@@ -86,6 +88,7 @@ export class Model {
   stores = 0;
   readonly #kinds: Readonly<Record<string, Kind>>;
   readonly #copies = new Map<string, Copy[]>();
+  readonly #notes = new Map<string, Map<string, Copy[]>>();
   readonly #seenIds = new Map<string, Map<string, Copy>>();
 
   constructor(kinds: Readonly<Record<string, Kind>>, setup: Setup) {
@@ -135,6 +138,12 @@ export class Model {
     return this.#copies.get(name)!;
   }
 
+  /** Lists of messages that a resource remembers until it is deleted, such as those of a snapshot. */
+  notes({ name }: Resource): Map<string, Copy[]> {
+    if (!this.#notes.has(name)) this.#notes.set(name, new Map());
+    return this.#notes.get(name)!;
+  }
+
   ready(self: Resource): Copy[] {
     return this.copies(self).filter(({ dueAt }) => !this.#isAhead(dueAt));
   }
@@ -159,7 +168,7 @@ export class Model {
 
   remove({ name }: Resource): void {
     this.deleted.set(name, this.get(name));
-    for (const map of [this.resources, this.#copies, this.#seenIds]) map.delete(name);
+    for (const map of [this.resources, this.#copies, this.#notes, this.#seenIds]) map.delete(name);
     for (const other of this.all()) {
       const { goesWith, outlives } = this.kind(other.name);
       for (const field of REFERENCES.filter((one) => other[one] === name && this.has(other.name))) {

@@ -1,4 +1,5 @@
 /* What each step does to the model. */
+import { isDeepStrictEqual } from 'node:util';
 import {
   EXPIRE_MINUTES,
   isTransaction,
@@ -12,9 +13,10 @@ import {
   type StepName,
 } from '../script.js';
 import { ABILITIES } from './abilities.js';
-import { assume, exceeds, MIB, unordered, viewAs, type Copy } from './copy.js';
+import { assume, exceeds, firstOf, MIB, unordered, viewAs, type Copy } from './copy.js';
 import { withPolicy } from './kinds/amqp.js';
 import { kindName, REFERENCES, type Model } from './model.js';
+import { consume, seek, snapshot } from './replays.js';
 
 /** What the client of a step must see. */
 export interface Prediction {
@@ -71,9 +73,11 @@ function put(model: Model, self: Resource): void {
   assume(self.type !== 'remote' || !model.isTargetDown, 'a new shovel can connect');
   model.resources.set(self.name, self);
   model.deleted.delete(self.name);
-  if (old !== undefined) return;
-  model.usedAt.set(self.name, model.now);
-  if (child !== undefined) put(model, { name: model.childOf(self), from: self.name });
+  if (old === undefined) {
+    model.usedAt.set(self.name, model.now);
+    if (child !== undefined) put(model, { name: model.childOf(self), from: self.name });
+  }
+  model.kind(self.name).onPut?.(self, old, model);
 }
 
 function assumeEditable(model: Model, self: Resource): void {
@@ -81,7 +85,7 @@ function assumeEditable(model: Model, self: Resource): void {
   const editable: readonly string[] = model.kind(self.name).editable ?? [];
   const fields = Object.keys({ ...old, ...self }) as (keyof Resource)[];
   assume(
-    fields.every((field) => old[field] === self[field] || editable.includes(field)),
+    fields.every((field) => isDeepStrictEqual(old[field], self[field]) || editable.includes(field)),
     'fixed settings stay',
   );
 }
@@ -151,9 +155,15 @@ function settle(model: Model, queue: Resource, copy: Copy, outcome: Outcome): vo
   model.copies(queue).push({ ...(keepsPlace ? copy : unordered(copy)), deliveries });
 }
 
-function receive(model: Model, { from, via, outcomes }: Step<'receive'>): Prediction {
+function receive(model: Model, { from, via, outcomes, count }: Step<'receive'>): Prediction {
   const queue = model.real(from);
-  const taken = model.take(queue);
+  const first = firstOf(model.ready(queue), count);
+  const taken = model.take(queue, (copy) => first.includes(copy));
+  assume(
+    count === undefined || ['amqp', 'amqp10', 'native', 'servicebus'].includes(via),
+    'the client can ask for a number',
+  );
+  assume(count === undefined || outcomes.join() === 'ack', 'the order of the rest is known');
   const isAcked = outcomes.join() === 'ack';
   assume(
     taken.length > 0 && outcomes.length > 0 && model.movers(queue).length === 0,
@@ -220,6 +230,7 @@ function advance(model: Model, minutes: number): void {
     if (
       !self.idleMinutes ||
       self.to !== undefined ||
+      (model.kind(self.name).role === 'queue' && model.movers(self).length > 0) ||
       model.usedAt.get(self.name)! + self.idleMinutes > model.now
     )
       continue;
@@ -266,7 +277,12 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
     put(model, resourceIn(step));
     return {};
   },
-  delete(model, { name }) {
+  delete(model, { name, ifEmpty }) {
+    assume(
+      !ifEmpty || (kindName(name) === 'amqp-queue' && model.movers(model.get(name)).length === 0),
+      'nobody holds a message',
+    );
+    if (ifEmpty && model.copies(model.get(name)).length > 0) return {};
     const kind = model.kind(name);
     assume(kind.define !== undefined || kind.role === 'alias', 'it can be deleted');
     model.remove(model.get(name));
@@ -282,6 +298,15 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
   },
   send,
   receive,
+  consume: (model, step) => ({ received: consume(model, step).map((copy) => seenBy('kafka', copy)) }),
+  seek(model, step) {
+    seek(model, step);
+    return {};
+  },
+  snapshot(model, step) {
+    snapshot(model, step);
+    return {};
+  },
   select(model, { from }) {
     const queue = model.get(from);
     assume(model.ready(queue).length > 0 && !queue.isGrouped, 'there is a message to leave alone');

@@ -1,5 +1,6 @@
 /* Creates, changes and deletes the model's resources in the broker. The admin API runs each protocol's own operation. */
 import { createApiDestination } from '../clients/aws.js';
+import { deleteSnapshot } from '../clients/pubsub.js';
 import { routeName } from '../model/kinds/cross-protocol.js';
 import { kindName } from '../model/model.js';
 import type { Resource } from '../script.js';
@@ -101,6 +102,7 @@ export async function deleteResource(world: World, self: Resource): Promise<void
   const { broker, model } = world;
   const kind = model.kind(self.name);
   world.webhooks.bodies.delete(self.name);
+  if (kindName(self.name) === 'pubsub-subscription') await deleteSnapshot(world, self.name);
   if (kindName(self.name) === 'amqp-policy') await broker.manage('DELETE', `/policies/%2F/${self.name}`);
   else if (kindName(self.name) === 'amqp-shovel')
     await broker.manage('DELETE', `/parameters/shovel/%2F/${self.name}`);

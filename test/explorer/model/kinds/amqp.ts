@@ -52,7 +52,7 @@ function leadsTo(start: string, goal: string, model: Model): boolean {
   return reached.has(goal);
 }
 
-function isFull(queue: Resource, model: Model): boolean {
+export function isFull(queue: Resource, model: Model): boolean {
   return model.copies(queue).length >= (withPolicy(queue, model).maxLength ?? Infinity);
 }
 

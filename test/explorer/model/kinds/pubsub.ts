@@ -67,6 +67,8 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
       ackDeadlineSeconds: 300,
       filter: self.filter && 'attributes.colour = "red"',
       enableMessageOrdering: self.isGrouped,
+      retainAckedMessages: self.keepsAcked,
+      expirationPolicy: self.idleMinutes && { ttl: `${self.idleMinutes * 60}s` },
       enableExactlyOnceDelivery: self.type === 'exactly-once',
       messageRetentionDuration: self.ttlMinutes && `${self.ttlMinutes * 60}s`,
       deadLetterPolicy: self.deadLetter && {
@@ -82,7 +84,12 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
       assume(self.deadLetter !== self.from, 'dead letters go to another topic');
     },
     offer(self, copy, model) {
-      if (matches(self.filter, copy)) model.store(self, inKeyOrder(self, copy));
+      if (!matches(self.filter, copy)) return;
+      model.store(self, inKeyOrder(self, copy));
+      for (const list of model.notes(self).values()) list.push(model.copies(self).at(-1)!);
+    },
+    onPut(self, old, model) {
+      if (old === undefined) model.notes(self).set('start', []);
     },
     deadLetter(self, copy, model, death) {
       if (death !== 'expired') model.publish(self.deadLetter!, { ...copy, hasAddedAttributes: true });

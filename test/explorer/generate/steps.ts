@@ -1,0 +1,50 @@
+/* Random steps that only some kinds have. */
+import { ABILITIES } from '../model/abilities.js';
+import { kindName, type Dice, type Model } from '../model/model.js';
+import type { Resource, Step } from '../script.js';
+
+const GROUPS = ['g1', 'g1', 'g2'];
+
+type Generate = (dice: Dice, self: Resource, model: Model) => Step;
+
+const receiveSome: Generate = (dice, { name }, model) => {
+  const via = dice.pick(model.kind(name).receivers!);
+  const outcomes = [dice.pick(dice.pick(ABILITIES[via].outcomes!))];
+  return { do: 'receive', from: name, via, outcomes, count: dice.pick([1, 1, 2, 3]) };
+};
+
+const consume: Generate = (dice, { name }) => ({
+  do: 'consume',
+  from: name,
+  group: dice.pick(GROUPS),
+  commits: !dice.maybe(true),
+  count: dice.maybe(1, 2),
+});
+
+const BY_KIND: Readonly<Record<string, readonly Generate[]>> = {
+  'amqp-queue': [receiveSome, receiveSome, (_dice, { name }) => ({ do: 'delete', name, ifEmpty: true })],
+  'kafka-topic': [
+    consume,
+    consume,
+    consume,
+    (dice, { name }) => ({ do: 'seek', name, group: dice.pick(GROUPS), to: dice.pick(['start', 'end']) }),
+  ],
+  'pubsub-subscription': [
+    receiveSome,
+    (_dice, { name }) => ({ do: 'snapshot', name }),
+    (_dice, { name }) => ({ do: 'seek', name, to: 'snapshot' }),
+    (dice, { name }) => ({ do: 'seek', name, to: dice.pick(['start', 'start', 'end']) }),
+  ],
+};
+
+/** A step for one of these resources. Throws `Undetermined` if none has any. */
+export function generateSpecialStep(
+  dice: Dice,
+  model: Model,
+  among: readonly Resource[] = model.all(),
+): Step {
+  const choicesOf = ({ name }: Resource) =>
+    BY_KIND[kindName(name)] ?? (model.kind(name).role === 'queue' ? [receiveSome] : []);
+  const self = dice.pick(among.filter((one) => choicesOf(one).length > 0));
+  return dice.pick(choicesOf(self))(dice, self, model);
+}
