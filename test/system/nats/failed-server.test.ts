@@ -47,7 +47,11 @@ async function rig() {
     () => openNatsStream({ ...options, bytesMax: STREAM_BYTES_MAX }),
     PATIENTLY,
   );
-  for (const seq of SEQS) await stream.publish(names.extent(0), Buffer.alloc(2_000), { lastSeq: seq - 1 });
+  // A new stream can answer before it has a leader, or before this server has learned of the leader's subjects.
+  await vi.waitFor(async () => {
+    for (const seq of SEQS.slice(await stream.lastSeq()))
+      await stream.publish(names.extent(0), Buffer.alloc(2_000), { lastSeq: seq - 1 });
+  }, PATIENTLY);
   const ledBy = (preferred: string): Promise<void> =>
     vi.waitFor(async () => {
       const { cluster } = await streams.info(names.stream);

@@ -1,7 +1,7 @@
 // Replicas of a real NATS can diverge when they restart or become the leader again. These tests check that a journal's
 // stream is not affected.
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
-import { connect, type NatsConnection } from '@nats-io/transport-node';
+import { connect, headers, type NatsConnection } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { SystemClock } from '../../../src/base/clock.js';
 import { openNatsStream } from '../../../src/journal/jetstream/index.js';
@@ -42,6 +42,10 @@ class Replicated {
       replicas: 3,
       bytesMax,
     });
+    // This server may learn of the leader's subjects after the creation is confirmed. A wrong stream name makes the probe store nothing.
+    const probe = { headers: headers(), timeout: 2_000 };
+    probe.headers.set('Nats-Expected-Stream', 'another');
+    await vi.waitFor(() => nc.request(`${name}.probe`, '', probe), PATIENTLY);
     return new Replicated(nc, await jetstreamManager(nc), name, stream);
   }
 
