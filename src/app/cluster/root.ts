@@ -1,6 +1,5 @@
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
-import { within } from '../../base/within.js';
 import { partitionCountIn } from '../../cluster/catalog/records.js';
 import type { MemberAbout } from '../../cluster/contract.js';
 import { requireOnAllNodes } from '../../cluster/features.js';
@@ -31,16 +30,13 @@ import type { Config } from '../settings.js';
 import { leaderSources, nodeSources } from './api-sources.js';
 import { clusterLimits } from './cluster-limits.js';
 import { clusterNodes } from './cluster-nodes.js';
+import { answerWaitingClients, clientGraceMs, handOverController } from './departure.js';
 import { withInterimProbes } from './interim-probes.js';
 import { Membership, requirePartitions } from './membership.js';
 import { SelfChecks } from './self-checks.js';
 
 /** How often a starting node checks whether it can go on. */
 const POLL_MS = 20;
-/** How long the controller's leader drains its clients when it has a successor. No node serves meanwhile. */
-const HAND_OVER_GRACE_MS = 100;
-/** How long a node without NATS takes to send its clients their last errors. */
-const REFUSAL_GRACE_MS = 250;
 
 /**
  * The composition root for a store in NATS. With several partitions, every node runs the connectors over a `ClusterNode`, which routes
@@ -197,40 +193,19 @@ export class ClusterRoot implements Instance, RunningBroker {
     if (isServing) await this.#node?.leave(graceMs);
     // Connectors must not be stopped while they are starting.
     if (this.#controller !== undefined) await this.#takingOver.catch(() => undefined);
-    if (isServing) await this.#handOverController(graceMs);
-    if (isServing && graceMs === 0) await this.#answerWaitingClients();
-    const stopped = this.#life.stop(this.#clientGraceMs(graceMs));
+    const departure = {
+      node: this.#node,
+      election: this.#election,
+      membership: this.#membership,
+      serving: this.#serving,
+      clock: this.#clock,
+      log: this.#log,
+    };
+    if (isServing) await handOverController(departure, graceMs);
+    if (isServing && graceMs === 0) await answerWaitingClients(departure);
+    const stopped = this.#life.stop(clientGraceMs(this.#election, graceMs));
     // A node that will join again stops without grace, which takes seconds if NATS does not answer.
     await (graceMs === 0 ? withInterimProbes(this.#parts, this.#serving, stopped) : stopped);
-  }
-
-  /** Does all that is possible while the controller still serves the other nodes, which keeps their pause short. */
-  async #handOverController(graceMs: number): Promise<void> {
-    await this.#election.handOver(graceMs);
-    if (this.#node === undefined || !this.#election.hasSuccessor) return;
-    // The new leaders of the other partitions need the catalog to begin, or their pause would add to the controller's.
-    await within(this.#clock, graceMs, Promise.allSettled([this.#node.reachAll()]));
-    const drained = this.#serving.drainConnectors(
-      this.#clientGraceMs(graceMs),
-      (name) => !runsOnController(name),
-    );
-    await within(this.#clock, graceMs, drained).catch((error: unknown) =>
-      this.#log.warn('Failed to drain client connections before handing over the controller partition', {
-        error,
-      }),
-    );
-  }
-
-  /** Without NATS, most clients have a call waiting. If their connection just closed, Service Bus's would wait a minute for the answer. */
-  async #answerWaitingClients(): Promise<void> {
-    if (this.#node === undefined || this.#membership.cluster.coordinator.hasLease !== false) return;
-    this.#node.refuseCalls();
-    const drained = this.#serving.drainConnectors(REFUSAL_GRACE_MS, (name) => !runsOnController(name));
-    await within(this.#clock, REFUSAL_GRACE_MS, Promise.allSettled([drained]));
-  }
-
-  #clientGraceMs(graceMs: number): number {
-    return this.#election.hasSuccessor ? Math.min(graceMs, HAND_OVER_GRACE_MS) : graceMs;
   }
 
   /** Starts to follow the controller partition. */
