@@ -9,6 +9,8 @@ const TAKE_MAX = 100;
 const TAKE_MS = 1_000;
 /** The broker rounds its times, and reads another clock. */
 const CLOCK_SLACK_MS = 50;
+/** Each change of a leader explains one refused acknowledgement, and a pair of faults can cause this many changes. */
+const REFUSALS_IN_A_ROW_MAX = 4;
 const GRPC_INTERNAL_ERRORS = [2, 13, 15];
 
 export interface ReaderContext extends WorkerContext {
@@ -29,6 +31,7 @@ export class Reader {
   readonly channel: string;
   readonly #context: ReaderContext;
   #workers: Worker[] = [];
+  #refusals = 0;
   #nextPosition: number | undefined;
   /** What a broken connection has left unacknowledged. */
   #leftovers: Delivery[] = [];
@@ -166,14 +169,16 @@ export class Reader {
   ): Promise<boolean> {
     try {
       await consumer.ack(deliveries);
+      this.#refusals = 0;
       return true;
     } catch (error) {
       const { deployment, protocol } = this.#context;
       const needsAnotherNode = deployment.isCluster && protocol.isRetryable(error);
       // A dispatch does not wait for the journal, so a leader that crashes may take the lease with it.
       const mayBeForgotten = deployment.isCluster && protocol.guarantees.hasLease;
-      const isHeld = performance.now() < heldUntil && !mayBeForgotten;
-      if (isHeld || needsAnotherNode || isInternal(error)) throw error;
+      const isHeld = performance.now() < heldUntil;
+      if (needsAnotherNode || isInternal(error)) throw error;
+      if (isHeld && (!mayBeForgotten || ++this.#refusals > REFUSALS_IN_A_ROW_MAX)) throw error;
       return false;
     }
   }
