@@ -277,6 +277,7 @@ export class ClusterNode {
       access: this.access,
       extensions: this.#extensions,
       problems: this.#parts.problems,
+      generation: this.#parts.generationOf?.(opened.number),
       changed,
       clock,
       log,

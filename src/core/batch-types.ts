@@ -56,6 +56,8 @@ export interface NewBatch extends BatchHeader {
   readonly body: Uint8Array;
   /** Of a marker: it is refused with `no-transaction` unless the producer's open transaction starts at this offset, or with -1 unless it has none. */
   readonly transactionStart?: number | undefined;
+  /** The log skips its unused offsets below this one. */
+  readonly offsetMin?: number | undefined;
 }
 
 /**

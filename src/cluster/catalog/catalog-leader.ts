@@ -7,6 +7,7 @@ import { versionConflict } from '../../core/registry/conflicts.js';
 import type { Change, RegistryEntry } from '../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
 import { blockedOf } from '../partitions/reports.js';
+import { untilAdopted } from './adoption.js';
 import { recordFact, type Catalog, type Fact } from './catalog.js';
 import { CatalogFollowers, type CatalogFollowersParts } from './catalog-followers.js';
 import { GENERATION, type Series } from './lineage.js';
@@ -44,6 +45,8 @@ export class CatalogLeader {
   readonly #waiting: Waiting[] = [];
   /** The channel names locked by batches that are being written. */
   readonly #busy = new Set<string>();
+  /** Set while the partitions put their channels back after a loss of the controller. */
+  #adopting: Promise<void> | undefined;
 
   constructor(parts: CatalogLeaderParts) {
     this.#parts = parts;
@@ -58,10 +61,15 @@ export class CatalogLeader {
       if (is !== undefined) placing.count(is.partition, 1);
     });
     this.#followers = new CatalogFollowers(parts);
+    this.#adopting = untilAdopted(this.#catalog.registry, parts.partitions, parts.clock)?.then(() => {
+      this.#adopting = undefined;
+    });
   }
 
   /** See `Broker.change`. Errors also wait for the followers, so a lookup after `already-exists` succeeds. */
   change(changes: readonly Change[]): Promise<readonly number[]> {
+    if (this.#adopting !== undefined && changes.some((change) => change.do.startsWith('create-')))
+      return this.#adopting.then(() => this.change(changes));
     if (this.#waiting.length >= WAITING_MAX)
       return Promise.reject(
         new BrokerError('unavailable', 'Too many catalog changes are waiting to be written. Try again later'),

@@ -17,8 +17,8 @@ import type { ChannelKind } from '../catalog/records.js';
 import type { AcquiredLeadership } from '../contract.js';
 import { settleEventually } from '../held-calls.js';
 import type { NodeProblems } from '../problems.js';
-import { UNKNOWN_CHANNELS, UnknownChannelError } from './unknown-channels.js';
-import { Reconciler } from './reconciler.js';
+import { problemIn } from './unknown-channels.js';
+import { Reconciler, type ReconcilerParts } from './reconciler.js';
 import { AdmissionGate, type Need } from './admission-gate.js';
 import type { Extensions } from './extensions.js';
 import { LateConsumer, LateSubscription } from './late-readers.js';
@@ -28,7 +28,7 @@ import { callBatches, routedBatches } from './routed-batches.js';
 import { ownChannelsOf, routedLocks } from './routed-locks.js';
 import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 
-export interface OwnPartitionParts {
+export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'> {
   readonly access: CatalogAccess;
   readonly extensions: Extensions;
   readonly problems?: NodeProblems | undefined;
@@ -110,9 +110,9 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
   #report(failure: unknown): void {
     const { problems, log } = this.#parts;
     const subject = `channels of partition ${this.number}`;
-    if (!(failure instanceof UnknownChannelError)) problems?.clear(subject);
-    else if (problems?.set(subject, { code: UNKNOWN_CHANNELS, message: failure.message }) === true)
-      log.error(failure.message);
+    const problem = problemIn(failure);
+    if (problem === undefined) problems?.clear(subject);
+    else if (problems?.set(subject, problem) === true) log.error(problem.message);
   }
 
   /** Stops accepting calls. The code that opened the broker closes it. */

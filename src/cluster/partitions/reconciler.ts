@@ -4,6 +4,7 @@ import type { Log } from '../../base/log.js';
 import type { OpenBroker } from '../../core/broker.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Change } from '../../core/registry/types.js';
+import { adoptionRecord, hasAdopted } from '../catalog/adoption.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import { generationOf, wasInCatalog } from '../catalog/lineage.js';
 import {
@@ -13,7 +14,8 @@ import {
   type ChannelRecord,
   type CreatedRecord,
 } from '../catalog/records.js';
-import { UnknownChannelError } from './unknown-channels.js';
+import { LostOffsets } from './lost-offsets.js';
+import { NameTakenError, UnknownChannelError } from './unknown-channels.js';
 
 /** The pause before a change that the journal rejected is retried. */
 const RETRY_MS = 200;
@@ -22,6 +24,8 @@ export interface ReconcilerParts {
   readonly partition: number;
   readonly broker: OpenBroker;
   readonly access: Pick<CatalogAccess, 'catalog'> & Partial<Pick<CatalogAccess, 'change'>>;
+  /** How often a loss of this partition's data has been accepted. */
+  readonly generation?: number | undefined;
   /** Called after a log was reconciled, which may have created it. */
   readonly onLogReconciled: (name: ChannelName) => void;
   /** Called after each round, with the first error if a channel could not be reconciled. */
@@ -39,6 +43,7 @@ export class Reconciler {
   /** Channels that may differ from their record. */
   readonly #unreconciled = { queue: new Set<ChannelName>(), log: new Set<ChannelName>() };
   readonly #unwatch: () => void;
+  readonly #lostOffsets: LostOffsets;
   #running: Promise<void> | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -47,6 +52,7 @@ export class Reconciler {
   constructor(parts: ReconcilerParts) {
     this.#parts = parts;
     const { partition, broker, access } = parts;
+    this.#lostOffsets = new LostOffsets(broker, parts.generation ?? 0);
     for (const kind of CHANNEL_KINDS) {
       const own = kind === 'queue' ? broker.queues('') : broker.logs('');
       for (const name of own) this.#unreconciled[kind].add(name);
@@ -82,7 +88,8 @@ export class Reconciler {
   }
 
   #begin(): void {
-    if (this.#running !== undefined || this.#isStopped || this.isDone) return;
+    if (this.#running !== undefined || this.#isStopped) return;
+    if (this.isDone && this.#lostOffsets.areSkipped && !this.#owesAdoption) return;
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#running = this.#round();
@@ -97,9 +104,12 @@ export class Reconciler {
         [...this.#unreconciled[kind]].map((name) => this.#reconcile(kind, name)),
       ),
     );
+    const failures = results.flatMap((one): unknown[] => (one.status === 'rejected' ? [one.reason] : []));
+    if (failures.every((one): boolean => one instanceof NameTakenError))
+      await this.#recordRecovery().catch((error: unknown) => failures.push(error));
     this.#running = undefined;
     if (this.#isStopped) return;
-    const failure: unknown = results.find((result) => result.status === 'rejected')?.reason;
+    const [failure] = failures;
     if (failure === undefined) this.#begin();
     else {
       this.#parts.log.debug('Failed to reconcile a channel with the catalog; retrying', { error: failure });
@@ -108,14 +118,31 @@ export class Reconciler {
     this.#parts.onRoundEnd(failure);
   }
 
+  get #owesAdoption(): boolean {
+    const { access, partition } = this.#parts;
+    return access.change !== undefined && !hasAdopted(access.catalog.registry, partition);
+  }
+
+  /** Records that every channel has been dealt with after a loss of this partition or of the controller. */
+  async #recordRecovery(): Promise<void> {
+    const { access, partition } = this.#parts;
+    if (!this.#lostOffsets.areSkipped) await this.#lostOffsets.finish();
+    if (this.#owesAdoption) await access.change?.([adoptionRecord(access.catalog.registry, partition)]);
+  }
+
   async #reconcile(kind: ChannelKind, name: ChannelName): Promise<void> {
     const { broker, onLogReconciled } = this.#parts;
+    let mustSkip = kind === 'log' && !this.#lostOffsets.areSkipped;
     for (;;) {
       const unknown = this.#unknown(kind, name);
       const step =
         unknown === undefined ? this.#nextStep(kind, name) : await this.#adopt(kind, name, unknown);
-      if (step === undefined) break;
-      await broker.change(step);
+      if (step !== undefined) await broker.change(step);
+      else if (!mustSkip) break;
+      else {
+        await this.#lostOffsets.skipIn(name);
+        mustSkip = false;
+      }
     }
     this.#unreconciled[kind].delete(name);
     if (kind === 'log') onLogReconciled(name);
@@ -132,17 +159,14 @@ export class Reconciler {
 
   /** Puts an unknown channel back into the catalog, with its messages. Rejects until the operator has accepted the controller's loss. */
   async #adopt(kind: ChannelKind, channel: ChannelName, made: CreatedRecord): Promise<readonly Change[]> {
-    const { partition, broker, access, log } = this.#parts;
+    const { partition, broker, access } = this.#parts;
     if (generationOf(access.catalog.registry) <= (made.generation ?? 0) || access.change === undefined)
       throw new UnknownChannelError(partition, channel);
     const place = { kind: RECORD_KINDS[kind], key: channel };
     const listed = access.catalog.channels[kind].get(channel);
     const stats = kind === 'queue' ? broker.queueStats(channel) : broker.logStats(channel);
     if (stats === undefined || (listed !== undefined && listed.partition !== partition)) {
-      log.warn('Deleting a channel whose definition was lost, because another partition now has its name', {
-        partition,
-        channel,
-      });
+      if (stats !== undefined && stats.bytes > 0) throw new NameTakenError(partition, channel);
       return [
         { do: `delete-${kind}`, channel },
         { do: 'remove', ...place },

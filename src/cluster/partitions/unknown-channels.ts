@@ -12,3 +12,19 @@ export class UnknownChannelError extends BrokerError {
     );
   }
 }
+
+/** A channel with messages cannot return to the catalog, because a channel on another partition has its name. */
+export class NameTakenError extends BrokerError {
+  constructor(partition: number, channel: string) {
+    super(
+      'precondition',
+      `Partition ${partition} holds messages of an earlier '${channel}', whose definition was lost. Consume and delete the present '${channel}'. The earlier one then returns under that name`,
+    );
+  }
+}
+
+/** The problem that an operator must solve, if the reconciler's failure is one. */
+export function problemIn(failure: unknown): { code: string; message: string } | undefined {
+  if (failure instanceof UnknownChannelError) return { code: UNKNOWN_CHANNELS, message: failure.message };
+  return failure instanceof NameTakenError ? { code: 'name-taken', message: failure.message } : undefined;
+}

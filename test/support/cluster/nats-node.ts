@@ -5,10 +5,11 @@ import type { Log, LogFields } from '../../../src/base/log.js';
 
 export type NatsSettings = NonNullable<ConfigOverrides['nats']>;
 
-/** Starts a node without connectors, by default with one partition and one replica. It is stopped when the test ends. */
+/** Starts a node, by default with one partition, one replica and no connector. It is stopped when the test ends. */
 export async function startNatsNode(
   nats: NatsSettings,
   options: Pick<StartOptions, 'log' | 'limits' | 'clock'> = {},
+  connectors: ConfigOverrides['connectors'] = {},
 ): Promise<RunningBroker> {
   const node = await startPolymq({
     config: {
@@ -16,6 +17,7 @@ export async function startNatsNode(
       api: { port: 0 },
       grpc: { enable: false },
       rest: { enable: false },
+      connectors,
       store: { engine: 'nats' },
       nats: { replicas: 1, partitions: 1, ...nats },
     },

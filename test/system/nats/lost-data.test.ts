@@ -2,7 +2,9 @@ import { cpSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
+import { Kafka } from 'kafkajs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { ConfigOverrides } from '../../../src/app/index.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { runWithSettings } from '../../support/broker/store-command.js';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
@@ -31,9 +33,9 @@ async function setUp() {
     await nats.restart(0);
     await vi.waitFor(() => manage((manager) => manager.getAccountInfo()), WAIT);
   };
-  const start = async () => {
+  const start = async (connectors: ConfigOverrides['connectors'] = {}) => {
     const log = warningLog();
-    const node = await startNatsNode({ url: nats.url, partitions: 3 }, { log });
+    const node = await startNatsNode({ url: nats.url, partitions: 3 }, { log }, connectors);
     const partitionOf = async (name: string) => {
       const response = await fetch(
         `http://127.0.0.1:${node.address('api').port}/api/v1/cluster?channel=${name}`,
@@ -42,6 +44,8 @@ async function setUp() {
     };
     return {
       broker: node.broker,
+      port: (listener: string) => node.address(listener).port,
+      partitionOf,
       stop: () => node.stop(0),
       logged: (pattern: RegExp) => vi.waitFor(() => expect(log.lines.join('\n')).toMatch(pattern), WAIT),
       create: async (name: string) => {
@@ -171,6 +175,66 @@ describe.skipIf(natsMissing !== undefined)('a cluster whose NATS has lost data',
     await node.holds('a', []);
   });
 
+  it('keeps the messages of queues that the configuration declares again after a loss of the controller', async () => {
+    const cluster = await setUp();
+    const names = ['a', 'b', 'c', 'd', 'e', 'f'];
+    const before = await cluster.start();
+    for (const name of names) await before.create(`sqs.${name}`);
+    for (const name of names) await before.send('kept', `sqs.${name}`);
+    await before.stop();
+    await cluster.restore('nothing', streamsOf(0));
+    await cluster.cli('cluster', 'accept-loss', '0');
+    const queues = ['new', ...names.toReversed()].map((name) => ({ name }));
+    const node = await cluster.start({ aws: { enable: true, port: 0, queues } });
+    for (const name of names) await node.holds(`sqs.${name}`, ['kept']);
+  });
+
+  it.each(['missing', 'stale'])(
+    'gives a Kafka group every record that follows a %s journal',
+    async (kind) => {
+      const cluster = await setUp();
+      const start = async () => {
+        const node = await cluster.start({
+          kafka: { enable: true, port: 0, groupInitialRebalanceDelayMs: 0 },
+        });
+        const kafka = new Kafka({ brokers: [`127.0.0.1:${node.port('kafka')}`], logLevel: 0 });
+        /** Returns the offset of the first record. */
+        const pass = async (topic: string, values: string[]) => {
+          const producer = kafka.producer({ createPartitioner: () => () => 0 });
+          const consumer = kafka.consumer({ groupId: 'group', maxWaitTimeInMs: 100 });
+          const got: string[] = [];
+          try {
+            await producer.connect();
+            const [sent] = await producer.send({ topic, messages: values.map((value) => ({ value })) });
+            await consumer.subscribe({ topic, fromBeginning: true });
+            await consumer.run({ eachMessage: async ({ message }) => void got.push(String(message.value)) });
+            await vi.waitFor(() => expect(got).toContain(values.at(-1)), WAIT);
+            expect(got).toEqual(values);
+            return sent?.baseOffset;
+          } finally {
+            await Promise.all([producer.disconnect(), consumer.disconnect()]);
+          }
+        };
+        return { pass, stop: node.stop };
+      };
+      for (const copy of ['stale', 'whole']) {
+        const node = await start();
+        await node.pass('orders', [copy]);
+        await node.stop();
+        await cluster.save(copy);
+      }
+      await cluster.restore(kind, [1, 2].flatMap(streamsOf));
+      expect((await cluster.cli('cluster', 'accept-loss', '1', '2')).error).toBe('');
+      const node = await start();
+      expect(await node.pass('orders', ['a', 'b', 'c'])).toBe('1000000000001');
+      expect(await node.pass('later', ['a'])).toBe('0');
+      await node.stop();
+      const again = await start();
+      expect(await again.pass('orders', ['d'])).toBe('1000000000004');
+      expect(await again.pass('later', ['b'])).toBe('1');
+    },
+  );
+
   it('deletes nothing when the controller and the bucket come from the same old copy', async () => {
     const cluster = await setUp();
     await cluster.fill();
@@ -189,6 +253,32 @@ describe.skipIf(natsMissing !== undefined)('a cluster whose NATS has lost data',
     );
     await stale.stop();
     await (await cluster.start()).holds('late', ['kept']);
+  });
+
+  it('keeps both queues when a stale controller has given a name to another partition', async () => {
+    const cluster = await setUp();
+    await cluster.fill();
+    await cluster.save('old');
+    const before = await cluster.start();
+    const partition = await before.create('late');
+    await before.send('old', 'late');
+    await before.stop();
+    await cluster.restore('old', [...streamsOf(0), BUCKET]);
+    const stale = await cluster.start();
+    const channel = channelName('late');
+    const at = { queue: channelName((await stale.partitionOf('a')) === partition ? 'b' : 'a') };
+    await stale.broker.change([{ do: 'create-queue', channel, at }]);
+    await stale.send('new', 'late');
+    await vi.waitFor(
+      async () => expect((await cluster.cli('cluster', 'accept-loss', '0')).code).toBe(0),
+      WAIT,
+    );
+    await stale.stop();
+    const node = await cluster.start();
+    await node.logged(/holds messages of an earlier 'late'/);
+    await node.holds('late', ['new']);
+    await node.broker.change([{ do: 'delete-queue', channel }]);
+    await node.holds('late', ['old']);
   });
 
   it('imports into a cluster whose streams were deleted, although the bucket remains', async () => {

@@ -26,9 +26,6 @@ const OUTCOMES = {
   foreign: 'Its two streams are emptied',
 } as const;
 
-const OFFSETS_ADVICE =
-  'Topics with offsets use the lost ones again. Reset their consumer groups before producers resume, or the groups skip new records.';
-
 /** Gives up the lost data of these partitions, or with none, lists what is lost. The nodes may be running. */
 export async function acceptLoss(
   parts: StoppedStoreParts,
@@ -51,7 +48,7 @@ export async function acceptLoss(
         : `Nothing was changed. With "polymq cluster accept-loss ${partition}": ${OUTCOMES[finding.kind]}`;
       print(`Partition ${partition}: ${finding.found}.\n  ${outcome}.`);
     }
-    print(findings.size === 0 ? 'No loss was found in any partition.' : OFFSETS_ADVICE);
+    if (findings.size === 0) print('No loss was found in any partition.');
   } finally {
     await cluster.close();
   }

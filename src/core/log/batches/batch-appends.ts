@@ -58,7 +58,8 @@ function write(
   const { index, batches } = log;
   const { main } = pipeline;
   const sequence = index.end;
-  const offset = batches.next;
+  const { next } = batches;
+  const offset = Math.max(next, batch.offsetMin ?? 0);
   const storedAt = Math.max(clock.now(), log.lastStoredAt);
   main.begin(APPEND_RECORD_BYTES + BATCH_HEADER_BYTES + batch.body.length);
   main.u8(RecordType.logAppend);
@@ -89,7 +90,7 @@ function write(
         queues.live.remove(index.position(sequence), length);
         log.bytes -= length;
         index.truncate(sequence);
-        batches.truncate(offset);
+        batches.truncate(next);
         restoreProducer();
       }
       reject(error);
