@@ -7,6 +7,7 @@ import type { EventLog } from './event-log.js';
 import { listedSlots } from './held-copies.js';
 import type { RewindRequest } from '../log-types.js';
 import { EventIndex } from './event-index.js';
+import type { RewindMemory } from './rewind-memory.js';
 import type { IndexPages, IndexPart } from './pages/index-pages.js';
 
 /** The queue, log and sequence ranges of one rewind. */
@@ -18,6 +19,7 @@ export interface RewindScope {
   readonly first: number;
   /** The log's last durable event when the rewind began. Later events fan out as usual. */
   readonly upTo: number;
+  readonly memory: RewindMemory;
 }
 
 /** The wanted events in log order, each with the slot of its current copy (-1 = none). */
@@ -60,30 +62,45 @@ export function* eachOld(core: Core, scope: RewindScope, visit: (slot: number) =
 /** Decides which events, and which of its other messages, the queue will hold. */
 export async function planOf(core: Core, pages: IndexPages, scope: RewindScope): Promise<Plan> {
   const { table } = core.queues;
-  const { log, request, upTo } = scope;
+  const { log, request, upTo, memory } = scope;
   // A copy has the same journal position as its event.
   const held = new Map<number, number>();
   await runInTurns(eachOld(core, scope, (slot) => held.set(table.position(slot), slot)));
+  const eachEvent = async (
+    visit: (index: EventIndex, entry: number, slot: number, isWanted: boolean) => void,
+  ): Promise<void> => {
+    const visitPart = ({ index, first, last }: IndexPart): boolean => {
+      for (let s = first; s <= last; s++) {
+        const sequence = index.endOffset(s) - 1;
+        if (sequence > upTo) return false;
+        const slot = held.get(index.position(s)) ?? -1;
+        visit(index, s, slot, request.wants(sequence, index.storedAt(s), slot >= 0));
+      }
+      return true;
+    };
+    if (log !== undefined)
+      await pages.scan(log, 0, { skips: () => false, visit: visitPart }, core.limits.rewindSliceMax);
+  };
+
+  // Count first, because a log may have far more events than fit into memory.
+  let missing = 0;
+  await eachEvent((_index, _entry, slot, isWanted) => {
+    if (isWanted && slot < 0) missing++;
+  });
+  const skipped = Math.max(missing - request.restoreMax, 0);
+  memory.reservePlan(missing - skipped);
+
   const events = new EventIndex(true);
   const slots: number[] = [];
-  let missing = 0;
-  const visit = ({ index, first, last }: IndexPart): boolean => {
-    for (let s = first; s <= last; s++) {
-      const sequence = index.endOffset(s) - 1;
-      if (sequence > upTo) return false;
-      const position = index.position(s);
-      const slot = held.get(position) ?? -1;
-      if (slot >= 0) held.delete(position);
-      if (!request.wants(sequence, index.storedAt(s), slot >= 0)) continue;
-      events.pushFrom(index, s);
-      slots.push(slot);
-      if (slot < 0) missing++;
-    }
-    return true;
-  };
-  if (log !== undefined) await pages.scan(log, 0, { skips: () => false, visit }, core.limits.rewindSliceMax);
+  let toSkip = skipped;
+  await eachEvent((index, entry, slot, isWanted) => {
+    if (slot >= 0) held.delete(index.position(entry));
+    if (!isWanted || (slot < 0 && toSkip-- > 0)) return;
+    events.pushFrom(index, entry);
+    slots.push(slot);
+  });
   const others = await runInTurns(keptOf(core, request, held.values()));
-  return { events, slots, others, skipped: Math.max(missing - request.restoreMax, 0) };
+  return { events, slots, others, skipped };
 }
 
 function* keptOf(core: Core, request: RewindRequest, slots: Iterable<number>): Steps<readonly number[]> {

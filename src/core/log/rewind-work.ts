@@ -85,7 +85,7 @@ export class RewindWork {
   constructor(
     core: CoreContext,
     parts: { queues: QueueService; host: RewindHost },
-    what: Pick<RewindScope, 'groupedQueue' | 'log' | 'request'>,
+    what: Pick<RewindScope, 'groupedQueue' | 'log' | 'request' | 'memory'>,
   ) {
     const { groupedQueue, log } = what;
     this.#core = core;
@@ -211,9 +211,11 @@ export class RewindWork {
     await nextTurn();
   }
 
-  /** Opens an entry and writes stage records into it. Throws if a copy's channel is rejected. */
+  /** Opens an entry and writes stage records into it. Throws if memory is short, or a copy's channel is rejected. */
   #write(wanted: readonly Wanted[]): void {
     const { main } = this.#core.pipeline;
+    const restored = wanted.filter(({ slot }) => slot < 0).map(({ channel }) => channel);
+    this.#scope.memory.requireRoomFor(restored, this.#queues.channels);
     main.begin(wanted.length * STAGED_BYTES + COMMIT_BYTES);
     try {
       for (const one of wanted) {
@@ -377,7 +379,7 @@ function isPicked(groupedQueue: GroupedQueue): boolean {
   return false;
 }
 
-/** Merges events and other messages by time, then journal position. Skips the oldest missing events. */
+/** Merges events and other messages by time, then journal position. */
 function* inOrder(
   plan: Plan,
   { groupedQueue }: Pick<RewindScope, 'groupedQueue'>,
@@ -387,7 +389,6 @@ function* inOrder(
   const { events, slots, others } = plan;
   const channelOf = (slot: number): ChannelName =>
     byId.get(table.queue(slot))?.name ?? groupedQueue.base.name;
-  let skip = plan.skipped;
   let next = 0;
   const isBefore = (other: number, entry: number): boolean => {
     const apart = table.enqueuedAt(other) - events.storedAt(entry);
@@ -396,7 +397,6 @@ function* inOrder(
   for (const [i, slot] of slots.entries()) {
     const entry = events.first + i;
     const event = events.endOffset(entry) - 1;
-    if (slot < 0 && skip-- > 0) continue;
     for (; next < others.length && isBefore(others[next] as number, entry); next++) {
       const other = others[next] as number;
       yield { event: 0, slot: other, channel: channelOf(other) };

@@ -6,6 +6,7 @@ import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { EventLog } from './event-log.js';
 import { findCopies } from './held-copies.js';
+import { RewindMemory } from './rewind-memory.js';
 import { RewindWork, untilAllIsSettled, type RewindHost } from './rewind-work.js';
 import type { CopiesLeft, RewindRequest, RewindResult } from '../log-types.js';
 
@@ -88,13 +89,15 @@ export class Rewinds {
     // The cleaner changes the positions that identify copies, and would miss copies made meanwhile.
     await this.housekeepingIdle();
     await untilAllIsSettled(this.#core, groupedQueue);
-    const work = new RewindWork(this.#core, { queues: this.#queues, host: this.#host }, what);
+    const memory = new RewindMemory(this.#core, groupedQueue.base.name);
+    const work = new RewindWork(this.#core, { queues: this.#queues, host: this.#host }, { ...what, memory });
     try {
       return await work.run();
     } catch (caught) {
       await work.abandon();
       throw caught;
     } finally {
+      memory.release();
       groupedQueue.departed = undefined;
       groupedQueue.rewoundBelow = 0;
     }

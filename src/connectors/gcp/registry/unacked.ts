@@ -52,8 +52,10 @@ export function decodeRuns(text: string): readonly number[] {
 /** Whether a sequence is in one of the runs. Fastest when asked in ascending order. */
 export function runsHave(runs: readonly number[]): (sequence: number) => boolean {
   let at = 0;
+  let previous = 0;
   return (sequence) => {
-    if (sequence < (runs[at] ?? 0)) at = 0;
+    if (sequence < previous) at = 0;
+    previous = sequence;
     while (at < runs.length && sequence >= (runs[at] ?? 0) + (runs[at + 1] ?? 0)) at += 2;
     return at < runs.length && sequence >= (runs[at] ?? 0);
   };

@@ -24,6 +24,7 @@ import { countLogDrops } from '../log-drops.js';
 import { appendBatch } from './batch-appends.js';
 import { findTime, measure, readPage } from './batch-reads.js';
 import { BatchRewrites } from './batch-rewrites.js';
+import { requireIndexRoom } from './message-admission.js';
 import { isMarker } from './producers.js';
 import type { IndexPages } from '../pages/index-pages.js';
 import type { PageWriter } from '../pages/page-writer.js';
@@ -69,7 +70,10 @@ export class BatchService implements BatchLogs {
     requireValid(batch);
     // A marker passes a resource alarm, because an open transaction blocks the log's readers.
     if (isMarker(batch)) this.#admission.checkChange(false);
-    else this.#admission.check([batch]);
+    else {
+      this.#admission.check([batch]);
+      requireIndexRoom(this.#core, log);
+    }
     return appendBatch(this.#core, this.#host, log, batch);
   }
 

@@ -1,22 +1,36 @@
 import { ByteWriter } from '../../../base/bytes.js';
+import { storedShareBytes } from '../../../base/memory/stored-share.js';
 import type { CoreContext } from '../../core-context.js';
+import { BrokerError } from '../../errors.js';
 import type { OutgoingMessage } from '../../message.js';
 import { encodeMessage } from '../../message-codec.js';
+import { LOW_MEMORY } from '../../queue/enqueue/send-targets.js';
+import { EVENT_MEMORY_BYTES } from '../event-index.js';
 import type { EventLog } from '../event-log.js';
 import { messageAsBatch } from '../../records/batch-codec.js';
 
+/** An index stays in memory from the first open transaction on. Its log is refused before that raises the alarm for everyone. */
+export function requireIndexRoom({ memory, limits }: CoreContext, { name, index, batches }: EventLog): void {
+  if (batches === undefined || batches.producers.open.size === 0) return;
+  const shareBytes = storedShareBytes(memory.storedBytes, limits.memoryBytesMax);
+  if (shareBytes === Infinity) return;
+  const bytes = (index.end - index.atOffset(batches.stable)) * EVENT_MEMORY_BYTES;
+  if (memory.mayGrow({ kind: 'resource', name, bytes }, shareBytes)) return;
+  throw new BrokerError(
+    'unavailable',
+    `${LOW_MEMORY}, and log '${name}' holds too much of it behind an open transaction. Commit or abort that transaction`,
+  );
+}
+
 /** Throws if the protocol of a batch log refuses one of these messages. It sees them as it will when they are read. */
-export function admitMessages(
-  { translators }: CoreContext,
-  log: EventLog,
-  events: readonly OutgoingMessage[],
-): void {
-  const admit = translators.get(log.settings.batchFormat ?? '')?.admit;
+export function admitMessages(core: CoreContext, log: EventLog, events: readonly OutgoingMessage[]): void {
+  requireIndexRoom(core, log);
+  const admit = core.translators.get(log.settings.batchFormat ?? '')?.admit;
   if (admit === undefined) return;
   for (const event of events) {
     const w = new ByteWriter(event.body.length + 256);
     encodeMessage(w, event, log.mintId, 0);
-    const { message, body } = messageAsBatch(w.buffer.subarray(0, w.length), translators, {
+    const { message, body } = messageAsBatch(w.buffer.subarray(0, w.length), core.translators, {
       offset: 0,
       storedAt: 0,
     });

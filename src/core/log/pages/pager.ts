@@ -41,6 +41,8 @@ export class Pager {
   #failure = '';
   /** The events that the last pass had to leave in the tails. */
   #unmovable = 0;
+  /** The logs in which an open transaction or a pending write held events back, with how far they could be read then. */
+  #heldBack: { readonly log: EventLog; readonly lastSequence: number }[] = [];
   running: Promise<void> | undefined;
 
   constructor(core: CoreContext, logs: LogService, feature: PagingFeature, host: PagerHost) {
@@ -56,7 +58,10 @@ export class Pager {
     const { indexTailEventsMax: limit } = this.#core.limits;
     const { tails, pagedLogs } = this.#logs.pages;
     this.#unmovable = Math.min(this.#unmovable, tails.events);
-    if (tails.events <= Math.max(limit, this.#unmovable + limit * GROWTH_SHARE)) return;
+    if (tails.events <= limit) return;
+    const hasGrown = tails.events > this.#unmovable + limit * GROWTH_SHARE;
+    if (!hasGrown && this.#heldBack.every(({ log, lastSequence }) => log.lastSequence === lastSequence))
+      return;
     if (this.running !== undefined || this.#isAsking || !this.#mayWrite) return;
     if (this.#core.clock.now() < this.#retryAt) return;
     this.#isAllowed ||= pagedLogs.size > 0 || this.#feature.isInUse();
@@ -120,8 +125,11 @@ export class Pager {
   #choose(): Move[] {
     const { indexTailEventsMax, indexPageEvents } = this.#core.limits;
     const moves: Move[] = [];
+    this.#heldBack = [];
     for (const log of this.#logs.byId.values()) {
       const all = movableEnd(log) - log.index.first;
+      if (log.index.size - all >= indexPageEvents * PAGE_SHARE_MIN)
+        this.#heldBack.push({ log, lastSequence: log.lastSequence });
       const events = all < indexPageEvents ? all : all - (all % indexPageEvents);
       if (events >= indexPageEvents * PAGE_SHARE_MIN) moves.push({ log, events });
     }

@@ -13,7 +13,7 @@ import { LOW_MEMORY, refusalOfOne, SendTargets } from './send-targets.js';
 
 // Heap bytes per object, measured with names of typical length and rounded up.
 const QUEUE_BYTES = 2048;
-const GROUP_BYTES = 512;
+export const GROUP_BYTES = 512;
 const EXTRAS_BYTES = 160;
 const KEPT_MESSAGE_BYTES = 100;
 const GROUP_STATE_BYTES = 200;
