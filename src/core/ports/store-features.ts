@@ -18,6 +18,9 @@ export const ROUTE_OPTIONS = 'route-options';
 /** The feature for a route that decodes. An earlier release would deliver the encoded messages. */
 export const ROUTE_DECODING = 'route-decoding';
 
+/** The feature for a route with `standardJson`. An earlier release would deliver another JSON form. */
+export const ROUTE_STANDARD_JSON = 'route-standard-json';
+
 /** The feature that keeps the old part of a log's index in the journal. */
 export const INDEX_PAGES = 'index-pages';
 
@@ -33,6 +36,7 @@ export const STORE_FEATURES = new Map<string, number>([
   [ROUTE_OPTIONS, 8],
   [INDEX_PAGES, 9],
   [ROUTE_DECODING, 10],
+  [ROUTE_STANDARD_JSON, 11],
 ]);
 
 /** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */

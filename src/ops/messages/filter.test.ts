@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ShownMessage } from '../../connectors/kit/resources/message-format.js';
 import type { WaitingSteps } from './decode/waiting-steps.js';
 import { matcherOf, type Filter } from './filter.js';
-import { findJsonValue } from './json-scan.js';
+import { findJsonValue } from '../../base/json-scan.js';
 
 function finish<T>(work: WaitingSteps<T>): { result: T; pauses: number } {
   for (let pauses = 0; ; pauses++) {

@@ -11,7 +11,7 @@ import { BrokerError } from '../../core/errors.js';
 import { decodeBody, isPartlyDecoded, type DecodedBody, type DecodedKey } from './decode/decode-body.js';
 import { keyValue } from './decode/key-values.js';
 import type { WaitingSteps } from './decode/waiting-steps.js';
-import { findJsonValue, isJsonString } from './json-scan.js';
+import { findJsonValue, isJsonString } from '../../base/json-scan.js';
 
 /** Longest search text, field path or value. */
 const TEXT_LENGTH_MAX = 1024 * 1024;

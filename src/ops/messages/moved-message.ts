@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { hashKey } from '../../connectors/kit/portable/writer.js';
 import { ADDED, ADDED_PREFIX, Additions } from '../../connectors/kit/portable/additions.js';
 import {
   attributeTags,
@@ -11,7 +12,7 @@ import {
 import type { TargetRules, WriterRequest } from '../../connectors/kit/portable/writer.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { AdminMessage, Resource } from '../../connectors/kit/resources/resources.js';
-import type { StoredMessage } from '../../core/message.js';
+import type { StoredMessage, Tags } from '../../core/message.js';
 import type { Delivery } from '../../core/queue-types.js';
 
 /** In the topic's own fields, these could get the message dropped as a duplicate or as expired. */
@@ -59,11 +60,13 @@ export async function moveConverter(
 }
 
 function fit(
-  { tags, metadata, origin }: StoredMessage,
+  stored: StoredMessage,
   shown: PortableMessage,
   target: TargetRules,
   isBare: boolean,
 ): Omit<MovedMessage, 'body'> {
+  const { metadata, origin } = stored;
+  const tags = stored.note === undefined ? withoutCopiedTags(stored.tags, shown) : stored.tags;
   const { key } = shown;
   const own = origin?.protocol === target.protocol ? origin : undefined;
   const additions = new Additions(
@@ -86,4 +89,12 @@ function fit(
     else if (!inTags.has(value) && !tags.has(ADDED_PREFIX + name)) additions.addProperty(name, value);
   }
   return { key, attributes: additions.attributes, properties, own, omitted: additions.omitted };
+}
+
+/** A client may have copied what a route added to another message. That must not stand for this one's own key or properties. */
+function withoutCopiedTags(tags: Tags, { key, properties }: PortableMessage): Tags {
+  const own = PROPERTY_NAMES.filter((name) => properties[name]).map((name) => ADDED_PREFIX + name);
+  if (key !== undefined && formatBytes(key) !== hashKey(tags.get(ADDED.key) ?? ''))
+    own.push(ADDED.key, ADDED.binaryKey);
+  return new Map([...tags].filter(([name]) => !own.includes(name)));
 }

@@ -4,7 +4,12 @@ import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Requirement } from '../../core/access/resource.js';
 import { BrokerError } from '../../core/errors.js';
-import { ROUTE_DECODING, ROUTE_OPTIONS, useStoreFeature } from '../../core/ports/store-features.js';
+import {
+  ROUTE_DECODING,
+  ROUTE_OPTIONS,
+  ROUTE_STANDARD_JSON,
+  useStoreFeature,
+} from '../../core/ports/store-features.js';
 import type { RouteDefinition } from './definition.js';
 import { isReadDirectly, secondRoute } from './local-source.js';
 import { findEnd, isSameEnd, nameOf, requirementOf, sourceName, targetName, type EndName } from './names.js';
@@ -120,6 +125,7 @@ async function storeRoute(
   compileFilter(definition.filter, parts.compilePattern);
   if (needsFeature(definition)) await broker.change([useStoreFeature(ROUTE_OPTIONS)]);
   if (definition.decode === true) await broker.change([useStoreFeature(ROUTE_DECODING)]);
+  if (definition.standardJson === true) await broker.change([useStoreFeature(ROUTE_STANDARD_JSON)]);
   const changes: Change[] = [
     { do: 'put', kind: ROUTE_KIND, key: name, value, expected: entry?.version ?? 0 },
   ];

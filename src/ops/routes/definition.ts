@@ -57,6 +57,7 @@ const fields = {
   keepTypes: v.optional(v.boolean()),
   encode: v.optional(v.boolean()),
   decode: v.optional(v.boolean()),
+  standardJson: v.optional(v.boolean()),
   fromKind: v.optional(filledText),
   toKind: v.optional(v.string()),
 };
@@ -73,7 +74,7 @@ export const routesSetting = declarationsSetting(
   routeDefinition,
   'Routes to create or update at every start. Each moves the messages of a queue, or copies those of a topic, to a ' +
     'resource of any protocol. It has the channel names `from` and `to`, and may have `name`, `filter` (`attributes`, ' +
-    '`key`, `body`), `key`, `start`, `paused`, `keepTypes`, `encode`, `decode`, `fromKind` and `toKind`. ' +
+    '`key`, `body`), `key`, `start`, `paused`, `keepTypes`, `encode`, `decode`, `standardJson`, `fromKind` and `toKind`. ' +
     'Routes are stored: removing one here does not delete it, but `polymq ' +
     'resources delete route` does.',
 );

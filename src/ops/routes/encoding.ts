@@ -1,6 +1,8 @@
 // The option `encode`. docs/routes.md describes the format, so that receivers can decode it too.
+import { crc32 } from 'node:zlib';
 import * as v from 'valibot';
-import { tryParseJson } from '../../base/json.js';
+import { readBodyObject } from '../../base/body-json.js';
+import { bufferOf } from '../../base/bytes.js';
 import { ADDED } from '../../connectors/kit/portable/additions.js';
 import {
   attributeTags,
@@ -18,6 +20,8 @@ const PART_CHARS = 1_024;
 
 const encodedShape = v.object({
   body: v.optional(v.literal('base64')),
+  // Of the original body. Earlier releases wrote none.
+  crc32: v.optional(v.number()),
   attributes: v.optional(attributeList),
 });
 
@@ -37,6 +41,7 @@ export function encodeRefused(content: Content, writer: PortableWriter): Content
     .map(({ name, value, type }): Attribute => ({ name, value, type }));
   const json = JSON.stringify({
     body: isBodyRefused ? 'base64' : undefined,
+    crc32: isBodyRefused ? crc32(body) : undefined,
     attributes: packed.length > 0 ? packed : undefined,
   });
   // Every target takes printable ASCII.
@@ -60,20 +65,26 @@ function partName(index: number): string {
   return index === 0 ? ADDED.encoded : `${ADDED.encoded}-${index + 1}`;
 }
 
-/** The reverse of `encodeRefused`. Content that it did not make stays as it is. */
-export function decodeRefused(content: Content): Content {
+/** The reverse of `encodeRefused`. Content that it did not make stays as it is. Unless `isRouted`, a client may have copied the attribute from another message. */
+export function decodeRefused(content: Content, isRouted: boolean): Content {
   const tags = attributeTags(content.attributes);
   if (!tags.has(ADDED.encoded)) return content;
   const parts = new Set<string>();
   while (tags.has(partName(parts.size))) parts.add(partName(parts.size));
-  const read = v.safeParse(encodedShape, tryParseJson(Array.from(parts, (name) => tags.get(name)).join('')));
+  const read = v.safeParse(
+    encodedShape,
+    readBodyObject(Array.from(parts, (name) => tags.get(name)).join('')),
+    { abortEarly: true },
+  );
   if (!read.success) return content;
   const attributes = [
     ...content.attributes.filter(({ name }) => !parts.has(name)),
-    ...(read.output.attributes ?? []),
+    ...(read.output.attributes ?? []).filter(({ name }) => isRouted || !tags.has(name)),
   ];
   if (read.output.body === undefined) return { body: content.body, attributes };
-  const text = Buffer.from(content.body ?? NO_BODY).toString();
+  const text = bufferOf(content.body ?? NO_BODY).toString('latin1');
   const body = Buffer.from(text, 'base64');
+  if (read.output.crc32 !== undefined && read.output.crc32 !== crc32(body))
+    return { body: content.body, attributes };
   return (body.toString('base64') || EMPTY) === text ? { body, attributes } : content;
 }

@@ -1,7 +1,8 @@
 import { globMatcher } from '../../base/glob.js';
+import type { Steps } from '../../base/slices.js';
 import type { RouteFilter } from './definition.js';
 import { formatBytes, NO_BODY, type PortableMessage } from '../../connectors/kit/portable/message.js';
-import type { PatternCompiler } from '../../connectors/kit/resources/route-ends.js';
+import type { FilterVerdict, PatternCompiler } from '../../connectors/kit/resources/route-ends.js';
 import { BrokerError } from '../../core/errors.js';
 
 /** The characters of a message's value that a reason quotes. */
@@ -42,25 +43,50 @@ export function filterText(filter: RouteFilter | undefined): string {
   return [...conditionsOf(filter).map(textOf), ...(pattern === '' ? [] : [`body ${pattern}`])].join(', ');
 }
 
-/** Returns the function that says why the filter leaves a message out. It gives undefined for a message that passes. Both throw `invalid-argument`. */
+/** Attributes which say that a body is not the text that it may seem to be. */
+const ENCODING_ATTRIBUTE = /^(?:content-?encoding|__value_schema_id|googclient_schemaencoding)$/i;
+const NO_ENCODING = /^(?:utf-?8|(?:us-)?ascii|identity|json|)$/i;
+
+export interface CompiledFilter {
+  /** Why the attributes leave a message out, apart from the one named `ignored`. */
+  readonly attributes: (message: PortableMessage, ignored?: string) => string | undefined;
+  readonly key: (message: PortableMessage) => string | undefined;
+  readonly body: ((message: PortableMessage) => Steps<FilterVerdict>) | undefined;
+}
+
+/** Throws `invalid-argument`. */
 export function compileFilter(
   filter: RouteFilter | undefined,
   compilePattern: PatternCompiler | undefined,
-): (message: PortableMessage) => string | undefined {
-  const conditions = conditionsOf(filter).map((one) => ({ ...one, matchers: one.patterns.map(globMatcher) }));
+): CompiledFilter {
   const pattern = bodyPattern(filter);
   if (pattern !== '' && compilePattern === undefined)
     throw new BrokerError('invalid-argument', 'This broker has no connector with patterns for filter.body.');
-  const whyUnmatched = pattern === '' ? undefined : compilePattern?.(pattern);
-  return (message) => {
+  const match = pattern === '' ? undefined : compilePattern?.(pattern);
+  return {
+    attributes: compileConditions({ attributes: filter?.attributes }),
+    key: compileConditions({ key: filter?.key }),
+    body: match && ((message) => match(message.body ?? NO_BODY, () => declaresEncoding(message))),
+  };
+}
+
+function compileConditions(filter: RouteFilter): CompiledFilter['attributes'] {
+  const conditions = conditionsOf(filter).map((one) => ({ ...one, matchers: one.patterns.map(globMatcher) }));
+  return (message, ignored) => {
     for (const condition of conditions) {
       const { name, matchers, valueOf } = condition;
       const value = valueOf(message);
-      if (value !== undefined && matchers.some((matches) => matches(value))) continue;
+      if (name === ignored || (value !== undefined && matchers.some((matches) => matches(value)))) continue;
       const found = value === undefined ? `no ${name}` : `${name} = ${value.slice(0, QUOTED_CHARS_MAX)}`;
       return `needs ${textOf(condition)}, and the message has ${found}`;
     }
-    const mismatch = whyUnmatched?.(message.body ?? NO_BODY);
-    return mismatch === undefined ? undefined : `does not match the body: ${mismatch}`;
+    return undefined;
   };
+}
+
+function declaresEncoding({ properties, attributes }: PortableMessage): boolean {
+  return (
+    !NO_ENCODING.test(properties['content-encoding'] ?? '') ||
+    attributes.some(({ name, value }) => ENCODING_ATTRIBUTE.test(name) && !NO_ENCODING.test(value))
+  );
 }

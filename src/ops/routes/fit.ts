@@ -10,7 +10,7 @@ import type { PortableWriter } from '../../connectors/kit/portable/writer.js';
 import type { RouteDefinition } from './definition.js';
 import { encodeRefused } from './encoding.js';
 import type { Taken } from './ends.js';
-import { fillKey } from './key-template.js';
+import { replaceKey } from './key-template.js';
 import { writeNote } from './note.js';
 
 export interface Fitting {
@@ -41,14 +41,18 @@ export function fit({ definition, writer, showsHops }: Fitting, taken: Taken, is
   const additions = new Additions(rules, attributes, isBare ? 0 : max);
   const { omitted } = additions;
   if (attributes.length < required.length) omitted.push('repeated attributes');
-  const key = definition.key
-    ? Buffer.from(fillKey(definition.key, given.key))
-    : (given.key ?? (writer.needsKey === true ? Buffer.from(definition.name) : undefined));
+  const key =
+    (definition.key ? replaceKey(definition.key, given.key) : given.key) ??
+    (writer.needsKey === true ? Buffer.from(definition.name) : undefined);
   const showsKey = key === undefined || additions.addKey(key);
   // The note has the hops, so they are no reason to encode.
   if (showsHops && additions.attributes.length !== attributesMax) additions.add(ADDED.hops, String(hops));
-  for (const { name, value, isOptional } of given.attributes)
-    if (isOptional === true && !additions.add(name, value)) omitted.push(name);
+  let recordType: string | undefined;
+  for (const { name, value, isOptional } of given.attributes) {
+    if (isOptional !== true) continue;
+    if (name === ADDED.recordType) recordType = value;
+    else if (!additions.add(name, value)) omitted.push(name);
+  }
   const properties: Partial<Record<PropertyName, string>> = {};
   // A new key chooses the partition again, as it does for a topic with another number of partitions.
   const partition = definition.key && given.partition ? ([0, 0] as const) : given.partition;
@@ -67,6 +71,9 @@ export function fit({ definition, writer, showsHops }: Fitting, taken: Taken, is
     if ((!isBare || own) && writer.holds?.(name, value, message) === true) properties[name] = value;
     else additions.addProperty(name, value);
   }
+  // It comes last, so that decoding displaces nothing.
+  if (recordType !== undefined && !additions.add(ADDED.recordType, recordType))
+    omitted.push(ADDED.recordType);
   const note = writeNote(message, { hops, seen }, showsKey ? 'nothing' : 'key');
   return { message: encodes ? { ...message, ...encodeRefused(message, writer) } : message, omitted, note };
 }

@@ -1,4 +1,5 @@
 // Reads a message, and puts back what earlier routes have moved into its attributes and its note.
+import { hashKey } from '../../connectors/kit/portable/writer.js';
 import { ADDED, ADDED_PREFIX } from '../../connectors/kit/portable/additions.js';
 import {
   attributeTags,
@@ -9,6 +10,7 @@ import {
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { PortableReader } from '../../connectors/kit/resources/route-ends.js';
 import type { ChannelName } from '../../core/channel-name.js';
+import type { Tags } from '../../core/message.js';
 import { decodeRefused } from './encoding.js';
 import type { Stored, Taken } from './ends.js';
 import { readNote, type Note } from './note.js';
@@ -82,21 +84,38 @@ function seenAt(place: string, { reRoutedFrom = '' }: Stored, note: Note | undef
 }
 
 function restore(shown: PortableMessage, note: Note | undefined, isDeadLetter: boolean): PortableMessage {
-  const { body, attributes } = decodeRefused(shown);
+  const { body, attributes } = decodeRefused(shown, note !== undefined);
   const added = attributeTags(attributes.filter(({ name }) => REMOVED.has(name)));
   const properties = { ...shown.properties };
   if (note !== undefined && note.hasId !== true) properties.id = undefined;
   for (const name of PROPERTY_NAMES) properties[name] ??= added.get(ADDED_PREFIX + name);
-  const binaryKey = note?.key ?? added.get(ADDED.binaryKey);
-  const key = binaryKey ?? added.get(ADDED.key);
   const letter = isDeadLetter ? note?.letter : undefined;
   return {
     body: note?.tombstone === true && body?.length === 0 ? null : body,
-    key: key === undefined ? shown.key : Buffer.from(key, binaryKey === undefined ? 'utf8' : 'base64'),
-    attributes: letter?.attributes ?? attributes.filter(({ name }) => !REMOVED.has(name)),
+    key: restoreKey(shown.key, added, note),
+    attributes:
+      letter?.attributes ??
+      attributes
+        .filter(({ name }) => !REMOVED.has(name))
+        .map((one) => (one.name === ADDED.recordType ? { ...one, isOptional: true } : one)),
     properties: letter?.properties ?? properties,
     time: note?.time ?? shown.time,
     partition: note?.partition,
     own: letter?.own ? { protocol: letter.own[0], bytes: Buffer.from(letter.own[1], 'base64') } : shown.own,
   };
+}
+
+/** A message without a note comes from a client, which may have copied the attributes of another one. Its own key then counts. */
+function restoreKey(
+  own: Uint8Array | undefined,
+  added: Tags,
+  note: Note | undefined,
+): Uint8Array | undefined {
+  const binary = note?.key ?? added.get(ADDED.binaryKey);
+  const text = binary ?? added.get(ADDED.key);
+  if (text === undefined) return own;
+  const key = Buffer.from(text, binary === undefined ? 'utf8' : 'base64');
+  return note !== undefined || own === undefined || formatBytes(own) === hashKey(formatBytes(key))
+    ? key
+    : own;
 }

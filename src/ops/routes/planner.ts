@@ -2,13 +2,15 @@ import { hash } from 'node:crypto';
 import { Slice } from '../../base/slices.js';
 import { ADDED } from '../../connectors/kit/portable/additions.js';
 import { attributeTags, formatBytes, NO_BODY } from '../../connectors/kit/portable/message.js';
+import type { DecodedMessage } from '../../connectors/kit/decoding/schema-catalog.js';
+import type { FilterVerdict } from '../../connectors/kit/resources/route-ends.js';
 import type { Prepared } from '../../connectors/kit/portable/writer.js';
 import { cannotPublish } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import { BrokerError } from '../../core/errors.js';
 import { Admission } from './admission.js';
 import type { Result, Taken } from './ends.js';
-import { compileFilter } from './filter.js';
+import { compileFilter, type CompiledFilter } from './filter.js';
 import { fit } from './fit.js';
 import type { OpenTarget } from './local-target.js';
 import { placeName, tracedAs } from './message.js';
@@ -22,6 +24,8 @@ const HOPS_MAX = 16;
 /** Dead-letter queues can be routed in a circle too. A message that has made this many hops is dropped. */
 const DEAD_LETTER_HOPS_MAX = 2 * HOPS_MAX;
 const REASON_CHARS_MAX = 500;
+/** What decoding and the target's transforms may add to one batch. The remaining messages come with the next. */
+const BATCH_GROWTH_BYTES_MAX = 8 * 2 ** 20;
 
 /** What a route is going to do with one message. */
 export interface Step {
@@ -39,23 +43,17 @@ export class Planner {
   readonly #parts: RouteParts;
   readonly #record: RouteRecord;
   readonly #label: string;
-  readonly #whyFiltered: ReturnType<typeof compileFilter>;
-  /** The part of the filter that needs no decoding. */
-  readonly #whyAttributesFiltered: ReturnType<typeof compileFilter>;
+  readonly #filter: CompiledFilter;
   readonly #slice = new Slice();
 
   constructor(parts: RouteParts, record: RouteRecord) {
     this.#parts = parts;
     this.#record = record;
     this.#label = routeLabel(record);
-    this.#whyFiltered = compileFilter(record.definition.filter, parts.compilePattern);
-    this.#whyAttributesFiltered = compileFilter(
-      { attributes: record.definition.filter?.attributes },
-      undefined,
-    );
+    this.#filter = compileFilter(record.definition.filter, parts.compilePattern);
   }
 
-  /** The steps end before the first message that has to wait, and `obstacle` says why. */
+  /** The steps end before the first message that has to wait, and `obstacle` says why. They also end once the messages have grown too much. */
   async plan(
     messages: readonly Taken[],
     target: OpenTarget,
@@ -66,13 +64,15 @@ export class Planner {
     const admission = new Admission(broker, channel, resource.role === 'queue');
     const own = resource.role === 'queue' ? [channel] : [];
     const steps: Step[] = [];
+    let growthBytes = 0;
     for (const taken of messages) {
+      if (growthBytes > BATCH_GROWTH_BYTES_MAX) break;
       try {
         // Most writers answer at once, which saves three promises for each message.
         const planned =
           this.#record.definition.decode === true
             ? this.#moveDecoded(taken, target)
-            : (this.#stop(taken) ?? this.#move(taken, target));
+            : this.#moveIfWanted(taken, target);
         const step = planned instanceof Promise ? await planned : planned;
         if (step.result.event === 'moved') {
           const queues = step.prepared?.queues ?? own;
@@ -80,6 +80,7 @@ export class Planner {
           admission.take(queues, step.body ?? taken.message.body ?? NO_BODY);
         }
         steps.push(step);
+        growthBytes += growthOf(step);
       } catch (caught) {
         const error = manager.brokerErrorOf(resource.kind, caught);
         // Converting a message depends on nothing else, so an internal error would block the route for ever.
@@ -116,39 +117,69 @@ export class Planner {
 
   /** The filter and the target get the decoded message. The step keeps the original, which is what a dead letter must hold. */
   async #moveDecoded(taken: Taken, target: OpenTarget): Promise<Step> {
-    const stopped = this.#stop(taken, this.#whyAttributesFiltered);
+    const stopped = this.#stopByAttributes(taken, ADDED.recordType);
     if (stopped !== undefined) return stopped;
     if (this.#slice.isSpent()) await this.#slice.next();
-    let message: Taken['message'];
+    let decoded: DecodedMessage;
     try {
-      const { owner } = this.#record;
+      const { owner, definition } = this.#record;
       const { gate, manager } = this.#parts;
-      message = await manager.schemas.toJson(
+      decoded = await manager.schemas.toJson(
         owner === undefined ? undefined : gate.clientOf(owner),
         taken.message,
+        { source: taken.stored.channel, isStandard: definition.standardJson === true },
       );
     } catch (caught) {
       const error = BrokerError.from(caught);
       if (error.kind !== 'invalid-argument') throw error;
-      return this.deadLetter(taken, `Cannot decode the message. ${error.message}`);
+      return this.#stopLoop(taken) ?? this.deadLetter(taken, `Cannot decode the message. ${error.message}`);
     }
-    const decoded = { ...taken, message };
-    return { ...(this.#stop(decoded) ?? (await this.#move(decoded, target))), taken, body: message.body };
+    const step = await this.#moveIfWanted(taken, target, decoded);
+    return step.result.event === 'moved'
+      ? { ...step, taken, body: decoded.message.body }
+      : { ...step, taken };
   }
 
-  /** The step of a message that goes to no target. */
-  #stop(taken: Taken, whyFiltered = this.#whyFiltered): Step | undefined {
-    const label = this.#label;
-    if (taken.isLate) return filtered(taken, `${label} had another source by then`);
-    const mismatch = whyFiltered(taken.message);
-    if (mismatch !== undefined) return filtered(taken, `the filter of ${label} ${mismatch}`);
+  /** Any certain mismatch leaves the message out. Otherwise it is dead-lettered if a part of the filter cannot tell. */
+  #moveIfWanted(original: Taken, target: OpenTarget, decoded?: DecodedMessage): Step | Promise<Step> {
+    const taken = decoded === undefined ? original : { ...original, message: decoded.message };
+    const stopped = this.#stopByAttributes(taken);
+    if (stopped !== undefined) return stopped;
+    const keyMismatch = this.#filter.key(taken.message);
+    const keyDoubt = keyMismatch === undefined ? undefined : decoded?.keyProblem;
+    if (keyMismatch !== undefined && keyDoubt === undefined) return this.#mismatch(taken, keyMismatch);
+    const decide = (verdict: FilterVerdict): Step | Promise<Step> => {
+      if (typeof verdict === 'string') return this.#mismatch(taken, `does not match the body: ${verdict}`);
+      const doubt = verdict === undefined ? keyDoubt : `${verdict.cannotTell}.`;
+      return (
+        this.#stopLoop(original) ??
+        (doubt === undefined
+          ? this.#move(taken, target)
+          : this.deadLetter(original, `Cannot tell whether the message passes the filter: ${doubt}`))
+      );
+    };
+    const verdict = this.#filter.body && this.#slice.run(this.#filter.body(taken.message));
+    return verdict instanceof Promise ? verdict.then(decide) : decide(verdict);
+  }
+
+  #stopByAttributes(taken: Taken, ignored?: string): Step | undefined {
+    if (taken.isLate) return filtered(taken, `${this.#label} had another source by then`);
+    const mismatch = this.#filter.attributes(taken.message, ignored);
+    return mismatch === undefined ? undefined : this.#mismatch(taken, mismatch);
+  }
+
+  #mismatch(taken: Taken, why: string): Step {
+    return filtered(taken, `the filter of ${this.#label} ${why}`);
+  }
+
+  #stopLoop(taken: Taken): Step | undefined {
     if (taken.hops < HOPS_MAX) return undefined;
     if (taken.hops < DEAD_LETTER_HOPS_MAX)
       return this.deadLetter(
         taken,
         `The message has passed ${HOPS_MAX} routes, which is the limit. They probably form a loop.`,
       );
-    const reason = `${label} found it in a loop of dead-letter queues`;
+    const reason = `${this.#label} found it in a loop of dead-letter queues`;
     return { taken, result: { event: 'dropped', dropReason: 'loop', reason } };
   }
 
@@ -216,4 +247,8 @@ export class Planner {
 
 function filtered(taken: Taken, reason: string): Step {
   return { taken, result: { event: 'filtered', reason } };
+}
+
+function growthOf({ taken, prepared, body }: Step): number {
+  return Math.max(0, (prepared?.bodyBytes ?? body?.length ?? 0) - (taken.message.body?.length ?? 0));
 }

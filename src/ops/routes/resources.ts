@@ -52,6 +52,12 @@ const FIELDS: readonly DefinitionField[] = [
   field('keepTypes', 'boolean', 'Keeps the types of attributes between protocols.', ADVANCED),
   field('encode', 'boolean', 'Encodes a body or attributes that the target would refuse.', ADVANCED),
   field('decode', 'boolean', "Converts keys and values that name a registry's schema to JSON.", ADVANCED),
+  field(
+    'standardJson',
+    'boolean',
+    'With decode, writes Any, large Structs and unions of records as standard JSON.',
+    ADVANCED,
+  ),
   field('fromKind', 'text', 'The kind of the source, if two resources have its name.', {
     ...ADVANCED,
     fixed: true,

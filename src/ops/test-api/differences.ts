@@ -11,6 +11,7 @@ import {
   decodedReadingsOf,
   isTombstone,
   readingsOf,
+  standardReadingsOf,
   TOO_COMPLEX,
   type DecodedReading,
   type Reading,
@@ -130,10 +131,14 @@ export class ContentConditions {
     if (readings.some((one) => firstOf(asStored(one), plain).length === 0)) return { all: [[]] };
     const decoded = yield* decodeBody(content, this.#decoders());
     const known = { messageId, decoded, opaque: opaqueTo(this.#query, decoded, content) };
-    const compare = (stored: typeof readings, parse?: typeof boundedJsonOf): (readonly Difference[])[] =>
-      [...decodedReadingsOf(decoded, stored[0], parse), ...stored.map(asStored)].map((one) =>
-        firstOf(one, known),
+    const compare = (stored: typeof readings, parse?: typeof boundedJsonOf): (readonly Difference[])[] => {
+      const standard = standardReadingsOf(decoded, parse);
+      // The standard form shows what an Any holds, so it alone says whether a condition may match in another spelling.
+      const layers = decodedReadingsOf(decoded, stored[0], parse).map((one) =>
+        standard[0]?.encoding === 'protobuf' ? { ...one, encoding: undefined } : one,
       );
+      return [...layers, ...standard, ...stored.map(asStored)].map((one) => firstOf(one, known));
+    };
     const rounded = compare(readings);
     const isRounded = rounded.flat().includes(ROUNDED);
     return { decoded, all: isRounded ? compare(readingsOf(content, boundedJsonOf), boundedJsonOf) : rounded };

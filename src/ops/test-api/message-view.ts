@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
+import { readBodyJson, TooComplex } from '../../base/body-json.js';
 import { parseExactJson } from '../../base/exact-json.js';
-import { isJsonTooDeep } from '../../base/json-depth.js';
 import { jsonLimitProblem } from '../../base/json-limits.js';
 import { isTable, type Table } from '../../input/schemas/read.js';
 import type { DecodedBody } from '../messages/decode/decode-body.js';
@@ -122,7 +122,18 @@ export function decodedReadingsOf(
   }));
 }
 
-/** A message in full, however large its JSON is. The view shares no memory with `content`. */
+/** The innermost layer in its format's standard JSON, if that is another form. */
+export function standardReadingsOf(
+  { layers, attributes }: DecodedBody,
+  parse = roundedJsonOf,
+): readonly DecodedReading[] {
+  const step = layers.at(-1)?.standard?.();
+  if (step === undefined || 'problem' in step) return [];
+  const reading = new Reading(step.body, Object.fromEntries(attributes), parse);
+  return [{ reading, searched: reading, isCut: step.cutReason !== undefined, encoding: step.encoding }];
+}
+
+/** A message in full. The view shares no memory with `content`. */
 export function viewOf(content: KeptContent, decoded: DecodedBody): MessageView {
   const [outer] = readingsOf(content, wholeJsonOf);
   const { attributes, envelope } = outer;
@@ -136,7 +147,7 @@ export function viewOf(content: KeptContent, decoded: DecodedBody): MessageView 
     attributes,
     envelope,
     ...(inner && { decoded: { encodings, ...textsOf(inner.reading), notes: decoded.notes } }),
-    ...(key && { decodedKey: { ...key, json: parsed(key.json.toString(), parseExactJson, () => false) } }),
+    ...(key && { decodedKey: { ...key, json: parsed(key.json.toString(), parseExactJson) } }),
   };
 }
 
@@ -155,23 +166,19 @@ function roundedJsonOf(text: string): unknown {
 
 export function boundedJsonOf(text: string, parse: (text: string) => unknown = parseExactJson): unknown {
   const isLong = text.length > EXACT_LENGTH_MAX;
-  return parsed(text, parse, () =>
-    isLong ? jsonLimitProblem(text, JSON_LIMITS) !== undefined : isJsonTooDeep(text),
-  );
+  return parsed(text, parse, () => isLong && jsonLimitProblem(text, JSON_LIMITS) !== undefined);
 }
 
 function wholeJsonOf(text: string): unknown {
-  return parsed(text, parseExactJson, () => isJsonTooDeep(text));
+  return parsed(text, parseExactJson);
 }
 
-function parsed(text: string, parse: (text: string) => unknown, isTooComplex: () => boolean): unknown {
+function parsed(text: string, parse: (text: string) => unknown, isTooComplex?: () => boolean): unknown {
   const first = text.trimStart().charAt(0);
   // An exception costs more than parsing a small body.
   if (!/[[{"\dtfn-]/.test(first)) return undefined;
-  try {
-    // Trimming also removes the byte order mark that .NET's writers add.
-    return '[{'.includes(first) && isTooComplex() ? TOO_COMPLEX : parse(text.trimStart());
-  } catch (error) {
-    return error instanceof SyntaxError ? undefined : TOO_COMPLEX;
-  }
+  if ('[{'.includes(first) && isTooComplex?.() === true) return TOO_COMPLEX;
+  // Trimming also removes the byte order mark that .NET's writers add.
+  const json = readBodyJson(text.trimStart(), { parse });
+  return json instanceof TooComplex ? TOO_COMPLEX : json;
 }

@@ -28,6 +28,9 @@ function mayMatch(wanted: unknown, found: unknown, format: Format): boolean {
     );
   if (!isTable(wanted)) return wanted === found || mayBeSameValue(wanted, found, format);
   const names = Object.keys(wanted);
+  // An Any whose type the schema lacks may hold any fields.
+  if (format === 'protobuf' && isTable(found) && Object.keys(found).join() === 'type_url,value')
+    if (!names.includes('type_url')) return (wanted['@type'] ?? found['type_url']) === found['type_url'];
   const [branch] = names;
   // Avro's own JSON wraps the value of a union in an object that names its branch.
   if (format === 'avro' && names.length === 1 && branch !== undefined)

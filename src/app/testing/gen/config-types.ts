@@ -128,6 +128,7 @@ export interface TestBrokerConfig {
         readonly keepTypes?: boolean | undefined;
         readonly encode?: boolean | undefined;
         readonly decode?: boolean | undefined;
+        readonly standardJson?: boolean | undefined;
         readonly fromKind?: string | undefined;
         readonly toKind?: string | undefined;
       }[]

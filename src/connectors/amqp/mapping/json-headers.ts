@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { readBodyObject } from '../../../base/body-json.js';
 import { longIntegerAt, parseExactJson } from '../../../base/exact-json.js';
 import { isObject } from '../../../base/json.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
@@ -19,7 +20,7 @@ export function headersToMetadata(headers: FieldTable | undefined): string {
 export function headersFromMetadata(metadata: string): FieldTable | undefined {
   if (!metadata.startsWith(`{"${ENVELOPE_KEY}":{`)) return undefined;
   try {
-    const envelope = parseExactJson(metadata) as Record<string, unknown>;
+    const envelope = readBodyObject(metadata, { parse: parseExactJson }) ?? {};
     const headers = envelope[ENVELOPE_KEY];
     if (Object.keys(envelope).length !== 1 || !isObject(headers)) return undefined;
     return tableFromJson(headers, 0);

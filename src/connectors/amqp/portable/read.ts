@@ -1,3 +1,4 @@
+import { ADDED, ADDED_PREFIX } from '../../kit/portable/additions.js';
 import { encodeKey, numberTypeOf, type Attribute, type AttributeType } from '../../kit/portable/message.js';
 import type { PortableReader } from '../../kit/resources/route-ends.js';
 import { readable } from '../mapping/edited-properties.js';
@@ -10,16 +11,21 @@ export const readPortable: PortableReader = (message, { resource }) => {
   const own = partsOf(message);
   const parts = own ?? foreignParts(message, resource.name);
   const properties = readable(parts.properties);
-  const { routingKey } = decodeRoute(parts.route);
+  const { exchange, routingKey } = decodeRoute(parts.route);
   const attributes: Attribute[] = [];
   for (const [name, field] of properties.headers ?? []) {
     const value = formatField(field);
     attributes.push({ name, value, type: typeOf(field, value) });
   }
+  // The queue's name as a key and priority 0 count as absent, but a header that the sender has copied must not take their place.
+  const hasHeader = (name: string): boolean => properties.headers?.has(name) === true;
+  const hasKey =
+    routingKey !== resource.name || (exchange !== '' && (hasHeader(ADDED.key) || hasHeader(ADDED.binaryKey)));
+  const hasPriority = properties.priority !== 0 || hasHeader(`${ADDED_PREFIX}priority`);
   return {
     body: message.body,
     // A message that was sent straight to a queue has the queue's name as its routing key.
-    key: routingKey === resource.name ? undefined : encodeKey(routingKey),
+    key: hasKey ? encodeKey(routingKey) : undefined,
     attributes,
     properties: {
       id: properties.messageId,
@@ -28,7 +34,7 @@ export const readPortable: PortableReader = (message, { resource }) => {
       'correlation-id': properties.correlationId,
       'reply-to': properties.replyTo,
       subject: properties.type,
-      priority: properties.priority ? String(properties.priority) : undefined,
+      priority: hasPriority ? properties.priority?.toString() : undefined,
       expiry: properties.expiration,
     },
     time: properties.timestamp === undefined ? undefined : Number(properties.timestamp) * 1_000,

@@ -1,5 +1,6 @@
+import { readBodyObject } from '../../../base/body-json.js';
 import { jsonLimitProblem } from '../../../base/json-limits.js';
-import { isObject, tryParseObject } from '../../../base/json.js';
+import { isObject } from '../../../base/json.js';
 import type { Tags } from '../../../core/message.js';
 import type { BodyDecoder } from '../../kit/decoding/body-decoder.js';
 import { ATTRIBUTE_TAG } from '../sqs/messages/message-tags.js';
@@ -14,7 +15,7 @@ const TOPIC_FIELD = Buffer.from('"TopicArn"');
 const decodeEnvelope: BodyDecoder = ({ body, attributes }) => {
   if (!body.includes(TOPIC_FIELD)) return undefined;
   const text = body.toString();
-  const envelope = jsonLimitProblem(text, ENVELOPE_LIMITS) === undefined ? tryParseObject(text) : undefined;
+  const envelope = jsonLimitProblem(text, ENVELOPE_LIMITS) === undefined ? readBodyObject(text) : undefined;
   const { Type: type, Message: message, MessageAttributes: published } = envelope ?? {};
   if (type !== 'Notification' || typeof message !== 'string') return undefined;
   const all = new Map(attributes);

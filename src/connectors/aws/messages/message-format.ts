@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { tryParseObject } from '../../../base/json.js';
+import { readBodyObject } from '../../../base/body-json.js';
 import type { BrowsedMessage, Replacement } from '../../../core/browse-types.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -146,7 +146,7 @@ function typed(texts: Tags, before: readonly MessageAttribute[]): readonly Messa
 /** A subscription's delivery queue holds messages as they were published, and adds the envelope to each POST. */
 function asPublished(draft: Draft, tags: Tags): Draft {
   const rawId = tags.get(SYSTEM_TAGS.snsMessageId);
-  const envelope = rawId === undefined ? tryParseObject(Buffer.from(draft.body).toString()) : undefined;
+  const envelope = rawId === undefined ? readBodyObject(Buffer.from(draft.body).toString()) : undefined;
   const text = (name: string): string | undefined =>
     typeof envelope?.[name] === 'string' ? envelope[name] : undefined;
   const message = text('Message');

@@ -30,7 +30,10 @@ export async function busWriter(
     prepare(message, { note }) {
       const event = eventOf(own, message);
       const routes = router.plan([{ bus: resource.id, event, senderId, note }]);
-      return { id: event.id, publish: () => router.copiesOf(routes) };
+      let bodyBytes = event.text.length;
+      for (const { payload } of routes[0]?.handOvers ?? [])
+        if (payload !== event.text) bodyBytes += payload.length;
+      return { id: event.id, bodyBytes, publish: () => router.copiesOf(routes) };
     },
   };
 }

@@ -1,4 +1,4 @@
-import { tryParseObject } from '../../../base/json.js';
+import { readBodyObject } from '../../../base/body-json.js';
 import {
   encodeKey,
   formatBytes,
@@ -31,7 +31,11 @@ export const readPortable: PortableReader = (message, { resource, channel }) => 
 
 /** An event's attributes are its source and type, and those that a message of another protocol has brought to the bus. */
 export const readEvent: PortableReader = (message, place) => {
-  const { source, 'detail-type': type, attributes } = tryParseObject(formatBytes(message.body)) ?? {};
+  const {
+    source,
+    'detail-type': type,
+    attributes,
+  } = readBodyObject(formatBytes(message.body), { depthMax: Infinity }) ?? {};
   const texts = (table: object): Attribute[] =>
     textAttributes(
       Object.entries(table).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),

@@ -1,5 +1,6 @@
+import { readBodyJson, readBodyObject, TooComplex } from '../../../base/body-json.js';
 import { Slice } from '../../../base/slices.js';
-import { tryParseBoundedObject } from '../../../base/json-depth.js';
+import { JSON_DEPTH_MAX } from '../../../base/json-depth.js';
 import { StepLimitError } from '../../../base/step-budget.js';
 import { compilePattern, type EventPattern } from '../events/patterns/compile-pattern.js';
 import { EventFields } from '../events/patterns/event-fields.js';
@@ -22,12 +23,17 @@ export function recordFilter({ filterCriteria }: TriggerSettings, place: string)
   const slice = new Slice();
   return async (record) => {
     if (slice.mustQueue()) await slice.next();
-    const text = recordJson(record);
-    const fields = new EventFields(JSON.parse(text) as object, text, filterBudget(1, text.length));
+    const body = record.body.trimStart();
+    const json = body.startsWith('{') ? readBodyJson(body) : undefined;
+    // A message that does not match is deleted, so one that exceeds a limit goes to the handler.
+    if (json instanceof TooComplex) return true;
+    const text = recordJson(record, json === undefined ? JSON.stringify(record.body) : body);
+    const event = readBodyObject(text, { depthMax: JSON_DEPTH_MAX + 1 });
+    if (event === undefined) return true;
+    const fields = new EventFields(event, text, filterBudget(1, text.length));
     try {
       return patterns.some((pattern) => matches(pattern, fields));
     } catch (error) {
-      // The message is too costly to match. It goes to the handler, because a message that does not match is deleted.
       if (error instanceof StepLimitError) return true;
       throw error;
     }
@@ -35,8 +41,7 @@ export function recordFilter({ filterCriteria }: TriggerSettings, place: string)
 }
 
 /** A body that is a JSON object goes in as it was written, so that its numbers keep their digits. */
-function recordJson({ body, ...others }: SqsRecord): string {
-  const bodyJson = tryParseBoundedObject(body) === undefined ? JSON.stringify(body) : body;
+function recordJson({ body: _body, ...others }: SqsRecord, bodyJson: string): string {
   return `${JSON.stringify({ ...others, body: null }).slice(0, -'null}'.length)}${bodyJson}}`;
 }
 

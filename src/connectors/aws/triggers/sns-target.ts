@@ -1,4 +1,5 @@
-import { isObject, tryParseObject } from '../../../base/json.js';
+import { readBodyObject } from '../../../base/body-json.js';
+import { isObject } from '../../../base/json.js';
 import type { PostTarget } from '../webhooks/webhook-sender.js';
 import type { Handler } from './handler.js';
 import { TIMEOUT_SECONDS_MAX } from './schema.js';
@@ -28,7 +29,7 @@ export function snsTarget(handler: Handler): PostTarget {
 
 /** Lambda's SNS event for a `Notification` document. The event spells the two links differently, and leaves out no field. */
 function snsEvent(subscriptionArn: string, notification: string): string {
-  const { SigningCertURL, UnsubscribeURL, ...fields } = tryParseObject(notification) ?? {};
+  const { SigningCertURL, UnsubscribeURL, ...fields } = readBodyObject(notification) ?? {};
   const Sns = {
     ...fields,
     Subject: fields['Subject'] ?? null,

@@ -71,6 +71,7 @@ export function portableWriter(services: GcpServices, { resource, senderId }: Wr
       const id = messageIds.next();
       return {
         id,
+        bodyBytes: Math.max(given.data.length, message?.data.length ?? 0),
         publish() {
           if (message === undefined)
             return { stored: () => reportDroppedByTopic(services, channel, id, given) };

@@ -1,6 +1,6 @@
 // A record's key and headers as the text tags that other protocols have. docs/cross-protocol.md describes the mapping.
 import { isUtf8 } from 'node:buffer';
-import { tryParseJson } from '../../../base/json.js';
+import { readBodyJson } from '../../../base/body-json.js';
 import type { RecordHeader } from '../wire/batch/record-cursor.js';
 import { asBuffer } from '../wire/bytes.js';
 import { headersInMetadata } from '../../kit/portable/metadata-headers.js';
@@ -37,6 +37,12 @@ export function tagsOfHeaders(headers: readonly RecordHeader[]): Map<string, str
     return tags;
   const exact = headers.map(({ name, value }) => [name, value && asBuffer(value).toString('base64')]);
   return tags.set(HEADERS_TAG, JSON.stringify(exact));
+}
+
+/** The value of `HEADERS_TAG` once some headers are removed. Undefined if the others do not need it. */
+export function headersTagWithout(text: string, names: readonly string[]): string | undefined {
+  const headers = exactHeaders(text)?.filter(({ name }) => !names.includes(name));
+  return headers === undefined ? text : tagsOfHeaders(headers).get(HEADERS_TAG);
 }
 
 export function tagsOfParts({ key, headers, isTombstone }: TaggedParts): Map<string, string> {
@@ -87,7 +93,7 @@ function plainTags(headers: readonly RecordHeader[]): Map<string, string> {
 }
 
 function exactHeaders(text: string): RecordHeader[] | undefined {
-  const pairs = tryParseJson(text);
+  const pairs = readBodyJson(text);
   if (!Array.isArray(pairs)) return undefined;
   const headers: RecordHeader[] = [];
   for (const pair of pairs as unknown[]) {

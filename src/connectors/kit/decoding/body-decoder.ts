@@ -26,6 +26,10 @@ export interface DecodedStep {
   readonly isGuess?: boolean;
   /** Present when the body is only the beginning: a sentence that says why. */
   readonly cutReason?: string | undefined;
+  /** The full name of the value's type in its schema. */
+  readonly recordType?: string | undefined;
+  /** Present if the format's standard JSON may differ from `body`. It decodes the same bytes again. */
+  readonly standard?: (() => DecodedStep | DecodingProblem) | undefined;
 }
 
 /** A sentence that says why a body which claims an encoding could not be decoded. */

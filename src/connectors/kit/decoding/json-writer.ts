@@ -1,37 +1,71 @@
-import type { DecodedStep } from './body-decoder.js';
+import type { DecodedStep, DecodingProblem } from './body-decoder.js';
 
 /** Most values that are read from one body. They take about 20 ms. */
 const VALUES_MAX = 50_000;
 /** Levels of objects and arrays. */
 const DEPTH_MAX = 64;
+/** The encoded data, and the copies that are made of its parts. */
+const DATA_BYTES_MAX = 16 * 2 ** 20;
 
 /** Ends the writing at a limit. The message completes "it has …". */
 class LimitReached extends Error {}
 
 /** Writes the JSON of a decoded body piece by piece, so that a limit stops the work and leaves the beginning. */
 export class JsonWriter {
+  /** See `DecodedStep.recordType`. */
+  recordType: string | undefined;
   readonly #bytesMax: number;
+  readonly #isStandard: boolean;
+  #hasTwoForms = false;
+  #dataBytes = 0;
   #text = '';
   #bytes = 0;
   #values = 0;
   #depth = 0;
   #needsComma = false;
 
-  private constructor(bytesMax: number) {
+  private constructor(bytesMax: number, isStandard: boolean) {
+    this.#isStandard = isStandard;
     this.#bytesMax = bytesMax;
   }
 
   /** Runs `write` until it ends or reaches a limit. Its own errors are passed on. */
   static step(encoding: string, bytesMax: number, write: (json: JsonWriter) => void): DecodedStep {
-    const json = new JsonWriter(bytesMax);
+    const json = new JsonWriter(bytesMax, false);
+    const step = json.#run(encoding, write);
+    const standard = (): DecodedStep | DecodingProblem => {
+      try {
+        return new JsonWriter(bytesMax, true).#run(encoding, write);
+      } catch (error) {
+        return { problem: `The data has no standard JSON: ${(error as Error).message}.` };
+      }
+    };
+    return json.#hasTwoForms ? { ...step, standard } : step;
+  }
+
+  #run(encoding: string, write: (json: JsonWriter) => void): DecodedStep {
     let cutReason: string | undefined;
     try {
-      write(json);
+      write(this);
     } catch (error) {
       if (!(error instanceof LimitReached)) throw error;
       cutReason = `The decoded body is cut, because it has ${error.message}.`;
     }
-    return { encoding, body: Buffer.from(json.#text).subarray(0, bytesMax), isFinal: true, cutReason };
+    const body = Buffer.from(this.#text).subarray(0, this.#bytesMax);
+    this.#text = '';
+    return { encoding, body, isFinal: true, cutReason, recordType: this.recordType };
+  }
+
+  /** Call it at a value whose standard JSON is not the default form. It says which one to write. */
+  choosesStandard(): boolean {
+    this.#hasTwoForms = true;
+    return this.#isStandard;
+  }
+
+  /** Counts data before it is read or copied. */
+  countData(bytes: number): void {
+    if ((this.#dataBytes += bytes) > DATA_BYTES_MAX)
+      throw new LimitReached(`more than ${DATA_BYTES_MAX} bytes of data`);
   }
 
   /** Counts work that writes nothing. */
@@ -76,7 +110,7 @@ export class JsonWriter {
 
   #append(piece: string, endsValue: boolean): void {
     const text = this.#needsComma ? `,${piece}` : piece;
-    this.#text += text;
+    this.#text += text.length > this.#bytesMax ? text.slice(0, this.#bytesMax) : text;
     this.#needsComma = endsValue;
     if ((this.#bytes += Buffer.byteLength(text)) > this.#bytesMax)
       throw new LimitReached(`more than ${this.#bytesMax} bytes`);

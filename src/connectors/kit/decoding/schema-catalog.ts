@@ -42,6 +42,19 @@ export interface EncodedParts {
   readonly properties: Readonly<Record<string, string>> | undefined;
 }
 
+export interface Decoding {
+  /** The queue or log that holds the message. */
+  readonly source: ChannelName;
+  /** See `DecodedStep.standard`. */
+  readonly isStandard: boolean;
+}
+
+export interface DecodedMessage {
+  readonly message: PortableMessage;
+  /** A sentence that says why a key which seems to name a schema is unchanged. */
+  readonly keyProblem?: string | undefined;
+}
+
 /**
  * A registry of named, versioned schemas. One connector has it, whether or not that connector runs. The methods reject with
  * BrokerError, whose kind is `unavailable` if the registry cannot answer now.
@@ -61,5 +74,5 @@ export interface SchemaCatalog {
     schemas: { readonly body: SchemaChoice | undefined; readonly key: SchemaChoice | undefined },
   ): Promise<EncodedParts>;
   /** The message with its body and key as JSON, or the same one if it names no schema. Fails with `invalid-argument` if it never can be. */
-  toJson(client: Client | undefined, message: PortableMessage): Promise<PortableMessage>;
+  toJson(client: Client | undefined, message: PortableMessage, decoding: Decoding): Promise<DecodedMessage>;
 }

@@ -10,6 +10,7 @@ export const ADDED = {
   hops: 'polymq-hops',
   reason: 'polymq-reason',
   encoded: 'polymq-encoded',
+  recordType: 'polymq-record-type',
 } as const;
 
 /** The attributes of a message, which takes further ones while there is room. */

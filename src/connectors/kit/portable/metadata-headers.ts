@@ -1,5 +1,5 @@
+import { readBodyObject } from '../../../base/body-json.js';
 import { keepingNumbers, stringifyMember } from '../../../base/exact-json.js';
-import { tryParseJson } from '../../../base/json.js';
 import type { Tags } from '../../../core/message.js';
 
 /** The metadata of a message from AMQP is a JSON object with only its headers. */
@@ -10,8 +10,8 @@ type Header = readonly [name: string, value: string];
 /** The headers in a message's metadata, with JSON for a value that is not text. Undefined for other metadata. */
 export function headersInMetadata(metadata: string): readonly Header[] | undefined {
   if (!metadata.startsWith(ENVELOPE_START)) return undefined;
-  const envelope = keepingNumbers(tryParseJson(metadata) as object | undefined, metadata);
-  const [headers, ...others] = Object.values(envelope ?? {}) as unknown[];
+  const envelope = keepingNumbers(readBodyObject(metadata), metadata);
+  const [headers, ...others] = Object.values(envelope ?? {});
   if (typeof headers !== 'object' || headers === null || others.length > 0) return undefined;
   try {
     return Object.entries(headers).map(([name, value]) => [

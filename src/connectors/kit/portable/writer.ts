@@ -57,6 +57,8 @@ export interface Prepared {
   readonly id: string;
   /** The queues behind the target that must have room for it. */
   readonly queues?: readonly ChannelName[];
+  /** The size of the bodies that it holds, if the writer may have expanded the message. */
+  readonly bodyBytes?: number | undefined;
   /** Publishes the message, apart from storing it. It is called in the order of the messages, and again only if it has thrown. */
   publish(): Copies;
 }
@@ -73,7 +75,11 @@ export interface Copies {
 
 /** A key as a message group. One that the protocol does not allow is replaced by its hash, which keeps its order. */
 export function groupOfKey(key: string | undefined, isAllowed: (key: string) => boolean): string | undefined {
-  return key === undefined || isAllowed(key) ? key : createHash('sha256').update(key).digest('hex');
+  return key === undefined || isAllowed(key) ? key : hashKey(key);
+}
+
+export function hashKey(key: string): string {
+  return createHash('sha256').update(key).digest('hex');
 }
 
 /** Writes to a native queue or log, or to a kind that has no form of its own. */

@@ -1,6 +1,8 @@
 // What routes need from a kind of resource. See docs/adr/0061-routes-transfer.md.
+import type { Steps } from '../../../base/slices.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { StoredMessage } from '../../../core/message.js';
+import type { CannotTell } from '../decoding/filtered-body.js';
 import type { PortableMessage } from '../portable/message.js';
 import type { PortableWriter, WriterRequest } from '../portable/writer.js';
 import type { Resource } from './resources.js';
@@ -11,8 +13,13 @@ export type PortableReader = (
   place: { readonly resource: Resource; readonly channel: ChannelName; readonly storedAt: number },
 ) => PortableMessage;
 
-/** Compiles a pattern for JSON bodies, or throws `invalid-argument`. The result says why a body does not match, or gives undefined. */
-export type PatternCompiler = (pattern: string) => (body: Uint8Array) => string | undefined;
+/** Why a message does not match a filter, or why that cannot be told. Undefined: it matches. */
+export type FilterVerdict = string | CannotTell | undefined;
+
+/** Compiles a pattern for JSON bodies, or throws `invalid-argument`. `isEncoded` says whether the message declares an encoding of its body. */
+export type PatternCompiler = (
+  pattern: string,
+) => (body: Uint8Array, isEncoded: () => boolean) => Steps<FilterVerdict>;
 
 export interface RouteEnd {
   /** Finds a resource by its name in access rules where `ConnectorResources.find` does not, such as an exchange. */

@@ -29,18 +29,35 @@ class Reader {
     this.#json = json;
   }
 
-  all(type: AvroNode): void {
+  all(root: AvroNode): void {
+    this.#json.countData(this.#data.length);
+    const type = root.typeName === 'union' ? this.#chosen(root.types) : root;
+    this.#json.recordType = type.name;
     this.#write(type);
     if (this.#at < this.#data.length) throw new SchemaError('the data continues after the end of the value');
   }
 
   #write(type: AvroNode): void {
     const json = this.#json;
-    if (type.typeName === 'union') this.#write(this.#chosen(type.types));
+    if (type.typeName === 'union') this.#writeUnion(type);
     else if (type.typeName === 'array') json.array(() => this.#blocks(type));
     else if (type.typeName === 'map') json.object(() => this.#blocks(type));
     else if (type.typeName === 'record') json.object(() => this.#fields(type));
     else this.#writeScalar(type);
+  }
+
+  /** Two records may have the same fields, so Avro's own JSON names the branch. */
+  #writeUnion({ types }: AvroNode): void {
+    const json = this.#json;
+    const branch = this.#chosen(types);
+    const isAmbiguous =
+      branch.typeName === 'record' && types.some((one) => one !== branch && one.typeName === 'record');
+    if (isAmbiguous && json.choosesStandard())
+      json.object(() => {
+        json.key(branch.name ?? '');
+        this.#write(branch);
+      });
+    else this.#write(branch);
   }
 
   #writeScalar(type: AvroNode): void {

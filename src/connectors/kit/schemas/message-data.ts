@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
+import { parseBodyJson, TooComplex } from '../../../base/body-json.js';
 import { StepBudget } from '../../../base/step-budget.js';
 import { SCHEMA_LIMITS } from './limits.js';
 import { problemOf, SchemaError } from './schema-error.js';
@@ -31,9 +31,9 @@ export class MessageData {
 function parse(bytes: Uint8Array): { readonly text: string; readonly value: unknown } | SchemaError {
   if (!isUtf8(bytes)) return new SchemaError('the data is not valid UTF-8');
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString();
-  if (isJsonTooDeep(text)) return new SchemaError(`the data is nested deeper than ${JSON_DEPTH_MAX} levels`);
   try {
-    return { text, value: JSON.parse(text) };
+    const value = parseBodyJson(text);
+    return value instanceof TooComplex ? new SchemaError(`the data ${value.reason}`) : { text, value };
   } catch (error) {
     return new SchemaError(`the data is not valid JSON: ${problemOf(error)}`);
   }

@@ -1,12 +1,23 @@
 import {
+  createRegistry,
   fromBinary,
   ScalarType,
   toJsonString,
   type DescEnum,
   type DescField,
   type DescMessage,
+  type Registry,
 } from '@bufbuild/protobuf';
-import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
+import {
+  EmptySchema,
+  FeatureSet_FieldPresence,
+  file_google_protobuf_any,
+  file_google_protobuf_duration,
+  file_google_protobuf_field_mask,
+  file_google_protobuf_struct,
+  file_google_protobuf_timestamp,
+  file_google_protobuf_wrappers,
+} from '@bufbuild/protobuf/wkt';
 import { shortestFloat, type JsonWriter } from '../decoding/json-writer.js';
 import {
   unsignedOf,
@@ -18,8 +29,20 @@ import {
 } from '../decoding/protobuf-fields.js';
 import { SchemaError } from './schema-error.js';
 
-/** A larger value of a well-known type, such as a Struct, is shown by its fields instead of in its own JSON form. */
+/** A larger value of a well-known type, such as a Struct, is not given to the library. By default it is shown by its fields. */
 const WELL_KNOWN_BYTES_MAX = 4096;
+
+/** The types that have a JSON form of their own. */
+const WELL_KNOWN: ReadonlyMap<string, DescMessage> = new Map(
+  [
+    file_google_protobuf_any,
+    file_google_protobuf_duration,
+    file_google_protobuf_field_mask,
+    file_google_protobuf_struct,
+    file_google_protobuf_timestamp,
+    file_google_protobuf_wrappers,
+  ].flatMap(({ messages }) => messages.map((type) => [type.typeName, type] as const)),
+);
 
 const FIXED_WIRE_TYPES: Readonly<Partial<Record<ScalarType, number>>> = {
   [ScalarType.DOUBLE]: WIRE.fixed64,
@@ -35,39 +58,133 @@ const ZEROS = Buffer.alloc(8);
 
 /**
  * Writes a binary message as JSON, with the field names of its definition and the defaults that proto3 leaves out. A field that the
- * schema does not have appears under its number, in base64. The library is not used, because its work has no limit. Throws `SchemaError`.
+ * schema does not have appears under its number, in base64. The library gets only small parts, because its work has no limit. Throws `SchemaError`.
  */
-export function writeProtobufJson(message: DescMessage, bytes: Buffer, json: JsonWriter): void {
-  const wellKnown = wellKnownJson(message, bytes, json);
-  if (wellKnown !== undefined) {
-    json.literal(wellKnown);
-    return;
+export function writeProtobufJson(
+  message: DescMessage,
+  bytes: Buffer,
+  json: JsonWriter,
+  types?: Registry,
+): void {
+  json.countData(bytes.length);
+  json.recordType = message.typeName;
+  new Reader(json, () => types ?? createRegistry(message.file)).message(message, bytes);
+}
+
+class Reader {
+  readonly #json: JsonWriter;
+  readonly #loadTypes: () => Registry;
+  /** The schema's types, which an Any can hold. */
+  #types: Registry | undefined;
+
+  constructor(json: JsonWriter, loadTypes: () => Registry) {
+    this.#json = json;
+    this.#loadTypes = loadTypes;
   }
-  const unread = new Map(fieldsOf(bytes, json));
-  json.count(message.fields.length >> 4);
-  json.object(() => {
+
+  message(message: DescMessage, bytes: Buffer): void {
+    const json = this.#json;
+    const known = WELL_KNOWN.get(message.typeName);
+    const text = known && wellKnownJson(known, bytes, json);
+    if (text !== undefined) json.literal(text);
+    else if (known !== undefined && json.choosesStandard()) this.#standard(known, bytes);
+    else json.object(() => this.#members(message, bytes));
+  }
+
+  #members(message: DescMessage, bytes: Buffer): void {
+    const json = this.#json;
+    const unread = new Map(fieldsOf(bytes, json));
+    json.count(message.fields.length >> 4);
     for (const field of message.fields) {
       const occurrences = unread.get(field.number);
       unread.delete(field.number);
       if (occurrences === undefined && field.presence !== FeatureSet_FieldPresence.IMPLICIT) continue;
       json.key(field.name);
-      writeField(field, occurrences ?? [], json);
+      this.#field(field, occurrences ?? []);
     }
     for (const [number, occurrences] of unread) {
       json.key(String(number));
-      json.scalar(`base64:${joined(occurrences).toString('base64')}`);
+      json.scalar(`base64:${joined(occurrences, json).toString('base64')}`);
     }
-  });
+  }
+
+  /** A well-known type that the library was not given, or has refused. Struct, ListValue, Value and wrappers stand for their one field. */
+  #standard(type: DescMessage, bytes: Buffer): void {
+    const fields = fieldsOf(bytes, this.#json);
+    const field =
+      type.name === 'Value' ? type.fields.find(({ number }) => fields.has(number)) : type.fields[0];
+    if (type.name === 'Any') this.#any(fields);
+    else if (field !== undefined && /^Struct$|Value$/.test(type.name))
+      this.#field(field, fields.get(field.number) ?? []);
+    else if (type.name === 'Value') this.#json.scalar(null);
+    else this.#json.literal(toJsonString(type, fromBinary(type, bytes)));
+  }
+
+  #any(fields: WireFields): void {
+    const json = this.#json;
+    const url = String(scalarOf(ScalarType.STRING, fields.get(1)?.at(-1)));
+    const name = url.slice(url.lastIndexOf('/') + 1);
+    const bytes = fields.get(2)?.at(-1)?.bytes ?? Buffer.alloc(0);
+    const type =
+      name === EmptySchema.typeName
+        ? EmptySchema
+        : (WELL_KNOWN.get(name) ?? (this.#types ??= this.#loadTypes()).getMessage(name));
+    if (type === undefined)
+      throw new SchemaError(
+        `an Any holds the type '${name.slice(0, 200)}', which the schema neither has nor imports`,
+      );
+    json.object(() => {
+      json.key('@type');
+      json.scalar(url);
+      if (WELL_KNOWN.has(name)) {
+        json.key('value');
+        this.message(type, bytes);
+      } else this.#members(type, bytes);
+    });
+  }
+
+  #field(field: DescField, occurrences: readonly WireField[]): void {
+    const json = this.#json;
+    if (field.fieldKind === 'map')
+      json.object(() => {
+        for (const { bytes } of occurrences) {
+          const entry = fieldsOf(bytes, json);
+          json.key(String(scalarOf(field.mapKey, entry.get(1)?.at(-1))));
+          this.#value(field, entry.get(2) ?? []);
+        }
+      });
+    else if (field.fieldKind === 'list')
+      json.array(() => {
+        for (const occurrence of occurrences)
+          for (const item of itemsOf(field, occurrence)) this.#value(field, [item]);
+      });
+    else this.#value(field, occurrences);
+  }
+
+  /** The occurrences of a message are merged. Of any other value, the last one counts. */
+  #value(field: DescField, occurrences: readonly WireField[]): void {
+    const json = this.#json;
+    if (field.message !== undefined) this.message(field.message, joined(occurrences, json));
+    else if (field.enum !== undefined) json.scalar(enumOf(field.enum, occurrences.at(-1)));
+    else json.scalar(scalarOf(field.scalar, occurrences.at(-1)));
+  }
 }
 
-function wellKnownJson(message: DescMessage, bytes: Buffer, json: JsonWriter): string | undefined {
-  if (!message.file.name.startsWith('google/protobuf/') || bytes.length > WELL_KNOWN_BYTES_MAX)
-    return undefined;
-  json.count(4 + bytes.length);
+function wellKnownJson(type: DescMessage, bytes: Buffer, json: JsonWriter): string | undefined {
+  if (bytes.length > WELL_KNOWN_BYTES_MAX || (type.name === 'Any' && bytes.length > 0)) return undefined;
+  // Only these types have more values in more bytes.
+  json.count(
+    /^(?:Struct|Value|ListValue|FieldMask)$/.test(type.name)
+      ? 1 + (bytes.length >> 3)
+      : 2 + (bytes.length >> 5),
+  );
   try {
-    return toJsonString(message, fromBinary(message, bytes));
+    const text = toJsonString(type, fromBinary(type, bytes));
+    return type.name === 'FloatValue' && !text.startsWith('"')
+      ? String(shortestFloat(Math.fround(Number(text))))
+      : text;
   } catch {
-    // An Any of an unknown type, or a time that is out of range.
+    // For example, a time that is out of range.
     return undefined;
   }
 }
@@ -78,28 +195,11 @@ function fieldsOf(bytes: Buffer, json: JsonWriter): WireFields {
   return fields;
 }
 
-function joined(occurrences: readonly WireField[]): Buffer {
+function joined(occurrences: readonly WireField[], json: JsonWriter): Buffer {
   const [first, second] = occurrences;
-  return first !== undefined && second === undefined
-    ? first.bytes
-    : Buffer.concat(occurrences.map(({ bytes }) => bytes));
-}
-
-function writeField(field: DescField, occurrences: readonly WireField[], json: JsonWriter): void {
-  if (field.fieldKind === 'map')
-    json.object(() => {
-      for (const { bytes } of occurrences) {
-        const entry = fieldsOf(bytes, json);
-        json.key(String(scalarOf(field.mapKey, entry.get(1)?.at(-1))));
-        writeValue(field, entry.get(2) ?? [], json);
-      }
-    });
-  else if (field.fieldKind === 'list')
-    json.array(() => {
-      for (const occurrence of occurrences)
-        for (const item of itemsOf(field, occurrence)) writeValue(field, [item], json);
-    });
-  else writeValue(field, occurrences, json);
+  if (first !== undefined && second === undefined) return first.bytes;
+  for (const { bytes } of occurrences) json.countData(bytes.length);
+  return Buffer.concat(occurrences.map(({ bytes }) => bytes));
 }
 
 /** Numbers may be packed into one occurrence. */
@@ -116,14 +216,8 @@ function* itemsOf(field: DescField, occurrence: WireField): Generator<WireField>
   }
 }
 
-/** The occurrences of a message are merged. Of any other value, the last one counts. */
-function writeValue(field: DescField, occurrences: readonly WireField[], json: JsonWriter): void {
-  if (field.message !== undefined) writeProtobufJson(field.message, joined(occurrences), json);
-  else if (field.enum !== undefined) json.scalar(enumOf(field.enum, occurrences.at(-1)));
-  else json.scalar(scalarOf(field.scalar, occurrences.at(-1)));
-}
-
-function enumOf({ value }: DescEnum, field: WireField | undefined): string | number {
+function enumOf({ value, typeName }: DescEnum, field: WireField | undefined): string | number | null {
+  if (typeName === 'google.protobuf.NullValue') return null;
   const number = Number(scalarOf(ScalarType.INT32, field));
   return value[number]?.name ?? number;
 }

@@ -1,4 +1,5 @@
 /** Converts between messages of AMQP 1.0 and native ones, whose metadata keeps the sections as `{"amqp10":{…}}`. */
+import { readBodyObject } from '../../../base/body-json.js';
 import { parseExactJson } from '../../../base/exact-json.js';
 import type { Tags } from '../../../core/message.js';
 import { messagePieces } from '../../../transport/amqp10/message/build.js';
@@ -169,7 +170,8 @@ function valueFields(json: JsonFields | undefined): Map<string, Value> {
 /** Undefined if the metadata only looks like an envelope. */
 function unwrapped({ metadata, tags }: NativeContent, body: Buffer): Message | undefined {
   try {
-    const { amqp10 } = parseExactJson(metadata) as { amqp10: Envelope };
+    const amqp10 = readBodyObject(metadata, { parse: parseExactJson })?.['amqp10'] as Envelope | undefined;
+    if (amqp10 === undefined) return undefined;
     const props = valueFields(amqp10.props);
     const sections: Record<'header' | 'properties', Record<string, unknown>> = { header: {}, properties: {} };
     for (const [section, field, name, { read }] of FIELDS) {

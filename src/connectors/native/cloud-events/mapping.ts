@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
+import { exceededLength, readBodyJson } from '../../../base/body-json.js';
 import { jsonLimitProblem } from '../../../base/json-limits.js';
-import { tryParseJson } from '../../../base/json.js';
 import { DECODING_LIMITS } from '../wire/limits.js';
 import { isJsonType, type CloudEvent } from './read-event.js';
 
@@ -55,9 +55,10 @@ function withData(members: object, body: Uint8Array | undefined, contentType: st
 }
 
 function jsonIn(bytes: Buffer): string | undefined {
-  if (!isUtf8(bytes)) return undefined;
+  if (exceededLength(bytes.length) !== undefined || !isUtf8(bytes)) return undefined;
   const text = bytes.toString();
   const isValid =
-    jsonLimitProblem(text, DECODING_LIMITS.json) === undefined && tryParseJson(text) !== undefined;
+    jsonLimitProblem(text, DECODING_LIMITS.json) === undefined &&
+    readBodyJson(text, { depthMax: Infinity }) !== undefined;
   return isValid ? text : undefined;
 }

@@ -26,6 +26,7 @@ export const DECODING_LIMITS = {
 export interface DecodedLayer extends EncodedBody {
   /** The encoding that was removed, such as `gzip`. */
   readonly encoding: string;
+  readonly standard?: DecodedStep['standard'];
 }
 
 /** What decoding reads of a message. */
@@ -95,7 +96,7 @@ export function* decodeBody(
       body: cutReason === undefined ? step.body : withoutCutCharacter(step.body),
       attributes,
     };
-    layers.push({ ...current, encoding });
+    layers.push({ ...current, encoding, standard: step.standard });
     [isCut, isGuess] = [cutReason !== undefined, step.isGuess === true];
     if (isGuess) notes.push(GUESS_NOTE);
     if (cutReason !== undefined) notes.push(cutReason);

@@ -1,7 +1,7 @@
 // Conditions on attributes reach a decoded key under the name `key`, and its fields as `key.customer.id`.
 import { runAtOnce } from '../../../base/slices.js';
 import { formatKey } from '../../../connectors/kit/decoding/body-decoder.js';
-import { findJsonValue } from '../json-scan.js';
+import { findJsonValue } from '../../../base/json-scan.js';
 import type { DecodedKey } from './decode-body.js';
 
 export function namesKey(name: string): boolean {

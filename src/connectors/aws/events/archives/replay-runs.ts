@@ -10,7 +10,7 @@ import type { AwsServices } from '../../operation.js';
 import { findBus } from '../buses.js';
 import { archiveChannel } from '../names.js';
 import { REPLAY_KIND, type ReplayRecord } from '../records.js';
-import { readEvent, withId, type BusEvent } from '../routing/event.js';
+import { holdFields, readEvent, withId, type BusEvent } from '../routing/event.js';
 import type { Router } from '../routing/router.js';
 import { isPassing } from '../targets/hand-over.js';
 import { isActive } from './replays.js';
@@ -127,16 +127,12 @@ export class ReplayRuns {
     if (event === undefined || !(timeOf(event) > value.from - 1000 && timeOf(event) <= value.to)) return [];
     const { id, text, fields } = withId(event, this.#services.ids.uuid());
     const name = nameOfKey(key);
-    return [
-      {
-        id,
-        text: `${text.slice(0, -1)},"replay-name":"${name}"}`,
-        fields: { ...fields, 'replay-name': name },
-      },
-    ];
+    const named = `${text.slice(0, -1)},"replay-name":"${name}"}`;
+    return [{ id, text: named, fields: holdFields({ ...fields(), 'replay-name': name }, named) }];
   }
 }
 
-function timeOf({ fields: { time } }: BusEvent): number {
+function timeOf({ fields }: BusEvent): number {
+  const { time } = fields();
   return typeof time === 'string' ? Date.parse(time) : NaN;
 }

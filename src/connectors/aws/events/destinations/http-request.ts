@@ -1,6 +1,6 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http';
+import { readBodyObject } from '../../../../base/body-json.js';
 import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
-import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import type { OutgoingPost } from '../../../../transport/outgoing/http-client.js';
 import type { AuthParameters, DestinationRecord, HttpParameter, OAuthParameters } from '../records.js';
 import { permanentFailure, type Failure, type HandOver } from '../targets/target.js';
@@ -97,7 +97,7 @@ function withPathValues(endpoint: string, values: readonly string[]): string {
 }
 
 function withFields(payload: string, fields: readonly Pair[]): string {
-  const object = fields.length === 0 ? undefined : keepingNumbers(tryParseBoundedObject(payload), payload);
+  const object = fields.length === 0 ? undefined : keepingNumbers(readBodyObject(payload), payload);
   return object === undefined
     ? payload
     : stringifyExactJson(Object.assign(object, Object.fromEntries(fields)));

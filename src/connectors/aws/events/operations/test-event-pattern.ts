@@ -22,13 +22,13 @@ export const testEventPattern: ServiceOperation = {
     checkPattern(pattern);
     checkPatternStrictly(services, 'TestEventPattern', pattern);
     const event = readEvent(text);
-    if (event === undefined || !REQUIRED_FIELDS.every((name) => name in event.fields))
+    if (event === undefined || !REQUIRED_FIELDS.every((name) => name in event.fields()))
       throw invalid('Parameter Event is not valid.');
     try {
       return {
         Result: matches(
           compilePattern(pattern),
-          new EventFields(event.fields, text, filterBudget(1, text.length)),
+          new EventFields(event.fields(), text, filterBudget(1, text.length)),
         ),
       };
     } catch (error) {

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { tryParseBoundedObject } from '../../../../base/json-depth.js';
+import { holdParsed, readBodyObject, withoutByteOrderMark } from '../../../../base/body-json.js';
 import { isObject } from '../../../../base/json.js';
 import type { Tags } from '../../../../core/message.js';
 import type { AwsServices } from '../../operation.js';
@@ -14,7 +14,7 @@ export interface BusEvent {
   /** As a target gets it: compact JSON. */
   readonly text: string;
   /** The parsed text. */
-  readonly fields: Readonly<Record<string, unknown>>;
+  readonly fields: () => Readonly<Record<string, unknown>>;
   /** The X-Ray trace header. */
   readonly traceHeader?: string | undefined;
 }
@@ -39,7 +39,7 @@ export interface EventParts {
 
 /** Undefined unless the text is a JSON object within the limit on nesting. */
 export function readDetail(text: string): Detail | undefined {
-  const value = tryParseBoundedObject(text);
+  const value = readBodyObject(text);
   return value && { text: compactJson(text), value };
 }
 
@@ -64,20 +64,32 @@ export function newEvent({ config, ids, clock }: AwsServices, parts: EventParts)
   };
   const text = `${JSON.stringify(fields).slice(0, -1)},"detail":${parts.detail.text}}`;
   fields.detail = parts.detail.value;
-  return { id: fields.id, text, fields, traceHeader: parts.traceHeader };
+  return { id: fields.id, text, fields: holdFields(fields, text), traceHeader: parts.traceHeader };
 }
 
 /** Reads the text of an event, as a bus or an archive has stored it. Undefined for other text. */
 export function readEvent(text: string): BusEvent | undefined {
-  const fields = tryParseBoundedObject(text);
+  const fields = readBodyObject(text);
   const id = fields?.['id'];
-  return fields === undefined || typeof id !== 'string' ? undefined : { id, text: compactJson(text), fields };
+  return fields === undefined || typeof id !== 'string'
+    ? undefined
+    : { id, text: compactJson(text), fields: holdFields(fields, text) };
+}
+
+/** `fields` is what parsing `text` gives. */
+export function holdFields(fields: Readonly<Record<string, unknown>>, text: string): BusEvent['fields'] {
+  return holdParsed(fields, text, parseAgain);
+}
+
+/** The parts of the text have passed the limits before. */
+function parseAgain(text: string): Readonly<Record<string, unknown>> {
+  return JSON.parse(text) as Record<string, unknown>;
 }
 
 /** The same event under another id. */
 export function withId(event: BusEvent, id: string): BusEvent {
   const text = event.text.replace(`"id":"${event.id}"`, `"id":"${id}"`);
-  return { ...event, id, text, fields: { ...event.fields, id } };
+  return { ...event, id, text, fields: holdFields({ ...event.fields(), id }, text) };
 }
 
 /**
@@ -90,7 +102,7 @@ export function partsOfMessage(
 ): EventParts {
   const bytes = Buffer.from(body);
   const text = isUtf8(bytes) ? bytes.toString('utf8') : undefined;
-  const json = text === undefined ? undefined : readDetail(text);
+  const json = text === undefined ? undefined : readDetail(withoutByteOrderMark(text));
   const {
     source,
     'detail-type': type,

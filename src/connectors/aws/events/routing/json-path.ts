@@ -33,10 +33,10 @@ export function jsonAt(json: string, path: string, spend: (chars: number) => voi
     hasWildcard ||= isWildcard;
     found = found.flatMap((text) => {
       spend(text.length);
-      const members = [...membersOf(text)];
+      const taken: string[] = [];
       // As in JSON.parse, the last of several equal keys counts.
-      const taken = isWildcard ? members : members.filter(([key]) => key === wanted).slice(-1);
-      return taken.map(([, value]) => value);
+      for (const [key, value] of membersOf(text)) if (isWildcard || key === wanted) taken.push(value);
+      return isWildcard ? taken : taken.slice(-1);
     });
   }
   return hasWildcard ? `[${found.join(',')}]` : found[0];

@@ -159,7 +159,7 @@ export class Router {
     const ruleSet = this.#ruleSetOf(bus);
     const matching =
       arrival.rule === undefined
-        ? (ruleSet?.matching(new EventFields(event.fields, event.text, budget)) ?? [])
+        ? (ruleSet?.matching(new EventFields(event.fields(), event.text, budget)) ?? [])
         : [arrival.rule];
     const rules = onlyRules === undefined ? matching : matching.filter(({ key }) => onlyRules.has(key));
     const { config, clock } = this.#services;
@@ -220,8 +220,8 @@ export class Router {
         body: Buffer.from(event.text),
         attributes: NO_TAGS,
         readProperties: () => ({
-          source: String(event.fields['source']),
-          'detail-type': String(event.fields['detail-type']),
+          source: String(event.fields()['source']),
+          'detail-type': String(event.fields()['detail-type']),
         }),
       }),
       ...(isKept && missed !== undefined && { missed, routingKey: event.text }),

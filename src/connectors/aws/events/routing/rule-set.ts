@@ -1,3 +1,4 @@
+import { readBodyObject } from '../../../../base/body-json.js';
 import { StepLimitError } from '../../../../base/step-budget.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import type { MissedRoute, MissedRoutes } from '../../../../core/ports/observer.js';
@@ -71,7 +72,11 @@ export class RuleSet implements MissedRoutes {
 
   /** `text` is the event's. The rules that the index could not exclude come first, because they are the closest. */
   read(text: string, isTarget?: (target: ChannelName) => boolean): readonly MissedRoute[] {
-    const event = new EventFields(JSON.parse(text) as object, text, filterBudget(1, text.length));
+    const event = new EventFields(
+      readBodyObject(text, { depthMax: Infinity }) ?? {},
+      text,
+      filterBudget(1, text.length),
+    );
     const routes: MissedRoute[] = [];
     let explained = 0;
     let others = 0;

@@ -1,4 +1,4 @@
-import { tryParseJson } from '../../../../base/json.js';
+import { readBodyJson } from '../../../../base/body-json.js';
 import type { StepBudget } from '../../../../base/step-budget.js';
 import type { RuleTarget } from '../records.js';
 import { permanentFailure, type Failure, type TargetDescription } from '../targets/target.js';
@@ -28,8 +28,10 @@ const PREDEFINED = new Map<string, (event: BusEvent, context: InputContext) => s
   ['aws.events.event.json', ({ text }) => text],
   [
     'aws.events.event',
-    ({ fields: { detail: _detail, 'detail-type': detailType, ...others } }) =>
-      JSON.stringify({ ...others, detailType }),
+    ({ fields }) => {
+      const { detail: _detail, 'detail-type': detailType, ...others } = fields();
+      return JSON.stringify({ ...others, detailType });
+    },
   ],
 ]);
 
@@ -136,7 +138,7 @@ function fill(template: string, jsonOf: (name: string) => string | undefined): s
       'INVALID_PARAMETER',
       `the InputTemplate gives more than ${PAYLOAD_CHARS_MAX} characters`,
     );
-  if (isJson && tryParseJson(payload) === undefined)
+  if (isJson && readBodyJson(payload, { depthMax: Infinity }) === undefined)
     return permanentFailure(
       'INVALID_JSON',
       'the InputTemplate gives invalid JSON; a placeholder for an object or array must not be in quotes',

@@ -1,5 +1,6 @@
+import { holdParsed, readBodyJson, TooComplex, withoutByteOrderMark } from '../../../../base/body-json.js';
 import { markLongNumbers, numberOrMarked } from '../../../../base/exact-json.js';
-import { isObject, tryParseJson } from '../../../../base/json.js';
+import { isObject } from '../../../../base/json.js';
 import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
 import { invalidSnsParameter } from '../../errors.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
@@ -21,7 +22,7 @@ export class FilterValues {
   readonly #attributes: readonly MessageAttribute[];
   #byName: Map<string, readonly Leaf[]> | undefined;
   #bodyText: string | undefined;
-  #body: unknown;
+  #body: (() => unknown) | undefined;
   #bodyHasKeys = false;
   /** Values in the body by path, because the filters of a topic mostly ask for the same paths. */
   #byPath: Map<string, readonly Leaf[] | undefined> | undefined;
@@ -87,13 +88,24 @@ export class FilterValues {
 
   #bodyOf(text: string): unknown {
     if (this.#bodyText !== text) {
+      const body = parseFiltered(text);
       this.#bodyText = text;
-      this.#body = markLongNumbers(tryParseJson(text), text);
-      this.#bodyHasKeys = isObject(this.#body) && Object.keys(this.#body).length > 0;
+      this.#body = holdParsed(body, text, parseFiltered);
+      this.#bodyHasKeys = isObject(body) && Object.keys(body).length > 0;
       this.#byPath = undefined;
     }
-    return this.#body;
+    return this.#body?.();
   }
+}
+
+/** Undefined for text that is not JSON. Throws InvalidParameter at a limit. */
+function parseFiltered(given: string): unknown {
+  const text = withoutByteOrderMark(given);
+  const json = readBodyJson(text, { depthMax: Infinity });
+  if (!(json instanceof TooComplex)) return markLongNumbers(json, text);
+  throw invalidSnsParameter(
+    `Message Reason: Cannot match the message against the topic's filter policies: its JSON ${json.reason}.`,
+  );
 }
 
 function budgetFor(attributes: readonly MessageAttribute[], text: string): StepBudget {
@@ -115,7 +127,7 @@ function valuesByName(attributes: readonly MessageAttribute[]): Map<string, read
     if (typeof value !== 'string') continue;
     if (dataType === 'String.Array' || dataType === 'Number.Array') {
       const leaves: Leaf[] = [];
-      addLeaves(leaves, markLongNumbers(tryParseJson(value), value));
+      addLeaves(leaves, parseFiltered(value));
       out.set(name, leaves);
     } else out.set(name, [dataType.startsWith('Number') ? comparableLeaf(numberOrMarked(value)) : value]);
   }

@@ -1,4 +1,4 @@
-import { tryParseObject } from '../../../../base/json.js';
+import { readBodyObject } from '../../../../base/body-json.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { optionalText } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
@@ -173,13 +173,15 @@ function readStructure(
 ): Readonly<Record<string, unknown>> | undefined {
   if (messageStructure === undefined || messageStructure === '') return undefined;
   if (messageStructure !== 'json') throw invalidSnsParameter('MessageStructure');
-  const entries = tryParseObject(text);
+  const entries = readBodyObject(text, { depthMax: Infinity });
   if (entries === undefined) {
     throw invalidSnsParameter('Message Structure - JSON message body failed to parse');
   }
   if (typeof entries['default'] !== 'string' && typeof entries[ownKey] !== 'string') {
     throw invalidSnsParameter('Message Structure - No default entry in JSON message body');
   }
+  // Only texts are used, and other values can take many times their size.
+  for (const name of Object.keys(entries)) if (typeof entries[name] !== 'string') entries[name] = null;
   return entries;
 }
 

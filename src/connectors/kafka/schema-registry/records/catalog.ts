@@ -6,6 +6,8 @@ import { BrokerError } from '../../../../core/errors.js';
 import { inSlices } from '../../../../base/slices.js';
 import type { BodyDecoder } from '../../../kit/decoding/body-decoder.js';
 import type {
+  DecodedMessage,
+  Decoding,
   EncodedParts,
   SchemaCatalog,
   SchemaChoice,
@@ -22,6 +24,7 @@ import type { ExternalSource } from './external-source.js';
 import type { SchemaId } from './frame.js';
 import { encodeKey, encodeValue, type ChosenSchema } from './encode-parts.js';
 import { RecordDecoder, type FindCodec } from './record-decoder.js';
+import { decodeRecord } from './routed-record.js';
 import { shownAddress, type ExternalSettings } from './config.js';
 
 const FORBIDDEN: NoCodec = { failure: 'invalid', reason: 'is in no subject that this user has a right to' };
@@ -56,8 +59,17 @@ class RegistryCatalog implements SchemaCatalog {
     return Object.assign(this.#decoderFor(undefined).bodyDecoder, { forClient });
   }
 
-  toJson(client: Client | undefined, message: PortableMessage): Promise<PortableMessage> {
-    return this.#decoderFor(client).toJson(message);
+  toJson(
+    client: Client | undefined,
+    message: PortableMessage,
+    { source, isStandard }: Decoding,
+  ): Promise<DecodedMessage> {
+    return decodeRecord(message, {
+      source,
+      isStandard,
+      decoder: this.#decoderFor(client),
+      isInSubject: (id, isWanted) => this.#isInSubject(id, isWanted),
+    });
   }
 
   async subjectNames(client: Client): Promise<readonly string[]> {
@@ -126,6 +138,18 @@ class RegistryCatalog implements SchemaCatalog {
       return this.#external.isInSubject(id, (subject) => seesSubject(client, subject));
     const schemas = typeof id === 'number' ? [this.#own.schema(id)] : this.#own.schemasWithGuid(id);
     return schemas.some((schema) => schema !== undefined && seesSchema(client, this.#own, schema));
+  }
+
+  /** Call it for a schema that has been asked for. */
+  #isInSubject(id: SchemaId, isWanted: (subject: string) => boolean): boolean | Promise<boolean> {
+    if (this.#external !== undefined) return this.#external.isInSubject(id, isWanted);
+    const schemas = typeof id === 'number' ? [this.#own.schema(id)] : this.#own.schemasWithGuid(id);
+    return schemas.some(
+      (schema) =>
+        schema !== undefined &&
+        (isWanted(schema.firstSubject) ||
+          [...this.#own.versionsWithId(schema.id)].some(({ subject }) => isWanted(subject))),
+    );
   }
 
   async #choose(client: Client, choice: SchemaChoice): Promise<ChosenSchema> {

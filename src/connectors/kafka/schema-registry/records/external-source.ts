@@ -35,6 +35,9 @@ const idsShape = v.array(v.object({ id: v.number() }));
 /** Tells a missing subject, version or schema from a wrong address. */
 const notFoundShape = v.object({ error_code: v.picklist([40401, 40402, 40403, 40404, 40406]) });
 
+/** With access rules, some registries give these for an id that does not exist. A wrong address or revoked rights cause them too. */
+const REFUSALS: readonly number[] = [400, 403, 404, 422];
+
 /** Reads another server with Confluent's API. It rejects with `unavailable`. */
 export class ExternalSource implements SchemaSource {
   readonly #settings: ExternalSettings;
@@ -45,6 +48,8 @@ export class ExternalSource implements SchemaSource {
   readonly #subjectLists = new Map<SchemaId, { readonly subjects: readonly string[]; readonly at: number }>();
   #failure: { readonly error: BrokerError; readonly until: number } | undefined;
   #running = 0;
+  /** The path of the schema that was read last. */
+  #readablePath: string | undefined;
 
   constructor(settings: ExternalSettings, clock: Clock) {
     this.#settings = settings;
@@ -108,16 +113,32 @@ export class ExternalSource implements SchemaSource {
       );
     const found = await this.#get(path, schemaShape);
     if (found === undefined) this.#unknown.set(path, this.#clock.now() + EXTERNAL_LIMITS.pauseMs);
+    else this.#readablePath = path;
     return found && schemaOf(found);
   }
 
-  async #get<T>(path: string, shape: v.GenericSchema<unknown, T>): Promise<T | undefined> {
+  /** Whether the registry lets the broker read something else, so that a refusal concerns only one id. */
+  async #isReadable(): Promise<boolean> {
+    const { status, body } = await this.#request(this.#readablePath ?? 'subjects');
+    return status === 200 && /^\s*[[{]\s*"/.test(body);
+  }
+
+  async #get<T>(
+    path: string,
+    shape: v.GenericSchema<unknown, T>,
+    isReadable = false,
+  ): Promise<T | undefined> {
     const { status, body } = await this.#request(path);
     const json = isJsonTooDeep(body) ? undefined : tryParseJson(body);
     // A registry without GUIDs does not have their route.
     if (status === 404 && (v.is(notFoundShape, json) || path.startsWith('schemas/guids/'))) return undefined;
     if (status === 401) throw this.#pause('has refused the credentials');
     if (status >= 500 || status === 429) throw this.#pause(`has answered with status ${status}`);
+    if (REFUSALS.includes(status) && path.startsWith('schemas/')) {
+      if (isReadable) return undefined;
+      // It is asked again, because the rights may have returned in between.
+      if (await this.#isReadable()) return this.#get(path, shape, true);
+    }
     if (status !== 200) throw this.#error(`has answered /${path} with status ${status}`);
     const read = v.safeParse(shape, json, { abortEarly: true });
     if (!read.success) throw this.#error(`has given an answer to /${path} that is not of Confluent's API`);

@@ -1,7 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import { runInNewContext } from 'node:vm';
 import { validate, type Schema, type SchemaDraft, type ValidationResult } from '@cfworker/json-schema';
-import { tryParseJson } from '../../../../base/json.js';
+import { readBodyJson } from '../../../../base/body-json.js';
+import { isObject } from '../../../../base/json.js';
 import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.js';
 import type { ParsedJsonSchema } from '../formats/json-schema/parse.js';
 import { JSON_ENCODING, looksLikeJson, type Codec } from './codec.js';
@@ -12,14 +13,17 @@ const PARSED_BYTES_MAX = 256 * 1024;
 const VALIDATION_MS_MAX = 250;
 
 export function jsonCodec(parsed: ParsedJsonSchema): Codec {
+  const title = isObject(parsed.root) ? parsed.root['title'] : undefined;
+  const recordType = typeof title === 'string' ? title : undefined;
   return {
     decode({ payload }) {
+      const body = payload.toString('utf8', 0, 3) === '\ufeff' ? payload.subarray(3) : payload;
       const isJson =
-        payload.length > PARSED_BYTES_MAX
-          ? looksLikeJson(payload)
-          : isUtf8(payload) && tryParseJson(payload.toString()) !== undefined;
+        body.length > PARSED_BYTES_MAX
+          ? looksLikeJson(body)
+          : isUtf8(body) && readBodyJson(body.toString(), { depthMax: Infinity }) !== undefined;
       if (!isJson) throw new SchemaError('the data is not JSON');
-      return { encoding: JSON_ENCODING, body: payload, isFinal: true };
+      return { encoding: JSON_ENCODING, body, isFinal: true, recordType };
     },
     encode(json) {
       const error = validateInTime(parsed, JSON.parse(json)).errors.reduce<

@@ -20,7 +20,7 @@ export function protobufCodec({ file, registry }: ParsedProtobuf): Codec {
     decode: (frame, bytesMax) =>
       JsonWriter.step('protobuf', bytesMax, (json) => {
         const { message, data } = chooseMessage(file, frame, json);
-        writeProtobufJson(message, data, json);
+        writeProtobufJson(message, data, json, registry);
       }),
     encode(json, name) {
       const { message, indexes } = findMessage(file, name);

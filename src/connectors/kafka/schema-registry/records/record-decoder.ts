@@ -1,24 +1,17 @@
-import { bufferOf } from '../../../../base/bytes.js';
-import { BrokerError } from '../../../../core/errors.js';
 import {
-  formatKey,
   type BodyDecoder,
   type DecoderResult,
   type EncodedBody,
 } from '../../../kit/decoding/body-decoder.js';
-import { attributeTags, NO_BODY, type PortableMessage } from '../../../kit/portable/message.js';
 import { problemOf } from '../../../kit/schemas/schema-error.js';
-import { HEADERS_TAG } from '../../records/tags.js';
 import { JSON_ENCODING, looksLikeJson, type Codec } from './codec.js';
 import type { NoCodec } from './codecs.js';
-import { PREFIX_BYTES, readFrame, SCHEMA_HEADERS, type Frame, type Part, type SchemaId } from './frame.js';
+import { PREFIX_BYTES, readFrame, type Frame, type Part, type SchemaId } from './frame.js';
 
-/** What a route's key and value may expand to. */
-const ROUTED_BYTES_MAX = { key: 16 * 1024, value: 4 * 2 ** 20 } as const;
 /** Few registries have higher ids, so data with an unknown one is more likely something else, such as UTF-16. */
 const LIKELY_ID_MAX = 2 ** 24 - 1;
 /** The size of a key that Kafka's `LongSerializer` wrote, which often begins as a prefix does. */
-const LONG_BYTES = 8;
+export const LONG_BYTES = 8;
 
 /** Never rejects. */
 export type FindCodec = (id: SchemaId) => Codec | NoCodec | Promise<Codec | NoCodec>;
@@ -26,8 +19,8 @@ export type FindCodec = (id: SchemaId) => Codec | NoCodec | Promise<Codec | NoCo
 /** Decodes the keys and values that name a schema, wherever their message has gone. */
 export class RecordDecoder {
   readonly bodyDecoder: BodyDecoder = Object.assign(
-    (content: EncodedBody, bytesMax: number) => this.#decode('value', content, bytesMax),
-    { decodeKey: (content: EncodedBody, bytesMax: number) => this.#decode('key', content, bytesMax) },
+    (content: EncodedBody, bytesMax: number) => this.decode('value', content, bytesMax),
+    { decodeKey: (content: EncodedBody, bytesMax: number) => this.decode('key', content, bytesMax) },
   );
   readonly #codecOf: FindCodec;
   readonly #isExternal: boolean;
@@ -37,35 +30,7 @@ export class RecordDecoder {
     this.#isExternal = isExternal;
   }
 
-  /** A key that can never be decoded stays as it is, because a plain key may look like one with a schema. */
-  async toJson(message: PortableMessage): Promise<PortableMessage> {
-    const { body, key, attributes, properties } = message;
-    const content = { body: bufferOf(body ?? NO_BODY), key, attributes: attributeTags(attributes) };
-    const value = body === null ? undefined : await this.#decode('value', content, ROUTED_BYTES_MAX.value);
-    const json = wholeJsonOf(value);
-    if (value !== undefined && json === undefined)
-      throw new BrokerError('invalid-argument', 'problem' in value ? value.problem : (value.cutReason ?? ''));
-    const keyJson = key && wholeJsonOf(await this.#decode('key', content, ROUTED_BYTES_MAX.key));
-    if (json === undefined && keyJson === undefined) return message;
-    const removed: readonly (string | undefined)[] = [
-      json && SCHEMA_HEADERS.value,
-      keyJson && SCHEMA_HEADERS.key,
-    ];
-    const hasHeader = attributes.some(({ name }) => removed.includes(name));
-    const hasType = json !== undefined && properties['content-type'] !== undefined;
-    const others = attributes.filter(({ name }) => !removed.includes(name));
-    return {
-      ...message,
-      body: json ?? body,
-      key: keyJson === undefined ? key : Buffer.from(formatKey(keyJson)),
-      // The list of exact headers is often there only because of the binary id.
-      attributes: hasHeader ? others.filter(({ name }) => name !== HEADERS_TAG) : attributes,
-      properties: hasType ? { ...properties, 'content-type': 'application/json' } : properties,
-      own: hasHeader || hasType ? undefined : message.own,
-    };
-  }
-
-  #decode(part: Part, content: EncodedBody, bytesMax: number): DecoderResult | Promise<DecoderResult> {
+  decode(part: Part, content: EncodedBody, bytesMax: number): DecoderResult | Promise<DecoderResult> {
     const frame = readFrame(part, content);
     if (frame === undefined) return undefined;
     // Such a key counts as having a schema only beside a value whose schema is missing too.
@@ -94,7 +59,12 @@ export class RecordDecoder {
     if (failure === 'missing' && isPrefix && (Number(id) > LIKELY_ID_MAX || payload.length === 0))
       return undefined;
     if (looksLikeJson(payload)) return isPrefix ? { encoding: JSON_ENCODING, body: payload } : undefined;
-    if (failure === 'invalid' || this.#isExternal) return { problem, schemaFailure: 'invalid' };
+    if (failure === 'invalid') return { problem, schemaFailure: failure };
+    if (this.#isExternal)
+      return {
+        problem: `${problem} The broker may also lack the right to read it.`,
+        schemaFailure: 'invalid',
+      };
     const hint = 'If you use another registry, set CONNECTORS_KAFKA_EXTERNAL_SCHEMA_REGISTRY_URL.';
     return { problem: `${problem} ${hint}`, schemaFailure: failure };
   }
@@ -109,12 +79,4 @@ function decodeWith(codec: Codec, part: Part, frame: Frame, bytesMax: number): D
       schemaFailure: 'invalid',
     };
   }
-}
-
-/** Undefined unless all was decoded. Throws `unavailable` if a later attempt may succeed. */
-function wholeJsonOf(result: DecoderResult): Buffer | undefined {
-  if (result === undefined) return undefined;
-  if (!('problem' in result)) return result.cutReason === undefined ? result.body : undefined;
-  if (result.schemaFailure === 'unavailable') throw new BrokerError('unavailable', result.problem);
-  return undefined;
 }

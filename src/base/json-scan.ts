@@ -1,4 +1,5 @@
-import type { Steps } from '../../base/slices.js';
+import { JsonPruner } from './json-pruner.js';
+import type { Steps } from './slices.js';
 
 /** The bytes of one JSON value. */
 export interface JsonSpan {
@@ -43,19 +44,31 @@ export function* findJsonValue(bytes: Buffer, path: readonly string[]): Steps<Js
   return scanner.result;
 }
 
+/** The JSON without the members, at any level, whose names are not wanted. Undefined as for `findJsonValue`. */
+export function* pruneJson(bytes: Buffer, isWanted: (name: string) => boolean): Steps<Buffer | undefined> {
+  const pruner = new JsonPruner(bytes, isWanted);
+  const scanner = new Scanner(bytes, [], pruner);
+  while (scanner.step()) yield;
+  return scanner.result && pruner.finish();
+}
+
 class Scanner {
+  readonly #pruner: JsonPruner | undefined;
   readonly #bytes: Buffer;
   readonly #path: readonly string[];
   readonly #open: Container[] = [];
   #expected: Expected = 'value';
-  #at = 0;
+  #at: number;
   /** The position of the opening quote while the scanner is inside a string, and otherwise -1. */
   #stringStart = -1;
   /** Whether the path leads to the value that comes next, or through it. */
   #isOnPath = true;
   #found: JsonSpan | undefined;
 
-  constructor(bytes: Buffer, path: readonly string[]) {
+  constructor(bytes: Buffer, path: readonly string[], pruner?: JsonPruner) {
+    this.#pruner = pruner;
+    // A byte order mark is ignored, as RFC 8259 allows.
+    this.#at = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0;
     this.#bytes = bytes;
     this.#path = path;
   }
@@ -146,6 +159,7 @@ class Scanner {
       return;
     }
     this.#expected = 'colon';
+    this.#pruner?.name(start, this.#at, this.#open.length);
     const name = this.#open.at(-1)?.isOnPath === true ? this.#path[this.#open.length - 1] : undefined;
     this.#isOnPath = name !== undefined && isJsonString(this.#bytes.subarray(start, this.#at), name);
     // A later member replaces an earlier one of the same name, with all that was found inside it.
@@ -153,6 +167,7 @@ class Scanner {
   }
 
   #endValue(start: number, items: number): void {
+    this.#pruner?.valueEnd(this.#at, this.#open.length);
     if (this.#isOnPath && this.#open.length === this.#path.length)
       this.#found = { start, end: this.#at, items };
     const parent = this.#open.at(-1);
