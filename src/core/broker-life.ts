@@ -324,6 +324,7 @@ export class BrokerLife {
     for (const log of this.logs.byId.values()) log.lastStoredAt = Math.min(log.lastStoredAt, now);
     for (const queue of this.#groupedQueues()) {
       queue.lastReceiveAt = Math.min(queue.lastReceiveAt, now);
+      queue.lastWaitEndedAt = Math.min(queue.lastWaitEndedAt, now);
       queue.receivers?.rewind(ms);
       for (const lock of queue.locks?.held ?? []) lock.endsAt -= ms;
     }

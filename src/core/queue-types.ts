@@ -187,8 +187,8 @@ export interface SendOptions {
 
 /**
  * A transfer rejects with `lease-lost`, and stores nothing, if one of its acks is invalid or one of its positions has moved. So it is safe
- * to repeat one whose outcome is unknown. It has either acks or positions, all in one partition. Its sender checks the rules of batch logs and,
- * with `allOrNothing`, the room in other partitions' queues, which then cannot refuse a message.
+ * to repeat one whose outcome is unknown. It has either acks or positions, all in one partition. It also rejects, with `no-room`, if a queue
+ * would refuse a message or drop one for it. Its sender checks the rules of batch logs, and the room in other partitions' queues (`roomIn`).
  */
 export interface Transfer {
   readonly positions: readonly PositionMove[];
@@ -424,8 +424,19 @@ export interface QueueStats {
   readonly parked?: number | undefined;
   /** How many of `delayed` are dead letters that wait for their target. Absent: none. */
   readonly heldDeadLetters?: number | undefined;
+  /**
+   * What counts against its length limits for a sender that must cause no drop. A queue that drops its oldest messages counts every state,
+   * because each message may become ready. Absent without a limit, and for a queue on a node of an earlier version.
+   */
+  readonly load?: QueueLoad | undefined;
   /** Present when it was asked for. Absent for a queue on a node of version 0.1.0. */
   readonly activity?: QueueActivity | undefined;
+}
+
+export interface QueueLoad {
+  readonly messages: number;
+  /** Of their bodies. */
+  readonly bytes: number;
 }
 
 /** The part of a queue's stats that takes more than reading counters. */
@@ -434,6 +445,8 @@ export interface QueueActivity {
   readonly oldestEnqueuedAt: number;
   /** Unix ms when the last receive began; 0 = none since the start. */
   readonly lastReceiveAt: number;
+  /** The same, or when a wait or a consumer last ended. Absent for a queue on a node of an earlier version. */
+  readonly lastUsedAt?: number;
   /** The first 100 consumers and waiting receives. */
   readonly receivers: readonly QueueReceiver[];
 }

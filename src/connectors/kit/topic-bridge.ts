@@ -53,4 +53,6 @@ export interface TopicBridge {
   loadReader?: () => Promise<InboxReader>;
   /** Undefined while the connector with the topics starts and stops. The inbox then gets every message. */
   hasSubscribers?: ((topic: string) => boolean) | undefined;
+  /** The queues of the subscribers that a message from the inbox would reach. */
+  queuesOf?: (topic: string) => readonly ChannelName[];
 }

@@ -184,6 +184,7 @@ export class Appends {
       operation.copies.report = new AppendReport(this.#core, parted?.here ?? events, from !== undefined);
     operation.parted = parted;
     operation.refusable = manner.refusable;
+    operation.isTransfer = manner.isChecked === true;
     return operation;
   }
 
@@ -365,6 +366,7 @@ export class AppendOperation implements PendingOperation {
   /** Set when some of its events are for other partitions. */
   parted: PartedEvents | undefined;
   refusable = true;
+  isTransfer = false;
   readonly from: Sender | undefined;
   readonly #appends: Appends;
 

@@ -1,4 +1,4 @@
-import type { ChannelName } from '../channel-name.js';
+import { isTapName, type ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
@@ -11,6 +11,8 @@ import type { QueueService } from '../queue/queue-service.js';
 import type { AppendReport } from './append-reports.js';
 import type { Run } from './appends.js';
 import type { FanOutTarget } from '../log-types.js';
+import { isLimited } from '../queue/state/bounds.js';
+import { Rooms } from '../queue/state/room.js';
 
 /** The fan-out copies of one append, as parallel arrays of slots and their queues. */
 export interface Copies {
@@ -18,6 +20,14 @@ export interface Copies {
   readonly queues: Queue[];
   /** Set only while events are observed. */
   report: AppendReport | undefined;
+  /** Set once a copy has reached a queue with a length limit. */
+  limited?: { readonly rooms: Rooms; readonly refused: { queue: Queue; event: OutgoingMessage }[] };
+}
+
+interface Append {
+  readonly copies: Copies;
+  readonly refusable: boolean;
+  readonly isTransfer: boolean;
 }
 
 type Route = NonNullable<FanOutTarget['route']>;
@@ -42,14 +52,14 @@ export class FanOut {
   }
 
   /** Writes the copies of a run, one target at a time. Throws if a copy's channel is rejected. */
-  write(run: Run, events: readonly OutgoingMessage[], append: { copies: Copies; refusable: boolean }): void {
+  write(run: Run, events: readonly OutgoingMessage[], append: Append): void {
     const { copies } = append;
     const { outboxPort } = this.#queues.channels;
     this.#views = [];
     for (const target of run.log.targets) {
       const address = outboxPort?.forCopies(target.queue, append.refusable);
       if (outboxPort !== undefined && address !== undefined) {
-        this.#outboxPort(run, { outboxPort, address, target }, { events, copies });
+        this.#outboxPort(run, { outboxPort, address, target }, { events, append });
         continue;
       }
       const base = this.#queues.channels.find(target.queue);
@@ -59,23 +69,40 @@ export class FanOut {
           ? this.#queues.admission.refusalFor(base.groupedQueue)
           : undefined;
       if (memoryRefusal !== undefined) throw new BrokerError('unavailable', memoryRefusal);
+      const hasLimit =
+        append.refusable &&
+        base !== undefined &&
+        isLimited(base.groupedQueue.settings) &&
+        !isTapName(base.name);
       for (let s = run.first; s < run.end; s++) {
+        const index = run.at + s - run.first;
         const queue =
           base === undefined || target.route === undefined ? base : this.#routed(target.route, run, s);
-        if (queue !== undefined) this.#copy(queue, run, { sequence: s, events, copies });
-        else copies.report?.routed.push({ index: run.at + s - run.first, target, base });
+        if (queue === undefined) copies.report?.routed.push({ index, target, base });
+        else if (!hasLimit || this.#admits(queue, events[index] as OutgoingMessage, append))
+          this.#copy(queue, run, { sequence: s, events, copies });
       }
       this.#close();
     }
     this.#views = [];
   }
 
+  /** A topic goes on without a subscriber's full queue. A transfer throws instead. */
+  #admits(queue: Queue, event: OutgoingMessage, { copies, isTransfer }: Append): boolean {
+    const { rooms, refused } = (copies.limited ??= { rooms: new Rooms(this.#core.queues), refused: [] });
+    if (rooms.admits(queue.groupedQueue, event.body.length, isTransfer)) return true;
+    refused.push({ queue: queue.groupedQueue.base, event });
+    return false;
+  }
+
   /** Writes the copies for a queue in another partition, as outbox messages that refer to their events. */
   #outboxPort(
     run: Run,
     { outboxPort, address, target }: { outboxPort: OutboxPort; address: Address; target: FanOutTarget },
-    { events, copies }: { events: readonly OutgoingMessage[]; copies: Copies },
+    { events, append }: { events: readonly OutgoingMessage[]; append: Append },
   ): void {
+    const { copies } = append;
+    const refusable = (append.refusable && !append.isTransfer) || undefined;
     const { index } = run.log;
     const { route } = target;
     const provenance = copies.report && { source: this.#core.events.placeOf(run.log, 'log')?.resource };
@@ -88,7 +115,7 @@ export class FanOut {
       const { priority, body } = events[run.at + s - run.first] as OutgoingMessage;
       const enqueued = outboxPort.enter(
         outboxPort.within(address, channel),
-        { priority, provenance },
+        { priority, provenance, refusable },
         index.storedAt(s),
       );
       const stored = { length: index.length(s), bodyBytes: body.length };
@@ -199,8 +226,14 @@ export class FanOut {
   }
 
   /** Enqueues the copies once they are durable. */
-  land({ slots, queues }: Copies): void {
+  land({ slots, queues, limited }: Copies): void {
     this.#queues.land(slots, queues);
+    if (limited === undefined) return;
+    for (const { queue, event } of limited.refused)
+      this.#queues.deadLetters.refuse(queue, {
+        ...event,
+        provenance: { source: event.channel, parentId: event.id },
+      });
   }
 
   /** Discards the copies after their write failed. */

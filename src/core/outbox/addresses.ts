@@ -21,6 +21,7 @@ import type { QueueSettings, SendOutcome } from '../queue-types.js';
 import { sealed } from './outbox-messages.js';
 import type { Outboxes } from './outboxes.js';
 import { RemoteMessage } from './remote-message.js';
+import { dropsHead } from '../queue/state/bounds.js';
 
 /**
  * Uses the catalog to choose the outbox for each message. Messages for a channel that is placed on this
@@ -110,6 +111,9 @@ export class Addresses implements OutboxPort {
       name = message.channel;
       if (place instanceof BrokerError) outcomes[i] = { ok: false, error: place };
       else if (place !== undefined) {
+        // The room that the sender saw does not reflect the messages that are still on their way.
+        if (hasRoom && dropsHead(place.settings) && this.#outboxes.isOverdue(place.address.outbox))
+          throw new BrokerError('unavailable', "Earlier messages have yet to reach the target's partition");
         const remote = new RemoteMessage(this, place, message, hasRoom);
         if (remote.mayBeRefused) refusable?.push(remote);
         outcomes[i] = remote;

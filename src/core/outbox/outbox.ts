@@ -43,17 +43,25 @@ export class Outbox {
   #busy = false;
   #stopped = false;
   #pauseMs = 0;
+  /** The last number at the start, or when a delivery last failed. */
+  #overdueUpTo: number;
 
   constructor(core: CoreContext, parts: Parts) {
     this.#core = core;
     this.#parts = parts;
     this.queue = parts.queue;
+    this.#overdueUpTo = this.lastNumber;
     this.#bodies = new Bodies(core);
     this.#effects = new Effects(core.pipeline);
   }
 
   get lastNumber(): number {
     return this.queue.groupedQueue.nextSequence - 1;
+  }
+
+  /** Whether it holds messages that their senders may believe to have arrived. */
+  get isOverdue(): boolean {
+    return this.queue.ready > 0 && !this.isPast(this.#overdueUpTo);
   }
 
   /** Whether no message up to this number is still waiting or being enqueued. */
@@ -90,6 +98,7 @@ export class Outbox {
   #pause(caught: unknown): void {
     if (this.#stopped) return;
     const { timeouts, clock, scheduler, log } = this.#core;
+    this.#overdueUpTo = this.lastNumber;
     const before = this.#pauseMs;
     this.#pauseMs = Math.min(Math.max(before * 2, FIRST_PAUSE_MS), LONGEST_PAUSE_MS);
     // Warn once, and not for the brief failures while a partition moves or creates a queue.

@@ -90,6 +90,10 @@ export class Outboxes {
     return (this.#byQueue.get(queue) as Outbox).senders;
   }
 
+  isOverdue(queue: Queue): boolean {
+    return this.#byQueue.get(queue)?.isOverdue === true;
+  }
+
   doubt(queue: Queue): void {
     const outbox = this.#byQueue.get(queue);
     if (outbox !== undefined) outbox.doubtful = true;

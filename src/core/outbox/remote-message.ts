@@ -2,7 +2,7 @@ import type { ChannelName } from '../channel-name.js';
 import type { OutgoingMessage } from '../message.js';
 import { mintedId } from '../message-codec.js';
 import type { EnqueueRecord } from '../records/records.js';
-import { endOfLife } from '../queue/state/bounds.js';
+import { endOfLife, isLimited } from '../queue/state/bounds.js';
 import type { Address, OutboxPort, OutboxAcceptance } from '../queue/enqueue/outbox-port.js';
 import { Acceptance } from '../queue/enqueue/send-operation.js';
 import type { QueueSettings } from '../queue-types.js';
@@ -42,8 +42,7 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
 
   /** Whether its queue has a limit that it enforces by refusing messages. */
   get mayBeRefused(): boolean {
-    const { overflow, maxLength, maxLengthBytes } = this.#settings;
-    return overflow !== 'drop-head' && (maxLength !== 0 || maxLengthBytes !== 0);
+    return this.#refusable === true && this.#settings.overflow !== 'drop-head' && isLimited(this.#settings);
   }
 
   enter(now: number): EnqueueRecord {

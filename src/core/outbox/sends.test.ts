@@ -168,6 +168,23 @@ describe('a send with messages for another partition', () => {
 });
 
 describe('an unreachable partition', () => {
+  it('gets no further transfer for a queue that drops its oldest messages', async () => {
+    const p = await Partitions.open();
+    await p.queue('far', 2, { maxLength: 1 });
+    const transfer = (body: string) =>
+      p.at(1).send([message('far', body)], { transfer: { positions: [], reports: [] } });
+    p.link = CUT;
+    const sent = transfer('a');
+    await p.pass();
+    await p.pass(DELIVERY_WAIT_MS + 100);
+    expect(await sent).toMatchObject([{ ok: true }]);
+    await expect(transfer('b')).rejects.toMatchObject({ kind: 'unavailable' });
+    p.link = WORKING;
+    await p.pass(1000);
+    expect(await p.bodies('far')).toEqual(['a']);
+    expect(await transfer('b')).toMatchObject([{ ok: true }]);
+  });
+
   it('delays only the senders that have outbox messages for it, and for a limited time', async () => {
     const p = await Partitions.open();
     await Promise.all([p.queue('near', 1), p.queue('home', 0), p.queue('far', 2)]);

@@ -55,6 +55,8 @@ import type {
   SettleResult,
 } from '../queue-types.js';
 import { reportRemoval } from './reports/drops.js';
+import { isLimited } from './state/bounds.js';
+import { losslessLoad } from './state/room.js';
 
 /** Up to this many members, scanning them is faster than defining a lazy getter. */
 const EAGER_MEMBERS_MAX = 32;
@@ -381,6 +383,7 @@ export class QueueService {
       deadLettered: groupedQueue.deadLettered,
       parked: (one ? queue.parked : groupedQueue.parked) || undefined,
       heldDeadLetters: this.#core.queues.heldDeadLetters.of(groupedQueue)?.bySlot.size,
+      load: isLimited(groupedQueue.settings) ? losslessLoad(this.#core.queues, groupedQueue) : undefined,
       activity: withActivity ? activityOf(groupedQueue, this.#core.queues.table) : undefined,
     };
     // `firstSequence` scans every member, so with many members it is computed on access.

@@ -15,6 +15,7 @@ import { DEFAULT_QUEUE_SETTINGS } from '../queue-types.js';
 import { versionConflict } from './conflicts.js';
 import type { RegistryStore } from './registry-store.js';
 import type { Change } from './types.js';
+import { isEmpty } from '../queue-state.js';
 
 /** Largest registry value, as JSON. */
 export const REGISTRY_VALUE_BYTES_MAX = 1024 * 1024;
@@ -99,9 +100,7 @@ export class ChangeSteps {
   /** Later sends are journaled after the deletion and fail with `not-found`, so they need no check. */
   #checkEmpty(name: ChannelName): void {
     const groupedQueue = this.#parts.queues.channels.find(name)?.groupedQueue;
-    if (groupedQueue === undefined) return;
-    for (const { ready, arriving } of groupedQueue.members)
-      if (ready + arriving > 0) throw new BrokerError('precondition', `Queue '${name}' is not empty`);
+    if (!isEmpty(groupedQueue)) throw new BrokerError('precondition', `Queue '${name}' is not empty`);
   }
 
   #checkNew(name: ChannelName, ifMissing: boolean, found: unknown): void {

@@ -34,7 +34,7 @@ export type Change =
   | { readonly do: 'update-queue'; readonly channel: ChannelName; readonly settings: Partial<QueueSettings> }
   /**
    * Deletes the queue with its groups and messages, if it exists. `ifEmpty` fails with `precondition` while
-   * messages are ready or pending, and always outside the controller partition: use `at: ON_CONTROLLER`.
+   * it has a message in any state, and always outside the controller partition: use `at: ON_CONTROLLER`.
    */
   | { readonly do: 'delete-queue'; readonly channel: ChannelName; readonly ifEmpty?: boolean }
   | {

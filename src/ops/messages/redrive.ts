@@ -11,7 +11,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { Json } from '../api/responses/json.js';
 import type { Queue, QueueReader, ReadMessage } from './queue-reader.js';
 import { refText } from './refs.js';
-import { noRoomText, Room } from '../../connectors/kit/delivery/room.js';
+import { noRoomText, roomForMove, type TakeRoom } from '../../connectors/kit/delivery/room.js';
 
 export type TakeResult = Json<'SelectionResults'>['results'][number] & {
   readonly to?: ChannelName | undefined;
@@ -72,17 +72,16 @@ async function withinRoom(
   messages: readonly ReadMessage[],
   plans: readonly Plan[],
 ): Promise<readonly Plan[]> {
-  const rooms = new Map<ChannelName, Room>();
+  const rooms = new Map<ChannelName, TakeRoom>();
   for (const to of new Set(plans.flatMap(({ result }) => result.to ?? []))) {
     const { broker, channel } = reader.queueNamed(to);
     if (channel === reader.queue.channel) continue;
-    await broker.refresh([channel]);
-    rooms.set(to, new Room(broker, channel));
+    rooms.set(to, await roomForMove(broker, channel));
   }
   return plans.map((plan, i) => {
     const { ref, messageId, to } = plan.result;
     const body = plan.order?.replacement?.body ?? messages[i]?.browsed.message.body;
-    if (to === undefined || body === undefined || rooms.get(to)?.take(body) !== false) return plan;
+    if (to === undefined || body === undefined || rooms.get(to)?.(body) !== false) return plan;
     return { result: { ref, messageId, status: 'failed', error: noRoomText(to) } };
   });
 }

@@ -1,55 +1,148 @@
-import { Room } from '../../connectors/kit/delivery/room.js';
+import type { ReachedQueue } from '../../connectors/kit/portable/writer.js';
+import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
+import { contentOf, hasLengthLimit, roomIn } from '../../core/queue-state.js';
+import type { Room } from '../../core/queue/state/room.js';
+
+interface Amount {
+  messages: number;
+  bytes: number;
+}
+
+/** The running totals of all batches that are under way to one queue. */
+interface Traffic {
+  batches: number;
+  readonly planned: Amount;
+  readonly finished: Amount;
+}
+
+/** One batch's part in the traffic of a queue. */
+interface Claim {
+  readonly traffic: Traffic;
+  readonly own: Amount;
+  /** The part of `traffic.planned` that `room` already reflects. */
+  readonly measured: Amount;
+  room: Room | undefined;
+}
+
+/** Shared by all routes, because a queue on another partition cannot refuse the second of two batches that saw the same room. */
+const trafficByBroker = new WeakMap<Broker, Map<ChannelName, Traffic>>();
 
 /**
- * The room for one batch in a target queue, or in the queues behind a target. One of those that drops its oldest messages holds nothing
- * back, because it would stop the messages of all the others.
+ * Ends a batch where the core's room in a queue ends. The core would refuse a longer one, but only after its messages had been counted and
+ * traced as published.
  */
 export class Admission {
   readonly #broker: Broker;
-  readonly #isQueue: boolean;
+  readonly #traffic: Map<ChannelName, Traffic>;
   /** The name of a queue behind the target is left out, because the route's owner may not be allowed to see it. */
   readonly #place: string;
-  /** Undefined for a queue without a limit. */
-  readonly #limits = new Map<ChannelName, { readonly room: Room; readonly bytesMax: number } | undefined>();
+  /** By the queue's real name. */
+  readonly #claims = new Map<ChannelName, Claim>();
+  /** By the name that the writer gave. Undefined for a queue without a limit. */
+  readonly #known = new Map<ChannelName, Claim | undefined>();
+  /** What a message reaches if its writer names no queues. */
+  readonly ownQueues: readonly ReachedQueue[];
 
-  constructor(broker: Broker, target: ChannelName, isQueue: boolean) {
+  constructor(broker: Broker, target: Resource) {
+    const channel = broker.resolve(target.channel);
     this.#broker = broker;
-    this.#isQueue = isQueue;
-    this.#place = isQueue ? `'${target}'` : `'${target}' leads to a queue that`;
+    this.#traffic = trafficByBroker.get(broker) ?? new Map<ChannelName, Traffic>();
+    trafficByBroker.set(broker, this.#traffic);
+    this.#place = target.role === 'queue' ? `'${channel}'` : `'${channel}' leads to a queue that`;
+    this.ownQueues = target.role === 'queue' ? [{ channel }] : [];
   }
 
-  knows(queues: readonly ChannelName[]): boolean {
-    return queues.every((queue) => this.#limits.has(queue));
+  knows(queues: readonly ReachedQueue[]): boolean {
+    return queues.every(({ channel }) => this.#known.has(channel));
   }
 
-  async measure(queues: readonly ChannelName[]): Promise<void> {
+  async measure(queues: readonly ReachedQueue[]): Promise<void> {
     const broker = this.#broker;
-    for (const queue of queues.filter((one) => !this.#limits.has(one))) {
-      this.#limits.set(queue, undefined);
-      const settings = broker.queueStats(queue)?.settings;
-      if (settings === undefined || (settings.maxLength === 0 && settings.maxLengthBytes === 0)) continue;
-      if (!this.#isQueue && settings.overflow === 'drop-head') continue;
-      await broker.refresh([queue]);
-      const room = new Room(broker, queue, { alsoIfRejecting: true });
-      this.#limits.set(queue, { room, bytesMax: settings.maxLengthBytes });
+    const added: { real: ChannelName; claim: Claim; via: ChannelName | undefined }[] = [];
+    for (const { channel, via } of queues) {
+      if (this.#known.has(channel)) continue;
+      const real = broker.baseOf(channel);
+      if (!this.#claims.has(real) && hasLengthLimit(broker, real))
+        added.push({ real, claim: this.#claim(real), via });
+      this.#known.set(channel, this.#claims.get(real));
+    }
+    if (added.length === 0) return;
+    await broker.refresh(added.map(({ real }) => real));
+    for (const { real, claim, via } of added) {
+      claim.room = roomIn(broker, real);
+      const before = via && broker.queueStats(via);
+      if (before === undefined) continue;
+      const { bytes, messages } = contentOf(before);
+      add(claim.measured, -bytes, -messages);
     }
   }
 
   /** Takes room in queues that were measured. Throws `limit` if the message must wait, and `invalid-argument` if it can never fit. */
-  take(queues: readonly ChannelName[], body: Uint8Array): void {
-    for (const queue of queues) {
-      const bytesMax = this.#limits.get(queue)?.bytesMax ?? 0;
-      if (bytesMax > 0 && bytesMax < body.length)
-        throw new BrokerError(
+  take(queues: readonly ReachedQueue[], body: Uint8Array): void {
+    let fits = true;
+    for (const { channel, bytes = body.length } of queues) {
+      const claim = this.#known.get(channel);
+      if (claim?.room === undefined) continue;
+      const { planned } = claim.traffic;
+      add(planned, bytes, 1);
+      add(claim.own, bytes, 1);
+      fits &&= claim.room.fits(
+        planned.bytes - claim.measured.bytes,
+        planned.messages - claim.measured.messages,
+      );
+    }
+    if (!fits) throw this.#refuse(queues, body);
+  }
+
+  /** Call it once, when the batch has been stored or has failed. */
+  release(): void {
+    for (const [queue, { traffic, own }] of this.#claims) {
+      add(traffic.finished, own.bytes, own.messages);
+      if (--traffic.batches === 0) this.#traffic.delete(queue);
+    }
+  }
+
+  #claim(queue: ChannelName): Claim {
+    const traffic = this.#traffic.get(queue) ?? { batches: 0, planned: nothing(), finished: nothing() };
+    const claim = { traffic, own: nothing(), measured: { ...traffic.finished }, room: undefined };
+    traffic.batches++;
+    this.#traffic.set(queue, traffic);
+    this.#claims.set(queue, claim);
+    return claim;
+  }
+
+  /** Gives back the room of a message that did not fit. Through aliases, one queue can get several of its copies. */
+  #refuse(queues: readonly ReachedQueue[], body: Uint8Array): BrokerError {
+    const needs = new Map<Claim, Amount>();
+    for (const { channel, bytes = body.length } of queues) {
+      const claim = this.#known.get(channel);
+      if (claim?.room === undefined) continue;
+      add(claim.traffic.planned, -bytes, -1);
+      add(claim.own, -bytes, -1);
+      const need = needs.get(claim) ?? nothing();
+      add(need, bytes, 1);
+      needs.set(claim, need);
+    }
+    for (const [{ room }, { bytes, messages }] of needs) {
+      const limit = room?.limitBelow(bytes, messages);
+      if (limit !== undefined)
+        return new BrokerError(
           'invalid-argument',
-          `The message has ${body.length} bytes, and ${this.#place} holds at most ${bytesMax} bytes.`,
+          `The message has ${bytes} bytes, and ${this.#place} holds at most ${limit}.`,
         );
     }
-    for (const queue of queues)
-      if (this.#limits.get(queue)?.room.take(body) === false)
-        throw new BrokerError('limit', `Its target ${this.#place} is full.`);
+    return new BrokerError('limit', `Its target ${this.#place} is full.`, { errorCode: 'no-room' });
   }
+}
+
+function nothing(): Amount {
+  return { messages: 0, bytes: 0 };
+}
+
+function add(amount: Amount, bytes: number, messages: number): void {
+  amount.bytes += bytes;
+  amount.messages += messages;
 }

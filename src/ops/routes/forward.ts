@@ -1,4 +1,5 @@
 import { BrokerError } from '../../core/errors.js';
+import { Admission } from './admission.js';
 import type { Result, RouteBatch } from './ends.js';
 import { Entry } from './entry.js';
 import type { OpenTarget } from './local-target.js';
@@ -29,9 +30,21 @@ export class Forwarder {
     this.#counts = counts;
   }
 
-  /** Finishes the messages in order. Rejects at the first one that must be tried again. */
+  /** Finishes the messages in order. Stops where the target is full, and rejects at any other message that must be tried again. */
   async forward(batch: RouteBatch, target: OpenTarget): Promise<void> {
-    const { steps, obstacle } = await this.#plan(batch, target);
+    const admission = new Admission(this.#parts.broker, target.resource);
+    try {
+      const { steps, obstacle } = await this.#plan(batch, target, admission);
+      // A route that only keeps pace with its target's consumer must not pause longer and longer.
+      const keepsPace = steps.length > 0 && obstacle?.errorCode === 'no-room';
+      await this.#store(steps, batch, target);
+      if (obstacle !== undefined && !keepsPace) throw obstacle;
+    } finally {
+      admission.release();
+    }
+  }
+
+  async #store(steps: Step[], batch: RouteBatch, target: OpenTarget): Promise<void> {
     while (steps.length > 0) {
       const first = steps[0] as Step;
       const entry = new Entry();
@@ -46,23 +59,25 @@ export class Forwarder {
         await entry.confirm(outcomes);
       } catch (caught) {
         const error = BrokerError.from(caught);
+        if (error.errorCode === 'no-room') this.#suspects = Math.max(this.#suspects, entry.steps.length);
         if (!isPermanent(error) || entry.hasDeadLetters || steps[0] !== first) throw error;
         this.#suspects = entry.steps.length;
         if (entry.steps.length > 1) throw error;
         steps[0] = this.#planner.deadLetter(first.taken, error.message);
       }
     }
-    if (obstacle !== undefined) throw obstacle;
   }
 
   /** The planner never sees a forbidden message, so it cannot become a dead letter either. */
-  async #plan(batch: RouteBatch, target: OpenTarget): ReturnType<Planner['plan']> {
+  async #plan(batch: RouteBatch, target: OpenTarget, admission: Admission): ReturnType<Planner['plan']> {
     const { messages } = batch;
     const forbidden = batch.forbidden?.();
-    if (forbidden === undefined || forbidden.size === 0) return this.#planner.plan(messages, target);
+    if (forbidden === undefined || forbidden.size === 0)
+      return this.#planner.plan(messages, target, admission);
     const plan = await this.#planner.plan(
       messages.filter((one) => !forbidden.has(one)),
       target,
+      admission,
     );
     const steps: Step[] = [];
     for (const taken of messages) {

@@ -8,7 +8,7 @@ import type { Prepared } from '../../connectors/kit/portable/writer.js';
 import { cannotPublish } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import { BrokerError } from '../../core/errors.js';
-import { Admission } from './admission.js';
+import type { Admission } from './admission.js';
 import type { Result, Taken } from './ends.js';
 import { compileFilter, type CompiledFilter } from './filter.js';
 import { fit } from './fit.js';
@@ -57,12 +57,10 @@ export class Planner {
   async plan(
     messages: readonly Taken[],
     target: OpenTarget,
+    admission: Admission,
   ): Promise<{ readonly steps: Step[]; readonly obstacle?: BrokerError }> {
-    const { broker, manager } = this.#parts;
+    const { manager } = this.#parts;
     const { resource } = target;
-    const channel = broker.resolve(resource.channel);
-    const admission = new Admission(broker, channel, resource.role === 'queue');
-    const own = resource.role === 'queue' ? [channel] : [];
     const steps: Step[] = [];
     let growthBytes = 0;
     for (const taken of messages) {
@@ -75,7 +73,7 @@ export class Planner {
             : this.#moveIfWanted(taken, target);
         const step = planned instanceof Promise ? await planned : planned;
         if (step.result.event === 'moved') {
-          const queues = step.prepared?.queues ?? own;
+          const queues = step.prepared?.queues ?? admission.ownQueues;
           if (!admission.knows(queues)) await admission.measure(queues);
           admission.take(queues, step.body ?? taken.message.body ?? NO_BODY);
         }

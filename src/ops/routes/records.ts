@@ -3,8 +3,7 @@ import type { RouteDefinition } from './definition.js';
 
 /** The kind of a route in the admin API. */
 export const ROUTE = 'route';
-/** The registry kind of routes, whose keys are their names. */
-export const ROUTE_KIND = 'polymq.route';
+export { ROUTE_KIND } from '../../core/queue-state.js';
 /** The registry kind that remembers each tap until it has been closed. */
 export const TAP_KIND = 'polymq.route-tap';
 

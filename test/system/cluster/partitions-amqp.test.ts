@@ -2,6 +2,7 @@ import { connect, type ChannelModel, type ConfirmChannel, type Options } from 'a
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { channelName, type ChannelName } from '../../../src/core/channel-name.js';
 import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
+import { AdminApi } from '../../support/clients/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 
@@ -57,6 +58,23 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
       return channel;
     }
   }
+
+  it('drop nothing when several routes fill them at once', async () => {
+    const { broker } = nodes.leader;
+    const channel = await elsewhere('bounded');
+    await broker.change([{ do: 'update-queue', channel, settings: { maxLength: 3 } }]);
+    const sources = [await elsewhere('in-1', 'queue', 'same'), await elsewhere('in-2', 'queue', 'same')];
+    for (const from of sources) await new AdminApi(nodes.leader).create('route', { from, to: channel });
+    const messages = sources.flatMap((from) =>
+      Array.from({ length: 6 }, () => ({ channel: from, body: Buffer.from('m') })),
+    );
+    await broker.send(messages);
+    let count = 0;
+    const take = async (): Promise<number> =>
+      (count += (await broker.receive({ channel, max: 10, waitMs: 0, dispatchMode: { kind: 'auto' } }))
+        .length);
+    await expect.poll(take, SOON).toBe(messages.length);
+  });
 
   const fill = (channel: ChannelName, ...texts: readonly string[]): Promise<unknown> =>
     nodes.broker.send(texts.map((text) => ({ channel, body: Buffer.from(text) })));

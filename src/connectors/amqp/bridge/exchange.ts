@@ -1,6 +1,6 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import { Room } from '../../kit/delivery/room.js';
+import { roomIn } from '../../../core/queue-state.js';
 import { formatBytes, NO_BODY, type PortableMessage } from '../../kit/portable/message.js';
 import type {
   BridgedCopies,
@@ -18,6 +18,7 @@ import { EMPTY_TABLE } from '../wire/field-table.js';
 import { encodeProperties } from '../wire/properties.js';
 import { ReplyError } from '../wire/reply.js';
 import { propertiesOf, routingKeyOf, SHORT_STRING_BYTES_MAX, topicOf } from './messages.js';
+import type { ChannelName } from '../../../core/channel-name.js';
 
 const NO_COPIES: BridgedCopies = { messages: [], appends: [], isBlocked: false };
 /** What a content header frame has besides its property list. */
@@ -62,6 +63,10 @@ export class ExchangeEnd implements BridgedExchange, Outlet {
       this.#bridge.hasSubscribers?.(topicOf(routingKey)) ??
       this.#context.broker.queueStats(this.queue.channel) !== undefined
     );
+  }
+
+  queuesBehind(routingKey: string): readonly ChannelName[] {
+    return this.#bridge.queuesOf?.(topicOf(routingKey)) ?? [];
   }
 
   subscribersChanged(): void {
@@ -111,9 +116,8 @@ export class ExchangeEnd implements BridgedExchange, Outlet {
 
   #refuses({ channel, effective }: Queue, body: Uint8Array): boolean {
     if (!effective.has('x-overflow')) return false;
-    const { broker } = this.#context;
-    if (broker.queueStats(channel)?.settings.overflow === 'drop-head') return false;
-    return !new Room(broker, channel, { alsoIfRejecting: true }).take(body);
+    const room = roomIn(this.#context.broker, channel);
+    return room !== undefined && !room.dropsOldest && !room.fits(body.length);
   }
 
   /** As for a client, a virtual host exists from its first use. Returns the problem if there is one. */

@@ -9,6 +9,7 @@ import { isDelayed, type Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import { isEmpty } from '../../../core/queue-state.js';
 
 const QUEUE: Omit<Queue, 'channel'> = {
   name: DELAYS_SUFFIX.slice(1),
@@ -102,8 +103,9 @@ export class DelayQueues implements Delays {
   }
 
   #isNeeded(vhost: Vhost, channel: ChannelName): boolean {
-    const { ready = 0, delayed = 0, inFlight = 0 } = this.#context.broker.queueStats(channel) ?? {};
-    return ready + delayed + inFlight > 0 || [...vhost.exchanges.values()].some(isDelayed);
+    return (
+      !isEmpty(this.#context.broker.queueStats(channel)) || [...vhost.exchanges.values()].some(isDelayed)
+    );
   }
 
   async #begin(vhost: Vhost, channel: ChannelName): Promise<void> {

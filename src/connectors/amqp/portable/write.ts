@@ -1,6 +1,6 @@
 import type { OutgoingMessage } from '../../../core/message.js';
 import { formatBytes, NO_BODY, type PortableMessage } from '../../kit/portable/message.js';
-import type { PortableWriter, Prepared, WriterRequest } from '../../kit/portable/writer.js';
+import type { PortableWriter, Prepared, ReachedQueue, WriterRequest } from '../../kit/portable/writer.js';
 import { PublishEvents } from '../tracing/publish-events.js';
 import { PublishRouter } from '../publishing/router.js';
 import type { InProcessClient } from '../management/in-process-client.js';
@@ -15,6 +15,7 @@ import {
 import { readPublishProperties, type PublishProperties } from '../mapping/publish-properties.js';
 import { forStream, isAppended } from '../topology/stream-delays.js';
 import { holdsProperty, invalid, isShortString, writeProperties } from './properties.js';
+import type { Queue } from '../topology/types.js';
 
 interface Converted {
   readonly id: string;
@@ -61,6 +62,16 @@ function toQueue({ resource, senderId: clientId }: WriterRequest): (message: Con
   };
 }
 
+function reachedQueues(
+  { vhost: { outlet } }: InProcessClient,
+  queues: readonly Queue[],
+  routingKey: string,
+): readonly ReachedQueue[] {
+  if (outlet === undefined || !queues.includes(outlet.queue)) return queues;
+  const via = outlet.queue.channel;
+  return [...queues, ...outlet.queuesBehind(routingKey).map((channel) => ({ channel, via }))];
+}
+
 function toExchange(client: InProcessClient, request: WriterRequest): (message: Converted) => Prepared {
   const { resource, senderId: clientId } = request;
   const router = new PublishRouter(client);
@@ -77,7 +88,7 @@ function toExchange(client: InProcessClient, request: WriterRequest): (message: 
     const policy = queues === routed ? read.policy : { delayMs };
     return {
       id,
-      queues: queues.map(({ channel }) => channel),
+      queues: reachedQueues(client, queues, routingKey),
       publish() {
         const observed = client.events.isObserved ? events.observe(publish, read, routed) : undefined;
         const content = {

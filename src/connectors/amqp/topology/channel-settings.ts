@@ -78,7 +78,7 @@ export function deletionOf(
   // queue is removed.
   const isOwn = broker.resolve(channel) === channel;
   if (type !== 'stream') return isOwn ? [{ do: 'delete-queue', channel, ifEmpty }] : [];
-  const delayed: Change = { do: 'delete-queue', channel: delayQueueOf(channel) };
+  const delayed: Change = { do: 'delete-queue', channel: delayQueueOf(channel), ifEmpty: ifEmpty && isOwn };
   return isOwn ? [delayed, { do: 'delete-log', channel }] : [delayed];
 }
 

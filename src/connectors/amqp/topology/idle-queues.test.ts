@@ -31,7 +31,7 @@ describe('queues that expire', () => {
     const gone: string[] = [];
     const idle = new IdleQueues({
       clock,
-      inUse: (one) => one.consumers > 0,
+      lastUse: (one) => (one.consumers > 0 ? Infinity : 0),
       onIdle: (one) => gone.push(one.name),
     });
     const [short, long, used, consumed, never] = [
@@ -64,7 +64,7 @@ describe('queues that expire', () => {
   it('stay while expiry is suspended', () => {
     const clock = new ManualClock();
     const gone: string[] = [];
-    new IdleQueues({ clock, inUse: () => false, onIdle: (one) => gone.push(one.name) }).add(
+    new IdleQueues({ clock, lastUse: () => 0, onIdle: (one) => gone.push(one.name) }).add(
       queue('idle', 1000),
     );
     Object.assign(clock, { expirySuspendedAt: clock.now() });
@@ -78,7 +78,7 @@ describe('queues that expire', () => {
   it('restart their idle time when it is changed', () => {
     const clock = new ManualClock();
     const gone: string[] = [];
-    const idle = new IdleQueues({ clock, inUse: () => false, onIdle: (one) => gone.push(one.name) });
+    const idle = new IdleQueues({ clock, lastUse: () => 0, onIdle: (one) => gone.push(one.name) });
     const [shorter, free] = [queue('shorter', 5000), queue('free', 1000)];
     for (const one of [shorter, free]) idle.add(one);
     clock.advance(900);
@@ -98,7 +98,7 @@ describe('queues that expire', () => {
     const clock = new ManualClock();
     const idle = new IdleQueues({
       clock,
-      inUse: () => false,
+      lastUse: () => 0,
       onIdle: () => {
         throw new Error('a deleted queue expired');
       },

@@ -4,29 +4,33 @@ import { Scheduler, Timeouts } from '../../../base/scheduler.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { integerOf } from '../mapping/queue-arguments.js';
 import type { Queue } from './types.js';
+import { lastUsedAt } from '../../../core/queue-state.js';
 
 export interface IdleQueuesOptions {
   readonly clock: Clock;
   /**
-   * Whether the queue is in use over any protocol. Returns a promise, which never rejects, when
+   * When the queue was last used over any protocol; `Infinity` while it is in use. Returns a promise, which never rejects, when
    * another node must be asked.
    */
-  readonly inUse: (queue: Queue) => boolean | Promise<boolean>;
+  readonly lastUse: (queue: Queue) => number | Promise<number>;
   /** Called when the queue has been unused for its whole `x-expires`. */
   readonly onIdle: (queue: Queue) => void;
 }
 
 /**
- * Implements `IdleQueuesOptions.inUse` with the broker's stats. A queue whose leader is unreachable
+ * Implements `IdleQueuesOptions.lastUse`. A queue whose leader is unreachable
  * counts as in use.
  */
-export function isInUse(broker: Broker, queue: Queue): boolean | Promise<boolean> {
-  if (queue.consumers > 0) return true;
-  const byStats = (): boolean => {
-    const stats = broker.queueStats(queue.channel);
-    return queue.consumers + (stats?.consumers ?? 0) + (stats?.waiters ?? 0) > 0;
-  };
-  return broker.refresh([queue.channel])?.then(byStats, () => true) ?? byStats();
+export function lastUseOf(broker: Broker, queue: Queue): number | Promise<number> {
+  // The core does not have a consumer that is paused, or that reads a stream.
+  if (queue.consumers > 0) return Infinity;
+  const ask = (): number => (queue.consumers > 0 ? Infinity : lastUsedAt(broker, queue.channel, Infinity));
+  return (
+    broker
+      .refresh([queue.channel])
+      ?.then(ask)
+      .catch(() => Infinity) ?? ask()
+  );
 }
 
 /**
@@ -79,8 +83,8 @@ export class IdleQueues {
     const check = this.#timeouts.set(at, () => {
       this.#checks.delete(queue);
       if (!queue.alive) return;
-      const used = this.#options.inUse(queue);
-      if (typeof used === 'boolean') {
+      const used = this.#options.lastUse(queue);
+      if (typeof used === 'number') {
         this.#decide(queue, expiresMs, used);
         return;
       }
@@ -95,10 +99,10 @@ export class IdleQueues {
     this.#scheduler.poke();
   }
 
-  #decide(queue: Queue, expiresMs: number, used: boolean): void {
+  #decide(queue: Queue, expiresMs: number, usedAt: number): void {
     // A consumer that is present during a jump of the clock counts as present until the end of the
     // jump.
-    if (used) queue.usedAt = afterJump(this.#options.clock);
+    queue.usedAt = usedAt === Infinity ? afterJump(this.#options.clock) : Math.max(queue.usedAt, usedAt);
     const due = expiryCheckAt(this.#options.clock, queue.usedAt + expiresMs);
     if (due > this.#options.clock.now()) this.#scheduleCheck(queue, expiresMs, due);
     else this.#options.onIdle(queue);

@@ -8,7 +8,7 @@ import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { AMQP_LIMITS } from '../config.js';
 import { ReplyError } from '../wire/reply.js';
 import { creationOf, deletionOf, isDurable, deadLetterUpdateOf, updateOf } from './channel-settings.js';
-import { IdleQueues, isInUse } from './idle-queues.js';
+import { IdleQueues, lastUseOf } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
 import { followResources, followVhosts } from './followed-records.js';
 import { bindingNames, covers, exchangeLock, queueLock, removalNames } from './lock-names.js';
@@ -81,7 +81,7 @@ export class Topology {
     this.mapping = mapping;
     this.#idle = new IdleQueues({
       clock,
-      inUse: (queue) => isInUse(broker, queue),
+      lastUse: (queue) => lastUseOf(broker, queue),
       onIdle: (queue) => {
         const vhost = [...this.#vhosts.values()].find((one) => one.queues.get(queue.name) === queue);
         if (vhost !== undefined) supervise(this.deleteQueue(vhost, queue));

@@ -83,6 +83,8 @@ export interface Outlet {
   readonly queue: Queue;
   /** Whoever changes the answer must raise the version of the virtual host. */
   takes(exchange: Exchange, routingKey: string): boolean;
+  /** The queues to which `queue` passes such a message on. */
+  queuesBehind(routingKey: string): readonly ChannelName[];
 }
 
 export type PolicyValue = string | number | readonly string[];

@@ -1,9 +1,13 @@
 import { BrokerError } from '../../../core/errors.js';
 import { attributeTags, NO_BODY, type PortableMessage } from '../../kit/portable/message.js';
-import type { PortableWriter, WriterRequest } from '../../kit/portable/writer.js';
+import type { PortableWriter, ReachedQueue, WriterRequest } from '../../kit/portable/writer.js';
 import { EVENT_BYTES_MAX, newEvent, partsOfMessage } from '../events/routing/event.js';
 import type { AwsServices } from '../operation.js';
 import { servicesOfKey } from '../requests/in-process-call.js';
+import { hasLengthLimit } from '../../../core/queue-state.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { queueChannel } from '../names.js';
+import { destinationOf, type HandOver } from '../events/targets/target.js';
 
 /** `fields` may name the event's source and type. Throws `invalid-argument`. */
 export function eventOf(
@@ -17,6 +21,20 @@ export function eventOf(
   return newEvent(services, { ...parts, traceHeader: properties['trace-context'] });
 }
 
+/** Finds the queue of a target, if it has one with a length limit. */
+function queueFinder({ config, broker }: AwsServices): (handOver: HandOver) => readonly ReachedQueue[] {
+  const byArn = new Map<string, readonly ChannelName[]>();
+  return ({ target: { Arn }, payload }) => {
+    let channels = byArn.get(Arn);
+    if (channels === undefined) {
+      const { kind, key } = destinationOf(config, Arn);
+      channels = kind === 'queue' && hasLengthLimit(broker, queueChannel(key)) ? [queueChannel(key)] : [];
+      byArn.set(Arn, channels);
+    }
+    return channels.map((channel) => ({ channel, bytes: Buffer.byteLength(payload) }));
+  };
+}
+
 /** Wraps each message in an event. */
 export async function busWriter(
   services: AwsServices,
@@ -24,6 +42,7 @@ export async function busWriter(
 ): Promise<PortableWriter> {
   const { router } = await services.lazy.get('events');
   const own = servicesOfKey(services, resource.id);
+  const queuesOf = queueFinder(services);
   return {
     toleratesRefusals: true,
     holds: (name) => name === 'trace-context',
@@ -33,7 +52,9 @@ export async function busWriter(
       let bodyBytes = event.text.length;
       for (const { payload } of routes[0]?.handOvers ?? [])
         if (payload !== event.text) bodyBytes += payload.length;
-      return { id: event.id, bodyBytes, publish: () => router.copiesOf(routes) };
+      const queues: ReachedQueue[] = [];
+      for (const { handOvers } of routes) for (const one of handOvers) queues.push(...queuesOf(one));
+      return { id: event.id, bodyBytes, queues, publish: () => router.copiesOf(routes) };
     },
   };
 }

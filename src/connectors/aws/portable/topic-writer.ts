@@ -1,11 +1,16 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { Copies, PortableWriter, WriterRequest } from '../../kit/portable/writer.js';
+import type { Copies, PortableWriter, ReachedQueue, WriterRequest } from '../../kit/portable/writer.js';
 import type { AwsServices, Call } from '../operation.js';
 import { inProcessCall, servicesOfKey } from '../requests/in-process-call.js';
-import { copiesOf, deliver } from '../sns/publishing/fan-out.js';
+import { copiesOf, deliver, plannedFor } from '../sns/publishing/fan-out.js';
 import { isSubject, readPublication, type Publication } from '../sns/publishing/publication.js';
 import type { Topic } from '../sns/topics/topic-registry.js';
 import { attributesInput, decodeBody, groupIdOf, requireBody, RULES } from './input.js';
+import { hasLengthLimit } from '../../../core/queue-state.js';
+import { isTapName } from '../../../core/channel-name.js';
+import { MessageEvents } from '../../../core/ports/observer.js';
+import { queueChannel } from '../names.js';
+import { sequenceNumber } from '../sqs/messages/sequence-number.js';
 
 /** The most copies that one publish to a FIFO topic stores. */
 const FIFO_COPIES_MAX = 1_000;
@@ -22,6 +27,7 @@ export async function topicWriter(
   const publish = topic.fifo
     ? inOrder(call, topic)
     : (one: Publication) => copiesOf(call.services, topic, one);
+  const queuesOf = queueFinder(call.services, topic);
   return {
     ...RULES,
     needsKey: topic.fifo,
@@ -37,9 +43,34 @@ export async function topicWriter(
         MessageDeduplicationId: topic.fifo ? moveId() : undefined,
       });
       const publication = { ...checked, note, isMove, traceHeader: message.properties['trace-context'] };
-      return { id: publication.messageId, publish: () => publish(publication) };
+      return {
+        id: publication.messageId,
+        queues: queuesOf(publication),
+        publish: () => publish(publication),
+      };
     },
   };
+}
+
+/** Planning the copies twice is costly, so it is done only if a subscribed queue has a length limit, which takes an alias. */
+function queueFinder(
+  services: AwsServices,
+  topic: Topic,
+): (publication: Publication) => readonly ReachedQueue[] {
+  const hasLimit = [...services.topics.subscriptionsOf(topic.name)].some(
+    ({ queueName }) =>
+      queueName !== undefined &&
+      !isTapName(queueName) &&
+      hasLengthLimit(services.broker, queueChannel(queueName)),
+  );
+  if (!hasLimit) return () => [];
+  const quiet = { ...services, events: new MessageEvents(), counters: { ...services.counters } };
+  // The number is part of the envelope, and always has the same length.
+  const numbered = topic.fifo ? { sequenceNumber: sequenceNumber(topic.record.createdAt, 1) } : {};
+  return (publication) =>
+    plannedFor(quiet, topic, { ...publication, ...numbered }).flatMap(({ queue, bytes = 0 }) =>
+      queue === undefined ? [] : { channel: queueChannel(queue), bytes },
+    );
 }
 
 /** A FIFO topic numbers its messages in the controller partition, so it stores them itself. Its deduplication drops a repeat. */

@@ -16,6 +16,7 @@ import { decodeMessageFields } from '../wire/message-fields.js';
 import type { PublishedMessage, PublishRequestView } from '../wire/publish.js';
 import { reportDroppedByTopic } from './message-events.js';
 import { deliveredFields, outgoingMessages } from './message-mapping.js';
+import { limitedQueueFinder } from '../publisher/limited-queues.js';
 
 /** Attributes that the server adds on a topic with a schema. Those of a message that is not new describe its old topic. */
 const SCHEMA_ATTRIBUTE_PREFIX = 'googclient_schema';
@@ -57,6 +58,7 @@ export function portableWriter(services: GcpServices, { resource, senderId }: Wr
   const name = catalog.projects.reachableName(config.defaultProject, 'topics', resource.id);
   const topic = catalog.requireTopic(name);
   const channel = topicChannel(topic.id);
+  const queuesOf = limitedQueueFinder(services, topic.id);
   return {
     attributesMax: GCP_LIMITS.attributesMax,
     holdsKey: isOrderingKey,
@@ -72,6 +74,7 @@ export function portableWriter(services: GcpServices, { resource, senderId }: Wr
       return {
         id,
         bodyBytes: Math.max(given.data.length, message?.data.length ?? 0),
+        queues: queuesOf(message),
         publish() {
           if (message === undefined)
             return { stored: () => reportDroppedByTopic(services, channel, id, given) };

@@ -8,6 +8,8 @@ import type { GcpServices } from '../services.js';
 import { subscriptionTarget } from '../requests/routing.js';
 import { removalOf } from './subscription-changes.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import { lastUsedAt } from '../../../core/queue-state.js';
+import { subscriptionChannel } from '../names/resource-names.js';
 
 /**
  * The last use of a subscription is stored at most this often, so a restart can forget this much.
@@ -23,7 +25,7 @@ type Services = Pick<GcpServices, 'catalog' | 'clock' | 'log' | 'placement' | 's
 
 /**
  * Deletes subscriptions that have been unused for the time in their expiration policy. An open
- * stream or a push endpoint counts as continuous use. It also stores when subscriptions were last
+ * stream, a push endpoint or any receiver of its queue counts as continuous use. It also stores when subscriptions were last
  * used, so that a restart does not count as use. In a cluster with several partitions, each node
  * handles the subscriptions that it leads.
  */
@@ -69,7 +71,11 @@ export class Expiration {
       const ttl = info.resource.expirationPolicy?.ttl;
       if (ttl === undefined || placement?.isHere(subscriptionTarget(info.id)) === false) continue;
       const noted = this.#noted(info);
-      const used = Math.max(noted, isPush(info.resource) ? now : subscriptions.usedAt(info.id, now));
+      const used = Math.max(
+        noted,
+        isPush(info.resource) ? now : subscriptions.usedAt(info.id, now),
+        lastUsedAt(broker, subscriptionChannel(info.id), now),
+      );
       if (
         expiryTime(clock, now) - Math.max(used, this.#renewedAt, this.#unseenUse(info, now)) >
         durationMs(ttl)

@@ -1,27 +1,16 @@
 import type { BrokerView } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
+import { roomIn } from '../../../core/queue-state.js';
 
-/** How much a queue can take before it drops its oldest messages. Moves and redrives stop there, because they must lose nothing. */
-export class Room {
-  #messages = Infinity;
-  #bytes = Infinity;
+/** Takes the room for a body. Once one does not fit, no later one does. */
+export type TakeRoom = (body: Uint8Array) => boolean;
 
-  /** In a cluster, refresh the queue's counts first. `alsoIfRejecting` applies the limit to a queue that refuses new messages too. */
-  constructor(broker: BrokerView, queue: ChannelName, { alsoIfRejecting = false } = {}) {
-    const stats = broker.queueStats(broker.baseOf(queue));
-    if (stats === undefined || (stats.settings.overflow !== 'drop-head' && !alsoIfRejecting)) return;
-    const { maxLength, maxLengthBytes } = stats.settings;
-    if (maxLength !== 0) this.#messages = maxLength - stats.ready;
-    // These bytes include more than the limit counts, which errs on the safe side.
-    if (maxLengthBytes !== 0) this.#bytes = maxLengthBytes - stats.bytes;
-  }
-
-  /** Takes the room for a message. Once one does not fit, no later one does, which keeps their order. */
-  take(body: Uint8Array): boolean {
-    this.#messages--;
-    this.#bytes -= body.length;
-    return this.#messages >= 0 && this.#bytes >= 0;
-  }
+/** A move or redrive stops before its target would drop a message. It may exceed the limit of a queue that refuses new messages. */
+export async function roomForMove(broker: BrokerView, queue: ChannelName): Promise<TakeRoom> {
+  if (roomIn(broker, queue)?.dropsOldest !== true) return () => true;
+  await broker.refresh([broker.baseOf(queue)]);
+  const room = roomIn(broker, queue);
+  return (body) => room?.take(body.length) ?? true;
 }
 
 export function noRoomText(queue: ChannelName): string {

@@ -25,7 +25,7 @@ export interface PortableWriter {
   readonly attributesMax?: number;
   /** The target refuses a message without a key. */
   readonly needsKey?: boolean;
-  /** A queue behind the target may refuse its copy without failing the publish. `Copies.stored` then deals with that. */
+  /** A queue behind the target may refuse its copy, as a deleted one does, without failing the publish. `Copies.stored` then deals with that. */
   readonly toleratesRefusals?: boolean;
   /** Whether a field of the target shows this key unchanged. Absent: it has no such field. */
   holdsKey?(key: string): boolean;
@@ -52,13 +52,22 @@ export interface Sending {
   readonly isMove?: boolean;
 }
 
+/** A queue that gets a copy of a message. */
+export interface ReachedQueue {
+  readonly channel: ChannelName;
+  /** The size of the copy's body, if that is not the message's. */
+  readonly bytes?: number;
+  /** The copy first passes through this queue, whose messages may need the same room. */
+  readonly via?: ChannelName;
+}
+
 export interface Prepared {
   /** The message's id at the target, for traces. */
   readonly id: string;
-  /** The queues behind the target that must have room for it. */
-  readonly queues?: readonly ChannelName[];
   /** The size of the bodies that it holds, if the writer may have expanded the message. */
   readonly bodyBytes?: number | undefined;
+  /** The queues behind the target that must have room for it. Those without a length limit may be left out. */
+  readonly queues?: readonly ReachedQueue[];
   /** Publishes the message, apart from storing it. It is called in the order of the messages, and again only if it has thrown. */
   publish(): Copies;
 }

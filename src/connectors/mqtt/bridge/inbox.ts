@@ -13,6 +13,7 @@ import type { Publisher } from '../publishing/publisher.js';
 import type { Limits } from '../store/queues.js';
 import { INBOX_CHANNEL } from '../topics/names.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import { isEmpty } from '../../../core/queue-state.js';
 
 const MIB = 1024 * 1024;
 /** Beyond these, the exchange's publishers are refused as by any full queue. */
@@ -89,6 +90,8 @@ export class Inbox {
     const exchange = bridge?.exchange;
     if (bridge === undefined || exchange === undefined) return;
     bridge.hasSubscribers = hasSubscribers;
+    bridge.queuesOf = (topic) =>
+      isTopic(topic) ? this.#publisher.queuingSubscribers(topic, 2).map(({ channel }) => channel) : [];
     tree.onFiltersChange = () => exchange.subscribersChanged();
     exchange.subscribersChanged();
   }
@@ -102,8 +105,7 @@ export class Inbox {
   async #removeIfEmpty(): Promise<boolean> {
     const { queues, warn } = this.#parts;
     if (queues.recordOf(INBOX_CHANNEL) === undefined) return true;
-    const { ready = 0, delayed = 0, inFlight = 0 } = ownBrokerOf(this.#parts).queueStats(INBOX_CHANNEL) ?? {};
-    if (ready + delayed + inFlight > 0) return false;
+    if (!isEmpty(ownBrokerOf(this.#parts).queueStats(INBOX_CHANNEL))) return false;
     // An attempt of the loop calls this, so it cannot wait for the loop.
     void this.#loop?.drain();
     await queues

@@ -20,6 +20,7 @@ import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import type { PublishGrant } from '../../../core/access/grants.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { NearFilters } from './near-filters.js';
+import type { Qos } from '../wire/packets.js';
 
 export interface Publication {
   readonly message: Message;
@@ -193,6 +194,18 @@ export class Publisher {
       if (toExchange === 'if-possible') return undefined;
       throw error;
     }
+  }
+
+  /** The subscribers that would queue a message of this topic and QoS. */
+  queuingSubscribers(topic: string, qos: Qos): Subscriber[] {
+    const may = this.#readersOf(topic);
+    const subscribers: Subscriber[] = [];
+    for (const subscription of subscriptionsFor(this.#parts.tree, topic, undefined)) {
+      const { subscriber } = subscription;
+      const isQueued = subscriber.queues(Math.min(qos, subscription.qos) as Qos);
+      if (isQueued && refusalOf(subscription, undefined, may) === undefined) subscribers.push(subscriber);
+    }
+    return subscribers;
   }
 
   /** The queues of the bridged exchange that a message would reach. */

@@ -21,7 +21,10 @@ export function portableWriter(services: Services, { senderId: clientId }: Write
       const id = parts.context.ids.uuid();
       return {
         id,
-        queues: publisher.exchangeQueuesOf(message),
+        queues: [
+          ...publisher.queuingSubscribers(message.topic, message.qos),
+          ...publisher.exchangeQueuesOf(message).map((channel) => ({ channel })),
+        ],
         publish: () => copiesOf(services, { message, clientId, id, note, mustFollow: true }),
       };
     },

@@ -15,6 +15,7 @@ import {
   type EntityRecord,
 } from './entity.js';
 import { ENTITY_KIND } from './names.js';
+import { isInUse, lastUsedAt } from '../../../core/queue-state.js';
 
 /** How often idle entities are looked for. */
 export const SWEEP_MS = 10_000;
@@ -85,8 +86,9 @@ export class Usage {
 
   /** The last send or receive that this node knows of. 0 = none. */
   accessedAt(entity: Entity): number {
-    const receives = this.#receivedChannels(entity).map(
-      (channel) => this.#context.ownBroker.queueStats(channel, true)?.activity?.lastReceiveAt ?? 0,
+    const { ownBroker, clock } = this.#context;
+    const receives = this.#receivedChannels(entity).map((channel) =>
+      lastUsedAt(ownBroker, channel, clock.now()),
     );
     return Math.max(this.#touchedAt.get(entity.key) ?? 0, entity.usedAt ?? 0, ...receives);
   }
@@ -171,13 +173,13 @@ export class Usage {
     return { sent, usedAt: isUsed ? clock.now() : before.usedAt };
   }
 
-  /** As in Azure, auto-forwarding counts as a receiver. */
+  /** As in Azure, auto-forwarding counts as a receiver. So does the holder of a message's lock. */
   #hasReceivers(entity: Entity): boolean {
     if (entity.settings.forwardTo !== '') return true;
-    return this.#receivedChannels(entity).some((channel) => {
-      const stats = this.#context.ownBroker.queueStats(channel);
-      return stats !== undefined && stats.consumers + stats.waiters + stats.inFlight > 0;
-    });
+    const { ownBroker } = this.#context;
+    return this.#receivedChannels(entity).some(
+      (channel) => isInUse(ownBroker, channel) || (ownBroker.queueStats(channel)?.inFlight ?? 0) > 0,
+    );
   }
 
   #isIdle(entity: Entity): boolean {

@@ -26,7 +26,7 @@ export interface Waiter {
 
 /** Keeps waiting receives in order until each is served, times out or is aborted. */
 export class Waits {
-  readonly #core: Pick<CoreContext, 'limits'>;
+  readonly #core: Pick<CoreContext, 'limits' | 'clock'>;
   /** Waits are on real time, so that a long poll gets what a jump of the clock makes due. */
   readonly #timing: Timing;
   /** Waiters across all queues. */
@@ -81,6 +81,7 @@ export class Waits {
   remove(groupedQueue: GroupedQueue, waiter: Waiter): void {
     if (waiter.link === undefined) return;
     groupedQueue.waiters.remove(waiter.link);
+    groupedQueue.lastWaitEndedAt = this.#core.clock.now();
     waiter.link = undefined;
     this.#count--;
     if (waiter.timeout >= 0) this.#timing.timeouts.cancel(waiter.timeout);

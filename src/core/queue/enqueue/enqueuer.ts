@@ -8,7 +8,7 @@ import { NOTHING_ALONG, type Along, type EventsAlong, type LogsAlong, type Sourc
 import type { Admission } from './admission.js';
 import { blankEnqueueRecord, fillEnqueueRecord, setExtras } from './enqueue-record.js';
 import { EnqueueWriter } from './enqueue-writer.js';
-import { queueIsFull, exceeds } from '../state/bounds.js';
+import { isLimited, queueIsFull } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
@@ -19,6 +19,7 @@ import { Acceptance, SendOperation } from './send-operation.js';
 import type { SendOptions, SendOutcome, SendResult } from '../../queue-types.js';
 import { reportSent } from '../reports/arrivals.js';
 import { isReporting, placeNamed } from '../reports/reporting.js';
+import { Rooms } from '../state/room.js';
 
 /** Estimated bytes that an entry needs for each message, besides its content. */
 const ENQUEUE_RECORD_BYTES = 128;
@@ -31,8 +32,7 @@ export class Enqueuer {
   readonly #admission: Admission;
   readonly #dispatcher: Dispatcher;
   readonly #writer: EnqueueWriter;
-  /** Capacity that the current batch has used in queues that reject messages when full. */
-  readonly #taken = new Map<Queue, { messages: number; bytes: number }>();
+  readonly #rooms: Rooms;
   // Reused for each message, so nothing may keep a reference to it.
   readonly #enqueued = blankEnqueueRecord();
   // For the current batch: how many records it wrote, and whether the entry must be synced before the answer.
@@ -46,6 +46,7 @@ export class Enqueuer {
     parts: { channels: Channels; deadLetters: DeadLetters; admission: Admission; dispatcher: Dispatcher },
   ) {
     this.#core = core;
+    this.#rooms = new Rooms(core.queues);
     this.#writer = new EnqueueWriter(core);
     this.#channels = parts.channels;
     this.#deadLetters = parts.deadLetters;
@@ -57,8 +58,7 @@ export class Enqueuer {
     const now = this.#core.clock.now();
     const bytes = this.#admission.check(messages, isMove(options), options.isShared);
     const outcomes = new Array<SendOutcome>(messages.length);
-    const hasRoom = options.transfer !== undefined && options.allOrNothing === true;
-    this.#channels.outboxPort?.sortMessages(messages, outcomes, hasRoom);
+    this.#channels.outboxPort?.sortMessages(messages, outcomes, options.transfer !== undefined);
     this.#noteWaiting(options);
     const duplicates = this.#decide(messages, options, outcomes, now);
     const along = this.#along(options, outcomes);
@@ -239,7 +239,8 @@ export class Enqueuer {
     outcomes: SendOutcome[],
     now: number,
   ): boolean {
-    if (this.#taken.size > 0) this.#taken.clear();
+    this.#rooms.clear();
+    const isTransfer = options.transfer !== undefined;
     let refused: BrokerError | undefined;
     let duplicates = false;
     let last: Queue | undefined;
@@ -267,7 +268,7 @@ export class Enqueuer {
           if (memoryRefusal !== undefined) throw new BrokerError('limit', memoryRefusal);
           if (!durable && message.copyOf === undefined) keptBytes += message.body.length;
         }
-        this.#checkRoom(last, message);
+        this.#checkRoom(last, message, isTransfer);
         const known = this.#core.queues.dedupIds.recall(last.groupedQueue, message.dedupId, now);
         if (known !== undefined) duplicates = true;
         outcomes[i] = known === undefined ? new Acceptance(last, message) : duplicateOf(known);
@@ -276,6 +277,7 @@ export class Enqueuer {
         if (memoryRefusal !== undefined && options.isShared !== true)
           throw new BrokerError('unavailable', memoryRefusal);
         refused = BrokerError.from(caught);
+        if (isTransfer && (refused.kind === 'limit' || refused.errorCode === 'no-room')) throw refused;
         // A topic goes on without a subscriber's full queue. For a route's, it must refuse the publish, as it does during an alarm.
         if (refused.kind === 'limit' && isTapName(message.channel))
           throw new BrokerError('unavailable', `A route's backlog has reached its limit: ${refused.message}`);
@@ -296,25 +298,10 @@ export class Enqueuer {
     this.#admission.allowWaiting(source && this.#core.queues.byName.get(source)?.groupedQueue);
   }
 
-  #checkRoom(queue: Queue, message: OutgoingMessage): void {
-    const { settings, base } = queue.groupedQueue;
-    if (settings.overflow === 'drop-head') return;
-    const { maxLength, maxLengthBytes } = settings;
-    if (maxLength === 0 && maxLengthBytes === 0) return;
-    const taken = this.#taken.get(base) ?? { messages: 0, bytes: 0 };
-    const held = this.#core.queues.heldDeadLetters.of(queue.groupedQueue);
-    const full =
-      exceeds(maxLength, base.ready + base.arriving + (held?.bySlot.size ?? 0) + taken.messages + 1) ||
-      exceeds(
-        maxLengthBytes,
-        base.readyBytes + base.arrivingBytes + (held?.bodyBytes ?? 0) + taken.bytes + message.body.length,
-      );
-    if (!full) {
-      taken.messages++;
-      taken.bytes += message.body.length;
-      this.#taken.set(base, taken);
-      return;
-    }
+  #checkRoom(queue: Queue, message: OutgoingMessage, isTransfer: boolean): void {
+    const { groupedQueue } = queue;
+    if (!isLimited(groupedQueue.settings)) return;
+    if (this.#rooms.admits(groupedQueue, message.body.length, isTransfer)) return;
     this.#deadLetters.refuse(queue, message);
     throw queueIsFull(queue.name);
   }

@@ -11,6 +11,7 @@ export function activityOf(queue: GroupedQueue, table: MessageTable): QueueActiv
   return {
     oldestEnqueuedAt: oldestEnqueuedAt(queue, table),
     lastReceiveAt: queue.lastReceiveAt,
+    lastUsedAt: Math.max(queue.lastReceiveAt, queue.lastWaitEndedAt, queue.receivers?.lastLeft?.at ?? 0),
     receivers: receiversOf(queue),
   };
 }

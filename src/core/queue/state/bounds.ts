@@ -14,6 +14,10 @@ export function queueIsFull(name: string): BrokerError {
   return new BrokerError('limit', `Queue '${name}' is full`);
 }
 
+export function isLimited({ maxLength, maxLengthBytes }: QueueSettings): boolean {
+  return maxLength !== 0 || maxLengthBytes !== 0;
+}
+
 /** Whether the queue has a length limit and enforces it by dropping from the front. */
 export function dropsHead({ overflow, maxLength, maxLengthBytes }: QueueSettings): boolean {
   return overflow === 'drop-head' && (maxLength !== 0 || maxLengthBytes !== 0);

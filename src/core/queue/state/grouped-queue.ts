@@ -206,6 +206,7 @@ export class GroupedQueue {
 
   /** Unix ms of the last receive; 0 = none yet. */
   lastReceiveAt = 0;
+  lastWaitEndedAt = 0;
   ready = 0;
   bytes = 0;
   /** The part of `bytes` that is not in the store. A dead letter stays there, even in a queue that is not durable. */

@@ -4,6 +4,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Resources } from '../resources/resources.js';
 import type { Json } from '../responses/json.js';
+import { isInUse } from '../../../core/queue-state.js';
 
 /**
  * Deletes a queue that no connector manages. Throws `invalid-argument` for a queue that cannot be deleted this way, and
@@ -26,7 +27,11 @@ export async function deleteQueue(
   const messages = ready + delayed + inFlight;
   const consumers = stats.consumers + stats.waiters;
   if (!force && messages > 0) throw needsForce(channel, `it holds ${countOf(messages, 'message')}`);
-  if (!force && consumers > 0) throw needsForce(channel, `it has ${countOf(consumers, 'consumer')}`);
+  if (!force && isInUse(broker, channel))
+    throw needsForce(
+      channel,
+      consumers > 0 ? `it has ${countOf(consumers, 'consumer')}` : 'a route reads it',
+    );
   try {
     await broker.change([{ do: 'delete-queue', channel, ifEmpty: !force }]);
   } catch (error) {

@@ -11,7 +11,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { moveConverter, type MoveConverter } from '../../messages/moved-message.js';
 import { VANISH_CAUSES, wouldVanish } from '../../messages/reach.js';
-import { noRoomText, Room } from '../../../connectors/kit/delivery/room.js';
+import { noRoomText, roomForMove } from '../../../connectors/kit/delivery/room.js';
 import { ANSWER_BYTES_MAX } from '../requests/limits.js';
 import type { Sender } from '../channels/topics.js';
 
@@ -45,8 +45,8 @@ export async function moveToQueue({ client, senderId, from, max }: Move, to: Cha
     );
   const leased = await lease(broker, from, max);
   if (leased.length === 0) return 0;
-  const room = new Room(broker, to);
-  const tokens = leased.filter(({ message }) => room.take(message.body));
+  const takeRoom = await roomForMove(broker, to);
+  const tokens = leased.filter(({ message }) => takeRoom(message.body));
   await release(broker, leased.slice(tokens.length));
   if (tokens.length === 0)
     throw new BrokerError(

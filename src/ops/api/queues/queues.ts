@@ -30,6 +30,7 @@ import { Resources, withWarnings, type ResourceSource } from '../resources/resou
 import { rejectTopicOptions, sendToTopic } from '../channels/topics.js';
 import type { Json } from '../responses/json.js';
 import { blockedAmong } from '../../messages/blocked.js';
+import type { QueueStats } from '../../../core/queue-types.js';
 
 /** Most queues in one response. */
 export const QUEUES_PER_ANSWER_MAX = 1000;
@@ -86,7 +87,8 @@ function inspectionRoutes(app: FastifyInstance, context: Context): void {
     return {
       queues: page
         .flatMap((name) => broker.queueStats(name) ?? [])
-        .filter((stats) => context.source?.holdsState?.(stats) !== true),
+        .filter((stats) => context.source?.holdsState?.(stats) !== true)
+        .map(publicStats),
       more: names.length > QUEUES_PER_ANSWER_MAX,
     };
   });
@@ -112,7 +114,7 @@ function inspectionRoutes(app: FastifyInstance, context: Context): void {
     const channel = await existing(context, request, request.params.channel);
     const stats = clients.brokerOf(request).queueStats(channel);
     if (stats === undefined) throw (await resourcesOf(context, request)).queueNotFound(channel);
-    return stats;
+    return publicStats(stats);
   });
 
   app.get<OfChannel>('/api/v1/queues/:channel/messages', async (request): Promise<Json<'QueuedMessages'>> => {
@@ -255,6 +257,10 @@ function moveRoute(app: FastifyInstance, context: Context): void {
 
 function resourcesOf({ clients, source }: Context, request: FastifyRequest): Promise<Resources> {
   return Resources.open(source, clients.clientOf(request));
+}
+
+function publicStats(stats: QueueStats): QueueStats {
+  return { ...stats, load: undefined };
 }
 
 /** Throws `not-found`, so that a misspelled name is not taken for an empty queue. Refreshes the queue's counts. */

@@ -11,6 +11,7 @@ import {
   noteChange,
 } from '../checks.js';
 import type { Queue } from '../../topology/types.js';
+import { isEmpty, isInUse } from '../../../../core/queue-state.js';
 
 /**
  * queue.delete also cancels the queue's consumers. A missing queue is not an error and reports 0
@@ -30,8 +31,16 @@ export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.
       const ready = readyCount(host.broker, queue);
       // RabbitMQ reports 0 messages for a stream.
       if (queue.type !== 'stream') messageCount = ready;
-      if (args.ifUnused && queue.consumers > 0) throw new ReplyError(406, `${subject} in use`);
-      if (args.ifEmpty && ready > 0) throw notEmpty();
+      if (
+        args.ifUnused &&
+        (queue.consumers > 0 || (queue.type !== 'stream' && isInUse(host.broker, queue.channel)))
+      )
+        throw new ReplyError(406, `${subject} in use`);
+      if (
+        args.ifEmpty &&
+        (queue.type === 'stream' ? ready > 0 : !isEmpty(host.broker.queueStats(queue.channel)))
+      )
+        throw notEmpty();
     };
     try {
       await host.topology.deleteQueue(host.vhost, queue, { check, ifEmpty: args.ifEmpty });

@@ -245,7 +245,11 @@ export function plannedFor(
   services: AwsServices,
   topic: Topic,
   publication: Publication,
-): readonly { readonly subscription: Subscription; readonly queue?: string | undefined }[] {
+): readonly {
+  readonly subscription: Subscription;
+  readonly queue?: string | undefined;
+  readonly bytes?: number;
+}[] {
   const planned: Planned[] = [];
   const captured: CapturedCopy[] = [];
   runAtOnce(addCopies(services, topic, publication, { planned, captured }));
@@ -253,6 +257,7 @@ export function plannedFor(
     ...planned.map(({ subscription, draft }) => ({
       subscription,
       queue: isDraft(draft) ? draft.queue.name : undefined,
+      bytes: draft.body.length,
     })),
     ...captured,
   ];

@@ -7,6 +7,7 @@ import { SQS_ERRORS } from '../../errors.js';
 import { groupOfChannel, queueChannel } from '../../names.js';
 import { groupPlace } from '../messages/message-group-channel.js';
 import type { MoveTask, MoveTasksOptions, MoveTaskStatus } from './move-tasks.js';
+import { noRoomText, roomForMove } from '../../../kit/delivery/room.js';
 
 /** Limits on the messages and body bytes moved in one step. */
 const STEP_MESSAGES_MAX = 100;
@@ -160,7 +161,13 @@ export class MoveRun {
     }
     await this.#requeue(stuck);
     let moved = 0;
-    for (const [target, tokens] of byTarget) {
+    for (const [target, wanted] of byTarget) {
+      const takeRoom = await roomForMove(broker, target);
+      const tokens = wanted.filter(({ message }) => takeRoom(message.body));
+      if (tokens.length < wanted.length) {
+        reason ??= noRoomText(target);
+        await this.#requeue(wanted.slice(tokens.length));
+      }
       const settlement = { kind: 'move', channel: target } as const;
       const report = { reason: `moved by message move task ${this.id}` };
       const { refused } = await broker.settle({ tokens, settlement, durable: true, report });

@@ -1,0 +1,66 @@
+// Whether a queue is empty, when it was last used and whether it has room. Callers ask here instead of adding up counts, which misses
+// states and other protocols. In a cluster, refresh the queue's stats first. See docs/adr/0076.
+import type { BrokerView } from './broker-api.js';
+import type { ChannelName } from './channel-name.js';
+import type { QueueLoad, QueueStats } from './queue-types.js';
+import { isLimited } from './queue/state/bounds.js';
+import { Room } from './queue/state/room.js';
+import type { RegistryIndex } from './registry/types.js';
+
+/** The registry kind of routes, whose keys are their names. */
+export const ROUTE_KIND = 'polymq.route';
+
+interface StoredRoute {
+  readonly definition?: { readonly from?: string; readonly fromKind?: string };
+  readonly resolved?: { readonly source?: { readonly kind?: string } };
+}
+
+/** A source of another kind only shares the queue's name. */
+const QUEUE_KINDS = /(queue|subscription)$/;
+
+const ROUTES_BY_QUEUE: RegistryIndex = {
+  kind: ROUTE_KIND,
+  groupOf({ value }) {
+    const { definition, resolved } = value as StoredRoute;
+    const kind = definition?.fromKind ?? resolved?.source?.kind;
+    return kind === undefined || QUEUE_KINDS.test(kind) ? definition?.from : undefined;
+  },
+};
+
+/** Whether a queue has no message in any state. A message counts in `bytes` from the start of its write until its removal. */
+export function isEmpty(queue: Pick<QueueStats, 'bytes'> | undefined): boolean {
+  return queue === undefined || queue.bytes === 0;
+}
+
+/** Whether a queue has a consumer, a waiting receive, or a route that moves its messages, even one that is paused or waits. */
+export function isInUse(broker: BrokerView, queue: ChannelName): boolean {
+  const stats = broker.queueStats(queue);
+  if (stats === undefined) return false;
+  if (stats.consumers + stats.waiters > 0) return true;
+  const names = [stats.channel, ...broker.aliases(stats.channel).map(({ alias }) => alias)];
+  return names.some((name) => [...broker.registry.scanGroup(ROUTES_BY_QUEUE, name)].length > 0);
+}
+
+/** Unix ms when a receiver last used a queue: `now` while it is in use, and 0 if none has since its leader started. Sends are no use. */
+export function lastUsedAt(broker: BrokerView, queue: ChannelName, now: number): number {
+  if (isInUse(broker, queue)) return now;
+  const activity = broker.queueStats(queue, true)?.activity;
+  return activity?.lastUsedAt ?? activity?.lastReceiveAt ?? 0;
+}
+
+export function hasLengthLimit(broker: BrokerView, queue: ChannelName): boolean {
+  const settings = broker.queueStats(queue)?.settings;
+  return settings !== undefined && isLimited(settings);
+}
+
+/** An upper bound on the messages of a queue that has a length limit. */
+export function contentOf({ ready, delayed, inFlight, load, bodyBytes, bytes }: QueueStats): QueueLoad {
+  return { messages: (load?.messages ?? ready) + delayed + inFlight, bytes: bodyBytes ?? bytes };
+}
+
+/** What a queue can take without refusing a message or dropping one, now or after a requeue. Undefined: it has no limit. */
+export function roomIn(broker: BrokerView, queue: ChannelName): Room | undefined {
+  const stats = broker.queueStats(broker.baseOf(queue));
+  if (stats === undefined || !isLimited(stats.settings)) return undefined;
+  return new Room(stats.settings, stats.load ?? contentOf(stats));
+}

@@ -1,0 +1,102 @@
+import { BrokerError } from '../../errors.js';
+import type { QueueLoad, QueueSettings } from '../../queue-types.js';
+import { exceeds } from './bounds.js';
+import type { GroupedQueue } from './grouped-queue.js';
+import type { QueueStore } from './queue-store.js';
+
+/** The room below a queue's length limits, which one batch uses up. */
+export class Room {
+  readonly #settings: QueueSettings;
+  readonly #load: QueueLoad;
+  #messages = 0;
+  #bytes = 0;
+
+  constructor(settings: QueueSettings, load: QueueLoad) {
+    this.#settings = settings;
+    this.#load = load;
+  }
+
+  /** Whether the queue makes room by dropping its oldest messages. Otherwise it refuses new ones. */
+  get dropsOldest(): boolean {
+    return this.#settings.overflow === 'drop-head';
+  }
+
+  fits(bytes: number, messages = 1): boolean {
+    return (
+      !exceeds(this.#settings.maxLength, this.#load.messages + this.#messages + messages) &&
+      !exceeds(this.#settings.maxLengthBytes, this.#load.bytes + this.#bytes + bytes)
+    );
+  }
+
+  /** Takes the room for a body. Once one does not fit, no later one does, which keeps their order. */
+  take(bytes: number): boolean {
+    this.#messages++;
+    this.#bytes += bytes;
+    return this.fits(0, 0);
+  }
+
+  /** The limit, with its unit, that this much exceeds even in an empty queue. */
+  limitBelow(bytes: number, messages = 1): string | undefined {
+    const { maxLength, maxLengthBytes } = this.#settings;
+    if (exceeds(maxLengthBytes, bytes)) return `${Math.max(maxLengthBytes, 0)} bytes`;
+    return exceeds(maxLength, messages) ? `${Math.max(maxLength, 0)} messages` : undefined;
+  }
+
+  /** Like `take`, but throws `no-room`. The error names no queue, because the sender may not be allowed to see one behind a topic. */
+  require(bytes: number): void {
+    if (this.take(bytes)) return;
+    const limit = this.limitBelow(this.#bytes, this.#messages);
+    const options = { errorCode: 'no-room' } as const;
+    throw limit === undefined
+      ? new BrokerError('limit', 'A queue that the message would reach is full.', options)
+      : new BrokerError(
+          'invalid-argument',
+          `A queue that the message would reach holds at most ${limit}.`,
+          options,
+        );
+  }
+}
+
+/** What counts against the limits of a queue that refuses new messages. */
+function waitingLoad(store: QueueStore, queue: GroupedQueue): QueueLoad {
+  const { base } = queue;
+  const held = store.heldDeadLetters.of(queue);
+  return {
+    messages: base.ready + base.arriving + (held?.bySlot.size ?? 0),
+    bytes: base.readyBytes + base.arrivingBytes + (held?.bodyBytes ?? 0),
+  };
+}
+
+/** See `QueueStats.load`. */
+export function losslessLoad(store: QueueStore, queue: GroupedQueue): QueueLoad {
+  if (queue.settings.overflow !== 'drop-head' && queue.members.size === 1) return waitingLoad(store, queue);
+  const { base, ready, delayed, inFlight, bodyBytes } = queue;
+  return { messages: ready + delayed.count + inFlight.size + base.arriving + base.picked, bytes: bodyBytes };
+}
+
+/** The room in the queues that one batch reaches. Each is measured when the batch first reaches it. */
+export class Rooms {
+  readonly #store: QueueStore;
+  readonly #rooms = new Map<GroupedQueue, Room>();
+
+  constructor(store: QueueStore) {
+    this.#store = store;
+  }
+
+  clear(): void {
+    if (this.#rooms.size > 0) this.#rooms.clear();
+  }
+
+  /** For a queue with a limit. Returns false if it refuses a client's message. Throws `no-room` if a transfer's does not fit. */
+  admits(queue: GroupedQueue, bytes: number, isTransfer: boolean): boolean {
+    if (!isTransfer && queue.settings.overflow === 'drop-head') return true;
+    let room = this.#rooms.get(queue);
+    if (room === undefined) {
+      room = new Room(queue.settings, (isTransfer ? losslessLoad : waitingLoad)(this.#store, queue));
+      this.#rooms.set(queue, room);
+    }
+    if (!isTransfer && !room.fits(bytes)) return false;
+    room.require(bytes);
+    return true;
+  }
+}
