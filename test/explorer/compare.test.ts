@@ -45,6 +45,27 @@ describe("the explorer's comparison", () => {
     expect(judge(expected, [first, other, other])).toBe('repeated');
   });
 
+  it('orders ranks across lanes', () => {
+    const expected = [
+      { ...first, rank: 2 },
+      { ...other, rank: 1 },
+    ];
+    expect(judge(expected, [other, first])).toBeUndefined();
+    expect(judge(expected, [first, other])).toBe('reordered');
+  });
+
+  it.each<[Partial<Expected>, string]>([
+    [{ deliveryCount: 2 }, 'altered'],
+    [{ isRedelivered: false }, 'altered'],
+    [{ marks: [['DeadLetterReason', 'expired']] }, 'altered'],
+    [{ absent: ['total'] }, 'altered'],
+    [{ isGone: true }, 'unexpected'],
+  ])('insists on %j', (more, verdict) => {
+    expect(judge([{ ...first, ...more }], [{ ...first, deliveryCount: 1, isRedelivered: true }])).toBe(
+      verdict,
+    );
+  });
+
   it('pairs copies of one message that came by different paths', () => {
     expect(judge([{ body: '#1' }, first], [first, { body: '#1' }])).toBeUndefined();
   });

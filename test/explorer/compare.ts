@@ -9,7 +9,9 @@ export type Verdict =
 export class Violation extends RigViolation<Verdict> {}
 
 /** A message that a client has got. It has the field `key` only if the client can see keys. */
-export type Received = Message;
+export type Received = Message & Pick<Expected, 'deliveryCount' | 'isRedelivered'>;
+
+const COUNTS = ['deliveryCount', 'isRedelivered'] as const;
 
 /** Parses JSON with each number as a marked string, so that no digit changes. */
 function parseExactly(json: string): Record<string, unknown> {
@@ -43,16 +45,20 @@ function valuesNamed(attributes: readonly Attribute[] | undefined, name: string)
 
 /** The fields that differ. The broker may add attributes of its own. */
 function differences(expected: Expected, received: Received): string[] {
-  const names = [...new Set(expected.attributes?.map(([name]) => name))];
+  const attributes = [...(expected.attributes ?? []), ...(expected.marks ?? [])];
+  const names = [...new Set(attributes.map(([name]) => name))];
   return [
     ...(hasBody(expected, received) ? [] : ['body']),
     ...(expected.key !== undefined && 'key' in received && expected.key !== received.key ? ['key'] : []),
     ...PROPERTIES.filter((one) => expected[one] !== undefined && expected[one] !== received[one]),
+    ...COUNTS.filter(
+      (one) => expected[one] !== undefined && received[one] !== undefined && expected[one] !== received[one],
+    ),
     ...(expected.absent ?? [])
       .filter((name) => received.attributes?.some(([one]) => one === name))
       .map((name) => `attribute ${name}`),
     ...names
-      .filter((name) => valuesNamed(expected.attributes, name) !== valuesNamed(received.attributes, name))
+      .filter((name) => valuesNamed(attributes, name) !== valuesNamed(received.attributes, name))
       .map((name) => `attribute ${name}`),
   ];
 }
@@ -61,7 +67,15 @@ const fits = (expected: Expected, received: Received): boolean =>
   differences(expected, received).length === 0;
 
 export function formatMessage(message: Expected): string {
-  return JSON.stringify(message, ['body', 'envelopes', 'key', ...PROPERTIES, 'attributes']);
+  return JSON.stringify(message, [
+    'body',
+    'envelopes',
+    'key',
+    ...PROPERTIES,
+    ...COUNTS,
+    'attributes',
+    'marks',
+  ]);
 }
 
 /** Pairs as many messages as possible. Equal bodies can come by several paths, so the first that fits may be the wrong one. */
@@ -94,11 +108,22 @@ function findOvertaking(expected: readonly Expected[], received: readonly Receiv
   });
 }
 
+/** A message that has arrived before one of a lower rank, even if equal messages are paired in its favour. */
+function findOutranked(expected: readonly Expected[], received: readonly Received[]): Expected | undefined {
+  const ranked = expected.filter(({ rank, isOptional }) => rank !== undefined && !isOptional);
+  const firsts = ranked.map((one) => received.findIndex((candidate) => fits(one, candidate)));
+  return ranked.find((one) => {
+    const last = received.findLastIndex((candidate) => fits(one, candidate));
+    return ranked.some((other, i) => other.rank! < one.rank! && firsts[i]! > last);
+  });
+}
+
 export function compare(
   place: string,
-  expected: readonly Expected[],
+  known: readonly Expected[],
   received: readonly Received[],
 ): Violation | undefined {
+  const expected = known.filter(({ isGone }) => !isGone);
   const {
     missing: [lost],
     extra,
@@ -117,9 +142,9 @@ export function compare(
   if (strangers[0]) return new Violation('unexpected', `${place} gave ${formatMessage(strangers[0])}`);
   if (surplus[0])
     return new Violation('repeated', `${place} gave ${formatMessage(surplus[0])} once too often`);
-  const early = findOvertaking(expected, received);
+  const early = findOvertaking(expected, received) ?? findOutranked(expected, received);
   return (
     early &&
-    new Violation('reordered', `${place} gave ${formatMessage(early)} before an earlier message of its key`)
+    new Violation('reordered', `${place} gave ${formatMessage(early)} before a message that must come first`)
   );
 }

@@ -4,7 +4,7 @@ import { compare, Violation } from './compare.js';
 import { excuse } from './known-faults.js';
 import { backlogHolder, routeName } from './model/kinds/cross-protocol.js';
 import { kindName } from './model/model.js';
-import { seenBy } from './model/steps.js';
+import { seenBy } from './model/views.js';
 import type { World } from './world/world.js';
 import { checkDeliveries, checkTestKit } from './test-kit.js';
 
@@ -33,7 +33,9 @@ const queuesHoldTheirMessages: Invariant = async (world) => {
     const channel = model.channel(queue.name);
     if (!counts.has(channel) && model.kind(queue.name).define)
       return new Violation('lost', `${queue.name} no longer exists`);
-    const { ready = 0, inFlight = 0, delayed = 0 } = counts.get(channel) ?? {};
+    const { ready = 0, inFlight: held = 0, delayed = 0 } = counts.get(channel) ?? {};
+    const inFlight = held - model.copies(queue).filter(({ isLeased }) => isLeased).length;
+    if (inFlight < 0) return new Violation('repeated', `${queue.name} has ended a lease early`);
     counts.delete(channel);
     const expected = model.ready(queue);
     const text = `${queue.name} has ${ready} ready, ${inFlight} in flight and ${delayed} delayed, but must have ${expected.length} ready`;

@@ -1,11 +1,14 @@
 /* What each step does to the broker. The model has already taken the step, and has predicted what the client sees. */
 import { deleteIfEmpty } from './clients/amqp.js';
+import { replayArchive, replayTopic } from './clients/aws.js';
+import { readRetained } from './clients/mqtt.js';
 import { CLIENTS } from './clients/index.js';
 import { commitOffsets, consumeInGroup } from './clients/kafka.js';
 import { createSnapshot, seekSubscription } from './clients/pubsub.js';
 import { compare, formatMessage, Violation, type Received } from './compare.js';
 import { countQueues } from './invariants.js';
 import { excuse } from './known-faults.js';
+import { kindName } from './model/model.js';
 import type { Prediction } from './model/steps.js';
 import { EXPIRE_MINUTES, MINUTE_MS, type Send, type Step, type StepName } from './script.js';
 import {
@@ -24,7 +27,13 @@ function raise(violation: Violation | undefined): void {
 }
 
 async function send(world: World, step: Send, { confirmed = [] }: Prediction): Promise<void> {
-  for (const [i, answer] of (await CLIENTS[step.via].send!(world, step)).entries()) {
+  // One refusal would fail a whole batch, and AMQP 1.0 has a link for each key.
+  const isBatch =
+    step.messages.length > 2 &&
+    confirmed.every(Boolean) &&
+    step.via !== 'amqp10' &&
+    !step.messages.some(({ body }) => body?.includes('dots>'));
+  for (const [i, answer] of (await CLIENTS[step.via].send!(world, { ...step, isBatch })).entries()) {
     const message = formatMessage(step.messages[i]!);
     if (answer !== true && confirmed[i])
       throw new Violation('refused', `${step.to} refused ${message}: ${answer}`);
@@ -36,9 +45,11 @@ async function send(world: World, step: Send, { confirmed = [] }: Prediction): P
 async function receive(world: World, step: Step<'receive'>, prediction: Prediction): Promise<void> {
   const { model, broker, rules } = world;
   const expected = excuse(rules.faults, prediction.received!);
-  const from = model.get(step.from);
+  const from = model.deleted.get(step.from) ?? model.get(step.from);
   const counts = expected.some((one) => one.mayRepeat)
-    ? (await countQueues(world)).get(model.channel(model.real(from.name).name))
+    ? (await countQueues(world)).get(
+        model.channel(model.has(from.name) ? model.real(from.name).name : from.name),
+      )
     : undefined;
   const count = counts ? counts.ready + counts.inFlight : expected.length;
   const received: Received[] = [];
@@ -53,8 +64,18 @@ async function receive(world: World, step: Step<'receive'>, prediction: Predicti
     throw error;
   });
   raise(compare(from.name, expected, received));
-  await checkDeliveries(world, from, expected, received);
+  if (model.has(from.name)) await checkDeliveries(world, from, expected, received);
   if (step.outcomes.includes('expire')) await broker.advance(EXPIRE_MINUTES * MINUTE_MS);
+}
+
+function seek(world: World, step: Step<'seek'>): Promise<void> {
+  const { name, group, to } = step;
+  if (kindName(name) === 'eventbridge-archive') return replayArchive(world, world.model.get(name));
+  if (kindName(name) === 'sns-subscription') return replayTopic(world, world.model.get(name));
+  if (group === undefined) return seekSubscription(world, step);
+  return world.broker.api('POST', `/resources/kafka-group/${name}-${group}/reset-offsets`, {
+    to: to === 'start' ? 'earliest' : 'latest',
+  });
 }
 
 async function startAgain(world: World, config?: object): Promise<void> {
@@ -82,12 +103,15 @@ const ACTIONS: {
         await consumeInGroup(world, step),
       ),
     ),
-  seek: (world, step) =>
-    step.group === undefined
-      ? seekSubscription(world, step)
-      : world.broker.api('POST', `/resources/kafka-group/${step.name}-${step.group}/reset-offsets`, {
-          to: step.to === 'start' ? 'earliest' : 'latest',
-        }),
+  seek,
+  async redrive({ broker, model }, { from }) {
+    const path = `/queues/${encodeURIComponent(model.channel(from))}/redrive`;
+    let cursor: string | undefined;
+    do ({ cursor } = await broker.api<{ cursor?: string }>('POST', path, { filter: {}, cursor }));
+    while (cursor);
+  },
+  subscribe: async (world, { to }, { received = [] }) =>
+    raise(compare(to, received, await readRetained(world, to, received.length))),
   snapshot: createSnapshot,
   select: async (world, { from, via }) =>
     raise(compare(from, [], await CLIENTS[via].select!(world, world.model.get(from)))),
@@ -121,10 +145,15 @@ const ACTIONS: {
   },
 };
 
-export function perform<Name extends StepName>(
+export async function perform<Name extends StepName>(
   world: World,
   step: Step<Name>,
   prediction: Prediction,
 ): Promise<void> {
-  return ACTIONS[step.do](world, step, prediction);
+  await ACTIONS[step.do](world, step, prediction);
+  for (const name of world.model.vanished)
+    await world.until(
+      `the deletion of ${name}`,
+      async () => !(await countQueues(world)).has(world.model.channel(name)),
+    );
 }

@@ -1,4 +1,5 @@
 /* The language of scripts. A script is plain data, so it can be printed, shrunk and replayed. */
+import type { Filter, Options } from './options.js';
 
 export type Protocol = 'aws' | 'pubsub' | 'amqp' | 'servicebus' | 'kafka' | 'mqtt' | 'native';
 
@@ -27,7 +28,18 @@ export type Attribute = readonly [name: string, value: string, type?: AttributeT
 /** Like `Partial`, but a field may also be set to undefined. */
 export type Optional<T> = { readonly [Field in keyof T]?: T[Field] | undefined };
 
-export const PROPERTIES = ['id', 'contentType', 'correlationId', 'time'] as const;
+export const PROPERTIES = [
+  'id',
+  'contentType',
+  'contentEncoding',
+  'correlationId',
+  'replyTo',
+  'subject',
+  'priority',
+  'metadata',
+  'traceContext',
+  'time',
+] as const;
 export type Property = (typeof PROPERTIES)[number];
 
 export interface Message extends Optional<
@@ -36,52 +48,61 @@ export interface Message extends Optional<
     attributes: readonly Attribute[];
     delayMinutes: number;
     ttlMinutes: number;
+    isRetained: boolean;
   }
 > {
   /** One character for each byte, as in `key`. `<5000 dots>` stands for that many dots, and null for an absent body. */
   readonly body: string | null;
 }
 
-/** `red` is `colour = 'red'`, `large` is `total > 100`, and `small` is `total < 100`. */
-export type Filter = 'red' | 'large' | 'small';
-
 /** Each kind uses some of these. */
-export type Settings = Optional<{
-  /** The variety within the kind, such as `quorum`, `fanout` or `raw`. */
-  type: string;
-  from: string;
-  to: string;
-  deadLetter: string;
-  filter: Filter;
-  key: string;
-  maxDeliveries: number;
-  maxLength: number;
-  maxBytes: number;
-  partitions: number;
-  ttlMinutes: number;
-  delayMinutes: number;
-  idleMinutes: number;
-  rejectsWhenFull: boolean;
-  keepsExpired: boolean;
-  /** A seek can bring acknowledged messages back. */
-  keepsAcked: boolean;
-  /** A released message waits this long at first, and then longer. */
-  retryMinutes: number;
-  deduplicates: boolean;
-  /** It delivers by message group, ordering key or session. */
-  isGrouped: boolean;
-  /** A route reads `topic/#` instead of the MQTT topic alone. */
-  isWide: boolean;
-}>;
+export type Settings = Optional<
+  Options & {
+    /** The variety within the kind, such as `quorum`, `fanout` or `raw`. */
+    type: string;
+    from: string;
+    to: string;
+    deadLetter: string;
+    filter: Filter;
+    key: string;
+    maxDeliveries: number;
+    maxLength: number;
+    maxBytes: number;
+    partitions: number;
+    ttlMinutes: number;
+    delayMinutes: number;
+    idleMinutes: number;
+    rejectsWhenFull: boolean;
+    keepsExpired: boolean;
+    /** A seek can bring acknowledged messages back. */
+    keepsAcked: boolean;
+    /** A released message waits this long at first, and then longer. */
+    retryMinutes: number;
+    deduplicates: boolean;
+    /** It delivers by message group, ordering key or session. */
+    isGrouped: boolean;
+    /** A route reads `topic/#` instead of the MQTT topic alone. */
+    isWide: boolean;
+  }
+>;
 
 export interface Resource extends Settings {
   /** Its kind and a number, such as `sqs-queue_3`. */
   readonly name: string;
 }
 
-/** `expire` lets the lease run out. `close` and `cut` end the client, cleanly or not, while it holds the message. */
+/** `expire` lets the lease run out, and `hold` leaves it open. `close` and `cut` end the client, cleanly or not, while it holds the message. */
 export type Outcome =
-  'ack' | 'release' | 'reject' | 'defer' | 'ack-commit' | 'ack-rollback' | 'expire' | 'close' | 'cut';
+  | 'ack'
+  | 'release'
+  | 'reject'
+  | 'defer'
+  | 'ack-commit'
+  | 'ack-rollback'
+  | 'expire'
+  | 'hold'
+  | 'close'
+  | 'cut';
 
 /**
  * `commit`, `rollback` and `abandon` use a transaction, and the last one leaves it open. `close` disconnects cleanly without waiting for
@@ -118,7 +139,7 @@ export interface Steps {
     readonly commits: boolean;
     readonly count?: number | undefined;
   };
-  /** Moves a Pub/Sub subscription, or a `group` in a Kafka topic. */
+  /** Moves a Pub/Sub subscription or a `group` in a Kafka topic, or replays an archive of EventBridge or SNS. */
   seek: {
     readonly name: string;
     readonly to: 'start' | 'end' | 'snapshot';
@@ -126,6 +147,10 @@ export interface Steps {
   };
   /** Makes the one snapshot of a Pub/Sub subscription. */
   snapshot: { readonly name: string };
+  /** An operator returns all dead letters to their sources. */
+  redrive: { readonly from: string };
+  /** A new subscriber gets the retained message of an MQTT topic. */
+  subscribe: { readonly to: string };
   /** Receives with a selector that matches nothing. */
   select: { readonly from: string; readonly via: ClientName };
   /** Commits the offsets 1, 2, … for a Kafka group, each inside or beside one open transaction. */
@@ -161,6 +186,7 @@ export interface Script extends Setup {
   readonly steps: readonly Step[];
 }
 
+export const DAY_MINUTES = 1440;
 export const MINUTE_MS = 60_000;
 /** The time that passes when a receiver lets a lease run out. */
 export const EXPIRE_MINUTES = 10;

@@ -79,8 +79,14 @@ async function checkIdle(world: World, queues: readonly Resource[]): Promise<voi
   const { model } = world;
   const isEmpty = model
     .all()
-    .every((one) => model.kind(one.name).role === 'log' || model.ready(one).length === 0);
-  if (isEmpty) return expectAnswer(world, 'idle', {}, true);
+    .every(
+      (one) =>
+        model.kind(one.name).role === 'log' ||
+        (model.ready(one).length === 0 && !model.copies(one).some(({ isLeased }) => isLeased)),
+    );
+  // A group's lag keeps the broker busy only for a while after its member has left.
+  const mayLag = model.all('kafka-topic').some((topic) => model.notes(topic).has('has groups'));
+  if (isEmpty && !mayLag) return expectAnswer(world, 'idle', {}, true);
   const busy = queues.filter((queue) => model.ready(queue).some(({ wasDeadLetter }) => !wasDeadLetter));
   await Promise.all(
     busy.map(({ name }) => expectAnswer(world, 'idle', { channel: model.channel(name) }, false)),

@@ -3,7 +3,7 @@ import rhea from 'rhea';
 import { amqp, type AmqpDelivery } from '../../rig/clients/amqp.js';
 import type { Peer } from '../../rig/clients/amqp10-peer.js';
 import { amqp10 } from '../../rig/clients/amqp10.js';
-import type { Delivery, Client as RigClient } from '../../rig/clients/client.js';
+import type { Consumer, Delivery, Client as RigClient } from '../../rig/clients/client.js';
 import { stomp } from '../../rig/clients/stomp.js';
 import { Violation, type Received } from '../compare.js';
 import { bridgeKey } from '../model/kinds/mqtt.js';
@@ -23,14 +23,41 @@ const ADDRESSES = {
     encode(kindName(name) === 'mqtt-topic' ? { ...message, key: bridgeKey(name) } : message),
 };
 
-const consume = (client: RigClient, name: string, { isPartial }: Receiving) =>
-  client.consume(name, { prefetch: isPartial ? 0 : ALL });
+/** A part of the messages is got one by one, or through the prefetch if nothing is settled while the consumer runs. */
+async function consume(
+  client: RigClient,
+  name: string,
+  { from, isPartial, count, outcomes }: Receiving,
+): Promise<Consumer> {
+  const first = await client.consume(name, {
+    prefetch: isPartial ? (outcomes.includes('ack') ? 0 : count) : ALL,
+  });
+  if (!from.hasOneConsumer || !first.stop) return first;
+  // A second consumer must get nothing.
+  const second = await client.consume(name, { prefetch: ALL });
+  return {
+    ...first,
+    stop: () => second.stop!().then(() => first.stop!()),
+    untaken: () => [...first.untaken!(), ...second.untaken!()],
+  };
+}
 
 /** Only a message that came through one of the script's exchanges shows its key. */
 function decodeAmqp(delivery: Delivery): Received {
   const { fields, properties } = (delivery as AmqpDelivery).raw;
   const key = properties.headers?.['polymq-key'] ?? delivery.key;
-  return { ...decode(delivery), ...(kindName(fields.exchange) === 'amqp-exchange' && { key }) };
+  const deaths = properties.headers?.['x-death'];
+  const attributes = {
+    ...delivery.attributes,
+    ...(Array.isArray(deaths) && {
+      'x-death': deaths.map(({ queue, reason, count }) => `${queue} ${reason} ${count}`),
+    }),
+  };
+  const deliveryCount = Number(properties.headers?.['x-delivery-count'] ?? 0);
+  return {
+    ...decode({ ...delivery, attributes, deliveryCount }),
+    ...(kindName(fields.exchange) === 'amqp-exchange' && { key }),
+  };
 }
 
 export const amqpClient: Client = {

@@ -1,23 +1,30 @@
 import { eventBridge } from '../../rig/clients/eventbridge.js';
 import { sns } from '../../rig/clients/sns.js';
 import { sqs } from '../../rig/clients/sqs.js';
-import { awsName } from '../model/kinds/aws.js';
-import type { Model } from '../model/model.js';
-import { fromBytes, toBytes, type Resource } from '../script.js';
+import { arn, awsName } from '../model/kinds/aws.js';
+import { kindName, type Model } from '../model/model.js';
+import { fromBytes, MINUTE_MS, toBytes, type Message, type Resource } from '../script.js';
 import type { World } from '../world/world.js';
 import { oneByOne, type Client } from './client.js';
-import { decodeWithKey, fromTypedValue } from './messages.js';
+import { decodeWithKey, encode, fromTypedValue } from './messages.js';
 import { translate } from './translate.js';
 
 const nameOf = (name: string, model: Model): string => awsName(model.get(name));
 
+const encodeFor = (message: Message, to: Resource) =>
+  encode(to.deduplicatesBodies ? { ...message, id: message.id ?? '' } : message);
+
 export const sqsClient = translate({
   protocol: sqs,
   nameOf,
+  encode: encodeFor,
+  // A queue has a lease of its own, and an alias does not.
+  consume: (client, name) =>
+    client.consume(name, kindName(name) === 'sqs-queue' ? {} : { leaseMs: 5 * MINUTE_MS }),
   decode: (delivery) => decodeWithKey(delivery, fromTypedValue),
 });
 
-export const snsClient = translate({ protocol: sns, nameOf });
+export const snsClient = translate({ protocol: sns, nameOf, encode: encodeFor });
 
 export const eventBridgeClient: Client = {
   send: (world, { to, messages }) =>
@@ -26,23 +33,72 @@ export const eventBridgeClient: Client = {
     ),
 };
 
-export async function createApiDestination(world: World, { name, type }: Resource): Promise<void> {
+/** The admin API has no field for these. */
+export async function addBodyParameters(world: World, { name }: Resource): Promise<void> {
   const { events } = await world.connect(eventBridge);
-  const { ConnectionArn } = await events.createConnection({
+  await events.updateConnection({
     Name: name,
     AuthorizationType: 'API_KEY',
     AuthParameters: {
       ApiKeyAuthParameters: { ApiKeyName: 'key', ApiKeyValue: 'secret' },
-      InvocationHttpParameters: type ? { BodyParameters: [{ Key: 'added', Value: 'yes' }] } : undefined,
+      InvocationHttpParameters: { BodyParameters: [{ Key: 'added', Value: 'yes' }] },
     },
   });
-  const InvocationEndpoint = `http://${await world.webhooks.address()}/${name}`;
-  await events.createApiDestination({ Name: name, ConnectionArn, HttpMethod: 'POST', InvocationEndpoint });
+}
+
+export async function confirmSubscription(world: World, { name, from }: Resource): Promise<void> {
+  const { tokens } = world.webhooks;
+  await world.until('the request to confirm', () => tokens.has(name));
+  const client = await world.connect(sns);
+  await client.sns.confirmSubscription({ TopicArn: arn('sns', from!), Token: tokens.get(name) });
+  tokens.delete(name);
+}
+
+export async function replayArchive(world: World, { name, from }: Resource): Promise<void> {
+  const { events } = await world.connect(eventBridge);
+  const ReplayName = `${name}-${world.model.step}`;
+  await events.startReplay({
+    ReplayName,
+    EventSourceArn: arn('events', `archive/${name}`),
+    EventStartTime: new Date(1000),
+    EventEndTime: new Date(world.broker.now() + MINUTE_MS),
+    Destination: { Arn: arn('events', `event-bus/${from!}`) },
+  });
+  await world.until(
+    'the replay',
+    async () => (await events.describeReplay({ ReplayName })).State === 'COMPLETED',
+  );
+}
+
+export async function replayTopic(world: World, { from, to }: Resource): Promise<void> {
+  const { sns: client } = await world.connect(sns);
+  const TopicArn = arn('sns', nameOf(from!, world.model));
+  const { Attributes } = await client.getTopicAttributes({ TopicArn });
+  const { Subscriptions } = await client.listSubscriptionsByTopic({ TopicArn });
+  const { SubscriptionArn } = Subscriptions!.find(({ Endpoint }) => Endpoint!.includes(to!))!;
+  const AttributeValue = JSON.stringify({
+    PointType: 'Timestamp',
+    StartingPoint: Attributes!['BeginningArchiveTime'],
+  });
+  await client.setSubscriptionAttributes({ SubscriptionArn, AttributeName: 'ReplayPolicy', AttributeValue });
+  await world.until(
+    'the replay',
+    async () =>
+      (await client.getSubscriptionAttributes({ SubscriptionArn })).Attributes!['ReplayStatus'] ===
+      'Completed',
+  );
 }
 
 export const webhookClient: Client = {
-  read: async ({ webhooks }, { name }) =>
-    (webhooks.bodies.get(name) ?? []).map((body) => ({
-      body: fromBytes(body).replace(',"added":"yes"', ''),
-    })),
+  read: async ({ webhooks }, { name, type }) =>
+    (webhooks.requests.get(name) ?? []).map(({ body, summary }) => {
+      if (type !== 'wrapped')
+        return { body: fromBytes(body).replace(',"added":"yes"', ''), attributes: [['request', summary]] };
+      const { data = '', attributes = {}, orderingKey } = JSON.parse(body.toString()).message;
+      return {
+        body: fromBytes(Buffer.from(data, 'base64')),
+        attributes: Object.entries<string>(attributes),
+        key: orderingKey,
+      };
+    }),
 };

@@ -5,6 +5,11 @@ import type { World } from '../world/world.js';
 /** True for a confirmed message, and otherwise the reason. */
 export type Answer = true | string;
 
+export interface Sending extends Send {
+  /** The client may send all messages in one request. */
+  readonly isBatch?: boolean;
+}
+
 export interface Receiving {
   readonly from: Resource;
   readonly outcomes: readonly Outcome[];
@@ -18,7 +23,7 @@ export interface Receiving {
 
 /** How the steps of a script use one client. */
 export interface Client {
-  send?(world: World, send: Send): Promise<Answer[]>;
+  send?(world: World, send: Sending): Promise<Answer[]>;
   /** Takes all ready messages before it returns any of them to the queue, so that each is delivered once. */
   receive?(world: World, receiving: Receiving): Promise<void>;
   /** All that a log holds now. */

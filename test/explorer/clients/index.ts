@@ -1,22 +1,20 @@
 import { mqtt, mqttWs } from '../../rig/clients/mqtt.js';
-import { pubSub } from '../../rig/clients/pubsub.js';
 import type { ClientName } from '../script.js';
 import { amqp10Client, amqpClient, stompClient } from './amqp.js';
 import { eventBridgeClient, snsClient, sqsClient, webhookClient } from './aws.js';
 import type { Client } from './client.js';
 import { kafkaClient } from './kafka.js';
-import { decodeWithKey } from './messages.js';
 import { mqttClient } from './mqtt.js';
 import { adminClient, nativeClient } from './native.js';
+import { pubSubClient } from './pubsub.js';
 import { serviceBusClient, serviceBusJmsClient } from './service-bus.js';
-import { translate } from './translate.js';
 
 export const CLIENTS: Readonly<Record<ClientName, Client>> = {
   sqs: sqsClient,
   sns: snsClient,
   eventbridge: eventBridgeClient,
   webhook: webhookClient,
-  pubsub: translate({ protocol: pubSub, decode: decodeWithKey }),
+  pubsub: pubSubClient,
   amqp: amqpClient,
   amqp10: amqp10Client,
   stomp: stompClient,

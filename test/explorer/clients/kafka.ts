@@ -3,6 +3,7 @@ import type { KafkaCluster, KafkaDelivery } from '../../rig/clients/kafka-cluste
 import { kafka } from '../../rig/clients/kafka.js';
 import { defined } from '../../rig/clients/parts.js';
 import { Violation, type Received } from '../compare.js';
+import { TIMES } from '../model/kinds/kafka.js';
 import { fromBytes, toBytes, type Message, type Resource, type Step } from '../script.js';
 import type { World } from '../world/world.js';
 import { oneByOne, together, type Client } from './client.js';
@@ -35,7 +36,7 @@ function decodeRecord(delivery: KafkaDelivery): Received {
     ...decode(delivery),
     ...(value === null && { body: null }),
     key: key ? fromBytes(key) : undefined,
-    time: timestamp,
+    time: Object.values(TIMES).includes(timestamp) ? timestamp : 'now',
   };
 }
 

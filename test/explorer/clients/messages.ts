@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import rhea from 'rhea';
 import type { Delivery, Message as RigMessage } from '../../rig/clients/client.js';
 import type { Received } from '../compare.js';
-import { fromBytes, MINUTE_MS, toBytes, type Attribute, type Message } from '../script.js';
+import { fromBytes, MINUTE_MS, PROPERTIES, toBytes, type Attribute, type Message } from '../script.js';
 
 /** The first bytes of a decimal128 with the exponent 0, as IEEE 754 and as Microsoft's library write it. */
 const DECIMAL_HEADS = { decimal: '3040', 'dotnet-decimal': '0c40' };
@@ -23,6 +23,8 @@ export function encode({
   attributes = [],
   delayMinutes,
   ttlMinutes,
+  priority,
+  isRetained,
   ...properties
 }: Message): RigMessage {
   const entries = attributes.map(([name]) => {
@@ -31,6 +33,8 @@ export function encode({
   });
   return {
     ...properties,
+    ...(isRetained && { retain: true }),
+    priority: priority === undefined ? undefined : Number(priority),
     body: toBytes(body),
     attributes: Object.fromEntries(entries),
     delayMs: delayMinutes && delayMinutes * MINUTE_MS,
@@ -63,18 +67,18 @@ export function fromRheaValue(name: string, value: unknown): Attribute {
   return type ? [name, String(value.readBigInt64BE(8)), type] : fromValue(name, value);
 }
 
-export function decode(
-  { body, attributes, id, contentType, correlationId }: Delivery,
-  convert = fromValue,
-): Received {
+export function decode(delivery: Delivery, convert = fromValue): Received {
+  const { body, attributes, deliveryCount, isRedelivered } = delivery;
   return {
     body: fromBytes(body),
     attributes: Object.entries(attributes).flatMap(([name, values]) =>
       [values].flat().map((value) => convert(name, value)),
     ),
-    id,
-    contentType,
-    correlationId,
+    ...Object.fromEntries(
+      PROPERTIES.filter((one) => one !== 'time').map((one) => [one, delivery[one]?.toString()]),
+    ),
+    deliveryCount,
+    isRedelivered,
   };
 }
 

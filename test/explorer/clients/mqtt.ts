@@ -1,9 +1,11 @@
 import { encodePublish } from '../../rig/clients/mqtt-connection.js';
-import type { mqtt } from '../../rig/clients/mqtt.js';
+import { mqtt } from '../../rig/clients/mqtt.js';
 import { mqttFilter, mqttTopic } from '../model/kinds/mqtt.js';
 import { kindName } from '../model/model.js';
+import type { Received } from '../compare.js';
+import type { World } from '../world/world.js';
 import { answer, type Client } from './client.js';
-import { encode } from './messages.js';
+import { decode, encode } from './messages.js';
 import { ALL, translate } from './translate.js';
 
 export function mqttClient(protocol: typeof mqtt): Client {
@@ -12,9 +14,12 @@ export function mqttClient(protocol: typeof mqtt): Client {
     nameOf: mqttTopic,
     // Every second message has QoS 2. Such a message stays in a session's count after it has expired.
     encode: (message, _to, i) => ({ ...encode(message), qos: i % 2 === 0 || message.ttlMinutes ? 1 : 2 }),
-    consume: (client, _topic, { from }) =>
+    consume: (client, _topic, { from, isPartial, count }) =>
       kindName(from.name) === 'mqtt-session'
-        ? client.consume(from.name, { prefetch: ALL })
+        ? client.consume(from.name, {
+            prefetch: isPartial ? count : ALL,
+            expirySeconds: from.idleMinutes && from.idleMinutes * 60,
+          })
         : client.subscribe(`$share/${from.name}/${mqttFilter(from)}`),
   });
   return {
@@ -36,4 +41,15 @@ export function mqttClient(protocol: typeof mqtt): Client {
       });
     },
   };
+}
+
+/** What a new subscriber gets with the retain flag, once `count` messages have come. */
+export function readRetained(world: World, topic: string, count: number): Promise<Received[]> {
+  return world.use(mqtt, async (client) => {
+    const consumer = await client.subscribe(`${topic}/+`);
+    const taken = await consumer.take(ALL, count > 0 ? world.rules.patienceMs : 0);
+    await consumer.ack(taken);
+    await client.close();
+    return [...taken, ...consumer.untaken!()].filter(({ packet }) => packet.retain).map((one) => decode(one));
+  });
 }

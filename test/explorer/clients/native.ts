@@ -8,9 +8,10 @@ import { decode, encode } from './messages.js';
 import { takeFromLog, translate } from './translate.js';
 
 /** Through an alias, the headers of an AMQP message are in its metadata. */
-function decodeNative({ body, attributes, metadata = '' }: Delivery): Received {
+function decodeNative(delivery: Delivery): Received {
+  const { attributes, metadata = '' } = delivery;
   const headers = metadata.startsWith('{"amqp_headers":') ? JSON.parse(metadata).amqp_headers : {};
-  return decode({ body, attributes: { ...attributes, ...mapValues(headers, String) } });
+  return decode({ ...delivery, attributes: { ...attributes, ...mapValues(headers, String) } });
 }
 
 const logs = translate({ protocol: eventsStore, nameOf: (name, model) => model.channel(name) });

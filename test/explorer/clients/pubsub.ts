@@ -1,6 +1,35 @@
 import { pubSub, subscriptionOf } from '../../rig/clients/pubsub.js';
 import type { Step } from '../script.js';
 import type { World } from '../world/world.js';
+import type { Client } from './client.js';
+import { decodeWithKey } from './messages.js';
+import { ALL, translate } from './translate.js';
+
+const pulling = translate({ protocol: pubSub, decode: decodeWithKey });
+/** A stream ends only with its client, so that client is not shared. */
+const streaming = translate({
+  protocol: { connect: pubSub.connect },
+  decode: decodeWithKey,
+  consume: (client, name) => client.consume(name, { prefetch: ALL }),
+});
+
+/** A receiver that acknowledges an odd number of messages, and leaves none, uses StreamingPull. */
+export const pubSubClient: Client = {
+  ...pulling,
+  async receive(world, receiving) {
+    const { from, outcomes, count, isPartial } = receiving;
+    if (isPartial || outcomes.join() !== 'ack' || count % 2 === 0 || world.model.setup.isCluster)
+      return pulling.receive(world, receiving);
+    await streaming.receive(world, receiving);
+    await world.until('the end of the stream', async () => {
+      const { stats } = await world.broker.api<{ stats: { consumers: number } }>(
+        'GET',
+        `/resources/pubsub-subscription/${from.name}`,
+      );
+      return stats.consumers === 0;
+    });
+  },
+};
 
 const snapshotOf = (name: string): string => subscriptionOf(name).replace('/subscriptions/', '/snapshots/');
 

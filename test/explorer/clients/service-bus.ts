@@ -31,13 +31,13 @@ export const serviceBusClient = translate({
   },
   async defer(
     { receiver }: Awaited<ReturnType<ServiceBusClient['consume']>>,
-    { message, attributes }: ReturnType<typeof toDelivery>,
+    { message, attributes, deliveryCount }: ReturnType<typeof toDelivery>,
   ) {
     await receiver.deferMessage(message);
     const [deferred] = await receiver.receiveDeferredMessages(message.sequenceNumber!);
     await receiver.completeMessage(deferred!);
     // Here the SDK turns binary properties into plain objects.
-    return { ...toDelivery(deferred!), attributes };
+    return { ...toDelivery(deferred!), attributes, deliveryCount };
   },
 });
 

@@ -8,9 +8,9 @@ import type {
 } from '../../rig/clients/client.js';
 import type { Received } from '../compare.js';
 import type { Model } from '../model/model.js';
-import { MINUTE_MS, outcomeOf, type Message, type Outcome, type Resource, type Send } from '../script.js';
+import { MINUTE_MS, outcomeOf, type Message, type Outcome, type Resource } from '../script.js';
 import type { Connector, World } from '../world/world.js';
-import { answer, together, type Answer, type Receiving } from './client.js';
+import { answer, together, type Answer, type Receiving, type Sending } from './client.js';
 import { decode, encode } from './messages.js';
 
 /** More than a script ever puts into one queue. */
@@ -32,7 +32,11 @@ export interface Dialect<C extends Messenger> {
   defer?(consumer: Consumer, delivery: Delivery): Promise<Delivery>;
 }
 
-async function send<C extends Messenger>(dialect: Dialect<C>, world: World, step: Send): Promise<Answer[]> {
+async function send<C extends Messenger>(
+  dialect: Dialect<C>,
+  world: World,
+  step: Sending,
+): Promise<Answer[]> {
   const { model } = world;
   const name = dialect.nameOf?.(step.to, model) ?? step.to;
   const messages = step.messages.map((one, i) => dialect.encode?.(one, model.get(step.to), i) ?? encode(one));
@@ -44,6 +48,10 @@ async function send<C extends Messenger>(dialect: Dialect<C>, world: World, step
         if (step.ending === 'commit' || step.ending === 'rollback') await transaction[step.ending]();
       });
     });
+  if (step.isBatch) {
+    const result = await world.use(dialect.protocol, (client) => answer(client.send(name, messages)));
+    return messages.map(() => result);
+  }
   const answers: Answer[] = [];
   // A refusal may end the connection, so the next message gets a new one.
   while (answers.length < messages.length)
@@ -103,7 +111,7 @@ async function receive<C extends Messenger>(
 
 export function translate<C extends Messenger>(dialect: Dialect<C>) {
   return {
-    send: (world: World, step: Send) => send(dialect, world, step),
+    send: (world: World, step: Sending) => send(dialect, world, step),
     receive: (world: World, receiving: Receiving) =>
       world.use(dialect.protocol, (client) => receive(dialect, world, client, receiving)),
   };

@@ -5,6 +5,7 @@ import { KINDS } from '../model/kinds/index.js';
 import { kindName, type Dice, type Kind } from '../model/model.js';
 import type { Protocol, Resource, Send, Step, StepName } from '../script.js';
 import { generateMessage } from './messages.js';
+import { generateSpecialStep } from './steps.js';
 import type { Plan } from './plan.js';
 
 const PROTOCOLS: readonly Protocol[] = [
@@ -32,7 +33,7 @@ const WEIGHTS: Readonly<Partial<Record<StepName, number>>> = {
   delete: 12,
   advance: 10,
   network: 20,
-  purge: 2,
+  purge: 2, seek: 50,
   select: 4,
   offsets: 3,
   restart: 1,
@@ -157,7 +158,7 @@ export class Builder implements Dice {
 
   #try(name: StepName): void {
     try {
-      const step = this.#generators[name]!();
+      const step = name === 'seek' ? generateSpecialStep(this, this.#plan.model) : this.#generators[name]!();
       // Repeated receives reach a queue's delivery limit.
       this.#several(name === 'receive' ? [1, 1, 2, 5] : [1], () => this.#plan.add(step));
     } catch (error) {

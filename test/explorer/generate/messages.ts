@@ -1,5 +1,7 @@
 import { ABILITIES } from '../model/abilities.js';
 import { FIELDS, OVERHEAD_BYTES_MAX } from '../model/copy.js';
+import { COLOURS, SIZES, TOTALS } from '../model/filters.js';
+import { TIMES } from '../model/kinds/kafka.js';
 import { DURATIONS, kindName, type Dice, type Kind } from '../model/model.js';
 import {
   fromBytes,
@@ -7,6 +9,7 @@ import {
   type AttributeType,
   type ClientName,
   type Message,
+  type Property,
   type Resource,
 } from '../script.js';
 
@@ -30,8 +33,22 @@ const VALUES: Readonly<Record<AttributeType, string>> = {
 const TEXT_KEYS = ['k1', 'k1', 'k1', 'k2', 'k2', 'a.b/*', 'k'.repeat(128)];
 const BINARY_KEYS = ['', '\0\0\0\x07', '\0\0\0\xc8', fromBytes('é ✓')];
 
-function generateBody(dice: Dice, { via, kind, number }: Addressed): string | null {
-  const json = `{"n":"#${number}","colour":"${dice.pick(['red', 'blue'])}","total":${dice.pick([7, 250])},"id":${LONG},"price":1.10}`;
+const PROPERTY_VALUES: Readonly<Record<Exclude<Property, 'id'>, readonly (string | undefined)[]>> = {
+  contentType: ['application/x-thing'],
+  contentEncoding: ['identity', undefined],
+  correlationId: ['c', 'c2'],
+  replyTo: ['replies', undefined],
+  subject: ['paid', 'cancelled'],
+  priority: ['0', '1', '3', '5', '9'],
+  metadata: ['note'],
+  traceContext: ['Root=1-5759e988-bd862e3fe1be46a994272793'],
+  time: [TIMES.past, TIMES.past, TIMES.past, TIMES.future],
+};
+
+function generateBody(dice: Dice, { via, kind, target, number }: Addressed): string | null {
+  if (target.isGrouped && target.deduplicatesBodies && dice.maybe(true)) return '#0';
+  const size = dice.pick(['', ...SIZES.map((one) => `"size":"${one}",`)]);
+  const json = `{"n":"#${number}","colour":"${dice.pick(COLOURS)}",${size}"total":${dice.pick(TOTALS)},"id":${LONG},"price":1.10}`;
   const shape = dice.pick([
     'text',
     'text',
@@ -45,13 +62,13 @@ function generateBody(dice: Dice, { via, kind, number }: Addressed): string | nu
     'absent',
     'large',
   ]);
-  if (shape === 'large' && kind.bytesMax !== undefined) {
-    const bytes =
-      kind.bytesMax + dice.pick([1, 0, -1, -OVERHEAD_BYTES_MAX, -OVERHEAD_BYTES_MAX, -kind.bytesMax * 0.625]);
+  const limit = target.sizeLimit ?? kind.bytesMax;
+  if (shape === 'large' && limit !== undefined) {
+    const bytes = limit + dice.pick([1, 0, -1, -OVERHEAD_BYTES_MAX, -OVERHEAD_BYTES_MAX, -limit * 0.625]);
     const frame = `{"n":"#${number}"}`;
     return frame.replace('"}', `<${bytes - frame.length} dots>"}`);
   }
-  if (shape === 'json' || via === 'eventbridge') return json;
+  if (shape === 'json' || via === 'eventbridge' || (via === 'sns' && dice.maybe(true))) return json;
   if (shape === 'unicode') return fromBytes(`#${number} é✓😀 <&>"\\\n`);
   if (shape === 'binary' && ABILITIES[via].protocol !== 'aws') return `#${number}\0\xff\xfe`;
   if (shape === 'absent' && via === 'kafka') return null;
@@ -63,11 +80,12 @@ function generateAttributes(dice: Dice, { via }: Addressed): Attribute[] | undef
   const count = dice.pick([0, 0, 1, 2, 2, 2, 3, 3, 4, 6, 9, 10, 11, 12]);
   if (count === 0 || via === 'eventbridge') return undefined;
   const numeric = dice.pick([undefined, ...types.filter((type) => /int|decimal/.test(type))]);
-  const total = dice.pick(['7', '250']);
+  const total = String(dice.pick(TOTALS.filter((one) => one > 0 || numeric === 'int')));
   const attributes: Attribute[] = [
-    ['colour', dice.pick(['red', 'red', 'blue'])],
+    ['colour', dice.pick(COLOURS)],
     numeric ? ['total', total, numeric] : ['total', total],
   ];
+  if (!dice.maybe(true)) attributes.splice(dice.pick([0, 1, 2, 2]), 0, ['size', dice.pick(SIZES)]);
   const odd = dice.maybe<Attribute>(['empty', ''], ['a:b', 'v'], ['Mixed.Case', 'é ✓'], ['digits', LONG]);
   if (odd) attributes.push(odd);
   if (repeatsAttributes && dice.maybe(true)) attributes.push(['twice', '1'], ['twice', '2']);
@@ -83,15 +101,19 @@ function generateKey(dice: Dice, { via, target }: Addressed): string | undefined
   if (via === 'kafka')
     return dice.pick([undefined, undefined, undefined, ...TEXT_KEYS, dice.pick(BINARY_KEYS)]);
   if (target.isGrouped) return dice.pick(TEXT_KEYS);
+  if (target.type === 'topic' && dice.pick([true, false]))
+    return dice.pick(['a', 'a.b', 'a.c', 'a.b.c', 'a.b.b.c']);
   const hasKeys = /^(amqp-exchange|pubsub|servicebus)/.test(kindName(target.name));
   return hasKeys ? dice.pick([undefined, undefined, ...TEXT_KEYS]) : undefined;
 }
 
 export function generateMessage(dice: Dice, addressed: Addressed): Message {
   const { via, target, kind, number } = addressed;
-  const { protocol, timers = [] } = ABILITIES[via];
-  const fields = FIELDS[protocol];
-  const deduplicates = target.deduplicates ?? (target.isGrouped && protocol === 'aws');
+  const { protocol, timers = [], lacks = [] } = ABILITIES[via];
+  const fields = FIELDS[protocol].filter((one) => !lacks.includes(one));
+  const deduplicates =
+    target.deduplicates ??
+    (target.isGrouped && protocol === 'aws' && (!target.deduplicatesBodies || dice.maybe(true)));
   const isTimed =
     timers.length > 0 &&
     kind.role !== 'log' &&
@@ -104,9 +126,11 @@ export function generateMessage(dice: Dice, addressed: Addressed): Message {
       deduplicates || (fields.includes('id') && dice.maybe(true))
         ? dice.pick(['same', `id${number}`])
         : undefined,
-    contentType: fields.includes('contentType') ? dice.maybe('application/x-thing') : undefined,
-    correlationId: fields.includes('correlationId') ? dice.maybe(`c${number}`) : undefined,
-    time: fields.includes('time') ? dice.maybe('1700000000123') : undefined,
+    ...Object.fromEntries(
+      fields.filter((one) => one !== 'id').map((one) => [one, dice.maybe(...PROPERTY_VALUES[one])]),
+    ),
+    ...(target.type === 'priority' && { priority: dice.pick([undefined, ...PROPERTY_VALUES.priority]) }),
+    isRetained: protocol === 'mqtt' ? dice.maybe(true, undefined) : undefined,
     ...(isTimed && { [dice.pick(timers)]: dice.pick(DURATIONS) }),
   };
 }

@@ -21,16 +21,24 @@ const consume: Generate = (dice, { name }) => ({
   count: dice.maybe(1, 2),
 });
 
+const replay: Generate = (_dice, { name }) => ({ do: 'seek', name, to: 'start' });
+const redrive: Generate = (_dice, { name }) => ({ do: 'redrive', from: name });
+
 const BY_KIND: Readonly<Record<string, readonly Generate[]>> = {
-  'amqp-queue': [receiveSome, receiveSome, (_dice, { name }) => ({ do: 'delete', name, ifEmpty: true })],
+  'amqp-queue': [(_dice, { name }) => ({ do: 'delete', name, ifEmpty: true })],
+  'eventbridge-archive': [replay],
+  'sns-subscription': [replay],
+  'mqtt-topic': [(_dice, { name }) => ({ do: 'subscribe', to: name })],
   'kafka-topic': [
+    (_dice, { name }) => ({ do: 'purge', name }),
+    consume,
+    consume,
     consume,
     consume,
     consume,
     (dice, { name }) => ({ do: 'seek', name, group: dice.pick(GROUPS), to: dice.pick(['start', 'end']) }),
   ],
   'pubsub-subscription': [
-    receiveSome,
     (_dice, { name }) => ({ do: 'snapshot', name }),
     (_dice, { name }) => ({ do: 'seek', name, to: 'snapshot' }),
     (dice, { name }) => ({ do: 'seek', name, to: dice.pick(['start', 'start', 'end']) }),
@@ -43,8 +51,14 @@ export function generateSpecialStep(
   model: Model,
   among: readonly Resource[] = model.all(),
 ): Step {
-  const choicesOf = ({ name }: Resource) =>
-    BY_KIND[kindName(name)] ?? (model.kind(name).role === 'queue' ? [receiveSome] : []);
+  const choicesOf = (one: Resource): Generate[] => {
+    const ready = model.kind(one.name).role === 'queue' ? model.ready(one) : [];
+    return [
+      ...(BY_KIND[kindName(one.name)] ?? []),
+      ...(ready.length > 1 ? [receiveSome, receiveSome] : []),
+      ...(ready[0]?.deaths ? [redrive] : []),
+    ];
+  };
   const self = dice.pick(among.filter((one) => choicesOf(one).length > 0));
   return dice.pick(choicesOf(self))(dice, self, model);
 }

@@ -1,4 +1,4 @@
-import type { AttributeType, ClientName, Ending, Outcome, Protocol } from '../script.js';
+import type { AttributeType, ClientName, Ending, Outcome, Property, Protocol } from '../script.js';
 
 /** What a client can express. */
 export interface Abilities {
@@ -10,6 +10,8 @@ export interface Abilities {
   /** The outcomes of one list can be mixed in one receive. */
   readonly outcomes?: readonly (readonly Outcome[])[];
   readonly hasSelectors?: true;
+  /** The properties of its protocol that it neither sends nor sees. */
+  readonly lacks?: readonly Property[];
 }
 
 const TRANSACTIONS = ['commit', 'commit', 'rollback', 'abandon'] as const;
@@ -27,12 +29,12 @@ export const ABILITIES: Readonly<Record<ClientName, Abilities>> = {
     protocol: 'aws',
     types: ['int', 'long', 'bytes'],
     timers: ['delayMinutes'],
-    outcomes: [['ack', 'release'], ['expire']],
+    outcomes: [['ack', 'release'], ['ack', 'release', 'hold'], ['expire']],
   },
-  sns: { protocol: 'aws', types: ['int', 'long', 'bytes'] },
-  eventbridge: { protocol: 'aws' },
-  webhook: { protocol: 'aws' },
-  pubsub: { protocol: 'pubsub', outcomes: [['ack', 'release'], ['expire']] },
+  sns: { protocol: 'aws', lacks: ['traceContext'], types: ['int', 'long', 'bytes'] },
+  eventbridge: { protocol: 'aws', lacks: ['traceContext'] },
+  webhook: { protocol: 'aws', lacks: ['traceContext'] },
+  pubsub: { protocol: 'pubsub', outcomes: [['ack', 'release'], ['ack', 'release', 'hold'], ['expire']] },
   amqp: {
     protocol: 'amqp',
     types: ['int', 'boolean', 'bytes'],
@@ -47,6 +49,7 @@ export const ABILITIES: Readonly<Record<ClientName, Abilities>> = {
   },
   amqp10: {
     protocol: 'amqp',
+    lacks: ['replyTo', 'subject'],
     types: ['int', 'boolean'],
     timers: ['ttlMinutes'],
     outcomes: [['ack', 'release', 'reject'], ['close'], ['cut']],
@@ -54,12 +57,14 @@ export const ABILITIES: Readonly<Record<ClientName, Abilities>> = {
   },
   stomp: {
     protocol: 'amqp',
+    lacks: ['replyTo'],
     timers: ['ttlMinutes'],
     endings: TRANSACTIONS,
     outcomes: [['ack'], ['ack-commit'], ['close'], ['cut']],
   },
   servicebus: {
     protocol: 'servicebus',
+    lacks: ['contentEncoding'],
     types: ['int', 'boolean'],
     timers: TIMERS,
     outcomes: [['ack', 'release', 'reject', 'defer'], ['expire']],
@@ -76,5 +81,5 @@ export const ABILITIES: Readonly<Record<ClientName, Abilities>> = {
   mqtt: MQTT,
   'mqtt-ws': MQTT,
   native: { protocol: 'native', timers: TIMERS, outcomes: [['ack', 'release', 'cut']] },
-  admin: { protocol: 'native' },
+  admin: { protocol: 'native', lacks: ['metadata'] },
 };

@@ -11,6 +11,8 @@ export interface Visit {
 export class Arrivals {
   /** The last step that restarted the broker, which empties its trace. */
   restartedIn = 0;
+  /** The last step that sent messages again. */
+  #replayedIn = 0;
   /** A crash may have repeated messages. */
   mayRepeat = false;
   readonly #visits: Visit[] = [];
@@ -19,6 +21,12 @@ export class Arrivals {
     const visit = { channel, step };
     this.#visits.push(visit);
     return visit;
+  }
+
+  /** Whether a message that is sent again counts twice is not defined. */
+  replay(step: number): void {
+    this.#replayedIn = step;
+    this.mayRepeat = true;
   }
 
   /** The channels that a message has come to, or arrived at, in this step. */
@@ -32,7 +40,7 @@ export class Arrivals {
   countAt(channel: string): { readonly min: number; readonly max: number } {
     const arrived = this.#visits.filter((one) => one.channel === channel && one.arrivedIn !== undefined);
     return {
-      min: arrived.filter(({ step }) => step > this.restartedIn).length,
+      min: arrived.filter(({ step }) => step > Math.max(this.restartedIn, this.#replayedIn)).length,
       max: this.mayRepeat ? Infinity : arrived.length,
     };
   }

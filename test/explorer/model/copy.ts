@@ -3,16 +3,19 @@ import {
   PROPERTIES,
   toBytes,
   type Attribute,
-  type Filter,
   type Message,
   type Optional,
   type Property,
   type Protocol,
 } from '../script.js';
+import type { Filter } from '../options.js';
 import type { Visit } from './arrivals.js';
+import { FILTERS } from './filters.js';
 
 /** JSON that the broker has put around a body: SNS's notification, an event, or the detail that stands for text or bytes. */
 export type Envelope = 'notification' | 'event' | 'text' | 'bytes';
+
+export type Death = 'rejected' | 'expired' | 'deliveries' | 'length' | 'filter';
 
 /** What a receiver must get. A field that is undefined is not compared. */
 export interface Expected
@@ -31,6 +34,13 @@ export interface Expected
       rank: number;
       /** The names of attributes that it must not have. */
       absent: readonly string[];
+      /** Attributes that the broker must have added. */
+      marks: readonly Attribute[];
+      /** Retention or compaction must have removed it. */
+      isGone: boolean;
+      /** The earlier deliveries, for a client that is told of them. */
+      deliveryCount: number;
+      isRedelivered: boolean;
     }> {}
 
 /** One message at one place in the model. Times are in minutes. */
@@ -60,6 +70,17 @@ export interface Copy
       /** The topics and forwarding queues that it has passed since a client could last receive it. */
       way: readonly Visit[];
       wasDeadLetter: boolean;
+      /** Counts all stored copies. A returned message finds its place by it. */
+      serial: number;
+      wasDelivered: boolean;
+      /** A receiver holds it until `dueAt`. */
+      isLeased: boolean;
+      /** The dead letter that it becomes once a queue takes it. */
+      heldAs: Copy;
+      /** The oldest comes first. */
+      deaths: readonly { readonly queue: string; readonly death: Death; readonly hops: number }[];
+      /** The properties that travel as attributes, because this protocol has no field for them. */
+      carried: Optional<Record<Property, string>>;
       /** Its key is compared in every protocol. */
       isKeyExact: boolean;
       /** The Kafka groups whose offsets are beyond it. */
@@ -80,12 +101,12 @@ export function assume(condition: boolean, what: string): asserts condition {
 
 /** The properties for which a protocol has a field. */
 export const FIELDS: Readonly<Record<Protocol, readonly Property[]>> = {
-  aws: [],
+  aws: ['traceContext'],
   pubsub: [],
-  native: [],
-  amqp: ['id', 'contentType', 'correlationId'],
-  servicebus: ['id', 'contentType', 'correlationId'],
-  mqtt: ['contentType', 'correlationId'],
+  native: ['metadata'],
+  amqp: ['id', 'contentType', 'contentEncoding', 'correlationId', 'replyTo', 'subject', 'priority'],
+  servicebus: ['id', 'contentType', 'contentEncoding', 'correlationId', 'replyTo', 'subject'],
+  mqtt: ['contentType', 'correlationId', 'replyTo'],
   kafka: ['time'],
 };
 
@@ -93,12 +114,18 @@ export const FIELDS: Readonly<Record<Protocol, readonly Property[]>> = {
 export function convert(copy: Copy, protocol: Protocol): Copy {
   const source = copy.protocols.at(-1)!;
   if (source === protocol) return copy;
-  const lost = PROPERTIES.filter(
-    (one) => one !== 'time' && !(FIELDS[protocol].includes(one) && FIELDS[source].includes(one)),
+  const known = PROPERTIES.filter((one) => one !== 'time').map(
+    (one) => [one, FIELDS[source].includes(one) ? copy[one] : copy.carried?.[one]] as const,
   );
+  const hasField = (one: Property): boolean => FIELDS[protocol].includes(one);
   return {
     ...copy,
-    ...Object.fromEntries(lost.map((property) => [property, undefined])),
+    ...Object.fromEntries(known.map(([one, value]) => [one, hasField(one) ? value : undefined])),
+    // SQS and SNS may have no room for them.
+    carried:
+      protocol === 'aws'
+        ? undefined
+        : Object.fromEntries(known.filter(([one, value]) => value && !hasField(one))),
     attributes: (protocol === 'kafka' ? copy.kafkaHeaders : undefined) ?? [
       ...new Map(copy.attributes?.map(([name, value]) => [name, value])),
     ],
@@ -169,9 +196,22 @@ export function findAttribute({ attributes }: Message, name: string): Attribute 
 
 export function matches(filter: Filter | undefined, message: Message): boolean {
   if (filter === undefined) return true;
-  if (filter === 'red') return findAttribute(message, 'colour')?.[1] === 'red';
   const [, total, type] = findAttribute(message, 'total') ?? [];
-  return type !== undefined && (filter === 'large' ? Number(total) > 100 : Number(total) < 100);
+  return FILTERS[filter].passes({
+    colour: findAttribute(message, 'colour')?.[1],
+    size: findAttribute(message, 'size')?.[1],
+    total: type && Number(total),
+  });
+}
+
+export function withAttribute(copy: Copy, name: string, value: string): Copy {
+  assume(copy.kafkaHeaders === undefined, "no record's headers are changed on their way");
+  return { ...copy, attributes: [...(copy.attributes ?? []).filter(([one]) => one !== name), [name, value]] };
+}
+
+/** The message has come straight from a route, or may have. */
+export function isRouted({ hops, deaths }: Copy): boolean {
+  return hops > 0 && deaths?.at(-1)?.hops !== hops;
 }
 
 export function isText(copy: Expected): boolean {

@@ -1,5 +1,5 @@
 import type { ClientName, Protocol, Resource, Settings, Setup } from '../script.js';
-import { asDeadLetter, assume, unordered, type Copy } from './copy.js';
+import { asDeadLetter, assume, unordered, type Copy, type Death } from './copy.js';
 import { Arrivals } from './arrivals.js';
 
 /** Random choices, for a kind's `generate`. */
@@ -13,8 +13,6 @@ export interface Dice {
   /** The same, among the kinds of the system's protocols. */
   any(test: (kind: Kind) => boolean): string;
 }
-
-export type Death = 'rejected' | 'expired' | 'deliveries' | 'length';
 
 /** All that the explorer knows about one kind of resource. */
 export interface Kind {
@@ -36,9 +34,16 @@ export interface Kind {
   generate?(dice: Dice): Settings;
   /** Its definition in the admin API and the configuration file. */
   define?(self: Resource, model: Model): object;
+  /** The definition of the AMQP policy that only this resource has. */
+  policy?(self: Resource): object | undefined;
   channel?(self: Resource, model: Model): string;
   /** The resource has been created, or has replaced `old`. */
   onPut?(self: Resource, old: Resource | undefined, model: Model): void;
+  onDelete?(self: Resource, model: Model): void;
+  /** A client's message was refused. */
+  onRefused?(self: Resource, copy: Copy, model: Model): void;
+  /** Higher priorities are delivered first, and equal ones in the order of their arrival. Undefined: only lanes have an order. */
+  priorityOf?(self: Resource, copy: Copy): number | undefined;
   /** Calls `assume` for what must hold after every step. */
   check?(self: Resource, model: Model): void;
   /** Whether a queue passes all its messages on, so that no client can receive from it. */
@@ -60,6 +65,8 @@ type Reference = (typeof REFERENCES)[number];
 
 const MOVES_PER_STEP_MAX = 400;
 const DEDUPLICATION_MINUTES = 5;
+/** More than a script has steps. */
+const RANKS_PER_PRIORITY = 10_000;
 
 export function kindName(name: string): string {
   return /([a-z-]+)_\d/.exec(name)?.[1] ?? name;
@@ -74,6 +81,10 @@ export class Model {
   readonly usedAt = new Map<string, number>();
   /** The targets of aborted transactions, whose records take room in a Kafka topic. */
   readonly aborted = new Set<string>();
+  /** The names that an earlier resource has had. */
+  readonly usedNames = new Set<string>();
+  /** The queues that the broker must delete by itself in this step. */
+  readonly vanished = new Set<string>();
   readonly arrivals = new Arrivals();
   /** The resources that messages have left in this step. */
   readonly emptied = new Set<string>();
@@ -166,8 +177,19 @@ export class Model {
     );
   }
 
+  /** Removes the messages of a log that have reached its age limit. */
+  applyRetention(log: Resource): void {
+    const removed = this.take(log, ({ expiresAt }) => expiresAt! <= this.now);
+    assume(
+      removed.length === 0 || this.movers(log).every((route) => this.copies(route).length === 0),
+      'retention does not overtake a route',
+    );
+  }
+
   remove({ name }: Resource): void {
     this.deleted.set(name, this.get(name));
+    this.usedNames.add(name);
+    this.kind(name).onDelete?.(this.get(name), this);
     for (const map of [this.resources, this.#copies, this.#notes, this.#seenIds]) map.delete(name);
     for (const other of this.all()) {
       const { goesWith, outlives } = this.kind(other.name);
@@ -176,6 +198,12 @@ export class Model {
         else assume(outlives?.includes(field) === true, `${other.name} keeps its ${field}`);
       }
     }
+  }
+
+  /** The broker deletes the resource by itself. */
+  vanish(self: Resource): void {
+    this.remove(self);
+    if (this.kind(self.name).role === 'queue') this.vanished.add(self.name);
   }
 
   refuses(name: string, copy: Copy): boolean {
@@ -214,13 +242,17 @@ export class Model {
       this.during !== 'jump' || (delay === undefined && ttl === Infinity),
       'no timer starts during a jump',
     );
-    this.stores++;
+    const priority = delay === undefined ? kind.priorityOf?.(self, copy) : undefined;
     this.copies(self).push({
       ...(delay === undefined ? copy : unordered(copy)),
       delayMinutes: undefined,
       step: this.step,
       storedAt: this.now,
       deliveries: 0,
+      wasDelivered: false,
+      serial: ++this.stores,
+      rank: priority === undefined ? undefined : this.step - priority * RANKS_PER_PRIORITY,
+      committedBy: undefined,
       dueAt: delay === undefined ? undefined : this.now + delay,
       expiresAt: this.now + ttl,
     });
@@ -236,7 +268,13 @@ export class Model {
 
   deadLetter(self: Resource, copy: Copy, death: Death): void {
     this.moves++;
-    this.kind(self.name).deadLetter?.(self, { ...asDeadLetter(copy), ttlMinutes: undefined }, this, death);
+    const deaths = [...(copy.deaths ?? []), { queue: self.name, death, hops: copy.hops }];
+    this.kind(self.name).deadLetter?.(
+      self,
+      { ...asDeadLetter(copy), deaths, ttlMinutes: undefined },
+      this,
+      death,
+    );
   }
 
   /** The message passes a step that a crash may repeat. */
@@ -256,7 +294,11 @@ export class Model {
     const seen = this.#seenIds.get(self.name) ?? new Map<string, Copy>();
     this.#seenIds.set(self.name, seen);
     const first = seen.get(`${copy.id} ${scope}`);
-    const current = { ...copy, step: this.step, expiresAt: this.now + DEDUPLICATION_MINUTES };
+    const current = {
+      ...copy,
+      step: this.step,
+      expiresAt: this.now + (self.windowMinutes ?? DEDUPLICATION_MINUTES),
+    };
     if (first === undefined || !this.#isAhead(first.expiresAt)) {
       seen.set(`${copy.id} ${scope}`, current);
       return false;

@@ -1,9 +1,9 @@
 /* Creates, changes and deletes the model's resources in the broker. The admin API runs each protocol's own operation. */
-import { createApiDestination } from '../clients/aws.js';
+import { addBodyParameters, confirmSubscription } from '../clients/aws.js';
 import { deleteSnapshot } from '../clients/pubsub.js';
 import { routeName } from '../model/kinds/cross-protocol.js';
 import { kindName } from '../model/model.js';
-import type { Resource } from '../script.js';
+import { MINUTE_MS, type Resource } from '../script.js';
 import { HttpError } from './broker.js';
 import type { World } from './world.js';
 
@@ -14,6 +14,7 @@ const API_KINDS: Readonly<Record<string, string>> = {
   'sqs-alias': 'sqs-queue',
   'pubsub-alias': 'pubsub-subscription',
   'pubsub-push': 'pubsub-subscription',
+  'sns-webhook': 'sns-subscription',
   'mqtt-binding': 'amqp-binding',
 };
 
@@ -23,17 +24,27 @@ interface Listed {
   readonly definition: Readonly<Record<string, unknown>>;
 }
 
-const apiKind = (name: string): string => API_KINDS[kindName(name)] ?? kindName(name);
+export const apiKind = (name: string): string => API_KINDS[kindName(name)] ?? kindName(name);
 const pathOf = ({ kind, id }: Listed): string => `/resources/${kind}/${encodeURIComponent(id)}`;
 
 function define({ model }: World, self: Resource): Record<string, unknown> | undefined {
   return model.kind(self.name).define?.(self, model) as Record<string, unknown> | undefined;
 }
 
+/** Puts in the addresses and times that the model does not know. */
+async function fillIn({ webhooks, broker }: World, definition: object): Promise<Record<string, unknown>> {
+  const text = JSON.stringify(definition).replace(/<in (\d+) minutes>/g, (_, minutes) =>
+    new Date(broker.now() + Number(minutes) * MINUTE_MS).toISOString().replace(/\..*/, ''),
+  );
+  return JSON.parse(
+    text.includes('<webhooks>') ? text.replace('<webhooks>', `http://${await webhooks.address()}`) : text,
+  );
+}
+
 async function findPath(world: World, self: Resource): Promise<string> {
   if (kindName(self.name) === 'route') return `/resources/route/${routeName(self, world.model)}`;
-  const own = define(world, self)!;
-  const fields = 'name' in own ? ['name'] : ['topic', 'queue', 'source', 'destination', 'routingKey'];
+  const own = await fillIn(world, define(world, self)!);
+  const fields = 'name' in own ? ['name'] : ['topic', 'queue', 'url', 'source', 'destination', 'routingKey'];
   const { resources } = await world.broker.api<{ resources: Listed[] }>(
     'GET',
     `/resources?kind=${apiKind(self.name)}&max=1000`,
@@ -73,18 +84,23 @@ export async function createResource(world: World, self: Resource): Promise<void
   const definition = define(world, self);
   if (kind === 'amqp-policy') return editResource(world, self);
   if (kind === 'amqp-shovel') return createShovel(world, self);
-  if (kind === 'eventbridge-destination') return createApiDestination(world, self);
-  if (kind === 'pubsub-push')
-    definition!['pushConfig'] = {
-      pushEndpoint: `http://${await world.webhooks.address()}/${self.name}`,
-      noWrapper: {},
-    };
+  const policy = model.kind(self.name).policy?.(self);
+  if (policy)
+    await broker.manage('PUT', `/policies/%2F/${self.name}`, {
+      pattern: `^${self.name}$`,
+      priority: 1,
+      definition: policy,
+    });
+  world.webhooks.failures.set(self.name, { once: 1, always: Infinity, never: 0 }[self.fails ?? 'never']);
   if (model.kind(self.name).role === 'alias')
     await broker.api('POST', '/aliases', {
       alias: model.channel(self.name),
       channel: model.channel(self.to!),
     });
-  if (definition) await broker.api('POST', `/resources/${apiKind(self.name)}`, definition);
+  if (definition)
+    await broker.api('POST', `/resources/${apiKind(self.name)}`, await fillIn(world, definition));
+  if (self.type === 'body-parameters') await addBodyParameters(world, self);
+  if (kind === 'sns-webhook') await confirmSubscription(world, self);
 }
 
 export async function editResource(world: World, self: Resource): Promise<void> {
@@ -101,7 +117,9 @@ export async function purgeResource(world: World, self: Resource): Promise<void>
 export async function deleteResource(world: World, self: Resource): Promise<void> {
   const { broker, model } = world;
   const kind = model.kind(self.name);
-  world.webhooks.bodies.delete(self.name);
+  world.webhooks.requests.delete(self.name);
+  if (kindName(self.name) === 'sns-topic' && self.isGrouped && self.keepsAcked)
+    await broker.api('PATCH', await findPath(world, self), { attributes: { ArchivePolicy: {} } });
   if (kindName(self.name) === 'pubsub-subscription') await deleteSnapshot(world, self.name);
   if (kindName(self.name) === 'amqp-policy') await broker.manage('DELETE', `/policies/%2F/${self.name}`);
   else if (kindName(self.name) === 'amqp-shovel')
@@ -116,8 +134,13 @@ export async function deleteEverything(world: World): Promise<void> {
   const newestFirst = model.all().reverse();
   const links = newestFirst.filter(({ name }) => model.kind(name).role === 'link');
   for (const self of new Set([...links, ...newestFirst])) {
-    await deleteResource(world, self);
+    // It may have gone with its last binding.
+    await deleteResource(world, self).catch((error: unknown) => {
+      if (!self.deletesItself) throw error;
+    });
   }
+  for (const self of [...newestFirst, ...model.deleted.values()])
+    if (model.kind(self.name).policy?.(self)) await broker.manage('DELETE', `/policies/%2F/${self.name}`);
   for (const { name } of model.all('implicit-queue'))
     await broker.api('DELETE', `/queues/${model.channel(name)}?force=true`).catch((error: unknown) => {
       if (!(error instanceof HttpError && error.status === 404)) throw error;

@@ -30,14 +30,34 @@ abstract class LocalServer {
 
 export class Webhooks extends LocalServer {
   /** By the request's path, without its slash. */
-  readonly bodies = new Map<string, readonly Buffer[]>();
+  readonly requests = new Map<string, readonly { readonly body: Buffer; readonly summary: string }[]>();
+  /** How many more requests get an error. */
+  readonly failures = new Map<string, number>();
+  /** From SNS's requests to confirm a subscription. */
+  readonly tokens = new Map<string, string>();
 
   protected readonly server = createHttpServer({ keepAliveTimeout: 0 }, (request, response) => {
     const chunks: Buffer[] = [];
     request.on('data', (chunk: Buffer) => chunks.push(chunk));
     request.on('end', () => {
-      const name = request.url!.slice(1);
-      this.bodies.set(name, [...(this.bodies.get(name) ?? []), Buffer.concat(chunks)]);
+      const { method, url, headers } = request;
+      const [name = '', query = ''] = url!.slice(1).split('?');
+      const body = Buffer.concat(chunks);
+      const type = headers['x-amz-sns-message-type'] ?? 'Notification';
+      const failures = this.failures.get(name) ?? 0;
+      if (type === 'SubscriptionConfirmation') this.tokens.set(name, JSON.parse(body.toString()).Token);
+      if (type === 'Notification' && failures > 0) {
+        this.failures.set(name, failures - 1);
+        response.statusCode = 500;
+      } else if (type === 'Notification') {
+        const summary = [
+          method,
+          `?${query}`,
+          headers['x-rule'],
+          headers.authorization ?? headers['key'],
+        ].join(' ');
+        this.requests.set(name, [...(this.requests.get(name) ?? []), { body, summary }]);
+      }
       response.end();
     });
   });

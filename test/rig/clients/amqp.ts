@@ -43,6 +43,10 @@ function encode(name: string, message: Message) {
     messageId: message.id,
     contentType: message.contentType,
     correlationId: message.correlationId,
+    contentEncoding: message.contentEncoding,
+    replyTo: message.replyTo,
+    type: message.subject,
+    priority: message.priority,
     expiration: message.ttlMs,
     headers: defined({ ...message.attributes, 'x-delay': message.delayMs }),
   });
@@ -58,6 +62,10 @@ function decode(raw: AmqpMessage): AmqpDelivery {
     id: properties.messageId,
     contentType: properties.contentType,
     correlationId: properties.correlationId,
+    contentEncoding: properties.contentEncoding,
+    replyTo: properties.replyTo,
+    subject: properties.type,
+    priority: properties.priority,
     isRedelivered: fields.redelivered,
     raw,
   };

@@ -97,10 +97,16 @@ export interface Message {
   readonly attributes?: Readonly<Record<string, unknown>> | undefined;
   /** The message group, ordering key, session, partition key or routing key. */
   readonly key?: string | undefined;
-  /** The message id or deduplication id. */
+  /** The message id or deduplication id. With an empty one, a FIFO queue or topic hashes the body. */
   readonly id?: string | undefined;
   readonly contentType?: string | undefined;
   readonly correlationId?: string | undefined;
+  readonly contentEncoding?: string | undefined;
+  readonly replyTo?: string | undefined;
+  readonly subject?: string | undefined;
+  readonly metadata?: string | undefined;
+  readonly traceContext?: string | undefined;
+  readonly priority?: number | undefined;
   readonly delayMs?: number | undefined;
   readonly ttlMs?: number | undefined;
   /** In the native API this is a property of each message, instead of the queue. */
@@ -115,8 +121,8 @@ export interface Delivery extends Omit<Message, 'delayMs' | 'ttlMs' | 'deadLette
   readonly isRedelivered?: boolean | undefined;
   /** The offset or sequence number in a log. */
   readonly position?: number | undefined;
-  /** Only the native API has it. */
-  readonly metadata?: string;
+  /** The number of earlier deliveries, if the protocol tells it. */
+  readonly deliveryCount?: number | undefined;
 }
 
 export interface ConsumeOptions {

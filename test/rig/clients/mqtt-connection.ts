@@ -167,6 +167,7 @@ export function encodePublish(topic: string, message: MqttMessage) {
     userProperties: Object.keys(attributes).length > 0 ? (attributes as Record<string, string[]>) : undefined,
     contentType: message.contentType,
     correlationData: correlationId === undefined ? undefined : Buffer.from(correlationId),
+    responseTopic: message.replyTo,
     messageExpiryInterval: toSeconds(message.ttlMs),
   });
   return { cmd: 'publish', topic, payload: toBuffer(body), qos, retain, dup: false, properties } as const;
@@ -179,6 +180,7 @@ function decode(packet: IPublishPacket): MqttDelivery {
     attributes: { ...userProperties },
     contentType,
     correlationId: correlationData?.toString(),
+    replyTo: packet.properties?.responseTopic,
     isRedelivered: packet.dup,
     packet,
   };

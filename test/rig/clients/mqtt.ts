@@ -30,8 +30,12 @@ const RETRYABLE_CODES = Object.values({
 
 const sharedFilter = (name: string): string => `$share/${name}/${name}`;
 
-export function persistent(clientId: string, receiveMaximum = 1): MqttOptions {
-  return { clientId, clean: false, properties: { sessionExpiryInterval: NEVER_EXPIRES, receiveMaximum } };
+export function persistent(
+  clientId: string,
+  receiveMaximum = 1,
+  sessionExpiryInterval = NEVER_EXPIRES,
+): MqttOptions {
+  return { clientId, clean: false, properties: { sessionExpiryInterval, receiveMaximum } };
 }
 
 /** The session `name` subscribes to `name/#`, and a message's key is the rest of its topic. */
@@ -76,8 +80,14 @@ class SessionClient implements Client {
     );
   }
 
-  consume(name: string, { prefetch = PREFETCH }: ConsumeOptions = {}): Promise<Consumer<MqttDelivery>> {
-    return this.#consumeOn(() => this.open(persistent(name, Math.max(prefetch, 1))));
+  consume(
+    name: string,
+    {
+      prefetch = PREFETCH,
+      expirySeconds,
+    }: ConsumeOptions & { readonly expirySeconds?: number | undefined } = {},
+  ): Promise<Consumer<MqttDelivery>> {
+    return this.#consumeOn(() => this.open(persistent(name, Math.max(prefetch, 1), expirySeconds)));
   }
 
   /** Consumes in a session that ends with its connection. */

@@ -34,8 +34,8 @@ function checked<T extends { readonly Error: string }>(answer: T): T {
   return answer;
 }
 
-function encode(Channel: string, { body, attributes }: Message) {
-  return { Channel, Body: toBuffer(body), Tags: mapValues(attributes, String) };
+function encode(Channel: string, { body, attributes, metadata = '' }: Message) {
+  return { Channel, Body: toBuffer(body), Metadata: metadata, Tags: mapValues(attributes, String) };
 }
 
 function decode({ Body, Tags, Metadata }: Pick<ReceivedEvent, 'Body' | 'Tags' | 'Metadata'>): Delivery {
@@ -91,6 +91,7 @@ async function consumeQueue(
       return Messages.map((message) => ({
         ...decode(message),
         id: message.MessageID,
+        deliveryCount: message.Attributes.ReceiveCount - 1,
         transaction: TransactionId,
         sequence: message.Attributes.Sequence,
       }));

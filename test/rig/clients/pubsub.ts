@@ -35,11 +35,12 @@ export const subscriptionOf = (name: string): string => `projects/${PROJECT}/sub
 const leaseSeconds = (ms: number | undefined): number => Math.max(toSeconds(ms) ?? 0, LEASE_SECONDS_MIN);
 
 function decode({ receivedMessages }: protos.google.pubsub.v1.IPullResponse): PubSubDelivery[] {
-  return (receivedMessages ?? []).map(({ ackId, message }) => ({
+  return (receivedMessages ?? []).map(({ ackId, message, deliveryAttempt }) => ({
     body: toBuffer(message!.data!),
     attributes: message!.attributes!,
     key: message!.orderingKey!,
     id: message!.messageId!,
+    deliveryCount: deliveryAttempt ? deliveryAttempt - 1 : undefined,
     ackId: ackId!,
   }));
 }

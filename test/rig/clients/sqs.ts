@@ -36,7 +36,7 @@ function decodeAttribute({ DataType, StringValue = '', BinaryValue }: MessageAtt
 export function encodeFields(name: string, { key, id, attributes }: Message) {
   return {
     MessageGroupId: key ?? (isFifo(name) ? 'default' : undefined),
-    MessageDeduplicationId: isFifo(name) ? (id ?? randomUUID()) : undefined,
+    MessageDeduplicationId: isFifo(name) && id !== '' ? (id ?? randomUUID()) : undefined,
     MessageAttributes: attributes && mapValues(attributes, encodeAttribute),
   };
 }
@@ -48,6 +48,8 @@ function decode(raw: SqsMessage): SqsDelivery {
     attributes,
     key: raw.Attributes?.MessageGroupId,
     id: raw.MessageId,
+    traceContext: raw.Attributes?.AWSTraceHeader,
+    deliveryCount: Number(raw.Attributes?.ApproximateReceiveCount) - 1,
     raw,
   };
 }
@@ -77,6 +79,10 @@ export function openSqs({ config, call, cut }: AwsSession): SqsClient {
       const QueueUrl = urlOf(name);
       const entries = messages.map((message) => ({
         MessageBody: message.body.toString(),
+        MessageSystemAttributes:
+          message.traceContext === undefined
+            ? undefined
+            : { AWSTraceHeader: encodeAttribute(message.traceContext) },
         DelaySeconds: toSeconds(message.delayMs),
         ...encodeFields(name, message),
       }));

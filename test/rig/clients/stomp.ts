@@ -38,6 +38,9 @@ function encode(name: string, message: Message): Headers {
     ...replaceInNames(message.attributes ?? {}, ':', '\\c'),
     destination: destinationOf(name, message),
     persistent: 'true',
+    'content-encoding': message.contentEncoding,
+    type: message.subject,
+    priority: message.priority,
     expiration: message.ttlMs,
     'content-type': message.contentType,
     'correlation-id': message.correlationId,
@@ -52,6 +55,9 @@ function decode({ headers, binaryBody }: IMessage): Delivery {
     id: headers['amqp-message-id'],
     contentType: headers['content-type'],
     correlationId: headers['correlation-id'],
+    contentEncoding: headers['content-encoding'],
+    subject: headers['type'],
+    priority: 'priority' in headers ? Number(headers['priority']) : undefined,
     isRedelivered: headers['redelivered'] === 'true',
   };
 }

@@ -1,16 +1,24 @@
-import { MINUTE_MS, type Resource } from '../../script.js';
-import { assume, exceeds, matches, MIB, through, unordered, type Copy } from '../copy.js';
+import { toBytes, type Resource } from '../../script.js';
+import { assume, exceeds, firstOf, isRouted, matches, MIB, through, unordered, type Copy } from '../copy.js';
 import { DURATIONS, kindName, type Kind, type Model } from '../model.js';
+import {
+  definedBy,
+  generateQueue,
+  holdsDeadLetters,
+  isExchange,
+  PRIORITY_MAX,
+  queueKeys,
+} from './amqp-definitions.js';
 
 const CLIENTS = ['amqp', 'amqp', 'amqp10', 'stomp'] as const;
 const channel = ({ name }: Resource): string => `amqp.default.${name}`;
-const isExchange = (name: string): boolean => kindName(name) === 'amqp-exchange';
-const toMs = (minutes: number | undefined): number | undefined => minutes && minutes * MINUTE_MS;
 
 /** The queue with the smaller of its own limits and the policy's. */
 export function withPolicy(queue: Resource, model: Model): Resource {
   const [policy] = model.all('amqp-policy');
   if (policy === undefined || kindName(queue.name) !== 'amqp-queue') return queue;
+  // Only the policy with the highest priority applies.
+  if (model.kind(queue.name).policy!(queue)) return queue;
   const least = (a?: number, b?: number) => (a === undefined || b === undefined ? (a ?? b) : Math.min(a, b));
   return {
     ...queue,
@@ -19,10 +27,17 @@ export function withPolicy(queue: Resource, model: Model): Resource {
   };
 }
 
+function matchesWords([first, ...pattern]: readonly string[], words: readonly string[]): boolean {
+  if (first === undefined) return words.length === 0;
+  if (first === '#') return [...words, ''].some((_, i) => matchesWords(pattern, words.slice(i)));
+  return words.length > 0 && (first === '*' || first === words[0]) && matchesWords(pattern, words.slice(1));
+}
+
 function isBound(exchange: Resource, binding: Resource, copy: Copy): boolean {
   if (exchange.type === 'headers') return matches(binding.filter, copy);
   if (exchange.type !== 'direct' && exchange.type !== 'topic') return true;
-  return (binding.key ?? '') === (copy.key ?? '') || (exchange.type === 'topic' && binding.key === '#');
+  if (exchange.type === 'direct') return (binding.key ?? '') === (copy.key ?? '');
+  return matchesWords((binding.key ?? '').split('.'), (copy.key ?? '').split('.'));
 }
 
 /** The queues, routes and shovels that a message reaches, each once. */
@@ -44,38 +59,78 @@ function destinations(self: Resource, copy: Copy, model: Model, path: readonly R
   return reached.length === 0 && model.has(self.to) ? follow(model.get(self.to)) : reached;
 }
 
-function leadsTo(start: string, goal: string, model: Model): boolean {
-  const reached = new Set<string | undefined>([start]);
-  for (const name of reached)
-    if (model.has(name))
-      for (const { to } of [model.get(name), ...model.movers(model.get(name))]) reached.add(to);
-  return reached.has(goal);
-}
-
 export function isFull(queue: Resource, model: Model): boolean {
   return model.copies(queue).length >= (withPolicy(queue, model).maxLength ?? Infinity);
+}
+
+export function isOverLimit(queue: Resource, model: Model): boolean {
+  const { maxLength = Infinity, maxBytes } = withPolicy(queue, model);
+  const copies = model.copies(queue);
+  return (
+    copies.length > maxLength ||
+    (maxBytes !== undefined && copies.reduce((sum, { body }) => sum + toBytes(body).length, 0) > maxBytes)
+  );
+}
+
+function priorityOf({ type }: Resource, { priority, protocols, isAliased }: Copy): number | undefined {
+  if (type !== 'priority') return 0;
+  assume(!isAliased, 'no alias sends to a queue with priorities');
+  // On its way through other protocols, a priority may have been kept or left out.
+  if (priority === undefined && protocols.slice(0, -1).includes('amqp')) return undefined;
+  return Math.min(Number(priority ?? 0), PRIORITY_MAX);
 }
 
 function enqueue(queue: Resource, copy: Copy, model: Model): void {
   const self = withPolicy(queue, model);
   // RabbitMQ ends a cycle of dead letters in which no client has rejected the message.
   if (copy.diedIn?.includes(self.name)) return;
-  assume(self.maxLength === undefined || (!copy.mayRepeat && !copy.delayMinutes), 'the length is known');
-  const wasFull = isFull(self, model);
-  model.store(self, copy);
-  if (!wasFull) return;
-  const [head, ...rest] = model.copies(self) as [Copy, ...Copy[]];
-  assume(!self.rejectsWhenFull, 'only a direct sender meets a full queue that rejects');
   assume(
-    model.during !== 'jump' && model.movers(self).length === 0,
-    'nothing leaves a queue while it overflows',
+    !(self.maxLength ?? self.maxBytes) || (!copy.mayRepeat && !copy.delayMinutes),
+    'the length is known',
   );
+  assume(!self.maxBytes || !copy.envelopes, 'the size is known');
+  const priority = priorityOf(self, copy);
+  const ordered = priority === undefined ? unordered(copy) : through(copy, String(priority));
+  model.store(self, self.type === 'priority' ? ordered : copy);
+  while (isOverLimit(self, model)) {
+    assume(!self.rejectsWhenFull, 'only a direct sender meets a full queue that rejects');
+    assume(!isRouted(copy), 'no route waits for room');
+    assume(
+      model.during !== 'jump' && model.movers(self).length === 0,
+      'nothing leaves a queue while it overflows',
+    );
+    const [head] = firstOf(model.copies(self), 1) as [Copy];
+    assume(
+      head.step !== model.step || head.lane !== undefined,
+      'no later message of this step can be the oldest',
+    );
+    assume(!self.maxBytes || self.type !== 'priority', 'the order of arrival does not decide');
+    model.copies(self).splice(model.copies(self).indexOf(head), 1);
+    model.deadLetter(self, head, 'length');
+  }
+}
+
+/** Passes on the held dead letters that have a queue now. */
+function releaseDeadLetters(self: Resource, model: Model): void {
+  if (!model.has(self.deadLetter)) return;
+  for (const copy of model.copies(self).filter(({ heldAs }) => heldAs)) {
+    const reached = destinations(model.get(self.deadLetter), copy.heldAs!, model);
+    if (reached.length === 0) continue;
+    assume(
+      !reached.some(({ name }) => copy.heldAs!.diedIn!.includes(name)),
+      'no dead letter is held for ever',
+    );
+    model.copies(self).splice(model.copies(self).indexOf(copy), 1);
+    model.publish(self.deadLetter, copy.heldAs!);
+  }
+}
+
+function assumeOnlyBound(self: Resource, model: Model): void {
+  const users = model.all().filter(({ from, to }) => from === self.name || to === self.name);
   assume(
-    head.deliveries === 0 && rest.every((one) => one.deliveries === 0 && model.isInOrder(head, one)),
-    'the oldest is known',
+    users.every(({ name }) => /binding|exchange/.test(name)),
+    'no route, shovel or alias depends on it',
   );
-  model.copies(self).shift();
-  model.deadLetter(self, head, 'length');
 }
 
 export const amqpRefuses = (_self: Resource, copy: Copy): boolean => exceeds(copy, MIB, 'body');
@@ -89,35 +144,21 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
     bytesMax: MIB,
     declaredAt: 'connectors.amqp.queues',
     outlives: ['deadLetter'],
-    generate: (dice) => ({
-      ...dice.pick([
-        {},
-        { type: 'priority' },
-        { type: 'quorum', maxDeliveries: dice.pick([1, 2, undefined]) },
-      ]),
-      ...dice.maybe({ maxLength: 3 }, { maxLength: 3, rejectsWhenFull: true }, { idleMinutes: 15 }),
-      ttlMinutes: dice.maybe(...DURATIONS),
-      deadLetter: dice.maybeSome('amqp-exchange', 'amqp-queue'),
-    }),
+    generate: generateQueue,
     channel,
-    define: (self) => ({
-      name: self.name,
-      arguments: {
-        'x-queue-type': self.type === 'quorum' ? 'quorum' : 'classic',
-        'x-max-priority': self.type === 'priority' ? 5 : undefined,
-        'x-delivery-limit': self.maxDeliveries && self.maxDeliveries - 1,
-        'x-max-length': self.maxLength,
-        'x-overflow': self.rejectsWhenFull && 'reject-publish',
-        'x-message-ttl': toMs(self.ttlMinutes),
-        'x-expires': toMs(self.idleMinutes),
-        ...(self.deadLetter && {
-          'x-dead-letter-exchange': isExchange(self.deadLetter) ? self.deadLetter : '',
-          'x-dead-letter-routing-key': isExchange(self.deadLetter) ? 'k1' : self.deadLetter,
-        }),
-      },
-    }),
+    ...definedBy(queueKeys, (self) => ({
+      'x-queue-type': self.type === 'quorum' ? 'quorum' : 'classic',
+      'x-max-priority': self.type === 'priority' ? PRIORITY_MAX : undefined,
+      'x-single-active-consumer': self.hasOneConsumer,
+    })),
+    priorityOf,
+    run: releaseDeadLetters,
     check(self, model) {
-      const { maxLength } = withPolicy(self, model);
+      const { maxLength, maxBytes } = withPolicy(self, model);
+      const isShortLived = self.isTransient ?? self.deletesItself;
+      if (isShortLived ?? maxBytes) assumeOnlyBound(self, model);
+      assume(!isShortLived || self.type !== 'quorum', 'a quorum queue lasts');
+      assume(!holdsDeadLetters(self) || !maxLength, 'held dead letters take no room');
       assume(
         self.type === 'quorum' || self.maxDeliveries === undefined,
         'only quorum queues count deliveries',
@@ -126,9 +167,9 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
         self.type !== 'quorum' || !self.rejectsWhenFull,
         'the limit is exact, unlike that of a quorum queue',
       );
-      if (maxLength === undefined) return;
+      if (!maxLength && !maxBytes) return;
       assume(
-        model.copies(self).length <= maxLength && model.ready(self).length === model.copies(self).length,
+        !isOverLimit(self, model) && model.ready(self).length === model.copies(self).length,
         'a new limit is met',
       );
     },
@@ -137,16 +178,31 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
       assume(copy.hops === 0 && model.movers(self).length === 0, 'no route has a full queue as an end');
       return self.rejectsWhenFull === true || amqpRefuses(self, copy);
     },
+    onRefused(self, copy, model) {
+      if (!self.keepsRefused || amqpRefuses(self, copy)) return;
+      assume(model.during !== 'crash' && !copy.delayMinutes, 'an unconfirmed dead letter is stored at once');
+      model.deadLetter(self, copy, 'length');
+    },
     accept: enqueue,
     deadLetter(self, copy, model, death) {
-      if (!model.has(self.deadLetter)) return;
+      if (!model.has(self.deadLetter) && !holdsDeadLetters(self)) return;
       assume(
         copy.hops === 0 || copy.key === undefined || model.all('route').length < 2,
         'a message has one key',
       );
       const diedIn = death === 'rejected' ? [] : [...(copy.diedIn ?? []), self.name];
-      const key = isExchange(self.deadLetter) ? 'k1' : undefined;
-      model.publish(self.deadLetter, { ...copy, diedIn, key, hasAddedAttributes: true });
+      const given = isExchange(self.deadLetter!) ? (self.deadLetterKey ?? 'k1') : undefined;
+      assume(
+        given !== 'own' ||
+          (copy.key !== undefined &&
+            copy.protocols.length === 1 &&
+            copy.hops === 0 &&
+            !copy.key.includes('_')),
+        'its routing key is known',
+      );
+      const dead = { ...copy, diedIn, key: given === 'own' ? copy.key : given, hasAddedAttributes: true };
+      if (holdsDeadLetters(self)) model.copies(self).push({ ...copy, dueAt: Infinity, heldAs: dead });
+      else model.publish(self.deadLetter!, dead);
     },
   },
 
@@ -157,9 +213,14 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
     receivers: ['amqp'],
     bytesMax: MIB,
     declaredAt: 'connectors.amqp.queues',
-    generate: () => ({}),
+    generate: (dice) => ({ ttlMinutes: dice.maybe(...DURATIONS), usesPolicy: dice.maybe(true) }),
     channel,
-    define: ({ name }) => ({ name, arguments: { 'x-queue-type': 'stream' } }),
+    ...definedBy(
+      ({ ttlMinutes }) => ({ 'max-age': ttlMinutes && `${ttlMinutes}m` }),
+      () => ({ 'x-queue-type': 'stream' }),
+    ),
+    priorityOf,
+    run: (self, model) => model.applyRetention(self),
     refuses: amqpRefuses,
     accept(self, copy, model) {
       assume(!copy.delayMinutes && !copy.ttlMinutes, 'messages of a stream have no timers');
@@ -176,21 +237,30 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
     declaredAt: 'connectors.amqp.exchanges',
     outlives: ['to'],
     generate: (dice) => ({
-      type: dice.pick([undefined, 'direct', 'topic', 'headers', 'x-delayed-message', 'x-consistent-hash']),
+      type: dice.pick([
+        undefined,
+        'direct',
+        'topic',
+        'topic',
+        'headers',
+        'x-delayed-message',
+        'x-consistent-hash',
+      ]),
       to: dice.maybeSome('amqp-exchange'),
+      usesPolicy: dice.maybe(true),
+      ...(dice.maybe(true) &&
+        dice.pick([{}, { isTransient: true }, { deletesItself: true }, { isDisabled: true }])),
     }),
     channel,
-    define: ({ name, type = 'fanout', to }) => ({
-      name,
-      type,
-      arguments: {
-        'alternate-exchange': to,
-        'x-delayed-type': type === 'x-delayed-message' ? 'fanout' : undefined,
-      },
-    }),
-    check: (self, model) =>
-      assume(self.type !== 'x-consistent-hash' || model.movers(self).length < 2, 'a hash has one choice'),
-    refuses: amqpRefuses,
+    ...definedBy(
+      ({ to }) => ({ 'alternate-exchange': to }),
+      ({ type }) => ({ 'x-delayed-type': type === 'x-delayed-message' ? 'fanout' : undefined }),
+    ),
+    check(self, model) {
+      assume(self.type !== 'x-consistent-hash' || model.movers(self).length < 2, 'a hash has one choice');
+      if (self.isTransient ?? self.deletesItself ?? self.isDisabled) assumeOnlyBound(self, model);
+    },
+    refuses: (self, copy) => self.isDisabled === true || amqpRefuses(self, copy),
     accept(self, copy, model) {
       const reached = destinations(self, copy, model);
       if (reached.length === 0 && copy.delayMinutes && self.type === 'x-delayed-message')
@@ -203,91 +273,11 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
     },
     run(self, model) {
       for (const due of model.take(self)) this.accept!(self, due, model);
-    },
-  },
-
-  'amqp-binding': {
-    protocol: 'amqp',
-    role: 'link',
-    declaredAt: 'connectors.amqp.bindings',
-    goesWith: ['from', 'to'],
-    generate: (dice) => ({
-      from: dice.some('amqp-exchange'),
-      to: dice.some('amqp-queue', 'amqp-queue', 'amqp-queue', 'amqp-stream', 'amqp-exchange'),
-      key: dice.pick(['k1', 'k1', '#', undefined]),
-      filter: dice.maybe('red'),
-    }),
-    define: ({ from, to, key = '', filter }, model) => ({
-      source: from,
-      destination: to,
-      destinationType: isExchange(to!) ? 'exchange' : 'queue',
-      routingKey: model.get(from).type === 'x-consistent-hash' ? '1' : key,
-      arguments: filter && { colour: 'red' },
-    }),
-    check(self, model) {
-      const same = model.all('amqp-binding').filter(({ from, to }) => from === self.from && to === self.to);
-      assume(same.length === 1, 'two resources are bound once');
-    },
-  },
-
-  // It applies to every queue.
-  'amqp-policy': {
-    protocol: 'amqp',
-    role: 'link',
-    editable: ['maxLength', 'ttlMinutes'],
-    generate: (dice) => dice.pick([{ maxLength: 2 }, { maxLength: 4 }, { ttlMinutes: 5 }]),
-    define: (self) => ({
-      pattern: '.*',
-      definition: { 'max-length': self.maxLength, 'message-ttl': toMs(self.ttlMinutes) },
-    }),
-    check(self, model) {
-      assume(
-        model.all('amqp-policy').length === 1 && (self.maxLength ?? self.ttlMinutes) !== undefined,
-        'there is one policy',
-      );
-      assume(model.all('amqp-alias').length === 0, 'no policy applies to an alias');
-      assume(
-        !model.all('amqp-shovel').some(({ from }) => isExchange(from!)),
-        "no policy applies to a shovel's queue",
-      );
-    },
-  },
-
-  // A remote shovel reaches both ends through proxies, which the step `network` cuts.
-  'amqp-shovel': {
-    protocol: 'amqp',
-    role: 'link',
-    generate: (dice) => ({
-      from: dice.some('amqp-queue', 'amqp-queue', 'amqp-exchange'),
-      to: dice.some('amqp-queue', 'amqp-queue', 'amqp-exchange'),
-      type: dice.pick(['remote', undefined]),
-    }),
-    define: ({ from, to }) => ({
-      ...(isExchange(from!) ? { 'src-exchange': from, 'src-exchange-key': '' } : { 'src-queue': from }),
-      ...(isExchange(to!) ? { 'dest-exchange': to, 'dest-exchange-key': 'k1' } : { 'dest-queue': to }),
-      'reconnect-delay': 0.01,
-    }),
-    check(self, model) {
-      const source = model.get(self.from);
-      assume(!leadsTo(self.to!, self.from!, model), 'no shovel waits because it is part of a circle');
-      assume(source.type !== 'x-consistent-hash', 'the source fits');
-      assume(!model.get(self.to).idleMinutes, 'the target stays');
-      assume(!isExchange(source.name) || self.type === undefined, 'a remote shovel reads a queue');
-    },
-    // A shovel is a client with a queue of its own.
-    offer: (self, copy, model) => model.store(self, model.arrive(copy)),
-    run(self, model) {
-      if (self.type === 'remote' && model.isTargetDown) return;
-      const source = isExchange(self.from!) ? self : model.get(self.from);
-      for (const copy of model.take(source)) {
-        assume(model.during !== 'crash' || !source.maxDeliveries, 'a crash uses up no delivery limit');
-        assume(
-          !copy.ttlMinutes && (copy.hops === 0 || copy.key === undefined),
-          'a shovelled message has no timer and one key',
-        );
-        const key = isExchange(self.to!) ? 'k1' : undefined;
-        const moved = { ...model.atLeastOnce(through(copy, self.name)), key, diedIn: undefined };
-        model.visibly(() => model.publish(self.to!, moved.mayRepeat ? unordered(moved) : moved));
+      if (model.movers(self).length > 0) model.notes(self).set('bound', []);
+      else if (self.deletesItself && model.notes(self).has('bound')) {
+        assume(model.arrivals.restartedIn !== model.step, 'no restart removes the last binding');
+        model.moves++;
+        model.vanish(self);
       }
     },
   },

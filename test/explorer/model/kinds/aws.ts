@@ -1,4 +1,4 @@
-import type { Filter, Resource } from '../../script.js';
+import type { Resource, Settings } from '../../script.js';
 import {
   asDeadLetter,
   assume,
@@ -12,22 +12,17 @@ import {
   wrap,
   type Copy,
 } from '../copy.js';
-import { DURATIONS, kindName, type Kind, type Model } from '../model.js';
+import { FILTERS, filtersIn, parseBody } from '../filters.js';
+import { DURATIONS, type Dice, type Kind, type Model } from '../model.js';
 
 const SQS_ATTRIBUTES_MAX = 10;
 const SNS_BYTES_MAX = MIB / 4;
 
-const PATTERNS: Readonly<Record<Filter, object>> = {
-  red: { colour: ['red'] },
-  large: { total: [{ numeric: ['>', 100] }] },
-  small: { total: [{ numeric: ['<', 100] }] },
-};
-
 export const awsName = ({ name, isGrouped }: Resource): string => (isGrouped ? `${name}.fifo` : name);
 export const arn = (service: string, name: string): string =>
   `arn:aws:${service}:us-east-1:000000000000:${name}`;
-const nameIn = (model: Model, name: string): string => model.channel(name).replace(/^\w+\./, '');
-const isFifo = (model: Model, name: string): boolean => model.channel(name).endsWith('.fifo');
+export const nameIn = (model: Model, name: string): string => model.channel(name).replace(/^\w+\./, '');
+export const isFifo = (model: Model, name: string): boolean => model.channel(name).endsWith('.fifo');
 
 function isInvalid(copy: Copy): boolean {
   return (
@@ -37,33 +32,59 @@ function isInvalid(copy: Copy): boolean {
   );
 }
 
-export function sqsRefuses(_self: Resource, copy: Copy): boolean {
+export function sqsRefuses(self: Resource, copy: Copy): boolean {
   return (
-    isInvalid(copy) || (copy.attributes?.length ?? 0) > SQS_ATTRIBUTES_MAX || exceeds(copy, MIB, 'attributes')
+    isInvalid(copy) ||
+    (copy.attributes?.length ?? 0) > SQS_ATTRIBUTES_MAX ||
+    exceeds(copy, self.sizeLimit ?? MIB, 'attributes')
   );
 }
 
 /** Gives a copy to the target of a subscription or a rule, or else to its dead-letter queue. */
-function deliver(self: Resource, copy: Copy, model: Model, deadLetter: Copy): void {
+export function deliver(self: Resource, copy: Copy, model: Model, deadLetter: Copy): void {
   if (model.has(self.to) && !model.refuses(self.to, copy)) model.publish(self.to, through(copy, self.name));
-  else if (model.has(self.deadLetter)) model.publish(self.deadLetter, asDeadLetter(deadLetter));
+  else if (model.has(self.deadLetter)) {
+    assume(!model.get(self.deadLetter).sizeLimit, 'the dead letter fits');
+    model.publish(self.deadLetter, asDeadLetter(deadLetter));
+  }
 }
 
-function toEvent(copy: Copy): Copy {
-  const [outer] = copy.envelopes ?? [];
-  if (outer === 'event') return { ...copy, attributes: [] };
-  if (outer !== undefined || copy.body?.startsWith('{')) return wrap(copy, 'event');
-  return wrap(copy, 'event', isText(copy) ? 'text' : 'bytes');
+const generateFifo = (dice: Dice): Settings => ({
+  isGrouped: dice.maybe(true),
+  deduplicatesBodies: dice.pick([true, undefined]),
+  deduplicatesInGroup: dice.maybe(true),
+});
+
+/** The message with its deduplication id, unless it is a duplicate. */
+function unlessDuplicate(self: Resource, given: Copy, model: Model): Copy | undefined {
+  const isHashed = self.deduplicatesBodies && given.id === undefined && given.lane === self.name;
+  const copy = isHashed ? { ...given, id: `hash of ${given.body!}` } : given;
+  return model.isDuplicate(self, copy, self.deduplicatesInGroup ? copy.key : '') ? undefined : copy;
 }
 
-function detailMatches(filter: Filter | undefined, event: Copy): boolean {
-  if (event.envelopes?.length !== 1) return filter === undefined;
-  const fields = Object.entries(JSON.parse(event.body!) as object);
-  return matches(filter, {
-    body: null,
-    attributes: fields.map(([name, value]) => [name, String(value), 'int']),
-  });
+function passesPolicy({ filter, filtersBody }: Resource, copy: Copy): boolean {
+  if (!filter || !filtersBody) return matches(filter, copy);
+  assume(!/^[^{#].*\{/s.test(copy.body ?? ''), 'a body is plainly JSON or not');
+  return copy.envelopes === undefined && FILTERS[filter].passes(parseBody(copy));
 }
+
+const generateSubscription = (dice: Dice): Settings => ({
+  from: dice.some('sns-topic'),
+  type: dice.pick(['raw', 'raw', undefined]),
+  filter: dice.pick(filtersIn('pattern')),
+  filtersBody: dice.maybe(true),
+  deadLetter: dice.maybeSome('sqs-queue'),
+});
+
+const subscriptionAttributes = (self: Resource, model: Model): object => ({
+  RawMessageDelivery: self.type === 'raw',
+  FilterPolicy: self.filter ? FILTERS[self.filter].pattern : {},
+  FilterPolicyScope: self.filtersBody ? 'MessageBody' : 'MessageAttributes',
+  RedrivePolicy: self.deadLetter && { deadLetterTargetArn: arn('sqs', nameIn(model, self.deadLetter)) },
+});
+
+/** One more attempt, after a second. */
+const RETRY = { numRetries: 1, minDelayTarget: 1, maxDelayTarget: 1 };
 
 export const AWS_KINDS: Readonly<Record<string, Kind>> = {
   'sqs-queue': {
@@ -76,10 +97,12 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
     declaredAt: 'connectors.aws.queues',
     generate(dice) {
       const deadLetter = dice.maybeSome('sqs-queue');
-      const maxDeliveries = deadLetter === undefined ? undefined : dice.pick([1, 2]);
+      const maxDeliveries = deadLetter === undefined ? undefined : dice.pick([1, 2, 3]);
       const timer = dice.maybe('ttlMinutes', 'delayMinutes');
       return {
-        isGrouped: dice.maybe(true),
+        ...generateFifo(dice),
+        sizeLimit: dice.maybe(MIB / 16, undefined),
+        leaseMinutes: dice.maybe(15),
         deadLetter,
         maxDeliveries,
         ...(timer && { [timer]: dice.pick(DURATIONS) }),
@@ -89,7 +112,12 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
     define: (self, model) => ({
       name: awsName(self),
       attributes: {
-        VisibilityTimeout: 300,
+        VisibilityTimeout: (self.leaseMinutes ?? 5) * 60,
+        MaximumMessageSize: self.sizeLimit,
+        ...(self.isGrouped && {
+          ContentBasedDeduplication: self.deduplicatesBodies,
+          DeduplicationScope: self.deduplicatesInGroup && 'messageGroup',
+        }),
         DelaySeconds: (self.delayMinutes ?? 0) * 60,
         MessageRetentionPeriod: self.ttlMinutes && self.ttlMinutes * 60,
       },
@@ -113,11 +141,17 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
     },
     refuses: sqsRefuses,
     accept(self, copy, model) {
-      if (!self.isGrouped) model.store(self, unordered(copy));
-      else if (!model.isDuplicate(self, copy)) model.store(self, through(copy, copy.key));
+      const kept = self.isGrouped ? unlessDuplicate(self, copy, model) : unordered(copy);
+      if (kept) model.store(self, through(kept, copy.key));
     },
     deadLetter(self, copy, model, death) {
-      if (death !== 'expired') model.store(model.get(self.deadLetter), { ...copy, id: undefined });
+      if (death === 'expired') return;
+      const target = model.get(self.deadLetter);
+      model.store(target, { ...copy, id: undefined });
+      // ApproximateReceiveCount continues.
+      model.update(target, ({ serial }) =>
+        serial === model.stores ? { deliveries: self.maxDeliveries } : {},
+      );
     },
   },
 
@@ -127,37 +161,42 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
     senders: ['sns'],
     bytesMax: SNS_BYTES_MAX,
     declaredAt: 'connectors.aws.topics',
-    generate: (dice) => ({ isGrouped: dice.maybe(true) }),
+    generate: (dice) => ({ ...generateFifo(dice), keepsAcked: dice.pick([true, undefined]) }),
     channel: (self) => `sns.${awsName(self)}`,
-    define: (self) => ({ name: awsName(self) }),
+    define: (self) => ({
+      name: awsName(self),
+      attributes: self.isGrouped
+        ? {
+            ContentBasedDeduplication: self.deduplicatesBodies,
+            FifoThroughputScope: self.deduplicatesInGroup && 'MessageGroup',
+            ArchivePolicy: self.keepsAcked && { MessageRetentionPeriod: 7 },
+          }
+        : { DeliveryPolicy: { http: { defaultHealthyRetryPolicy: RETRY } } },
+    }),
     refuses: (_self, copy) => isInvalid(copy) || exceeds(copy, SNS_BYTES_MAX, 'attributes'),
     accept(self, copy, model) {
-      if (!self.isGrouped) model.fanOut(self, unordered(copy));
-      else if (!model.isDuplicate(self, copy)) model.fanOut(self, copy);
+      const untraced = { ...copy, traceContext: undefined };
+      const kept = self.isGrouped ? unlessDuplicate(self, untraced, model) : unordered(untraced);
+      if (kept === undefined) return;
+      model.notes(self).get('archive')?.push(kept);
+      model.fanOut(self, kept);
+    },
+    onPut(self, old, model) {
+      if (!old && self.isGrouped && self.keepsAcked) model.notes(self).set('archive', []);
     },
   },
 
   'sns-subscription': {
     protocol: 'aws',
     role: 'link',
-    editable: ['filter', 'type'],
+    editable: ['filter', 'filtersBody', 'type'],
     goesWith: ['from'],
     outlives: ['to', 'deadLetter'],
-    generate: (dice) => ({
-      from: dice.some('sns-topic'),
-      to: dice.some('sqs-queue'),
-      type: dice.pick(['raw', 'raw', undefined]),
-      filter: dice.maybe('red', 'large', 'small'),
-      deadLetter: dice.maybeSome('sqs-queue'),
-    }),
+    generate: (dice) => ({ ...generateSubscription(dice), to: dice.some('sqs-queue') }),
     define: (self, model) => ({
       topic: nameIn(model, self.from!),
       queue: nameIn(model, self.to!),
-      attributes: {
-        RawMessageDelivery: self.type === 'raw',
-        FilterPolicy: self.filter ? PATTERNS[self.filter] : {},
-        RedrivePolicy: self.deadLetter && { deadLetterTargetArn: arn('sqs', nameIn(model, self.deadLetter)) },
-      },
+      attributes: subscriptionAttributes(self, model),
     }),
     check(self, model) {
       const same = model
@@ -171,7 +210,7 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
       );
     },
     offer(self, copy, model) {
-      if (!matches(self.filter, copy)) return;
+      if (!passesPolicy(self, copy)) return;
       // A standard queue does not get the groups of a FIFO topic.
       const key = isFifo(model, self.from!) && !isFifo(model, self.to!) ? undefined : copy.key;
       const sent = { ...(self.type === 'raw' ? copy : wrap(copy, 'notification')), key };
@@ -179,76 +218,36 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
     },
   },
 
-  'eventbridge-bus': {
-    protocol: 'aws',
-    role: 'topic',
-    senders: ['eventbridge'],
-    bytesMax: MIB,
-    declaredAt: 'connectors.aws.buses',
-    generate: () => ({}),
-    channel: ({ name }) => `eventbridge.${name}`,
-    define: ({ name }) => ({ name }),
-    refuses: (_self, copy) => exceeds(copy, MIB, 'all'),
-    accept: (self, copy, model) =>
-      model.fanOut(self, { ...unordered(toEvent(copy)), key: undefined, id: undefined }),
-  },
-
-  'eventbridge-rule': {
-    protocol: 'aws',
-    role: 'link',
-    editable: ['filter', 'to'],
-    goesWith: ['from'],
-    outlives: ['to', 'deadLetter'],
-    generate: (dice) => ({
-      from: dice.some('eventbridge-bus'),
-      to: dice.some('sqs-queue', 'sqs-queue', 'sns-topic', 'eventbridge-bus', 'eventbridge-destination'),
-      type: dice.maybe('detail'),
-      filter: dice.maybe('red', 'large', 'small'),
-      deadLetter: dice.maybeSome('sqs-queue'),
-    }),
-    define({ name, from, to, type, filter, deadLetter }) {
-      const field = kindName(to!).split('-')[1]!.replace('destination', 'apiDestination');
-      return {
-        name,
-        bus: from,
-        pattern: { source: [{ prefix: '' }], detail: filter && PATTERNS[filter] },
-        targets: [{ id: 'target', [field]: to, inputPath: type && '$.detail', deadLetterQueue: deadLetter }],
-      };
-    },
-    check(self, model) {
-      assume(![self.to, self.deadLetter].some((one) => one && isFifo(model, one)), 'targets are not FIFO');
-      if (kindName(self.to!) !== 'eventbridge-bus') return;
-      assume(self.type === undefined, 'a bus gets the whole event');
-      assume(
-        !model.all('eventbridge-rule').some(({ to }) => to === self.from),
-        'an event passes two buses at most',
-      );
-    },
-    offer(self, event, model) {
-      if (!detailMatches(self.filter, event)) return;
-      const inner = event.envelopes!.slice(1);
-      const sent =
-        self.type === 'detail' ? { ...event, envelopes: inner.length > 0 ? inner : undefined } : event;
-      const isOnce = ['sqs-queue', 'eventbridge-bus'].includes(kindName(self.to!));
-      deliver(self, isOnce ? sent : model.atLeastOnce(sent), model, sent);
-    },
-  },
-
-  'eventbridge-archive': {
-    protocol: 'aws',
-    role: 'log',
-    receivers: ['admin'],
-    generate: (dice) => ({ from: dice.some('eventbridge-bus') }),
-    channel: ({ name }) => `eventbridge-archive.${name}`,
-    define: ({ name, from }) => ({ name, bus: from }),
-    offer: (self, event, model) => model.store(self, { ...event, way: undefined }),
-  },
-
-  // The requests that the explorer's HTTP server has got are its log.
-  'eventbridge-destination': {
+  // The requests that the explorer's HTTP server has got are its log. With `usesPolicy` it has a retry policy of its own.
+  'sns-webhook': {
     protocol: 'aws',
     role: 'log',
     receivers: ['webhook'],
-    generate: (dice) => ({ type: dice.pick(['body-parameters', undefined]) }),
+    generate: (dice) => ({
+      ...generateSubscription(dice),
+      fails: dice.maybe('once', 'always'),
+      usesPolicy: dice.maybe(true),
+    }),
+    define: (self, model) => ({
+      topic: self.from,
+      url: `<webhooks>/${self.name}`,
+      attributes: {
+        ...subscriptionAttributes(self, model),
+        DeliveryPolicy: self.usesPolicy && {
+          healthyRetryPolicy: { ...RETRY, numRetries: 2, numNoDelayRetries: 2 },
+        },
+      },
+    }),
+    check(self, model) {
+      assume(![self.from, self.deadLetter].some((one) => one && isFifo(model, one)), 'HTTP is not FIFO');
+      assume(self.fails !== 'always' || self.deadLetter !== undefined, 'the last failure shows');
+    },
+    offer(self, copy, model) {
+      if (!passesPolicy(self, copy)) return;
+      assume(model.during !== 'crash', 'no request outlasts a crash');
+      const sent = self.type === 'raw' ? copy : wrap(copy, 'notification');
+      if (self.fails === 'always') deliver(self, sent, model, { ...sent, key: undefined });
+      else model.store(self, { ...sent, attributes: [] });
+    },
   },
 };

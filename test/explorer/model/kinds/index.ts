@@ -1,6 +1,9 @@
 import type { Kind } from '../model.js';
 import { AMQP_KINDS } from './amqp.js';
+import { AMQP_LINK_KINDS } from './amqp-links.js';
 import { AWS_KINDS } from './aws.js';
+import { EVENTBRIDGE_KINDS } from './eventbridge.js';
+import { SCHEDULER_KINDS } from './scheduler.js';
 import { CROSS_PROTOCOL_KINDS } from './cross-protocol.js';
 import { KAFKA_KINDS } from './kafka.js';
 import { MQTT_KINDS } from './mqtt.js';
@@ -10,8 +13,11 @@ import { SERVICE_BUS_KINDS } from './service-bus.js';
 
 export const KINDS: Readonly<Record<string, Kind>> = {
   ...AWS_KINDS,
+  ...EVENTBRIDGE_KINDS,
+  ...SCHEDULER_KINDS,
   ...PUBSUB_KINDS,
   ...AMQP_KINDS,
+  ...AMQP_LINK_KINDS,
   ...SERVICE_BUS_KINDS,
   ...KAFKA_KINDS,
   ...MQTT_KINDS,

@@ -1,6 +1,35 @@
-import { MINUTE_MS, toBytes, type Resource } from '../../script.js';
+import { DAY_MINUTES, MINUTE_MS, toBytes, type Resource } from '../../script.js';
 import { assume, exceeds, MIB, OVERHEAD_BYTES_MAX, through, unordered, type Copy } from '../copy.js';
 import { DURATIONS, type Kind, type Model } from '../model.js';
+
+/** Timestamps that senders choose. A client reports any other as `now`. */
+export const TIMES = { past: '1700000000123', future: '9000000000123' };
+
+const YEAR_MS = 365 * DAY_MINUTES * MINUTE_MS;
+
+const isOldEnough = ({ windowMinutes = 1 }: Resource, record: Copy, model: Model): boolean =>
+  record.storedAt! + windowMinutes <= model.now;
+
+function refusesTime({ times }: Resource, { time }: Copy): boolean {
+  return time === TIMES.future
+    ? times !== 'any' && times !== 'replaced'
+    : time === TIMES.past && times === 'recent';
+}
+
+/** Whether a jump of the clock must have removed the record at this index. */
+function isGone(self: Resource, record: Copy, index: number, model: Model): boolean {
+  if (self.type !== 'compact') return record.expiresAt! <= model.now;
+  return model
+    .copies(self)
+    .slice(index + 1)
+    .some(
+      (later) =>
+        later.key === record.key &&
+        isOldEnough(self, later, model) &&
+        model.isInOrder(record, later) &&
+        (!self.partitions || record.hops + later.hops === 0),
+    );
+}
 
 /** Whether retention or compaction may remove the record at this index. Kafka does not say when they do. */
 function isRemovable(self: Resource, record: Copy, index: number, model: Model): boolean {
@@ -11,7 +40,7 @@ function isRemovable(self: Resource, record: Copy, index: number, model: Model):
   if (record.mayRepeat) later.push(record);
   if (self.type === 'compact')
     return (
-      record.storedAt! < model.now && later.some(({ key }) => key === record.key || record.body === null)
+      isOldEnough(self, record, model) && later.some(({ key }) => key === record.key || record.body === null)
     );
   if (self.maxBytes === undefined) return false;
   return later.reduce((sum, { body }) => sum + toBytes(body).length + OVERHEAD_BYTES_MAX, 0) >= self.maxBytes;
@@ -28,10 +57,12 @@ export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
     editable: ['maxBytes'],
     generate: (dice) => ({
       partitions: dice.maybe(3),
+      times: dice.maybe('replaced', 'recent', 'any'),
+      sizeLimit: dice.maybe(MIB / 16, undefined),
       ...dice.pick([
         {},
         {},
-        { type: 'compact' },
+        { type: 'compact', windowMinutes: dice.maybe(15) },
         { maxBytes: MIB / 2 },
         { ttlMinutes: dice.pick(DURATIONS) },
       ]),
@@ -41,12 +72,16 @@ export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
       name: self.name,
       partitions: self.partitions ?? 1,
       configs: {
-        'max.message.bytes': MIB,
+        'max.message.bytes': self.sizeLimit ?? MIB,
+        'message.timestamp.type': self.times === 'replaced' ? 'LogAppendTime' : undefined,
+        'message.timestamp.before.max.ms': self.times === 'recent' ? YEAR_MS : undefined,
+        'message.timestamp.after.max.ms': self.times === 'any' ? TIMES.future : undefined,
         'retention.bytes': self.maxBytes ?? -1,
         'retention.ms': self.ttlMinutes ? self.ttlMinutes * MINUTE_MS : -1,
         ...(self.type && {
           'cleanup.policy': 'compact',
           'delete.retention.ms': MINUTE_MS,
+          'min.compaction.lag.ms': self.windowMinutes && self.windowMinutes * MINUTE_MS,
           'min.cleanable.dirty.ratio': 0,
         }),
       },
@@ -56,9 +91,15 @@ export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
         self.type !== 'compact' || copy.protocols.length === 1 || /^k\d$/.test(copy.key ?? ''),
         'the key is known',
       );
-      return (self.type === 'compact' && copy.key === undefined) || exceeds(copy, MIB, 'all');
+      return (
+        (self.type === 'compact' && copy.key === undefined) ||
+        exceeds(copy, self.sizeLimit ?? MIB, 'all') ||
+        (copy.hops === 0 && refusesTime(self, copy))
+      );
     },
-    accept(self, copy, model) {
+    priorityOf: ({ partitions }) => (partitions ? undefined : 0),
+    accept(self, given, model) {
+      const copy = self.times === 'replaced' || refusesTime(self, given) ? { ...given, time: 'now' } : given;
       if (self.partitions === undefined) model.store(self, copy);
       else
         model.store(
@@ -68,6 +109,7 @@ export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
     },
     run(self, model) {
       model.update(self, (record, index) => ({
+        isGone: isGone(self, record, index, model),
         isOptional: record.isOptional === true || isRemovable(self, record, index, model),
       }));
     },

@@ -10,6 +10,7 @@ export function nativeRefuses(_self: Resource, copy: Copy): boolean {
 const CHANNEL = {
   protocol: 'native',
   senders: ['native', 'native', 'admin'],
+  priorityOf: () => 0,
   generate: () => ({}),
   channel: ({ name }) => name,
   define: ({ name }) => ({ name }),
@@ -24,7 +25,7 @@ export const NATIVE_KINDS: Readonly<Record<string, Kind>> = {
     receivers: ['native'],
     declaredAt: 'connectors.native.queues',
     generate: (dice) =>
-      dice.maybe(true) ? { maxDeliveries: dice.pick([1, 2]), deadLetter: dice.some('native-queue') } : {},
+      dice.maybe(true) ? { maxDeliveries: dice.pick([1, 2, 3]), deadLetter: dice.some('native-queue') } : {},
     check(self, model) {
       const hasOtherSources = model
         .all()
@@ -45,6 +46,7 @@ export const NATIVE_KINDS: Readonly<Record<string, Kind>> = {
     role: 'queue',
     senders: ['native', 'admin'],
     receivers: ['native'],
+    priorityOf: () => 0,
     refuses: nativeRefuses,
     generate: (dice) => ({ type: dice.pick([undefined, 'mqtt.', 'eventbridge.', 'routes.']) }),
     channel: ({ name, type = '' }) => type + name,

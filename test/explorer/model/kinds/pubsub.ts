@@ -1,11 +1,41 @@
-import type { Resource } from '../../script.js';
-import { assume, exceeds, isEmpty, matches, MIB, through, unordered, type Copy } from '../copy.js';
+import { DAY_MINUTES, type Resource } from '../../script.js';
+import {
+  assume,
+  exceeds,
+  findAttribute,
+  isEmpty,
+  isText,
+  withAttribute,
+  matches,
+  MIB,
+  through,
+  unordered,
+  type Copy,
+} from '../copy.js';
+import { FILTERS, filtersIn } from '../filters.js';
 import type { Kind } from '../model.js';
 
 const DELIVERIES_MIN = 5;
 
 const inKeyOrder = (self: Resource, copy: Copy): Copy =>
   self.isGrouped && copy.key ? through(copy, copy.key) : unordered(copy);
+
+/** Messages must not outlive their subscription. */
+const retentionOf = (self: Resource): number | undefined => self.ttlMinutes ?? self.idleMinutes;
+
+const udf = (functionName: string, statements: string): object => ({
+  javascriptUdf: { functionName, code: `function ${functionName}(message) { ${statements}; return message; }` },
+});
+const adding = (name: string): object =>
+  udf('add', `message.attributes = { ...message.attributes, ${name}: 'yes' }`);
+const DISABLED = { ...udf('dropAll', 'return null'), disabled: true };
+
+function assumeTransformable({ transforms }: Resource, copy: Copy): void {
+  assume(
+    !transforms || (/^[#{]/.test(copy.body ?? '') && isText(copy) && !copy.body!.includes('dots>')),
+    'a function gets a short text',
+  );
+}
 
 export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
   'pubsub-topic': {
@@ -14,9 +44,26 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
     senders: ['pubsub'],
     bytesMax: MIB,
     declaredAt: 'connectors.pubSub.topics',
-    generate: () => ({}),
+    generate: (dice) => ({ keepsAcked: dice.maybe(true), transforms: dice.maybe(true, undefined) }),
     channel: ({ name }) => `gcp.${name}`,
-    define: ({ name }) => ({ name }),
+    define: (self) => ({
+      name: self.name,
+      messageRetentionDuration: self.keepsAcked && '604800s',
+      messageTransforms: self.transforms && [
+        udf("dropBlue", "if (message.attributes?.colour === 'blue') return null"),
+        DISABLED,
+        adding('published'),
+      ],
+    }),
+    accept(self, given, model) {
+      assumeTransformable(self, given);
+      assume(!self.transforms || !given.wasDeadLetter, 'no dead letter is transformed');
+      if (self.transforms && findAttribute(given, 'colour')?.[1] === 'blue') return;
+      const copy = self.transforms ? withAttribute(given, 'published', 'yes') : given;
+      const kept = model.notes(self).get('kept') ?? [];
+      if (self.keepsAcked) model.notes(self).set('kept', [...kept, copy]);
+      model.fanOut(self, copy);
+    },
     refuses(_self, copy) {
       const isBlank = isEmpty(copy) && !copy.attributes?.length;
       assume(!isBlank || copy.hops === 0, "a route's own attributes do not decide");
@@ -29,16 +76,22 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
     protocol: 'pubsub',
     role: 'log',
     receivers: ['webhook'],
-    generate: (dice) => ({ from: dice.some('pubsub-topic'), isGrouped: dice.maybe(true) }),
-    define: ({ name, from, isGrouped }) => ({
+    generate: (dice) => ({
+      from: dice.some('pubsub-topic'),
+      isGrouped: dice.maybe(true),
+      type: dice.pick(['wrapped', undefined]),
+      fails: dice.maybe('once'),
+    }),
+    define: ({ name, from, isGrouped, type }) => ({
       name,
       topic: from,
       ackDeadlineSeconds: 300,
       enableMessageOrdering: isGrouped,
+      pushConfig: { pushEndpoint: `<webhooks>/${name}`, noWrapper: type ? undefined : {} },
     }),
     offer(self, copy, model) {
       assume(model.during !== 'crash', 'no lease of a push outlasts a crash');
-      model.store(self, { ...inKeyOrder(self, copy), attributes: [] });
+      model.store(self, { ...inKeyOrder(self, copy), attributes: self.type ? copy.attributes : [] });
     },
   },
 
@@ -53,9 +106,13 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
       return {
         from,
         deadLetter,
-        maxDeliveries: deadLetter === undefined ? undefined : DELIVERIES_MIN,
+        maxDeliveries: deadLetter === undefined ? undefined : dice.pick([DELIVERIES_MIN, DELIVERIES_MIN + 1]),
         type: dice.maybe('exactly-once'),
-        filter: dice.maybe('red'),
+        filter: dice.pick(filtersIn('pubSub')),
+        keepsAcked: dice.maybe(true),
+        retryMinutes: dice.maybe(5, undefined),
+        transforms: dice.maybe(true, undefined),
+        idleMinutes: dice.maybe(DAY_MINUTES, undefined),
         isGrouped: deadLetter === undefined ? dice.pick([true, undefined]) : undefined,
         ttlMinutes: dice.maybe(15),
       };
@@ -65,18 +122,27 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
       name: self.name,
       topic: self.from,
       ackDeadlineSeconds: 300,
-      filter: self.filter && 'attributes.colour = "red"',
+      filter: self.filter && FILTERS[self.filter].pubSub,
+      retryPolicy: self.retryMinutes && {
+        minimumBackoff: `${Math.min(self.retryMinutes, 10) * 60}s`,
+        maximumBackoff: '600s',
+      },
+      messageTransforms: self.transforms && [DISABLED, adding('delivered')],
       enableMessageOrdering: self.isGrouped,
       retainAckedMessages: self.keepsAcked,
       expirationPolicy: self.idleMinutes && { ttl: `${self.idleMinutes * 60}s` },
       enableExactlyOnceDelivery: self.type === 'exactly-once',
-      messageRetentionDuration: self.ttlMinutes && `${self.ttlMinutes * 60}s`,
+      messageRetentionDuration: retentionOf(self) && `${retentionOf(self)! * 60}s`,
       deadLetterPolicy: self.deadLetter && {
         deadLetterTopic: `projects/polymq/topics/${self.deadLetter}`,
         maxDeliveryAttempts: self.maxDeliveries,
       },
     }),
-    check(self) {
+    check(self, model) {
+      assume(
+        !self.transforms || !model.all().some(({ from, to }) => from === self.name || to === self.name),
+        'only its subscribers see its transform',
+      );
       assume(
         (self.deadLetter === undefined) === (self.maxDeliveries === undefined),
         'a dead-letter policy is whole',
@@ -85,11 +151,27 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
     },
     offer(self, copy, model) {
       if (!matches(self.filter, copy)) return;
-      model.store(self, inKeyOrder(self, copy));
+      assumeTransformable(self, copy);
+      model.store({ ...self, ttlMinutes: retentionOf(self) }, inKeyOrder(self, copy));
       for (const list of model.notes(self).values()) list.push(model.copies(self).at(-1)!);
     },
     onPut(self, old, model) {
-      if (old === undefined) model.notes(self).set('start', []);
+      if (old !== undefined) return;
+      // A topic's retention lets a subscription seek to before its own creation.
+      const topic = model.get(self.from);
+      const earlier = (model.notes(topic).get('kept') ?? []).filter((copy) => matches(self.filter, copy));
+      model.notes(self).set(
+        'start',
+        earlier.map((copy, i) => ({
+          ...inKeyOrder(self, copy),
+          rank: undefined,
+          serial: i - earlier.length,
+          expiresAt: Infinity,
+        })),
+      );
+      if (topic.keepsAcked && (model.usedNames.has(topic.name) || self.transforms))
+        model.notes(self).set('unknown', []);
+      assume(!topic.keepsAcked || !retentionOf(self), 'one retention applies');
     },
     deadLetter(self, copy, model, death) {
       if (death !== 'expired') model.publish(self.deadLetter!, { ...copy, hasAddedAttributes: true });

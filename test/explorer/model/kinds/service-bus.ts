@@ -1,11 +1,11 @@
 import type { Resource, Settings } from '../../script.js';
-import { assume, exceeds, findAttribute, matches, MIB, through, unordered, type Copy } from '../copy.js';
+import { assume, exceeds, MIB, through, unordered, withAttribute, type Copy } from '../copy.js';
 import { DURATIONS, type Dice, type Kind, type Model } from '../model.js';
+import { defineRule, generateRule, judge, SET_SUBJECT } from './service-bus-rules.js';
 
 const BYTES_MAX = MIB / 4;
 const FORWARDS_MAX = 3;
 const CLIENTS = ['servicebus', 'servicebus-jms'] as const;
-const SQL = { red: "colour = 'red'", large: 'total > 100', small: 'total < 100' };
 
 const duration = (minutes: number | undefined) => minutes && `PT${minutes}M`;
 
@@ -29,20 +29,37 @@ const ENTRY = {
   senders: CLIENTS,
   bytesMax: BYTES_MAX,
   channel: ({ name }) => `servicebus.${name}`,
-  refuses: (self, copy) =>
-    (self.isGrouped === true && copy.key === undefined) || exceeds(copy, BYTES_MAX, 'all'),
+  refuses(self, copy) {
+    assume(!self.isDisabled || copy.hops === 0, 'no route waits for a disabled entity');
+    return (
+      self.isDisabled === true ||
+      (self.isGrouped === true && copy.key === undefined) ||
+      exceeds(copy, self.sizeLimit ?? BYTES_MAX, 'all')
+    );
+  },
 } satisfies Partial<Kind>;
 
 const generateEntry = (dice: Dice): Settings => ({
   deduplicates: dice.maybe(true),
+  windowMinutes: dice.maybe(15),
+  sizeLimit: dice.maybe(MIB, undefined),
+  isDisabled: dice.maybe(true) && dice.maybe(true),
   type: dice.pick(['partitioned', undefined]),
 });
 
-const defineEntry = (self: Resource): object => ({
+const defineCommon = (self: Resource): object => ({
   name: self.name,
+  status: self.isDisabled ? 'SendDisabled' : 'Active',
+  defaultMessageTimeToLive: duration(self.ttlMinutes),
+  autoDeleteOnIdle: duration(self.idleMinutes),
+});
+
+const defineEntry = (self: Resource): object => ({
   enablePartitioning: self.type === 'partitioned',
   requiresDuplicateDetection: self.deduplicates,
-  duplicateDetectionHistoryTimeWindow: 'PT5M',
+  duplicateDetectionHistoryTimeWindow: duration(self.windowMinutes ?? 5),
+  maxMessageSizeInKilobytes: self.sizeLimit && self.sizeLimit / 1024,
+  ...defineCommon(self),
 });
 
 /** What queues and subscriptions share. They forward messages to `to`, and dead letters to `deadLetter`. */
@@ -51,6 +68,7 @@ const HOLDER = {
   role: 'queue',
   receivers: CLIENTS,
   forwards: ({ to }) => to !== undefined,
+  priorityOf: ({ isGrouped }) => (isGrouped ? undefined : 0),
   child: 'servicebus-dead-letters',
   check(self, model) {
     assume(!self.isGrouped || !self.ttlMinutes, 'sessions do not expire');
@@ -80,23 +98,24 @@ function generateHolder(dice: Dice): Settings {
     to,
     ...(to === undefined && dice.pick([{}, { isGrouped: true }, { ttlMinutes: dice.pick(DURATIONS) }])),
     deadLetter: dice.maybe(true) && dice.maybeSome('servicebus-queue'),
-    maxDeliveries: dice.maybe(1, 2),
+    maxDeliveries: dice.maybe(1, 2, 3),
     keepsExpired: dice.pick([true, undefined]),
     idleMinutes: dice.maybe(...DURATIONS),
   };
 }
 
 const defineHolder = (self: Resource): object => ({
-  name: self.name,
+  ...defineCommon(self),
   lockDuration: 'PT5M',
   maxDeliveryCount: self.maxDeliveries ?? 1000,
   requiresSession: self.isGrouped,
-  defaultMessageTimeToLive: duration(self.ttlMinutes),
   deadLetteringOnMessageExpiration: self.keepsExpired ?? false,
-  autoDeleteOnIdle: duration(self.idleMinutes),
   forwardTo: self.to ?? '',
   forwardDeadLetteredMessagesTo: self.deadLetter,
 });
+
+const addedRules = ({ name }: Resource, model: Model): Resource[] =>
+  model.all('servicebus-rule').filter(({ to }) => to === name);
 
 function hold(self: Resource, copy: Copy, model: Model): void {
   assume(!self.isGrouped || !copy.ttlMinutes, 'sessions do not expire');
@@ -107,11 +126,12 @@ export const SERVICE_BUS_KINDS: Readonly<Record<string, Kind>> = {
   'servicebus-queue': {
     ...ENTRY,
     ...HOLDER,
-    editable: ['to', 'keepsExpired'],
+    editable: ['to', 'keepsExpired', 'isDisabled'],
     declaredAt: 'connectors.serviceBus.queues',
     generate: (dice) => ({ ...generateEntry(dice), ...generateHolder(dice) }),
     define: (self) => ({ ...defineEntry(self), ...defineHolder(self) }),
     accept(self, copy, model) {
+      if (copy.lane === self.name) model.usedAt.set(self.name, model.now);
       if (!isDuplicate(self, copy, model)) hold(self, copy, model);
     },
   },
@@ -120,10 +140,24 @@ export const SERVICE_BUS_KINDS: Readonly<Record<string, Kind>> = {
     ...ENTRY,
     role: 'topic',
     declaredAt: 'connectors.serviceBus.topics',
-    generate: generateEntry,
+    editable: ['isDisabled'],
+    generate: (dice) => ({
+      ...generateEntry(dice),
+      ...dice.maybe({ ttlMinutes: dice.pick(DURATIONS) }, { idleMinutes: 15 }, {}),
+    }),
     define: defineEntry,
-    accept(self, copy, model) {
-      if (isDuplicate(self, copy, model)) return;
+    onDelete(self, model) {
+      assume(
+        model.during !== 'jump' || !model.all().some(({ from }) => from === self.name),
+        'no subscription uses an idle topic',
+      );
+    },
+    accept(self, given, model) {
+      if (given.lane === self.name) model.usedAt.set(self.name, model.now);
+      if (isDuplicate(self, given, model)) return;
+      const copy = self.ttlMinutes
+        ? { ...given, ttlMinutes: Math.min(self.ttlMinutes, given.ttlMinutes ?? Infinity) }
+        : given;
       if (copy.delayMinutes) model.store(self, copy);
       else model.fanOut(self, copy);
     },
@@ -134,28 +168,53 @@ export const SERVICE_BUS_KINDS: Readonly<Record<string, Kind>> = {
 
   'servicebus-subscription': {
     ...HOLDER,
-    editable: ['to', 'keepsExpired', 'filter'],
+    editable: ['to', 'keepsExpired', 'filter', 'isDisabled'],
     declaredAt: 'connectors.serviceBus.subscriptions',
     goesWith: ['from'],
     generate: (dice) => ({
       from: dice.some('servicebus-topic'),
-      filter: dice.pick([undefined, undefined, 'red', 'large', 'small']),
+      ...generateRule(dice),
+      dropsOnFilterError: dice.maybe(true),
+      isDisabled: dice.maybe(true) && dice.maybe(true),
       ...generateHolder(dice),
     }),
     channel: ({ name, from }) => `servicebus.${from!}/subscriptions/${name}`,
     define: (self) => ({
       ...defineHolder(self),
       topic: self.from,
-      rules: [{ name: 'rule', sqlFilter: self.filter ? SQL[self.filter] : '1 = 1' }],
+      deadLetteringOnFilterEvaluationExceptions: !self.dropsOnFilterError,
+      rules: [defineRule(self)],
     }),
+    // A definition replaces all rules.
+    onPut: (self, _old, model) => addedRules(self, model).forEach((rule) => model.remove(rule)),
     offer(self, copy, model) {
-      const total = findAttribute(copy, 'total');
-      const comparesText =
-        self.filter !== undefined && self.filter !== 'red' && total !== undefined && total[2] === undefined;
-      if (!comparesText && !matches(self.filter, copy)) return;
-      if (comparesText || (self.isGrouped && !copy.key)) model.deadLetter(self, unordered(copy), 'rejected');
-      else hold(self, copy, model);
+      if (self.isDisabled) return;
+      const rules = [self, ...addedRules(self, model)];
+      if (!self.dropsOnFilterError && rules.some((rule) => judge(rule, copy) === 'error')) {
+        assume(rules.length === 1, 'no other rule decides about an error');
+        model.deadLetter(self, copy, 'filter');
+      }
+      const matching = rules.filter((rule) => judge(rule, copy) === true);
+      const changed = matching
+        .filter(({ transforms }) => transforms)
+        .map(({ name }) => ({
+          ...withAttribute(withAttribute(through(copy, name), 'colour', 'green'), 'RuleName', name),
+          subject: SET_SUBJECT,
+        }));
+      for (const one of changed.length < matching.length ? [copy, ...changed] : changed) {
+        if (self.isGrouped && !one.key) model.deadLetter(self, unordered(one), 'rejected');
+        else hold(self, one, model);
+      }
     },
+  },
+
+  // A further rule of the subscription in `to`.
+  'servicebus-rule': {
+    protocol: 'servicebus',
+    role: 'link',
+    goesWith: ['to'],
+    generate: (dice) => ({ to: dice.some('servicebus-subscription'), ...generateRule(dice) }),
+    define: (self, model) => ({ ...defineRule(self), topic: model.get(self.to).from, subscription: self.to }),
   },
 
   'servicebus-dead-letters': {

@@ -1,0 +1,212 @@
+/* Receives, and the time that ends leases, messages and idle resources. */
+import {
+  DAY_MINUTES,
+  EXPIRE_MINUTES,
+  outcomeOf,
+  toBytes,
+  type ClientName,
+  type Outcome,
+  type Resource,
+  type Step,
+} from '../script.js';
+import { ABILITIES } from './abilities.js';
+import { assume, firstOf, MIB, unordered, type Copy } from './copy.js';
+import { RETRY_MINUTES_MAX } from './kinds/amqp-definitions.js';
+import { isOverLimit } from './kinds/amqp.js';
+import { kindName, type Model } from './model.js';
+import { deliveredTo } from './views.js';
+
+const LEASE_MINUTES = 5;
+/** The shortest default retention, which is that of SQS. */
+const SCRIPT_MINUTES_MAX = 4 * DAY_MINUTES;
+const GROUP_BATCH_MAX = 10;
+/** An MQTT client gets no more until it acknowledges. */
+const MQTT_UNACKED_BYTES_MAX = 8 * MIB;
+
+interface Settlement {
+  readonly outcome: Outcome;
+  readonly via?: ClientName;
+}
+
+/** Where a returned message stands. */
+function placed(model: Model, queue: Resource, copy: Copy, { outcome, via }: Settlement): Copy {
+  const { protocol } = model.kind(queue.name);
+  if (queue.isGrouped) return copy;
+  if (via === undefined || ABILITIES[via].protocol !== protocol) return unordered(copy);
+  // KubeMQ's nack moves a message to the tail.
+  if (via === 'native' && outcome === 'release') return { ...unordered(copy), rank: model.step };
+  return /^(amqp-queue|servicebus-(queue|subscription)|mqtt-session)$/.test(kindName(queue.name))
+    ? copy
+    : unordered(copy);
+}
+
+function settle(model: Model, queue: Resource, copy: Copy, settlement: Settlement): void {
+  const { outcome, via } = settlement;
+  const { protocol } = model.kind(queue.name);
+  if (outcome === 'ack' || outcome === 'ack-commit' || outcome === 'defer') return;
+  if (outcome === 'reject') {
+    model.deadLetter(queue, copy, 'rejected');
+    return;
+  }
+  const retryMinutes = protocol === 'pubsub' || queue.type === 'quorum' ? queue.retryMinutes : undefined;
+  if (outcome === 'hold') {
+    assume(!retryMinutes && !model.setup.isCluster && copy.expiresAt === Infinity, 'only the lease ends');
+    model
+      .copies(queue)
+      .push({ ...copy, isLeased: true, dueAt: model.now + (queue.leaseMinutes ?? LEASE_MINUTES) });
+    return;
+  }
+  assume(
+    copy.deliveries !== undefined || !(queue.maxDeliveries ?? retryMinutes),
+    'the number of deliveries is known',
+  );
+  // With delayed retries, basic.nack is no failed delivery.
+  const cause = retryMinutes && via === 'amqp' && outcome === 'release' ? 'returned' : 'failed';
+  const deliveries = copy.deliveries === undefined ? undefined : copy.deliveries + Number(cause === 'failed');
+  if ((deliveries ?? 0) >= (queue.maxDeliveries ?? Infinity)) {
+    model.deadLetter(queue, copy, 'deliveries');
+    return;
+  }
+  assume(
+    protocol !== 'mqtt' || copy.expiresAt === Infinity,
+    'no MQTT message expires after its delivery has begun',
+  );
+  const returned = { ...placed(model, queue, copy, settlement), deliveries, wasDelivered: true };
+  if (retryMinutes && (queue.retries ?? cause) === cause) {
+    assume(
+      model.during !== 'jump' && copy.expiresAt === Infinity && !queue.isGrouped,
+      'a retry is the only timer',
+    );
+    // Pub/Sub's longest back-off is ten minutes.
+    const minutes = Math.min(
+      retryMinutes * Math.max(deliveries!, 1),
+      protocol === 'pubsub' ? 10 : RETRY_MINUTES_MAX,
+    );
+    model.copies(queue).push({ ...unordered(returned), dueAt: model.now + minutes });
+  } else model.copies(queue).push(returned);
+  model.copies(queue).sort((a, b) => a.serial! - b.serial!);
+}
+
+export function receive(model: Model, { from, via, outcomes, count }: Step<'receive'>): Copy[] {
+  const queue = model.real(from);
+  // A group gives no more messages while a receiver holds one of them.
+  const blocked = queue.isGrouped ? model.copies(queue).filter(({ isLeased, key }) => isLeased && key) : [];
+  assume(blocked.length === 0 || model.copies(queue).every(({ hops }) => hops === 0), 'the groups are known');
+  const first = firstOf(
+    model.ready(queue).filter(({ key }) => !blocked.some((one) => one.key === key)),
+    count,
+  );
+  const taken = model.take(queue, (copy) => first.includes(copy));
+  const { protocol } = ABILITIES[via];
+  const isPushed = via === 'stomp' || protocol === 'mqtt' || queue.hasOneConsumer === true;
+  assume(
+    count === undefined || !isPushed || outcomes.every((one) => ['cut', 'close'].includes(one)),
+    'a settlement brings no further message',
+  );
+  assume(
+    count === undefined || kindName(from) !== 'mqtt-shared-subscription',
+    'the client can ask for a number',
+  );
+  assume(
+    from === queue.name ||
+      !(queue.retryMinutes ?? queue.transforms ?? queue.deletesItself ?? outcomes.includes('hold')),
+    'an alias is plain',
+  );
+  assume(!outcomes.includes('expire') || !queue.leaseMinutes, 'the lease ends in time');
+  if (from === queue.name) model.usedAt.set(from, model.now);
+  const isAcked = outcomes.join() === 'ack';
+  assume(
+    taken.length > 0 && outcomes.length > 0 && model.movers(queue).length === 0,
+    'the client alone gets some messages',
+  );
+  assume(
+    !queue.isGrouped || isAcked || (outcomes.length === 1 && taken.length <= GROUP_BATCH_MAX),
+    'groups are settled whole',
+  );
+  assume(
+    isAcked ||
+      ABILITIES[via].protocol !== 'mqtt' ||
+      taken.reduce((sum, { body }) => sum + toBytes(body).length, 0) < MQTT_UNACKED_BYTES_MAX,
+    'the client gets all messages without an acknowledgement',
+  );
+  assume(!queue.isGrouped || via !== 'servicebus', 'sessions are read with the other client');
+  assume(
+    !outcomes.includes('reject') || (from === queue.name && !from.includes('dead-letters')),
+    'the queue has dead letters',
+  );
+  if (outcomes.includes('expire')) {
+    assume(
+      taken.every((copy) => copy.expiresAt === Infinity),
+      'no message expires under a lease',
+    );
+    model.during = 'jump';
+  }
+  for (const copy of taken) {
+    assume(
+      outcomes.length === 1 || !copy.envelopes?.includes('bytes'),
+      'the client can read the number in the body',
+    );
+    const outcome = outcomeOf(outcomes, copy);
+    // Only the first message of an ordering key's batch uses up an attempt.
+    const isUncounted = via === 'pubsub' && queue.isGrouped;
+    settle(model, queue, isUncounted ? { ...copy, deliveries: undefined } : copy, { outcome, via });
+  }
+  assume(!isOverLimit(queue, model), 'returned messages fit');
+  if (outcomes.includes('expire')) advance(model, EXPIRE_MINUTES);
+  assume(model.has(from), 'the queue is not deleted as idle meanwhile');
+  const delivered = taken.map((copy) => deliveredTo(via, model.get(from), copy));
+  if (queue.deletesItself) {
+    assume(isAcked && count === undefined, 'the last consumer leaves nothing behind');
+    model.vanish(queue);
+  }
+  return delivered;
+}
+
+export function advance(model: Model, minutes: number): void {
+  assume(!model.setup.isCluster, 'there is a test clock');
+  const before = new Map(model.all().map((one) => [one, model.copies(one).length - model.ready(one).length]));
+  model.during = 'jump';
+  model.now += minutes;
+  assume(model.now < SCRIPT_MINUTES_MAX, 'no default retention ends');
+  for (const queue of model.all())
+    for (const copy of model.take(queue, ({ isLeased }) => isLeased === true))
+      settle(model, queue, { ...copy, isLeased: undefined, dueAt: undefined }, { outcome: 'expire' });
+  for (const queue of model.all().filter(({ name }) => model.kind(name).role === 'queue'))
+    for (const copy of model.take(queue, ({ expiresAt }) => expiresAt! <= model.now)) {
+      assume(model.movers(queue).length === 0, 'no message expires while a route may hold it');
+      model.deadLetter(queue, copy, 'expired');
+    }
+  comeToRest(model);
+  for (const [self, delayed] of before) {
+    // Azure never deletes an entity that forwards.
+    if (
+      !self.idleMinutes ||
+      !model.has(self.name) ||
+      self.to !== undefined ||
+      (model.kind(self.name).role === 'queue' && model.movers(self).length > 0) ||
+      model.usedAt.get(self.name)! + self.idleMinutes > model.now
+    )
+      continue;
+    assume(
+      minutes > self.idleMinutes &&
+        model.movers(self).length === 0 &&
+        delayed === 0 &&
+        model.moves === 0 &&
+        !self.deadLetter,
+      'nothing uses an idle resource',
+    );
+    assume(
+      !model.all('route').some(({ to }) => to === self.name) &&
+        model.copies(self).every(({ step }) => step !== model.step),
+      'nothing arrives',
+    );
+    model.vanish(self);
+  }
+}
+
+export function comeToRest(model: Model): void {
+  for (let before = -1; before !== model.moves + model.stores;) {
+    before = model.moves + model.stores;
+    for (const self of model.all()) model.kind(self.name).run?.(self, model);
+  }
+}
