@@ -194,6 +194,8 @@ export interface Transfer {
   readonly positions: readonly PositionMove[];
   /** What each of `acks` means, at the same index. */
   readonly reports: readonly (SettleReport | undefined)[];
+  /** The queues that may drop their oldest messages for it, by their real names. */
+  readonly mayDrop?: readonly ChannelName[];
 }
 
 /** Advances a log's durable position, which must still be before the sequence `first`, past the sequence `last`. */

@@ -45,6 +45,8 @@ export class Admission {
   readonly #known = new Map<ChannelName, Claim | undefined>();
   /** What a message reaches if its writer names no queues. */
   readonly ownQueues: readonly ReachedQueue[];
+  /** See `Transfer.mayDrop`. */
+  readonly mayDrop: ChannelName[] = [];
 
   constructor(broker: Broker, target: Resource) {
     const channel = broker.resolve(target.channel);
@@ -62,10 +64,11 @@ export class Admission {
   async measure(queues: readonly ReachedQueue[]): Promise<void> {
     const broker = this.#broker;
     const added: { real: ChannelName; claim: Claim; via: ChannelName | undefined }[] = [];
-    for (const { channel, via } of queues) {
+    for (const { channel, via, mayDrop } of queues) {
       if (this.#known.has(channel)) continue;
       const real = broker.baseOf(channel);
-      if (!this.#claims.has(real) && hasLengthLimit(broker, real))
+      if (mayDrop === true && roomIn(broker, real)?.dropsOldest === true) this.mayDrop.push(real);
+      else if (!this.#claims.has(real) && hasLengthLimit(broker, real))
         added.push({ real, claim: this.#claim(real), via });
       this.#known.set(channel, this.#claims.get(real));
     }

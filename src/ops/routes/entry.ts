@@ -1,5 +1,6 @@
 import type { Copies } from '../../connectors/kit/portable/writer.js';
 import type { Broker } from '../../core/broker-api.js';
+import type { ChannelName } from '../../core/channel-name.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import type { SendOptions, SendOutcome } from '../../core/queue-types.js';
 import type { RouteBatch } from './ends.js';
@@ -11,6 +12,12 @@ const FULL = { copies: 2_000, bytes: 16 * 2 ** 20 } as const;
 const SEND = { copies: 10_000, bytes: 192 * 2 ** 20 } as const;
 
 const bytesOf = ({ body, origin }: OutgoingMessage): number => body.length + (origin?.bytes.length ?? 0);
+
+/** What the queues behind a target may do with their copies. */
+export interface Tolerance {
+  readonly toleratesRefusals: boolean;
+  readonly mayDrop: readonly ChannelName[];
+}
 
 /** The journal entry that stores the copies of consecutive messages, and finishes those messages in their source. */
 export class Entry {
@@ -45,7 +52,7 @@ export class Entry {
   async store(
     broker: Broker,
     batch: RouteBatch,
-    toleratesRefusals: boolean,
+    { toleratesRefusals, mayDrop }: Tolerance,
   ): Promise<readonly SendOutcome[]> {
     await Promise.all(this.#copies.flatMap(({ ready }) => ready ?? []));
     const createMissing = this.hasDeadLetters;
@@ -60,7 +67,13 @@ export class Entry {
     const outcomes: (readonly SendOutcome[])[] = [];
     for (const part of parts) outcomes.push(await send(part));
     const results = this.steps.map(({ result }) => result);
-    const rest = await batch.finish(results, (source) => send(last, { ...source, append: this.#appends }));
+    const rest = await batch.finish(results, (source) =>
+      send(last, {
+        ...source,
+        ...(source.transfer && { transfer: { ...source.transfer, mayDrop } }),
+        append: this.#appends,
+      }),
+    );
     return outcomes.flat().concat(rest);
   }
 

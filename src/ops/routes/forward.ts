@@ -1,7 +1,7 @@
 import { BrokerError } from '../../core/errors.js';
 import { Admission } from './admission.js';
 import type { Result, RouteBatch } from './ends.js';
-import { Entry } from './entry.js';
+import { Entry, type Tolerance } from './entry.js';
 import type { OpenTarget } from './local-target.js';
 import type { RouteParts } from './parts.js';
 import { Planner, type Step } from './planner.js';
@@ -37,24 +37,21 @@ export class Forwarder {
       const { steps, obstacle } = await this.#plan(batch, target, admission);
       // A route that only keeps pace with its target's consumer must not pause longer and longer.
       const keepsPace = steps.length > 0 && obstacle?.errorCode === 'no-room';
-      await this.#store(steps, batch, target);
+      const toleratesRefusals = target.writer.toleratesRefusals === true;
+      await this.#store(steps, batch, { toleratesRefusals, mayDrop: admission.mayDrop });
       if (obstacle !== undefined && !keepsPace) throw obstacle;
     } finally {
       admission.release();
     }
   }
 
-  async #store(steps: Step[], batch: RouteBatch, target: OpenTarget): Promise<void> {
+  async #store(steps: Step[], batch: RouteBatch, tolerance: Tolerance): Promise<void> {
     while (steps.length > 0) {
       const first = steps[0] as Step;
       const entry = new Entry();
       try {
         this.#fill(entry, steps);
-        const outcomes = await entry.store(
-          this.#parts.broker,
-          batch,
-          target.writer.toleratesRefusals === true,
-        );
+        const outcomes = await entry.store(this.#parts.broker, batch, tolerance);
         this.#count(steps.splice(0, entry.steps.length));
         await entry.confirm(outcomes);
       } catch (caught) {

@@ -99,13 +99,30 @@ describe('a route loses nothing', () => {
         ...definitions,
       );
       await route(to);
+      if (overflow === 'drop-head' && definitions.some(([kind]) => kind === 'amqp-binding')) {
+        // Behind an exchange, such a queue keeps the latest messages and holds nothing back.
+        await poll(() => stats('in')?.bytes).toBe(0);
+        return drain(QUEUE, BODIES.slice(-2));
+      }
       await poll(problem).toMatch(/Its target .* is full/);
       expect(stats(QUEUE)).toMatchObject({ ready: 2, sent: 2 });
       await drain(QUEUE, BODIES);
     });
 
     it('when a message can never fit', async () => {
-      await create(['amqp-queue', { name: 'q', arguments: { 'x-max-length-bytes': 2000 } }], ...definitions);
+      await create(
+        [
+          'amqp-queue',
+          {
+            name: 'q',
+            arguments: {
+              'x-max-length-bytes': 2000,
+              ...(to !== QUEUE && { 'x-overflow': 'reject-publish' }),
+            },
+          },
+        ],
+        ...definitions,
+      );
       await route(to, ['large'.repeat(500), 'small']);
       await drain(QUEUE, ['small']);
       const [letter] = await lease('routes.r.dead-letters');

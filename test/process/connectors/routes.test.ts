@@ -162,7 +162,7 @@ describe('a route', () => {
     await create(['route', { name: 'r', from: 'in', to: 'amqp.default.x' }]);
     await poll(() => problemOf('r')).toContain('full');
     expect(await bodies('amqp.default.all')).toEqual(['1']);
-    for (const name of ['full', 'last']) await api().call('POST', `queues/amqp.default.${name}/purge`, {});
+    await api().call('POST', 'queues/amqp.default.full/purge', {});
     await poll(() => bodies('amqp.default.full')).toEqual(['2']);
     expect(await bodies('amqp.default.all')).toEqual(['1', '2']);
     expect(await bodies('amqp.default.last')).toEqual(['2']);

@@ -67,9 +67,10 @@ function reachedQueues(
   queues: readonly Queue[],
   routingKey: string,
 ): readonly ReachedQueue[] {
-  if (outlet === undefined || !queues.includes(outlet.queue)) return queues;
+  const reached = queues.map((queue) => ({ channel: queue.channel, mayDrop: queue !== outlet?.queue }));
+  if (outlet === undefined || !queues.includes(outlet.queue)) return reached;
   const via = outlet.queue.channel;
-  return [...queues, ...outlet.queuesBehind(routingKey).map((channel) => ({ channel, via }))];
+  return [...reached, ...outlet.queuesBehind(routingKey).map((channel) => ({ channel, via }))];
 }
 
 function toExchange(client: InProcessClient, request: WriterRequest): (message: Converted) => Prepared {

@@ -59,6 +59,8 @@ export interface ReachedQueue {
   readonly bytes?: number;
   /** The copy first passes through this queue, whose messages may need the same room. */
   readonly via?: ChannelName;
+  /** If the queue drops its oldest messages, its user wants only the latest ones, and it must not hold back the other queues. */
+  readonly mayDrop?: boolean;
 }
 
 export interface Prepared {

@@ -23,7 +23,7 @@ export function portableWriter(services: Services, { senderId: clientId }: Write
         id,
         queues: [
           ...publisher.queuingSubscribers(message.topic, message.qos),
-          ...publisher.exchangeQueuesOf(message).map((channel) => ({ channel })),
+          ...publisher.exchangeQueuesOf(message).map((channel) => ({ channel, mayDrop: true })),
         ],
         publish: () => copiesOf(services, { message, clientId, id, note, mustFollow: true }),
       };

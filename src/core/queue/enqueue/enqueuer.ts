@@ -268,7 +268,7 @@ export class Enqueuer {
           if (memoryRefusal !== undefined) throw new BrokerError('limit', memoryRefusal);
           if (!durable && message.copyOf === undefined) keptBytes += message.body.length;
         }
-        this.#checkRoom(last, message, isTransfer);
+        this.#checkRoom(last, message, options.transfer);
         const known = this.#core.queues.dedupIds.recall(last.groupedQueue, message.dedupId, now);
         if (known !== undefined) duplicates = true;
         outcomes[i] = known === undefined ? new Acceptance(last, message) : duplicateOf(known);
@@ -298,10 +298,11 @@ export class Enqueuer {
     this.#admission.allowWaiting(source && this.#core.queues.byName.get(source)?.groupedQueue);
   }
 
-  #checkRoom(queue: Queue, message: OutgoingMessage, isTransfer: boolean): void {
+  #checkRoom(queue: Queue, message: OutgoingMessage, transfer: SendOptions['transfer']): void {
     const { groupedQueue } = queue;
     if (!isLimited(groupedQueue.settings)) return;
-    if (this.#rooms.admits(groupedQueue, message.body.length, isTransfer)) return;
+    const isLossless = transfer !== undefined && transfer.mayDrop?.includes(groupedQueue.base.name) !== true;
+    if (this.#rooms.admits(groupedQueue, message.body.length, isLossless)) return;
     this.#deadLetters.refuse(queue, message);
     throw queueIsFull(queue.name);
   }
