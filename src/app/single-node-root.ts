@@ -50,7 +50,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
         this.#storeStage(),
         this.#brokerStage(),
         serving.testApiStage(() => ({ broker: started(this.#broker), hasStoredData: this.#hasStoredData })),
-        serving.connectorsStage(() => serving.startConnectors().then(() => serving.startRoutes())),
+        serving.connectorsStage(() => serving.startWithRoutes(() => serving.startConnectors())),
         serving.apiStage(() => this.#apiSources()),
         this.#initScriptsStage(),
       ],

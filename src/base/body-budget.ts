@@ -73,7 +73,7 @@ export class BodyClaim {
  * fits and waiting senders cannot block each other.
  */
 export class BodyBudget {
-  readonly #limitBytes: number;
+  readonly limitBytes: number;
   readonly #clock: Clock;
   readonly #claims = new Set<BodyClaim>();
   readonly #large = new Set<BodyClaim>();
@@ -86,7 +86,7 @@ export class BodyBudget {
   #hasSearched = false;
 
   constructor(limitBytes: number, clock: Clock) {
-    this.#limitBytes = limitBytes;
+    this.limitBytes = limitBytes;
     this.#clock = clock;
   }
 
@@ -97,6 +97,12 @@ export class BodyBudget {
   /** A claim that holds nothing yet. */
   claim(sender: BodySender): BodyClaim {
     return new BodyClaim(this, sender);
+  }
+
+  /** Counts memory that the broker's own work takes, or returns if negative. It is no claim, so the largest legal request still fits. */
+  charge(bytes: number): void {
+    this.#heldBytes += bytes;
+    if (bytes < 0) this.#wake();
   }
 
   stop(): void {
@@ -148,13 +154,12 @@ export class BodyBudget {
   #fits(claim: BodyClaim): boolean {
     const { smallPart } = BUDGET_LIMITS;
     if (isSmall(claim.bytes)) {
-      if (this.#heldBytes <= this.#limitBytes || this.#smallBytes <= this.#limitBytes * smallPart)
-        return true;
+      if (this.#heldBytes <= this.limitBytes || this.#smallBytes <= this.limitBytes * smallPart) return true;
       return (
         this.#smallBytes === claim.bytes || (this.#waiting.size > 0 && this.#isAlone(claim, this.#claims))
       );
     }
-    return this.#heldBytes <= this.#limitBytes * (1 - smallPart) || this.#isAlone(claim, this.#large);
+    return this.#heldBytes <= this.limitBytes * (1 - smallPart) || this.#isAlone(claim, this.#large);
   }
 
   /** Whether all the other senders among `claims` wait for room. */

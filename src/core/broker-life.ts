@@ -99,6 +99,7 @@ export class BrokerLife {
       logs: this.logs,
       registry: this.registry,
     });
+    this.core.onChannelOpened = (name) => this.changes.notifyChannel(name);
     this.queues.admission.otherBytes = () =>
       this.registry.memoryBytes +
       this.logs.pages.memoryBytes +

@@ -13,6 +13,7 @@ import type { QueueStore } from './queue/state/queue-store.js';
 import type { DeadLetterRouter } from './queue-types.js';
 import type { FaultHooks } from './queue/fault-hooks.js';
 import type { OnViolation } from './ports/invariants.js';
+import type { ChannelName } from './channel-name.js';
 
 /** What the parts of a partition share. */
 export interface CoreContext {
@@ -34,6 +35,8 @@ export interface CoreContext {
   readonly limits: CoreLimits;
   /** The store formats that are being introduced. Checkpoints have them before the registry does (see `raiseFormat`). */
   readonly pendingFormats: Set<{ readonly format: number }>;
+  /** Hears of each queue and log that is created by its first use. */
+  onChannelOpened?: (name: ChannelName) => void;
   /** Set when the test API gets its first fault. */
   faults?: FaultHooks;
 }

@@ -65,7 +65,9 @@ export const FORGET_POSITION = Number.MAX_SAFE_INTEGER;
 
 /** A pull-based reader, so a slow one is never dropped. */
 export interface LogSubscription {
-  /** Waits for up to `max` events, or resolves with [] on `close`. Calls must not overlap. */
+  /** The sequence that it reads next, once `next` has resolved. It may be absent in a cluster. */
+  readonly nextSequence?: number;
+  /** Waits for up to `max` events, or resolves with [] on `close`. With 0, it waits without reading. Calls must not overlap. */
   next(max: number): Promise<readonly LogEvent[]>;
   /** Advances the durable position past all events up to `sequence`. */
   advance(sequence: number): void;

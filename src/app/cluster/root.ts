@@ -289,12 +289,13 @@ export class ClusterRoot implements Instance, RunningBroker {
     }
     await serving.setAliases();
     await this.#membership.releasePorts();
-    await serving.startConnectors((name) => node === undefined || runsOnController(name));
-    if (node === undefined) return serving.startRoutes();
-    node.lead();
-    await serving.lead();
-    this.#membership.acceptForwarded();
-    await serving.startRoutes();
+    await serving.startWithRoutes(async () => {
+      await serving.startConnectors((name) => node === undefined || runsOnController(name));
+      if (node === undefined) return;
+      node.lead();
+      await serving.lead();
+      this.#membership.acceptForwarded();
+    });
   }
 
   /** Starts last, because the partitions, calls and connections that other nodes hand to this one need every connector. */

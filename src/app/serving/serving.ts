@@ -40,6 +40,7 @@ import type { SecuritySource } from '../../ops/api/security/security.js';
 import type { OwnBroker } from '../../core/own-broker.js';
 import { StrictMode } from '../../core/strict/strict-mode.js';
 import { RelaxedSettings } from '../../connectors/kit/relaxed-settings.js';
+import { deferred } from '../../base/deferred.js';
 
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
@@ -75,6 +76,7 @@ export class Serving {
   readonly #running: Connector[] = [];
   readonly #drained = new Set<Connector>();
   #security: Security | undefined;
+  #routesStarted: Promise<undefined> | undefined;
   #peers: Peers | undefined;
   #faults: Faults | undefined;
   #sources: ApiSources | undefined;
@@ -222,6 +224,18 @@ export class Serving {
     }
   }
 
+  /** Runs `start`, and then starts the routes. The connectors that it starts serve no client until then, if routes are declared. */
+  async startWithRoutes(start: () => Promise<void>): Promise<void> {
+    const started = deferred<undefined>();
+    if (this.#parts.config.routes.length > 0) this.#routesStarted = started.promise;
+    try {
+      await start();
+      await this.#startRoutes();
+    } finally {
+      started.resolve(undefined);
+    }
+  }
+
   /** Starts the enabled connectors that are `wanted`. */
   async startConnectors(wanted: (name: string) => boolean = () => true): Promise<void> {
     const { config, ids, log } = this.#parts;
@@ -239,6 +253,7 @@ export class Serving {
           minFreeBytes: config.store.minFreeBytes,
         },
       lifetime: this.#lifetime,
+      routesStarted: this.#routesStarted,
       nodes: this.nodes,
       bridge: this.#bridge,
       identity,
@@ -281,11 +296,11 @@ export class Serving {
     for (const connector of this.connectors) await connector.lead?.().catch(cannotStart(connector));
   }
 
-  /** Call it on a single node or on the controller's leader, when all connectors have started. */
-  startRoutes(): Promise<void> {
+  #startRoutes(): Promise<void> {
     const { config, ids, log } = this.#parts;
     return this.#routes.start({
       ...this.#serves(),
+      bodies: this.memory.requests,
       isPartitioned: this.#served?.placement !== undefined,
       openResources: () => openResources(this.#serves(), config, this.#running),
       events: this.events,

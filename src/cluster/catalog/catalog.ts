@@ -5,7 +5,7 @@ import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js
 import { AliasTable } from '../../core/queue/state/alias-table.js';
 import { RegistryStore } from '../../core/registry/registry-store.js';
 import { queueOfGroup, resolveAlias, type AliasedNames } from '../../core/group-names.js';
-import type { RegistryEntry } from '../../core/registry/types.js';
+import { CHANNEL_NAMES, type RegistryEntry } from '../../core/registry/types.js';
 import { CHANNEL_KINDS, FIRST_CHANNEL_ID, type ChannelKind, type ChannelRecord } from './records.js';
 
 /** One catalog update, as plain JSON: `is` holds the key's new state, and is absent for a deletion. */
@@ -107,13 +107,17 @@ export class Catalog {
     }
     for (const one of updates) for (const seen of [...this.#watchers]) seen(one);
     for (const fact of facts) {
-      if (fact.of !== 'record') continue;
-      const { kind, key } = fact;
-      this.registry.notify(kind, key, (caught) => {
-        this.#log.error('Internal error in a registry watcher', { kind, key, error: String(caught) });
-      });
+      this.#notify(fact.of === 'record' ? fact.kind : CHANNEL_NAMES, fact.key);
+      const whole = fact.of === 'log' ? this.channels.log.get(fact.key)?.settings.partOf : undefined;
+      if (whole !== undefined) this.#notify(CHANNEL_NAMES, whole);
     }
     if (facts.some(({ of }) => of === 'alias')) this.aliasesChanged();
+  }
+
+  #notify(kind: string, key: string): void {
+    this.registry.notify(kind, key, (caught) => {
+      this.#log.error('Internal error in a registry watcher', { kind, key, error: String(caught) });
+    });
   }
 
   /** Replaces the whole catalog. Watchers are notified only of the differences. */

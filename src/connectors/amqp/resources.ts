@@ -13,7 +13,6 @@ import {
   type ResourceLink,
   type ResourceRouting,
 } from '../kit/resources/resources.js';
-import { channelOf } from './access/connector-access.js';
 import { DELAYS_SUFFIX, type AmqpConfig } from './config.js';
 import { AMQP_BINDING, AMQP_EXCHANGE, AMQP_QUEUE } from './declared/kinds.js';
 import { fieldToJson, tableToJson } from './mapping/json-headers.js';
@@ -221,7 +220,7 @@ function exchange(mapping: QueueChannelMapping, { name: vhost }: VhostView, one:
     id: resourceKey(vhost, name),
     type: 'AMQP exchange',
     name,
-    channel: ruleChannel(mapping, vhost, name),
+    channel: mapping.ruleChannel(vhost, name),
     role: 'route',
     usesLog: false,
     routing: () => ({ links, isBuiltIn: name.startsWith('amq.') }),
@@ -238,7 +237,7 @@ function binding(mapping: QueueChannelMapping, { name: vhost }: VhostView, one: 
     routingKey,
     destination: { kind: destinationType, name: destination },
   } = one;
-  const channel = ruleChannel(mapping, vhost, source);
+  const channel = mapping.ruleChannel(vhost, source);
   const routing = (): ResourceRouting => ({
     links: [
       ...linkTo('source', 'amqp-exchange', resourceKey(vhost, source)),
@@ -258,7 +257,7 @@ function binding(mapping: QueueChannelMapping, { name: vhost }: VhostView, one: 
     role: 'route',
     usesLog: false,
     isVisibleTo: (client) =>
-      client.sees('queue', channel) && client.sees('queue', ruleChannel(mapping, vhost, destination)),
+      client.sees('queue', channel) && client.sees('queue', mapping.ruleChannel(vhost, destination)),
     routing,
     describe: () => ({
       definition: {
@@ -272,15 +271,6 @@ function binding(mapping: QueueChannelMapping, { name: vhost }: VhostView, one: 
       links: routing().links,
     }),
   };
-}
-
-function ruleChannel(mapping: QueueChannelMapping, vhost: string, name: string): ChannelName {
-  try {
-    return channelOf(mapping, vhost, name);
-  } catch {
-    // The virtual host was created under other naming settings. It must not make the whole list fail.
-    return `${PREFIX}${vhost}.${name}` as ChannelName;
-  }
 }
 
 /** A stream is a log with no rules of its own, so any node can append to it. */

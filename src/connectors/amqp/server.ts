@@ -22,6 +22,7 @@ import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import type { ApiConnections } from '../../transport/api/listener.js';
 import { createGrants } from '../../core/access/own-authority.js';
 import type { Queue } from './topology/types.js';
+import { ExchangeTaps } from './topology/exchange-taps.js';
 
 /** What the sessions of all AMQP and STOMP listeners share. */
 export interface AmqpShared {
@@ -90,6 +91,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       supervise,
     };
     this.#shared.topology.delays = this.#delays = new DelayQueues(this.#shared);
+    this.#shared.topology.taps = new ExchangeTaps(broker, mapping, ids);
     this.hooks = amqpHooks(this.#shared.topology);
     this.shared = { amqp: this.#shared, loadManagement: () => this.#loadManagement() };
   }

@@ -140,6 +140,8 @@ export interface ConnectorContext {
   readonly prefixOf: PrefixFinder;
   /** The same object for all connectors of a node. */
   readonly bridge?: TopicBridge | undefined;
+  /** Its clients wait for this at the start, so that they publish nothing before the declared routes exist. It never rejects. */
+  readonly routesStarted?: Promise<unknown> | undefined;
   /** Absent in a cluster. */
   readonly lifetime?: Lifetime | undefined;
   /** The port of the console, once it is open. */

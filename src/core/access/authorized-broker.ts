@@ -30,6 +30,7 @@ import type { GatedClient, PolicyGate } from './gatekeeper.js';
 import type { Access, ResourceKind } from './resource.js';
 import { ACCESSES, AccessDenied, RESOURCE_KINDS, USER_KIND } from './resource.js';
 import { ChannelCalls, type ChannelCall } from '../channel-calls.js';
+import { isOwnChange } from './own-authority.js';
 
 /**
  * The broker as one client may use it. It implements every method of `Broker`, so a new method does not compile until
@@ -233,8 +234,9 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
   }
 
   async change(changes: readonly Change[]): Promise<readonly number[]> {
-    for (const change of changes) this.#requireChange(change);
-    const effective = changes.filter((change) => !this.#existsAlready(change));
+    const asked = changes.filter((change) => !isOwnChange(change));
+    for (const change of asked) this.#requireChange(change);
+    const effective = asked.filter((change) => !this.#existsAlready(change));
     const versions = await this.#broker.change(changes);
     noteChanges(this.#client, effective);
     return versions;

@@ -67,6 +67,8 @@ export interface Gatekeeper {
    * Without a rule, a change needs the right to manage the queue `{kind}.{key}`.
    */
   describe(registryKind: string, rule: RegistryRule): void;
+  /** Calls `seen` after each change of the policy, and returns the function that stops that. Absent: it never changes. */
+  watch?(seen: () => void): () => void;
 }
 
 /** How often an access was refused. */
@@ -123,6 +125,7 @@ export class PolicyGate implements Gatekeeper {
   readonly #clients = new Map<string, GatedClient>();
   /** The long-running operations that are checked again when the policy changes. */
   readonly #tracked = new Map<Tracked, GatedClient>();
+  readonly #watchers = new Set<() => void>();
   #policy: Policy;
   readonly #refusals: Refusals[] = RESOURCE_KINDS.flatMap((kind) =>
     ACCESSES.map((access) => ({ kind, access, count: 0 })),
@@ -180,6 +183,12 @@ export class PolicyGate implements Gatekeeper {
       this.#tracked.delete(tracked);
       tracked.end(this.refused(client, tracked.requirement));
     }
+    for (const seen of this.#watchers) seen();
+  }
+
+  watch(seen: () => void): () => void {
+    this.#watchers.add(seen);
+    return () => void this.#watchers.delete(seen);
   }
 
   /** Ends `tracked` if the client's access is revoked. Returns a function that stops tracking it. */

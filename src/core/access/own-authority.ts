@@ -2,6 +2,7 @@
 import type { OwnBroker } from '../own-broker.js';
 import type { Granted, Grants } from './grants.js';
 import type { Access } from './resource.js';
+import type { Change } from '../registry/types.js';
 
 const OWN = Symbol('own broker');
 
@@ -30,4 +31,16 @@ export function createGrants(broker: OwnBroker): Grants {
 /** For a connector's background work, and for the module that checks its protocol's own permissions. It serves as any grant. */
 export function ownBrokerOf({ grants }: { readonly grants: Grants }): OwnBroker & Granted {
   return (grants as OwnGrants)[OWN];
+}
+
+const ownChanges = new WeakSet<Change>();
+
+/** Marks a change that the broker adds to a client's batch. It is neither checked against the client's rights nor audited. */
+export function asOwnChange(change: Change): Change {
+  ownChanges.add(change);
+  return change;
+}
+
+export function isOwnChange(change: Change): boolean {
+  return ownChanges.has(change);
 }

@@ -103,7 +103,9 @@ export class LogService {
 
   /** Creates a log at once, and journals it ahead of any record that refers to it. */
   open(name: ChannelName, settings: LogSettings): EventLog {
-    return this.#record(this.create(name, settings), settings);
+    const log = this.#record(this.create(name, settings), settings);
+    this.#core.onChannelOpened?.(name);
+    return log;
   }
 
   /** Like `open`, for an internal log, to which no limit applies. */

@@ -54,6 +54,10 @@ export class Subscription implements LogSubscription {
     return { consumer, events: Math.max(unread, 0) + (unacknowledged?.() ?? 0) };
   }
 
+  get nextSequence(): number {
+    return this.#next;
+  }
+
   async next(max: number): Promise<readonly LogEvent[]> {
     if (this.#started !== undefined) await this.#started;
     if (this.#wake !== undefined)
@@ -67,6 +71,7 @@ export class Subscription implements LogSubscription {
       if (this.#closed) return [];
       // Skip the events that retention has dropped meanwhile.
       const from = Math.max(this.#next, this.#log.firstSequence);
+      if (max === 0) return [];
       const end = this.#log.lastSequence + 1;
       const memory = this.#host.memory();
       const events = await memory.readWithin(NEXT_BYTES_MAX, (maxBytes) =>
@@ -76,9 +81,9 @@ export class Subscription implements LogSubscription {
       // This leader may have been fenced during the read.
       if (!this.#host.mayAnswer()) continue;
       const last = events[events.length - 1];
-      this.#next = last === undefined ? Math.max(from, max > 0 ? end : 0) : last.sequence + 1;
+      this.#next = last === undefined ? Math.max(from, end) : last.sequence + 1;
       // All unread events were damaged, aborted or dropped. Keep waiting, because [] would mean closed.
-      if (last === undefined && max > 0) continue;
+      if (last === undefined) continue;
       this.#host.delivered(events);
       return events;
     }

@@ -5,8 +5,9 @@ import { BrokerError } from '../errors.js';
 import type { ChangedParts, Step } from './change-steps.js';
 import { ChangeSteps } from './change-steps.js';
 import { Touched } from './touched.js';
-import type { Change } from './types.js';
+import { CHANNEL_NAMES, type Change } from './types.js';
 import { STORE_FEATURE_KIND } from '../ports/store-features.js';
+import type { ChannelName } from '../channel-name.js';
 
 /** Most batches in one round, to keep each tick short. */
 const ROUND_MAX = 256;
@@ -28,6 +29,14 @@ function additionOf(changes: readonly Change[]): false | 'entries' | 'channels' 
     return 'channels';
   // Index pages free memory, so a store must be able to start using them during a memory alarm.
   return changes.some((change) => change.do === 'put' && change.kind !== STORE_FEATURE_KIND) && 'entries';
+}
+
+/** The channels and aliases that a change concerns. A new part of a log changes that log too. */
+function namesIn(change: Change): readonly ChannelName[] {
+  if (change.do === 'put' || change.do === 'remove') return [];
+  if (change.do === 'set-alias' || change.do === 'remove-alias') return [change.alias];
+  const whole = change.do === 'create-log' ? change.settings?.partOf : undefined;
+  return whole === undefined ? [change.channel] : [change.channel, whole];
 }
 
 /**
@@ -142,6 +151,7 @@ export class Changes {
         commit: () => {
           for (const step of steps) step.apply?.();
           for (const { notify } of steps) if (notify !== undefined) this.#notify(notify.kind, notify.key);
+          for (const name of batch.changes.flatMap(namesIn)) this.notifyChannel(name);
           batch.resolve(steps.map((step) => step.version));
           this.#onBatchEnded();
         },
@@ -170,6 +180,13 @@ export class Changes {
     // Nothing to write, as for non-durable queues. The batch completes after the entries before it.
     main.abandon();
     pipeline.afterPending(operation);
+  }
+
+  /** Tells the watchers of `CHANNEL_NAMES`. */
+  notifyChannel(name: ChannelName): void {
+    const real = this.#parts.queues.channels.resolve(name);
+    this.#notify(CHANNEL_NAMES, name);
+    if (real !== name) this.#notify(CHANNEL_NAMES, real);
   }
 
   #notify(kind: string, key: string): void {

@@ -62,6 +62,9 @@ export interface RegistryIndex {
   readonly groupOf: (entry: RegistryEntry) => string | undefined;
 }
 
+/** A kind without entries. Its watchers get the name of each queue, log and alias that is created, changed or deleted. */
+export const CHANNEL_NAMES = 'polymq.channel-names';
+
 /** Read side of the registry. Writes go through `Broker.change`. */
 export interface RegistryView {
   get<T>(kind: string, key: string): RegistryEntry<T> | undefined;

@@ -16,12 +16,14 @@ import { findEnd, isSameEnd, nameOf, requirementOf, sourceName, targetName, type
 import type { RouteParts } from './parts.js';
 import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord } from './records.js';
 import type { RunningRoutes } from './running-routes.js';
-import { endTaps, tapOf } from './taps.js';
+import { tapOf } from './taps.js';
 import { TAP_PREFIX } from '../../core/channel-name.js';
 import { compileFilter } from './filter.js';
 import { usesKey } from './key-template.js';
-import { findPredecessor, moveDeadLetters } from './renames.js';
+import { findPredecessor, moveDeadLetters, undeclaredRoutes } from './renames.js';
 import type { Change } from '../../core/registry/types.js';
+import { routesFrom } from '../../connectors/kit/resources/route-records.js';
+import { keepsSource, keptBy, leaveSource } from './edits.js';
 
 const ROUTES_MAX = 1_000;
 
@@ -32,6 +34,8 @@ export async function putRoute(
   given: RouteDefinition,
 ): Promise<void> {
   await storeRoute(running.parts, client, given);
+  // A topic whose creation began before the route was stored has no tap, so the route must see it.
+  await running.parts.broker.change([]);
   await running.sync();
 }
 
@@ -58,24 +62,24 @@ export async function declareRoutes(
   parts: RouteParts,
   definitions: readonly RouteDefinition[],
 ): Promise<void> {
-  const names = definitions.map(nameOf);
+  const later = new Set(definitions.map(nameOf));
+  let gone = undeclaredRoutes(parts, later);
   for (const [i, definition] of definitions.entries()) {
     const name = nameOf(definition);
     try {
-      if (names.indexOf(name) < i)
-        throw new Error('an earlier route has this name. Give each its own `name`.');
-      const former = findPredecessor(parts, definition, definitions);
-      await storeRoute(parts, undefined, definition, { former, later: names.slice(i + 1) });
+      if (!later.delete(name)) throw new Error('an earlier route has this name. Give each its own `name`.');
+      const former = findPredecessor(parts, definition, definitions, gone);
+      if (former !== undefined) gone = gone.filter((one) => one !== former);
+      await storeRoute(parts, undefined, definition, { former, later });
     } catch (error) {
       throw new Error(`routes[${i}] (${name}): ${(error as Error).message}`, { cause: error });
     }
   }
-  for (const { key, value } of parts.broker.registry.list<RouteRecord>(ROUTE_KIND))
-    if (value.isDeclared === true && !names.includes(key))
-      parts.log.warn('A stored route is no longer in the configuration, and keeps running', {
-        route: key,
-        hint: `Delete it with: polymq resources delete route ${key}`,
-      });
+  for (const { name } of gone.map(({ definition }) => definition))
+    parts.log.warn('A stored route is no longer in the configuration, and keeps running', {
+      route: name,
+      hint: `Delete it with: polymq resources delete route ${name}`,
+    });
 }
 
 /** `former` is the stored route that this one continues under a new name, and `later` names the routes that are declared after it. */
@@ -83,10 +87,7 @@ async function storeRoute(
   parts: RouteParts,
   client: Client | undefined,
   given: RouteDefinition,
-  {
-    former,
-    later = [],
-  }: { readonly former?: RouteRecord | undefined; readonly later?: readonly string[] } = {},
+  { former, later }: { readonly former?: RouteRecord | undefined; readonly later?: ReadonlySet<string> } = {},
 ): Promise<void> {
   const { broker, gate, clock, ids, log } = parts;
   const name = nameOf(given);
@@ -102,12 +103,7 @@ async function storeRoute(
     toKind: given.toKind || undefined,
     paused: isPausedByClient || given.paused,
   };
-  if (client !== undefined) {
-    requireAccess(parts, client, definition);
-    if (before !== undefined) requireControl(parts, client, before);
-  }
-  const isSameSource =
-    before?.definition.from === definition.from && before.definition.fromKind === definition.fromKind;
+  const isSameSource = before !== undefined && keepsSource(parts, before, definition);
   const record: RouteRecord = {
     id: before?.id ?? ids.uuid(),
     createdAt: isSameSource ? before.createdAt : clock.now(),
@@ -116,12 +112,19 @@ async function storeRoute(
     owner: gate.enabled ? client?.clientId : undefined,
     isDeclared: client === undefined || before?.isDeclared,
     isPausedByClient: isPausedByClient || undefined,
+    ...(before && keptBy(parts, before, definition)),
   };
+  // The taps of a former source say nothing about the kind of the new one.
+  const checked = isSameSource ? record : { ...record, id: '' };
+  if (client !== undefined) {
+    requireAccess(parts, client, checked);
+    if (before !== undefined) requireControl(parts, client, before);
+  }
   // The registry keeps JSON, which has no undefined fields.
   const value: unknown = JSON.parse(JSON.stringify(record));
   if (isDeepStrictEqual(value, before)) return;
   if (before === undefined) requireRoomFor(parts, name);
-  checkEnds(parts, definition, [formerName, ...later]);
+  checkEnds(parts, checked, (other) => other === formerName || later?.has(other) === true);
   compileFilter(definition.filter, parts.compilePattern);
   if (needsFeature(definition)) await broker.change([useStoreFeature(ROUTE_OPTIONS)]);
   if (definition.decode === true) await broker.change([useStoreFeature(ROUTE_DECODING)]);
@@ -134,15 +137,7 @@ async function storeRoute(
     changes.push({ do: 'remove', kind: ROUTE_KIND, key: formerName });
     log.info('A declared route continues under a new name', { route: name, formerName });
   }
-  if (before !== undefined && !isSameSource) {
-    changes.push(...endTaps(parts, before.id));
-    const old = findEnd(parts, sourceName(before.definition));
-    if (old !== undefined && isReadDirectly(parts, old))
-      log.warn('A route has a new source. What it had not read stays in the former one', {
-        route: name,
-        formerSource: old.channel,
-      });
-  }
+  if (before !== undefined && !isSameSource) changes.push(...leaveSource(parts, before, name));
   await broker.change(changes);
 }
 
@@ -151,18 +146,18 @@ function needsFeature({ to, key = '', filter, start = 'new', ...flags }: RouteDe
   return hasFlag || start !== 'new' || filter?.body !== undefined || usesKey(key) || usesKey(to);
 }
 
-function requireAccess(parts: RouteParts, client: Client, definition: RouteDefinition): void {
-  for (const end of [sourceName(definition), targetName(definition)]) {
+function requireAccess(parts: RouteParts, client: Client, record: RouteRecord): void {
+  for (const end of [sourceName(parts, record), targetName(parts, record)]) {
     const { kind, access, channel } = requirementAt(parts, client, end);
     client.require(kind, access, channel);
   }
 }
 
 /** Another's route needs Manage. That is on the target, where a policy file's Write includes it. */
-function requireControl(parts: RouteParts, client: Client, { definition, owner }: RouteRecord): void {
-  requireAccess(parts, client, definition);
-  if (owner === client.clientId) return;
-  const { kind, channel } = requirementAt(parts, client, targetName(definition));
+function requireControl(parts: RouteParts, client: Client, record: RouteRecord): void {
+  requireAccess(parts, client, record);
+  if (record.owner === client.clientId) return;
+  const { kind, channel } = requirementAt(parts, client, targetName(parts, record));
   client.require(kind, 'manage', channel);
 }
 
@@ -201,38 +196,38 @@ function checkName(parts: RouteParts, end: EndName): void {
 }
 
 /** A route from a topic or an exchange to itself is useful if it changes the key, so that its filter can leave the copy out. */
-function isLoop(parts: RouteParts, definition: RouteDefinition): boolean {
-  const { from, to, fromKind, toKind, key = '' } = definition;
-  const [source, target] = [findEnd(parts, sourceName(definition)), findEnd(parts, targetName(definition))];
+function isLoop(parts: RouteParts, record: RouteRecord): boolean {
+  const { from, to, fromKind, toKind, key = '' } = record.definition;
+  const [source, target] = [
+    findEnd(parts, sourceName(parts, record)),
+    findEnd(parts, targetName(parts, record)),
+  ];
   if (source === undefined || target === undefined) return from === to && fromKind === toKind && key === '';
   return isSameEnd(parts, source, target) && (source.role === 'queue' || key === '');
 }
 
-/** Refuses what can never work. An end that does not exist yet is no error. The `replaced` routes are about to change. */
-function checkEnds(
-  parts: RouteParts,
-  definition: RouteRecord['definition'],
-  replaced: readonly string[],
-): void {
+/** Refuses what can never work. An end that does not exist yet is no error. A route that `isReplaced` is about to change. */
+function checkEnds(parts: RouteParts, record: RouteRecord, isReplaced: (route: string) => boolean): void {
   const { manager, broker } = parts;
+  const { definition } = record;
   const invalid = (text: string): BrokerError => new BrokerError('invalid-argument', text);
   // This throws for a kind that does not exist.
   for (const kind of [definition.fromKind, definition.toKind])
     if (kind !== undefined) manager.collection(kind);
-  checkName(parts, sourceName(definition));
-  checkName(parts, targetName(definition));
-  if (isLoop(parts, definition))
+  checkName(parts, sourceName(parts, record));
+  checkName(parts, targetName(parts, record));
+  if (isLoop(parts, record))
     throw invalid(
       `The route would take the messages of '${definition.from}' back to its source. Choose another target, or set fromKind or toKind if two resources have this name.`,
     );
-  const target = findEnd(parts, targetName(definition));
+  const target = findEnd(parts, targetName(parts, record));
   if (
     target !== undefined &&
     manager.isRunning(target.kind) &&
     manager.collection(target.kind).publish === undefined
   )
     throw invalid(`Cannot route to ${labelOf(target)}: it takes no messages. Route to its topic instead.`);
-  const source = findEnd(parts, sourceName(definition));
+  const source = findEnd(parts, sourceName(parts, record));
   if (source === undefined) return;
   if (
     manager.isRunning(source.kind) &&
@@ -245,8 +240,9 @@ function checkEnds(
   if (start !== 'new' && !canStart)
     throw invalid(`Cannot start at '${start}': ${labelOf(source)} is not a log. Remove \`start\`.`);
   if (source.role !== 'queue') return;
-  for (const { key, value } of broker.registry.list<RouteRecord>(ROUTE_KIND)) {
-    const other = replaced.includes(key) ? undefined : findEnd(parts, sourceName(value.definition));
-    if (other !== undefined && isSameEnd(parts, source, other)) throw secondRoute(source, key);
+  for (const rival of routesFrom<RouteRecord>(broker, broker.resolve(source.channel))) {
+    const { name } = rival.definition;
+    const other = isReplaced(name) ? undefined : findEnd(parts, sourceName(parts, rival));
+    if (other !== undefined && isSameEnd(parts, source, other)) throw secondRoute(source, name);
   }
 }

@@ -48,13 +48,13 @@ export interface RouteBatch {
   forbidden?(): ReadonlySet<Taken>;
   /** Finishes the next messages, one for each result, in the journal entry that `store` writes. */
   finish(results: readonly Result[], store: Store): Promise<readonly SendOutcome[]>;
-  /** Ends the batch. The unfinished messages come again in the same order, also if this rejects. */
+  /** Ends the batch and frees its memory. The unfinished messages come again in the same order, also if this rejects. */
   release(): Promise<void>;
 }
 
 export interface RouteSource {
-  /** Waits for messages. Undefined: there are none yet. The previous batch must have been released. A rejection makes the route wait. */
-  take(signal: AbortSignal): Promise<RouteBatch | undefined>;
+  /** Waits for up to `max` messages. Undefined: there are none yet. The previous batch must have been released. A rejection makes the route wait. */
+  take(signal: AbortSignal, max: number): Promise<RouteBatch | undefined>;
   /** The messages that the route has yet to finish. */
   backlog(): number;
   /** With `isRemoved`, the source also forgets how far it has been read. */

@@ -6,8 +6,11 @@ import type { RouteDefinition } from './definition.js';
 import type { RouteParts } from './parts.js';
 import { ROUTE, ROUTE_KIND, TAP_KIND } from './records.js';
 import type { RunningRoutes } from './running-routes.js';
+import type { BodyBudget } from '../../base/body-budget.js';
 
-interface HostParts extends Omit<RouteParts, 'manager' | 'compilePattern'> {
+interface HostParts extends Omit<RouteParts, 'manager' | 'compilePattern' | 'batchMemory'> {
+  /** The memory for requests, from which batches take theirs. */
+  readonly bodies: BodyBudget;
   /** The resources of the connectors. */
   readonly openResources: () => Promise<ResourceManager>;
 }
@@ -87,11 +90,13 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
         'unavailable',
         'Routes cannot be changed while the broker starts or stops. Try again.',
       );
-    const [{ RunningRoutes }, manager] = await Promise.all([
+    const [{ RunningRoutes }, { BatchMemory }, manager] = await Promise.all([
       import('./running-routes.js'),
+      import('./batch-memory.js'),
       parts.openResources(),
     ]);
     const compilePattern = await manager.patterns?.();
-    return (this.running = new RunningRoutes({ ...parts, manager, compilePattern }));
+    const batchMemory = new BatchMemory(parts.bodies);
+    return (this.running = new RunningRoutes({ ...parts, manager, compilePattern, batchMemory }));
   }
 }

@@ -5,13 +5,20 @@ import { BrokerError } from '../../core/errors.js';
 import type { RouteBatch, RouteSource, Taken } from './ends.js';
 import { LogReader } from './log-reader.js';
 import type { Reading } from './message.js';
-import { clientOf, findEnd, requireEnd, requirementOf, sourceName } from './names.js';
+import { clientOf, requireEnd, requirementOf } from './names.js';
 import type { RouteParts } from './parts.js';
 import { QueueReader } from './queue-reader.js';
 import { routeLabel, type RouteRecord } from './records.js';
-import { followTaps, tapOf, type Tapped } from './taps.js';
+import { followTaps, storeBuiltIn, tapNames, tapOf, type Tapped } from './taps.js';
 import { readPlain } from '../../connectors/kit/portable/message.js';
 import type { Tap } from '../../connectors/kit/resources/route-ends.js';
+import { realTime, type Timer } from '../../base/clock.js';
+import type { NameWatch } from './name-watch.js';
+import type { Readers } from './readers.js';
+import type { ResolvedEnds } from './resolved-ends.js';
+
+/** The wait before a route tries a failed change again, or repairs a tap whose deletion may be the first step of its source's. */
+export const RETRY_MS = 500;
 
 /** What a route reads at the moment. */
 interface Plan extends Omit<Reading, 'parts'> {
@@ -25,15 +32,20 @@ export function isReadDirectly({ events }: RouteParts, { role, usesLog, channel 
   return role === 'queue' || (usesLog && !events.viewOf(channel).hasTopics);
 }
 
-/** A source in this broker. It follows its name: the resource may come, go and gain partitions while the route runs. */
+/** A source in this broker. The resource may come, go and gain partitions while the route runs. */
 export class LocalSource implements RouteSource {
   /** The resource that had the source's name at the last `follow`. */
   resource: Resource | undefined;
-  /** Why nothing can be read. */
-  problem: BrokerError | undefined;
+  /** Called after each `follow`. */
+  onFollowed: (() => void) | undefined;
+  readonly record: RouteRecord;
   readonly #parts: RouteParts;
-  readonly #record: RouteRecord;
-  readonly #rivalOf: (queue: Resource) => string | undefined;
+  readonly #ends: ResolvedEnds;
+  readonly #watch: NameWatch;
+  readonly #readers: Readers;
+  #problem: BrokerError | undefined;
+  #retry: Timer | undefined;
+  #readsFormerTap = false;
   #plan: Plan | undefined;
   /** The queue of its tap, which also fills while the route may not read it. */
   #copies: ChannelName | undefined;
@@ -44,11 +56,22 @@ export class LocalSource implements RouteSource {
   #isFollowQueued = false;
   #isClosed = false;
 
-  /** `rivalOf` names an older route that moves the messages of the same queue. */
-  constructor(parts: RouteParts, record: RouteRecord, rivalOf: (queue: Resource) => string | undefined) {
+  constructor(parts: RouteParts, ends: ResolvedEnds, watch: NameWatch, readers: Readers) {
     this.#parts = parts;
-    this.#record = record;
-    this.#rivalOf = rivalOf;
+    this.record = ends.record;
+    this.#ends = ends;
+    this.#watch = watch;
+    this.#readers = readers;
+  }
+
+  /** Why nothing can be read. */
+  get problem(): BrokerError | undefined {
+    return this.#problem ?? (this.#plan && this.#problemWithTopics(this.#plan));
+  }
+
+  /** False if only a `follow` can give it something to read. */
+  get isOpen(): boolean {
+    return this.#plan !== undefined;
   }
 
   /** The queue or logs whose counts `backlog` reads. */
@@ -60,7 +83,7 @@ export class LocalSource implements RouteSource {
     return this.#plan?.resource.usesLog === true;
   }
 
-  /** Looks the source up again, and opens or closes its taps. Never rejects. */
+  /** Looks the ends up again, and opens or closes the taps. Never rejects. */
   follow(): Promise<void> {
     if (this.#isFollowQueued) return this.#following;
     this.#isFollowQueued = true;
@@ -70,23 +93,30 @@ export class LocalSource implements RouteSource {
       try {
         await this.#follow();
       } catch (error) {
-        this.problem = BrokerError.from(error);
+        this.#problem = BrokerError.from(error);
+        this.#followLater();
       }
+      // The route also runs during a resource alarm, which refuses this.
+      await this.#ends.store().catch(this.#followLater);
+      this.onFollowed?.();
     }));
   }
 
-  async take(signal: AbortSignal): Promise<RouteBatch | undefined> {
-    // The tap of a former source can be seen to have ended only while no batch is out.
-    if (this.#plan === undefined || this.#plan.endedAt !== undefined) await this.follow();
+  async take(signal: AbortSignal, max: number): Promise<RouteBatch | undefined> {
+    // A former tap can be seen to be empty only while no batch is out.
+    if (this.#readsFormerTap) await this.follow();
     const taking = (this.#taking = new AbortController());
     const abort = (): void => taking.abort();
     signal.addEventListener('abort', abort);
+    // Its last messages may expire instead of arriving.
+    const timer = this.#readsFormerTap ? realTime(this.#parts.clock).after(RETRY_MS, abort) : undefined;
     let batch: RouteBatch | undefined;
     try {
       await this.#applyPlan();
       if (this.#reader === undefined && this.problem !== undefined) throw this.problem;
-      batch = signal.aborted ? undefined : await this.#reader?.source.take(taking.signal);
+      batch = signal.aborted ? undefined : await this.#reader?.source.take(taking.signal, max);
     } finally {
+      timer?.cancel();
       signal.removeEventListener('abort', abort);
       if (batch === undefined) this.#taking = undefined;
     }
@@ -101,22 +131,35 @@ export class LocalSource implements RouteSource {
   async close(isRemoved: boolean): Promise<void> {
     this.#isClosed = true;
     await this.#following;
+    this.#retry?.cancel();
+    this.#watch.listen(this.#followNow, []);
+    this.#watch.listen(this.#followLater, []);
+    this.#readers.set(this, undefined);
     await this.#reader?.source.close(isRemoved);
   }
+
+  readonly #followNow = (): void => void this.follow();
+
+  readonly #followLater = (): void => {
+    this.#retry ??= realTime(this.#parts.clock).after(RETRY_MS, () => {
+      this.#retry = undefined;
+      this.#followNow();
+    });
+  };
 
   #tracked(batch: RouteBatch): RouteBatch {
     return {
       ...batch,
-      ...(this.#record.owner !== undefined && { forbidden: () => this.#forbiddenAmong(batch.messages) }),
+      ...(this.record.owner !== undefined && { forbidden: () => this.#forbiddenAmong(batch.messages) }),
       release: () => batch.release().finally(() => (this.#taking = undefined)),
     };
   }
 
   /** Rights may have changed since the last `follow`, and since the messages were copied. */
   #forbiddenAmong(messages: readonly Taken[]): ReadonlySet<Taken> {
-    const client = clientOf(this.#parts, this.#record);
+    const client = clientOf(this.#parts, this.record);
     if (this.resource !== undefined && !client.may(requirementOf(this.resource, 'read')))
-      requireEnd(this.#parts, this.#record, sourceName(this.#record.definition));
+      requireEnd(this.#parts, this.record, this.#ends.source);
     const tap = this.#reader?.plan.tap;
     return new Set(
       messages.filter(({ stored }) => {
@@ -130,22 +173,30 @@ export class LocalSource implements RouteSource {
     if (tap?.skipsAll?.(resource.channel) !== true) return undefined;
     return new BrokerError(
       'forbidden',
-      `Its owner ${this.#record.owner ?? ''} may read its filter, but not the topics that match it, so their messages are skipped.`,
+      `Its owner ${this.record.owner ?? ''} may read its filter, but not the topics that match it, so their messages are skipped.`,
     );
   }
 
   async #follow(): Promise<void> {
-    const [parts, record] = [this.#parts, this.#record];
-    const name = sourceName(record.definition);
-    const source = (this.resource = findEnd(parts, name));
-    const problem = this.#problemWith(source);
+    const parts = this.#parts;
+    const { record } = this;
+    await storeBuiltIn(parts, this.#ends.source);
+    if (this.#ends.mayBeHalfCreated) await parts.broker.change([]);
+    const { source, names } = this.#ends.resolve();
+    this.resource = source;
+    this.#watch.listen(this.#followNow, names);
+    this.#readers.set(this, source);
     const tapped = await followTaps(parts, record, source);
+    this.#watch.listen(this.#followLater, tapNames(parts, record.id));
+    const problem = this.#problemWith(source);
     const direct = source && isReadDirectly(parts, source) ? source : undefined;
     // The copies that a deleted source has left in its tap are still delivered.
     const resource = source === undefined || problem === undefined ? (tapped?.queue ?? direct) : undefined;
     const plan = resource && (await this.#planOf(resource, tapped));
     this.#copies = tapped?.queue.channel;
-    this.problem = problem ?? (plan && this.#problemWithTopics(plan));
+    this.#problem = problem;
+    if (tapped?.isFormer === true && !this.#readsFormerTap) this.#taking?.abort();
+    this.#readsFormerTap = tapped?.isFormer === true;
     if (plan?.channels.join() === this.#plan?.channels.join() && resource?.kind === this.#plan?.resource.kind)
       return;
     this.#plan = plan;
@@ -167,11 +218,15 @@ export class LocalSource implements RouteSource {
   }
 
   #problemWith(source: Resource | undefined): BrokerError | undefined {
-    const [parts, record] = [this.#parts, this.#record];
+    const parts = this.#parts;
+    const { record } = this;
     try {
-      requireEnd(parts, record, sourceName(record.definition));
+      requireEnd(parts, record, this.#ends.source);
     } catch (error) {
-      return BrokerError.from(error);
+      const problem = BrokerError.from(error);
+      // No change announces the end of a doubt about the leadership.
+      if (problem.kind === 'unavailable') throw problem;
+      return problem;
     }
     if (source === undefined) return undefined;
     if (tapOf(parts, source.kind) !== undefined) return undefined;
@@ -181,7 +236,7 @@ export class LocalSource implements RouteSource {
       (!isRunning && parts.manager.prefixOf(source.channel) !== undefined)
     )
       return new BrokerError('unavailable', `Cannot read ${labelOf(source)}. Is its connector enabled?`);
-    const rival = source.role === 'queue' ? this.#rivalOf(source) : undefined;
+    const rival = source.role === 'queue' ? this.#readers.rivalOf(record, source) : undefined;
     return rival === undefined ? undefined : secondRoute(source, rival);
   }
 
@@ -198,8 +253,8 @@ export class LocalSource implements RouteSource {
   #readerOf({ channels, ...plan }: Plan): RouteSource {
     const reading = { parts: this.#parts, ...plan };
     return plan.resource.usesLog
-      ? new LogReader(reading, this.#record, channels)
-      : new QueueReader(reading, routeLabel(this.#record));
+      ? new LogReader(reading, this.record, channels)
+      : new QueueReader(reading, routeLabel(this.record));
   }
 }
 

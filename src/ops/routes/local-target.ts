@@ -5,9 +5,10 @@ import { routingOf } from '../resources/view.js';
 import type { Fitting } from './fit.js';
 import { fillKey, usesKey } from './key-template.js';
 import { isReadDirectly } from './local-source.js';
-import { clientOf, requireEnd, requirementOf, targetName } from './names.js';
+import { clientOf, requireEnd, requirementOf } from './names.js';
 import type { RouteParts } from './parts.js';
-import { routeLabel, type RouteRecord } from './records.js';
+import { routeLabel } from './records.js';
+import type { ResolvedEnds } from './resolved-ends.js';
 
 /** A target during one batch. */
 export interface OpenTarget extends Fitting {
@@ -16,30 +17,30 @@ export interface OpenTarget extends Fitting {
   resourceFor(key: Uint8Array | undefined): Resource;
 }
 
-/** A route's target. It follows its name: the resource may come and go while the route runs. */
+/** A route's target. The resource may come and go while the route runs. */
 export class LocalTarget {
   readonly #parts: RouteParts;
-  readonly #record: RouteRecord;
+  readonly #ends: ResolvedEnds;
   readonly #isSource: (resource: Resource) => boolean;
 
   /** `isSource` says whether any route reads a resource. */
-  constructor(parts: RouteParts, record: RouteRecord, isSource: (resource: Resource) => boolean) {
+  constructor(parts: RouteParts, ends: ResolvedEnds, isSource: (resource: Resource) => boolean) {
     this.#parts = parts;
-    this.#record = record;
+    this.#ends = ends;
     this.#isSource = isSource;
   }
 
   /** Throws a BrokerError that says why the target takes nothing now. */
   require(): Resource {
     const parts = this.#parts;
-    const resource = requireEnd(parts, this.#record, targetName(this.#record.definition));
-    parts.manager.publisherOf(clientOf(parts, this.#record), resource);
+    const resource = requireEnd(parts, this.#ends.record, this.#ends.target);
+    parts.manager.publisherOf(clientOf(parts, this.#ends.record), resource);
     return resource;
   }
 
   async open(): Promise<OpenTarget> {
     const { manager, ids } = this.#parts;
-    const record = this.#record;
+    const { record } = this.#ends;
     const resource = this.require();
     const client = clientOf(this.#parts, record);
     const request = { client, senderId: routeLabel(record).replace(' ', ':'), resource };

@@ -1,11 +1,7 @@
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import {
-  FORGET_POSITION,
-  type LogEvent,
-  type LogSubscription,
-  type StartPosition,
-} from '../../core/log-types.js';
+import { measureBatch, type Reservation } from './batch-memory.js';
+import { LogPosition } from './log-position.js';
 import {
   BATCH,
   type Result,
@@ -18,20 +14,12 @@ import {
 import { readTaken, tracedAs, type Reading } from './message.js';
 import { positionName, routeLabel, type RouteRecord } from './records.js';
 import type { SendOutcome } from '../../core/queue-types.js';
-
-/** The partitions share the size of a batch, but each reads at least this many events at a time. */
-const PAGE_EVENTS_MIN = 16;
+import { nextTurn } from '../../base/turn.js';
 
 interface Partition {
-  readonly log: ChannelName;
+  readonly position: LogPosition;
   /** Its number and the number of partitions, if the log is one of a topic. */
   readonly place: readonly [number, number] | undefined;
-  /** Undefined after an error, until the next `take`. */
-  subscription: LogSubscription | undefined;
-  /** The events of the last page that the route has not finished. The next page is read when there are none. */
-  unfinished: readonly LogEvent[];
-  /** The sequence of the last page's last event. */
-  end: number;
 }
 
 /** Reads a log, or the partitions of a topic. Each log stores the route's position, which therefore is deleted with it. */
@@ -49,143 +37,124 @@ export class LogReader implements RouteSource {
     this.#record = record;
     const { partitions, partition } = reading.resource;
     const count = partitions?.().length;
+    const onChange = (error?: BrokerError): void => {
+      this.#error ??= error;
+      this.#wake?.();
+    };
     this.#partitions = logs.map((log, index) => ({
-      log,
+      position: new LogPosition(reading.parts, record, log, onChange),
       place: count === undefined ? undefined : [partition ?? index, count],
-      subscription: undefined,
-      unfinished: [],
-      end: 0,
     }));
-    this.#subscribe();
+    for (const { position } of this.#partitions) position.open();
   }
 
-  async take(signal: AbortSignal): Promise<RouteBatch | undefined> {
-    this.#subscribe();
-    if (!signal.aborted && this.#error === undefined && !this.#partitions.some(hasEvents)) {
-      const wake = (): void => this.#wake?.();
-      signal.addEventListener('abort', wake);
-      await new Promise<void>((resolve) => (this.#wake = resolve));
-      signal.removeEventListener('abort', wake);
+  async take(signal: AbortSignal, max: number): Promise<RouteBatch | undefined> {
+    for (const { position } of this.#partitions) position.open();
+    while (!signal.aborted) {
+      const isReadable = this.#partitions.some(({ position }) => position.isReadable);
+      if (!isReadable && this.#error === undefined) await this.#untilChanged(signal);
+      const batch = await this.#readReserved(signal, max);
+      const error = this.#error;
+      this.#error = undefined;
+      if (batch !== undefined) return batch;
+      if (error !== undefined) throw error;
+      // Events were skipped, and very many more may follow.
+      await nextTurn();
     }
-    const error = this.#error;
-    this.#error = undefined;
-    const batch = this.#batch();
-    if (batch === undefined && error !== undefined) throw error;
-    return batch;
+    return undefined;
   }
 
   backlog(): number {
-    const { broker } = this.#reading.parts;
-    return this.#partitions.reduce(
-      (sum, { log, unfinished, end }) =>
-        unfinished.length === 0
-          ? sum
-          : sum + unfinished.length + Math.max(0, (broker.logStats(log)?.lastSequence ?? 0) - end),
-      0,
-    );
+    return this.#partitions.reduce((sum, { position }) => sum + position.backlog, 0);
   }
 
   async close(isRemoved: boolean): Promise<void> {
-    if (isRemoved) this.#subscribe();
-    for (const partition of this.#partitions) {
-      const { subscription } = partition;
-      partition.subscription = undefined;
-      if (isRemoved) subscription?.advance(FORGET_POSITION);
-      subscription?.close();
-    }
+    for (const { position } of this.#partitions) position.close(isRemoved);
   }
 
-  #subscribe(): void {
-    for (const partition of this.#partitions) {
-      if (partition.subscription !== undefined) continue;
-      try {
-        partition.subscription = this.#reading.parts.broker.subscribe({
-          channel: partition.log,
-          start: startOf(this.#record),
-          durable: positionName(this.#record),
-        });
-        void this.#read(partition);
-      } catch (error) {
-        this.#error = BrokerError.from(error);
-      }
-    }
+  async #untilChanged(signal: AbortSignal): Promise<void> {
+    const wake = (): void => this.#wake?.();
+    signal.addEventListener('abort', wake);
+    await new Promise<void>((resolve) => (this.#wake = resolve));
+    signal.removeEventListener('abort', wake);
   }
 
-  /** Never rejects. */
-  async #read(partition: Partition): Promise<void> {
-    const { subscription } = partition;
-    if (subscription === undefined) return;
-    const max = Math.max(PAGE_EVENTS_MIN, Math.floor(BATCH.messagesMax / this.#partitions.length));
-    const page = await subscription.next(max).catch((error: unknown) => BrokerError.from(error));
-    if (partition.subscription !== subscription) return;
-    if (page instanceof BrokerError || page.length === 0) {
-      this.#error =
-        page instanceof BrokerError ? page : new BrokerError('unavailable', 'Its log has closed.');
-      unsubscribe(partition);
-    } else {
-      partition.unfinished = page;
-      partition.end = page.at(-1)?.sequence ?? 0;
-    }
-    this.#wake?.();
+  async #readReserved(signal: AbortSignal, max: number): Promise<RouteBatch | undefined> {
+    let bytes = 0;
+    for (const { position } of this.#partitions)
+      if (position.isReadable) bytes = Math.max(bytes, position.estimatedBytes);
+    const reservation =
+      bytes === 0 ? undefined : await this.#reading.parts.batchMemory.reserve(bytes, signal);
+    if (reservation === undefined) return undefined;
+    return this.#read(reservation, max).catch((error: unknown) => {
+      reservation.release();
+      throw error;
+    });
   }
 
-  #batch(): RouteBatch | undefined {
+  async #read(reservation: Reservation, max: number): Promise<RouteBatch | undefined> {
     const messages: Taken[] = [];
-    /** The partition of each message that is not finished. */
-    const partitions: Partition[] = [];
+    /** The log of each message. */
+    const positions: LogPosition[] = [];
     const { length } = this.#partitions;
     let bytes = 0;
-    const isFull = (): boolean => messages.length >= BATCH.messagesMax || bytes >= BATCH.bytesMax;
-    for (let i = 0; i < length && !isFull(); i++) {
-      const partition = this.#partitions[this.#turn++ % length] as Partition;
-      for (const event of partition.unfinished) {
-        if (isFull()) break;
-        messages.push(readTaken(this.#reading, event, partition.place));
-        partitions.push(partition);
-        bytes += event.message.body.length;
+    for (let i = 0; i < length && messages.length < max && bytes < BATCH.bytesMax; i++) {
+      const { position, place } = this.#partitions[this.#turn++ % length] as Partition;
+      if (!position.isReadable) continue;
+      const page = await position
+        .read(max - messages.length, BATCH.bytesMax - bytes)
+        .catch((error: unknown) => {
+          this.#error = BrokerError.from(error);
+          position.reset();
+          return [];
+        });
+      for (const event of page) {
+        messages.push(readTaken(this.#reading, event, place));
+        positions.push(position);
       }
+      bytes += measureBatch(page);
       // One entry can advance only the positions of one journal.
       if (messages.length > 0 && this.#reading.parts.isPartitioned) break;
     }
+    reservation.resize(bytes);
     if (messages.length === 0) return undefined;
+    let done = 0;
     return {
       messages,
       finish: async (results, store) => {
-        const done = messages.length - partitions.length;
-        const outcomes = await this.#advance(partitions.slice(0, results.length), store);
-        partitions.splice(0, results.length);
-        results.forEach((result, i) => this.#report((messages[done + i] as Taken).stored, result));
+        const finished = messages.slice(done, done + results.length);
+        const outcomes = await this.#advance(finished, positions.slice(done), store);
+        done += results.length;
+        results.forEach((result, i) => this.#report((finished[i] as Taken).stored, result));
         return outcomes;
       },
-      release: () => Promise.resolve(),
+      release: async () => reservation.release(),
     };
   }
 
-  /** Advances each partition by as many events as it is listed. */
-  async #advance(listed: readonly Partition[], store: Store): Promise<readonly SendOutcome[]> {
-    const counts = new Map<Partition, number>();
-    for (const partition of listed) counts.set(partition, (counts.get(partition) ?? 0) + 1);
-    const sequenceAt = ({ unfinished }: Partition, index: number): number =>
-      (unfinished[index] as LogEvent).sequence;
-    const positions = Array.from(counts, ([partition, count]) => ({
-      channel: partition.log,
-      durable: positionName(this.#record),
-      first: sequenceAt(partition, 0),
-      last: sequenceAt(partition, count - 1),
-    }));
+  /** `logs` has the log of each message. */
+  async #advance(
+    messages: readonly Taken[],
+    logs: readonly LogPosition[],
+    store: Store,
+  ): Promise<readonly SendOutcome[]> {
+    const ranges = new Map<LogPosition, { readonly first: number; last: number }>();
+    messages.forEach(({ stored: { sequence } }, i) => {
+      const position = logs[i] as LogPosition;
+      const range = ranges.get(position);
+      if (range === undefined) ranges.set(position, { first: sequence, last: sequence });
+      else range.last = sequence;
+    });
+    const durable = positionName(this.#record);
+    const positions = Array.from(ranges, ([{ log }, range]) => ({ channel: log, durable, ...range }));
     const outcomes = await store({ transfer: { positions, reports: [] } }).catch((error: unknown) => {
-      // An earlier attempt was stored after all, or the log is gone. The stored position says where to go on.
+      // An earlier attempt was stored after all, or the log is gone.
       const { kind } = BrokerError.from(error);
       if (kind === 'lease-lost' || kind === 'not-found')
-        for (const partition of counts.keys()) unsubscribe(partition);
+        for (const position of ranges.keys()) position.reset();
       throw error;
     });
-    for (const [partition, count] of counts) {
-      // During a rolling upgrade, the log's leader may not know transfers. Otherwise this changes nothing.
-      partition.subscription?.advance(sequenceAt(partition, count - 1));
-      partition.unfinished = partition.unfinished.slice(count);
-      if (!hasEvents(partition)) void this.#read(partition);
-    }
+    for (const [position, { last }] of ranges) position.advance(last);
     return outcomes;
   }
 
@@ -212,20 +181,4 @@ export class LogReader implements RouteSource {
     const link = { messageId: copyId, parentId: id, source };
     events.report({ event: 'moved', at, resource: target, resourceKind: targetKind, ...link });
   }
-}
-
-function hasEvents({ unfinished }: Partition): boolean {
-  return unfinished.length > 0;
-}
-
-function unsubscribe(partition: Partition): void {
-  partition.subscription?.close();
-  partition.subscription = undefined;
-  partition.unfinished = [];
-}
-
-/** A time also covers the logs and partitions that are created later. */
-function startOf({ createdAt, definition: { start = 'new' } }: RouteRecord): StartPosition {
-  if (start === 'first') return { from: 'first' };
-  return { from: 'time', time: start === 'new' ? createdAt : Date.parse(start) };
 }

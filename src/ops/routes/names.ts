@@ -9,25 +9,37 @@ import { BrokerError } from '../../core/errors.js';
 import type { RouteDefinition } from './definition.js';
 import type { RouteParts } from './parts.js';
 import type { RouteRecord } from './records.js';
+import { resolvedKind, sourceKindOf } from '../../connectors/kit/resources/route-records.js';
 
 /** The characters of each end in a route's default name. */
 const END_CHARS_MAX = 56;
 
 export type Lookup = Pick<RouteParts, 'broker' | 'manager'>;
 
-/** One end of a route, as its definition names it. */
+/** One end of a route, with the kind that its definition names or that it was resolved to. */
 export interface EndName {
   readonly channel: ChannelName;
   readonly kind: string | undefined;
   readonly access: Access;
 }
 
-export function sourceName({ from, fromKind }: RouteDefinition): EndName {
-  return { channel: from as ChannelName, kind: fromKind, access: 'read' };
+export function sourceName({ broker }: Lookup, record: RouteRecord): EndName {
+  return {
+    channel: record.definition.from as ChannelName,
+    kind: sourceKindOf(broker, record),
+    access: 'read',
+  };
 }
 
-export function targetName({ to, toKind }: RouteDefinition): EndName {
-  return { channel: to as ChannelName, kind: toKind, access: 'write' };
+export function targetName(
+  { broker }: Lookup,
+  { definition: { to, toKind }, resolved }: RouteRecord,
+): EndName {
+  return {
+    channel: to as ChannelName,
+    kind: toKind ?? resolvedKind(broker, to, resolved?.target),
+    access: 'write',
+  };
 }
 
 /** The default name depends only on the two ends, so a changed filter updates a declared route. */
@@ -53,11 +65,13 @@ export function findEnd({ broker, manager }: Lookup, { channel, kind }: EndName)
   const fits = (found: Resource | undefined): boolean =>
     found !== undefined && found.role !== 'internal' && (kind ?? found.kind) === found.kind;
   const real = broker.resolve(channel);
+  const findOwn = (one: string) => () => manager.collection(one).routeEnd?.find?.(channel);
   const finders = [
+    ...manager.kinds.filter((one) => one === kind).map(findOwn),
     () => manager.find(channel),
     () => (real === channel ? undefined : manager.find(real)),
     ...Object.values(NATIVE_KINDS).map((native) => () => manager.collection(native).get(real)),
-    ...manager.kinds.map((other) => () => manager.collection(other).routeEnd?.find?.(channel)),
+    ...(kind === undefined ? manager.kinds.map(findOwn) : []),
   ];
   for (const find of finders) {
     const found = find();
@@ -95,8 +109,12 @@ export function clientOf({ gate, broker }: RouteParts, { owner }: RouteRecord): 
 export function requireEnd(parts: RouteParts, record: RouteRecord, end: EndName): Resource {
   const resource = findEnd(parts, end);
   const side = end.access === 'read' ? 'source' : 'target';
-  if (resource === undefined)
-    throw new BrokerError('not-found', `Its ${side} '${end.channel}' does not exist.`);
+  if (resource === undefined) {
+    const other = end.kind === undefined ? undefined : findEnd(parts, { ...end, kind: undefined });
+    const hint =
+      other === undefined ? '' : ` The route uses the ${end.kind ?? ''} of that name, not the ${other.kind}.`;
+    throw new BrokerError('not-found', `Its ${side} '${end.channel}' does not exist.${hint}`);
+  }
   if (clientOf(parts, record).may(requirementOf(resource, end.access))) return resource;
   throw new BrokerError(
     'forbidden',
@@ -104,9 +122,11 @@ export function requireEnd(parts: RouteParts, record: RouteRecord, end: EndName)
   );
 }
 
-/** Whether two resources hold the same messages. */
-export function isSameEnd({ broker }: Lookup, a: Resource, b: Resource): boolean {
-  return (
-    a.role === b.role && a.usesLog === b.usesLog && broker.resolve(a.channel) === broker.resolve(b.channel)
-  );
+/** It is equal for resources that hold the same messages. */
+export function storageKey({ broker }: Lookup, { role, usesLog, channel }: Resource): string {
+  return `${role} ${usesLog ? 'log' : 'queue'} ${broker.resolve(channel)}`;
+}
+
+export function isSameEnd(lookup: Lookup, a: Resource, b: Resource): boolean {
+  return storageKey(lookup, a) === storageKey(lookup, b);
 }

@@ -6,6 +6,7 @@ import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { PatternCompiler } from '../../connectors/kit/resources/route-ends.js';
+import type { BatchMemory } from './batch-memory.js';
 
 /** What running routes work with. */
 export interface RouteParts {
@@ -18,6 +19,7 @@ export interface RouteParts {
   readonly compilePattern: PatternCompiler | undefined;
   /** Two logs may be in different journals. */
   readonly isPartitioned: boolean;
+  readonly batchMemory: BatchMemory;
   readonly events: MessageEvents;
   /** Message time. */
   readonly clock: Clock;

@@ -5,23 +5,29 @@ import { BATCH } from './ends.js';
 import { findEnd, nameOf, sourceName } from './names.js';
 import type { RouteParts } from './parts.js';
 import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord } from './records.js';
+import { isEmpty } from '../../core/queue-state.js';
 
-/** The stored route that has left the configuration, and of which a new `definition` is an edit. `all` is the whole configuration. */
+/** The declared routes in the store that have none of these names. */
+export function undeclaredRoutes({ broker }: RouteParts, names: ReadonlySet<string>): readonly RouteRecord[] {
+  return broker.registry
+    .list<RouteRecord>(ROUTE_KIND)
+    .flatMap(({ key, value }) => (value.isDeclared === true && !names.has(key) ? value : []));
+}
+
+/** The route that is `gone` from the configuration, and of which a new `definition` is an edit. `all` is the whole configuration. */
 export function findPredecessor(
   parts: RouteParts,
   definition: RouteDefinition,
   all: readonly RouteDefinition[],
+  gone: readonly RouteRecord[],
 ): RouteRecord | undefined {
   const { registry } = parts.broker;
   const isNew = (one: RouteDefinition): boolean => registry.get(ROUTE_KIND, nameOf(one)) === undefined;
   if (!isNew(definition)) return undefined;
-  const names = new Set(all.map(nameOf));
-  const gone = registry
-    .list<RouteRecord>(ROUTE_KIND)
-    .flatMap(({ key, value }) => (value.isDeclared === true && !names.has(key) ? value : []));
   const sameSource = gone.filter((one) => hasSameSource(one.definition, definition));
   // A queue has only one route, whatever its name.
-  if (sameSource.length > 0 && findEnd(parts, sourceName(definition))?.role === 'queue') return sameSource[0];
+  const [first] = sameSource;
+  if (first !== undefined && findEnd(parts, sourceName(parts, first))?.role === 'queue') return first;
   const sameTarget = gone.filter(
     ({ definition: old }) =>
       old.to === definition.to && !all.some((one) => hasSameSource(one, old) && isNew(one)),
@@ -57,6 +63,6 @@ export async function moveDeadLetters(broker: Broker, fromRoute: string, toRoute
   }
   await broker.refresh([channel]);
   const left = broker.queueStats(channel);
-  if (left !== undefined && left.ready + left.delayed + left.inFlight === 0)
+  if (left !== undefined && isEmpty(left))
     await broker.change([{ do: 'delete-queue', channel }]);
 }

@@ -21,6 +21,9 @@ import { filterText } from './filter.js';
 import type { RouteHost } from './host.js';
 import { linkToEnd, nameOf, sourceName, targetName, type EndName, type Lookup } from './names.js';
 import { deadLetterQueueOf, ROUTE, ROUTE_KIND, type RouteRecord } from './records.js';
+import { retryOnConflict } from '../../core/registry/conflicts.js';
+import { BY_SOURCE } from '../../connectors/kit/resources/route-records.js';
+import type { RegistryEntry, RegistryIndex } from '../../core/registry/types.js';
 
 const FIELDS: readonly DefinitionField[] = [
   field('name', 'text', 'Letters, digits, _, . and -. Default: made from the source and the target.', {
@@ -65,10 +68,19 @@ const FIELDS: readonly DefinitionField[] = [
   field('toKind', 'text', 'The kind of the target, if two resources have its name.', ADVANCED),
 ];
 
+/** Routes by each channel that they link to. */
+const BY_CHANNEL: readonly RegistryIndex[] = [
+  BY_SOURCE,
+  { kind: ROUTE_KIND, groupOf: ({ value }) => (value as RouteRecord).definition.to },
+  { kind: ROUTE_KIND, groupOf: ({ key }) => deadLetterQueueOf(key) },
+];
+
 /** Routes as resources. `lookup` has the resources of the connectors. */
 export function routeResources(lookup: Lookup, host: RouteHost): ConnectorResources {
-  const resourceOf = (name: string, { definition }: RouteRecord): Resource => {
-    const [source, target] = [sourceName(definition), targetName(definition)];
+  const resourceOf = (name: string, record: RouteRecord): Resource => {
+    const { definition } = record;
+    const source = sourceName(lookup, record);
+    const target = targetName(lookup, record);
     const deadLetters = lookup.broker.queueStats(deadLetterQueueOf(name))?.channel;
     const links = (): readonly ResourceLink[] => [
       linkToEnd(lookup, 'source', source),
@@ -86,7 +98,14 @@ export function routeResources(lookup: Lookup, host: RouteHost): ConnectorResour
       usesLog: false,
       isVisibleTo: (client) => sees(client, source) && sees(client, target),
       routing: () => ({ links: links(), filter: filterText(definition.filter) }),
-      describe: () => ({ definition, links: links().map(({ missingName: _name, ...link }) => link) }),
+      describe: () => ({
+        definition: {
+          ...definition,
+          ...(needsKind(lookup, source) && { fromKind: source.kind }),
+          ...(needsKind(lookup, target) && { toKind: target.kind }),
+        },
+        links: links().map(({ missingName: _name, ...link }) => link),
+      }),
       ...(running !== undefined && {
         flow: {
           channels: running.source.channels,
@@ -111,11 +130,32 @@ export function routeResources(lookup: Lookup, host: RouteHost): ConnectorResour
           fields: FIELDS,
         },
         ...registryCollection<RouteRecord>(lookup.broker.registry, ROUTE_KIND, resourceOf),
+        linkedTo: (_relation, end) => routesAt(lookup, end).map(({ key, value }) => resourceOf(key, value)),
         operations: operationsOf(lookup, host),
       },
     ],
     find: () => undefined,
   };
+}
+
+/** The routes that may link to a resource. */
+function routesAt({ broker }: Lookup, end: Resource): readonly RegistryEntry<RouteRecord>[] {
+  // Its name can be spelled in several ways.
+  if (end.isImplicit === true) return broker.registry.list(ROUTE_KIND);
+  const channels = end.partitions?.() ?? [end.channel];
+  const names = channels.flatMap((channel) => [
+    channel,
+    ...broker.aliases(channel).map(({ alias }) => alias),
+  ]);
+  const routes = names.flatMap((name) =>
+    BY_CHANNEL.flatMap((index) => [...broker.registry.scanGroup<RouteRecord>(index, name)]),
+  );
+  return [...new Set(routes)];
+}
+
+/** Whether an exported definition must name the kind, because the name alone does not lead to it. */
+function needsKind(lookup: Lookup, end: EndName): boolean {
+  return end.kind !== undefined && end.kind !== linkToEnd(lookup, 'source', { ...end, kind: undefined }).kind;
 }
 
 function sees(client: Client, { channel }: EndName): boolean {
@@ -146,13 +186,21 @@ function operationsOf(
     },
     async update({ client }, name, changes) {
       const [{ putRoute }, running] = await load();
-      const current = stored(name)?.definition;
-      if (current === undefined) throw new BrokerError('not-found', `There is no route '${name}'.`);
-      await putRoute(running, client, { ...current, ...changes, to: changes.to ?? current.to });
+      // The running route may be storing the kind of an end.
+      await retryOnConflict(broker, async () => {
+        const current = stored(name)?.definition;
+        if (current === undefined) throw new BrokerError('not-found', `There is no route '${name}'.`);
+        await putRoute(running, client, {
+          ...current,
+          ...changes,
+          to: changes.to ?? current.to,
+          fromKind: current.fromKind,
+        });
+      });
     },
     async delete({ client }, { id }) {
       const [{ deleteRoute }, running] = await load();
-      await deleteRoute(running, client, id);
+      await retryOnConflict(broker, () => deleteRoute(running, client, id));
     },
   };
 }

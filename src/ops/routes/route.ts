@@ -3,14 +3,17 @@ import { nextTurn } from '../../base/turn.js';
 import { DeliveryLoop, type Intake } from '../../connectors/kit/delivery/delivery-loop.js';
 import { pause } from '../../connectors/kit/delivery/pause.js';
 import { BrokerError } from '../../core/errors.js';
-import type { RouteBatch, RouteSource } from './ends.js';
+import { BATCH, type RouteBatch } from './ends.js';
+import { isReadDirectly, type LocalSource } from './local-source.js';
 import { Forwarder, type RouteCounts } from './forward.js';
 import type { LocalTarget } from './local-target.js';
 import type { RouteParts } from './parts.js';
 import type { RouteRecord } from './records.js';
 
-/** The pause after a failure doubles from the first to the second. It is real time, as a missing target is. */
+/** The pause after a failure doubles from the first to the second. It is real time, as a full target is. */
 const PAUSE_MS = { min: 10, max: 250 } as const;
+/** A topic drops what reaches no queue, so its creator gets this long to subscribe before the backlog arrives. */
+const NEW_TOPIC_MS = 250;
 
 interface Job {
   readonly batch: RouteBatch;
@@ -21,7 +24,7 @@ interface Job {
 export class Route {
   readonly #parts: RouteParts;
   readonly #record: RouteRecord;
-  readonly #source: RouteSource;
+  readonly #source: LocalSource;
   readonly #target: LocalTarget;
   readonly #forwarder: Forwarder;
   readonly #loop: DeliveryLoop<Job>;
@@ -29,11 +32,12 @@ export class Route {
   #idleReason: string | undefined;
   #failure: string | undefined;
   #loggedFailure: string | undefined;
+  #wasTargetMissing = false;
 
   constructor(
     parts: RouteParts,
     record: RouteRecord,
-    { source, target, counts }: { source: RouteSource; target: LocalTarget; counts: RouteCounts },
+    { source, target, counts }: { source: LocalSource; target: LocalTarget; counts: RouteCounts },
   ) {
     this.#parts = parts;
     this.#record = record;
@@ -77,9 +81,7 @@ export class Route {
     const clock = realTime(this.#parts.clock);
     let pauseMs: number = PAUSE_MS.min;
     while (!intake.closing.aborted) {
-      const batch = await this.#take(intake.closing);
-      if (batch !== undefined) await new Promise<void>((finish) => intake.start({ batch, finish }));
-      if (batch !== undefined && this.#failure === undefined) {
+      if (await this.#carryBatch(intake)) {
         pauseMs = PAUSE_MS.min;
         // With a store in memory, a long backlog would otherwise keep everything else waiting.
         await nextTurn();
@@ -90,16 +92,59 @@ export class Route {
     }
   }
 
-  /** Nothing is taken while the target is missing, so the messages stay ready in their source. */
+  /** Whether a batch was finished. This is apart from `#poll`, so that nothing refers to the batch during a pause. */
+  async #carryBatch(intake: Intake<Job>): Promise<boolean> {
+    const batch = await this.#take(intake.closing);
+    if (batch === undefined) return false;
+    await new Promise<void>((finish) => intake.start({ batch, finish }));
+    return this.#failure === undefined;
+  }
+
   async #take(closing: AbortSignal): Promise<RouteBatch | undefined> {
     try {
-      this.#target.require();
+      if (!(await this.#untilTargetIsUsable(closing))) return undefined;
       this.#idleReason = undefined;
-      return await this.#source.take(closing);
+      // One message is enough to see whether an obstacle is still there.
+      return await this.#source.take(closing, this.#failure === undefined ? BATCH.messagesMax : 1);
     } catch (error) {
       this.#idleReason = this.#logged(error);
+      if (!this.#source.isOpen) await this.#untilFollowed(closing);
       return undefined;
     }
+  }
+
+  /** Nothing is taken until then, so the messages stay ready in their source. False if the route closes first. */
+  async #untilTargetIsUsable(closing: AbortSignal): Promise<boolean> {
+    while (!closing.aborted) {
+      try {
+        const target = this.#target.require();
+        const isNewTopic = this.#wasTargetMissing && !isReadDirectly(this.#parts, target);
+        this.#wasTargetMissing = false;
+        if (!isNewTopic) return true;
+        this.#idleReason = undefined;
+        await pause(realTime(this.#parts.clock), NEW_TOPIC_MS, closing);
+      } catch (error) {
+        const { kind } = BrokerError.from(error);
+        if (kind !== 'not-found' && kind !== 'forbidden') throw error;
+        this.#wasTargetMissing = kind === 'not-found';
+        this.#idleReason = this.#logged(error);
+        await this.#untilFollowed(closing);
+      }
+    }
+    return false;
+  }
+
+  /** Waits until one of its ends, or its owner's rights, may have changed. */
+  async #untilFollowed(closing: AbortSignal): Promise<void> {
+    if (closing.aborted) return;
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        closing.removeEventListener('abort', end);
+        resolve();
+      };
+      this.#source.onFollowed = end;
+      closing.addEventListener('abort', end);
+    });
   }
 
   async #deliver(batch: RouteBatch): Promise<void> {

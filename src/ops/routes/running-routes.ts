@@ -1,18 +1,16 @@
-import { isDeepStrictEqual } from 'node:util';
 import { realTime, type Timer } from '../../base/clock.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
 import { BrokerError } from '../../core/errors.js';
-import { LocalSource } from './local-source.js';
+import { LocalSource, RETRY_MS } from './local-source.js';
 import { LocalTarget } from './local-target.js';
-import { isSameEnd } from './names.js';
 import type { RouteParts } from './parts.js';
 import { ROUTE_KIND, TAP_KIND, type RouteRecord } from './records.js';
 import { Route } from './route.js';
-import { closeOrphanedTaps, tapOf } from './taps.js';
+import { closeTaps } from './taps.js';
 import type { RouteCounts } from './forward.js';
-
-/** How often routes look for changes that the registry does not report, such as a new transient exchange or changed access rules. */
-const FOLLOW_MS = 500;
+import type { TapRecord } from '../../connectors/kit/resources/route-records.js';
+import { NameWatch } from './name-watch.js';
+import { Readers } from './readers.js';
+import { isSameRoute, ResolvedEnds } from './resolved-ends.js';
 
 export interface RunningRoute {
   readonly record: RouteRecord;
@@ -30,7 +28,16 @@ export class RunningRoutes {
   readonly #running = new Map<string, RunningRoute>();
   /** The routes that were running at the last `pause`, by name. */
   readonly #paused = new Map<string, RunningRoute>();
-  readonly #unwatch: readonly (() => void)[];
+  /** The ids of the running routes. */
+  readonly #ids = new Set<string>();
+  /** What the next `sync` looks at: the names of routes, and the ids of those whose taps may be left over. */
+  readonly #changed = new Set<string>();
+  readonly #tapOwners = new Set<string>();
+  readonly #watch: NameWatch;
+  readonly #readers: Readers;
+  readonly #unwatch: readonly ((() => void) | undefined)[];
+  /** The next `sync` looks at everything. */
+  #isStale = true;
   #state: 'running' | 'paused' | 'stopped' = 'running';
   #last: Promise<void> = Promise.resolve();
   #isSyncQueued = false;
@@ -39,10 +46,25 @@ export class RunningRoutes {
 
   constructor(parts: RouteParts) {
     this.parts = parts;
-    const sourceKinds = parts.manager.kinds.flatMap((kind) => tapOf(parts, kind)?.registryKinds ?? []);
-    this.#unwatch = [ROUTE_KIND, ...new Set(sourceKinds)].map((kind) =>
-      parts.broker.registry.watch(kind, () => void this.sync()),
-    );
+    this.#watch = new NameWatch(parts);
+    this.#readers = new Readers(parts);
+    const { registry } = parts.broker;
+    this.#unwatch = [
+      registry.watch(ROUTE_KIND, (name) => {
+        this.#changed.add(name);
+        void this.sync();
+      }),
+      // A topic that is created while its route is deleted may still get a tap.
+      registry.watch(TAP_KIND, (_name, entry) => {
+        const tap = entry?.value as TapRecord | undefined;
+        if (tap === undefined || this.#ids.has(tap.route)) return;
+        this.#tapOwners.add(tap.route);
+        void this.sync();
+      }),
+      parts.gate.watch?.(() => {
+        for (const { record, source } of this.all) if (record.owner !== undefined) void source.follow();
+      }),
+    ];
   }
 
   get all(): readonly RunningRoute[] {
@@ -60,13 +82,12 @@ export class RunningRoutes {
     return this.#inTurn(async () => {
       this.#isSyncQueued = false;
       if (this.#state !== 'running') return;
-      const { registry } = this.parts.broker;
       this.#timer?.cancel();
       try {
         await this.#sync();
-      } finally {
-        if (registry.count(ROUTE_KIND) + registry.count(TAP_KIND) > 0)
-          this.#timer = realTime(this.parts.clock).after(FOLLOW_MS, () => void this.sync());
+      } catch (error) {
+        this.#timer = realTime(this.parts.clock).after(RETRY_MS, () => void this.sync());
+        throw error;
       }
     });
   }
@@ -80,6 +101,8 @@ export class RunningRoutes {
       await Promise.all(all.map(({ route }) => route.stop(false)));
       for (const one of all) this.#paused.set(one.record.definition.name, one);
       this.#running.clear();
+      this.#ids.clear();
+      this.#isStale = true;
     });
   }
 
@@ -90,7 +113,8 @@ export class RunningRoutes {
 
   stop(): Promise<void> {
     this.#state = 'stopped';
-    for (const unwatch of this.#unwatch) unwatch();
+    for (const unwatch of this.#unwatch) unwatch?.();
+    this.#watch.stop();
     return this.pause();
   }
 
@@ -106,36 +130,52 @@ export class RunningRoutes {
   }
 
   async #sync(): Promise<void> {
-    const records = this.parts.broker.registry.list<RouteRecord>(ROUTE_KIND).map(({ value }) => value);
+    const { registry } = this.parts.broker;
+    if (this.#isStale) {
+      for (const { key } of registry.list(ROUTE_KIND)) this.#changed.add(key);
+      for (const { value } of registry.list<TapRecord>(TAP_KIND)) this.#tapOwners.add(value.route);
+      this.#isStale = false;
+    }
+    // A route that is stored from here on is not running yet, and its taps must stay.
+    const tapOwners = [...this.#tapOwners];
+    const removed = await this.#replaceChanged();
+    for (const id of removed) this.#tapOwners.add(id);
+    for (const id of [...removed, ...tapOwners]) {
+      if (!this.#ids.has(id)) await closeTaps(this.parts, id);
+      this.#tapOwners.delete(id);
+    }
+  }
+
+  /** Stops and starts the routes whose records have changed. Returns the ids of those that are gone. */
+  async #replaceChanged(): Promise<readonly string[]> {
+    const names = [...this.#changed];
+    const records = names.flatMap(
+      (name) => this.parts.broker.registry.get<RouteRecord>(ROUTE_KIND, name)?.value ?? [],
+    );
+    this.#changed.clear();
     const byId = new Map(records.map((record) => [record.id, record]));
-    const earlier = new Map([...this.#paused.values(), ...this.all].map((one) => [one.record.id, one]));
+    const running = names.flatMap((name) => this.#running.get(name) ?? []);
+    const earlier = new Map([...this.#paused.values(), ...running].map((one) => [one.record.id, one]));
     for (const [id, { record, route }] of earlier) {
-      const { name } = record.definition;
-      if (this.#running.has(name) && isDeepStrictEqual(byId.get(id), record)) continue;
+      if (this.#ids.has(id) && isSameRoute(byId.get(id), record)) continue;
       await route.stop(!byId.has(id));
-      this.#running.delete(name);
+      this.#running.delete(record.definition.name);
+      this.#ids.delete(id);
     }
     this.#paused.clear();
     const added = records
-      .filter(({ definition }) => !this.#running.has(definition.name))
+      .filter(({ id }) => !this.#ids.has(id))
       .map((record) => this.#add(record, earlier.get(record.id)));
-    await Promise.all(this.all.map(({ source }) => source.follow()));
+    await Promise.all(added.map(({ source }) => source.follow()));
     for (const { route } of added) route.start();
-    await closeOrphanedTaps(this.parts, (id) => byId.has(id));
+    return [...earlier.keys()].filter((id) => !byId.has(id));
   }
 
   #add(record: RouteRecord, earlier: RunningRoute | undefined): RunningRoute {
     const { parts } = this;
-    const readersOf = (resource: Resource): readonly RouteRecord[] =>
-      this.all.flatMap((one) =>
-        one.source.resource !== undefined && isSameEnd(parts, one.source.resource, resource)
-          ? one.record
-          : [],
-      );
-    const isOlder = ({ createdAt, id }: RouteRecord): boolean =>
-      createdAt === record.createdAt ? id < record.id : createdAt < record.createdAt;
-    const source = new LocalSource(parts, record, (queue) => readersOf(queue).find(isOlder)?.definition.name);
-    const target = new LocalTarget(parts, record, (resource) => readersOf(resource).length > 0);
+    const ends = new ResolvedEnds(parts, record);
+    const source = new LocalSource(parts, ends, this.#watch, this.#readers);
+    const target = new LocalTarget(parts, ends, (resource) => this.#readers.has(resource));
     const results = { moved: 0, filtered: 0, 'dead-lettered': 0, dropped: 0 };
     const { counts = { results, omitted: new Map<string, number>() }, sampled = 0 } = earlier ?? {};
     const running = {
@@ -146,6 +186,7 @@ export class RunningRoutes {
       route: new Route(parts, record, { source, target, counts }),
     };
     this.#running.set(record.definition.name, running);
+    this.#ids.add(record.id);
     return running;
   }
 }

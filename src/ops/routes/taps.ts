@@ -1,27 +1,19 @@
 import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { Tap, TapKey } from '../../connectors/kit/resources/route-ends.js';
-import { TAP_PREFIX, type ChannelName } from '../../core/channel-name.js';
-import type { Change, RegistryIndex } from '../../core/registry/types.js';
+import type { Tap } from '../../connectors/kit/resources/route-ends.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { Change } from '../../core/registry/types.js';
 import type { RouteParts } from './parts.js';
 import { TAP_KIND, type RouteRecord } from './records.js';
 import type { QueueSettings } from '../../core/queue-types.js';
 import { BATCH } from './ends.js';
-
-interface TapRecord extends TapKey {
-  /** The id of its route. */
-  readonly route: string;
-  /** The kind of its source. */
-  readonly kind: string;
-  /** Absent until it has been opened. */
-  readonly queue?: ChannelName | undefined;
-  /** Rises with each tap of the route. A source that is created again gets a new tap, while the old one may still hold messages. */
-  readonly generation: number;
-  /** When its route got another source. Only the messages that it had by then are delivered. */
-  readonly endedAt?: number | undefined;
-}
+import { newTap, tapsOfRoute, type TapRecord } from '../../connectors/kit/resources/route-records.js';
+import { findEnd, type EndName } from './names.js';
+import { isEmpty } from '../../core/queue-state.js';
 
 export interface Tapped extends Pick<TapRecord, 'kind' | 'source' | 'endedAt'> {
   readonly queue: Resource;
+  /** Its source is gone or no longer the route's, so it is closed once it is empty. */
+  readonly isFormer: boolean;
 }
 
 /** The copies that can wait for one route. deploy/monitoring alerts at a tenth of this. */
@@ -38,8 +30,6 @@ const SETTINGS = {
   expiredLeaseTo: 'origin',
 } as const satisfies Partial<QueueSettings>;
 
-const BY_ROUTE: RegistryIndex = { kind: TAP_KIND, groupOf: ({ value }) => (value as TapRecord).route };
-
 /** Undefined also while the kind's connector is not running. */
 export function tapOf({ manager }: Pick<RouteParts, 'manager'>, kind: string): Tap | undefined {
   return manager.kinds.includes(kind) ? manager.collection(kind).routeEnd?.tap : undefined;
@@ -54,11 +44,7 @@ export async function followTaps(
   route: RouteRecord,
   source: Resource | undefined,
 ): Promise<Tapped | undefined> {
-  const all = Array.from(
-    parts.broker.registry.scanGroup<TapRecord>(BY_ROUTE, route.id),
-    ({ value }) => value,
-  );
-  all.sort((a, b) => a.generation - b.generation);
+  const all = tapsOfRoute(parts.broker, route.id);
   const current = source && (await openTap(parts, route, source, all.at(-1)));
   const open: TapRecord[] = [];
   for (const old of all.filter(({ name }) => name !== current?.name)) {
@@ -68,15 +54,15 @@ export async function followTaps(
   for (const tap of [...open, current]) if (tap?.queue !== undefined) await applySettings(parts, tap.queue);
   const [oldest = current] = open;
   const queue = oldest?.queue && parts.manager.find(oldest.queue);
-  return oldest && queue && { ...oldest, queue };
+  return oldest && queue && { ...oldest, queue, isFormer: oldest !== current };
 }
 
 /** The changes that end a route's taps, because it gets another source. */
 export function endTaps({ broker, clock }: RouteParts, route: string): readonly Change[] {
-  return Array.from(broker.registry.scanGroup<TapRecord>(BY_ROUTE, route), ({ key, value }) => ({
+  return tapsOfRoute(broker, route).map((value) => ({
     do: 'put',
     kind: TAP_KIND,
-    key,
+    key: value.name,
     value: { ...value, endedAt: value.endedAt ?? clock.now() },
   }));
 }
@@ -88,23 +74,37 @@ async function applySettings({ broker }: RouteParts, channel: ChannelName): Prom
     await broker.change([{ do: 'update-queue', channel, settings: SETTINGS }]);
 }
 
-/** Closes the taps of routes that no longer exist, with the messages that they hold. */
-export async function closeOrphanedTaps(
-  parts: RouteParts,
-  isInUse: (routeId: string) => boolean,
-): Promise<void> {
-  for (const { value } of parts.broker.registry.list<TapRecord>(TAP_KIND))
-    if (!isInUse(value.route)) await closeTap(parts, value);
+/** Closes the taps of a route that no longer exists, with the messages that they hold. */
+export async function closeTaps(parts: RouteParts, route: string): Promise<void> {
+  for (const tap of tapsOfRoute(parts.broker, route)) await closeTap(parts, tap);
+}
+
+/** The channels and ids of the resources that make up a route's taps. */
+export function tapNames(parts: RouteParts, route: string): readonly string[] {
+  return tapsOfRoute(parts.broker, route)
+    .flatMap((tap) => [tap.queue, tapOf(parts, tap.kind)?.joinIdOf?.(tap)])
+    .filter((name) => name !== undefined);
+}
+
+/** Undefined unless the source is a built-in one that has not been stored. */
+export function storeBuiltIn(parts: RouteParts, source: EndName): Promise<void> | undefined {
+  if (findEnd(parts, source) !== undefined) return undefined;
+  for (const kind of source.kind === undefined ? parts.manager.kinds : [source.kind]) {
+    const storing = tapOf(parts, kind)?.storeBuiltIn?.(source.channel);
+    if (storing !== undefined) return storing;
+  }
+  return undefined;
 }
 
 async function openTap(
   parts: RouteParts,
-  { id: route, owner }: RouteRecord,
+  route: RouteRecord,
   { kind, id: source }: Resource,
   last: TapRecord | undefined,
 ): Promise<TapRecord | undefined> {
   const tap = tapOf(parts, kind);
   if (tap === undefined) return undefined;
+  const { owner } = route;
   const isCurrent =
     last?.kind === kind &&
     (last.source === source || tap.isMovable === true) &&
@@ -115,16 +115,11 @@ async function openTap(
     parts.broker.change([{ do: 'put', kind: TAP_KIND, key: value.name, value }]);
   const record = isCurrent
     ? { ...last, source, owner, endedAt: undefined }
-    : { route, kind, source, owner, name: newName(parts), generation: (last?.generation ?? 0) + 1 };
+    : newTap(parts, route, { kind, id: source });
   // Changes are applied in call order, so the record is stored first without delaying the tap.
   const [, queue] = await Promise.all([isCurrent ? undefined : put(record), tap.open(record)]);
   await put({ ...record, queue });
   return { ...record, queue };
-}
-
-/** Nobody can guess it, so nobody can create the queue beforehand. */
-function newName({ ids }: RouteParts): string {
-  return TAP_PREFIX + ids.uuid().replaceAll('-', '').slice(-16);
 }
 
 /** Whether the queue has messages that arrived by `endedAt`. In doubt it does. */
@@ -135,7 +130,7 @@ async function holdsMessages(
 ): Promise<boolean> {
   await broker.refresh([queue]);
   const stats = broker.queueStats(queue);
-  if (stats === undefined || stats.ready + stats.delayed + stats.inFlight === 0) return false;
+  if (stats === undefined || isEmpty(stats)) return false;
   if (endedAt === undefined || stats.delayed + stats.inFlight > 0 || stats.ready > BATCH.messagesMax)
     return true;
   const ready = await broker.peek(queue, stats.ready, { maxBytes: BATCH.bytesMax });

@@ -112,6 +112,7 @@ class RabbitMqDialect implements Dialect {
     }
     this.#loginDeadline.end();
     this.#transport.setLimits(this.#limitsAfterLogin());
+    await this.#connection.session.vhost.opening;
     return answer;
   }
 

@@ -145,7 +145,10 @@ export class Channels {
     limits.requireChannel(identity.user);
     const channel = new AmqpChannel(number, this.#host);
     this.#host.vhost.churn.channels++;
-    this.#open.set(number, { channel, queue: new CommandQueue() });
+    const open = { channel, queue: new CommandQueue() };
+    this.#open.set(number, open);
+    const { opening } = this.#host.vhost;
+    if (opening !== undefined) this.#wait(open, opening, 'channel.open');
     writer.method(number, 'channel.open-ok', { reserved1: Buffer.alloc(0) });
     return channel;
   }

@@ -3,11 +3,12 @@ import { withRouteEnds } from '../../kit/resources/resource-tap.js';
 import type { ConnectorResources } from '../../kit/resources/resources.js';
 import type { RouteEnd } from '../../kit/resources/route-ends.js';
 import { EVERY_MESSAGE } from '../topology/binding-table.js';
-import { EXCHANGE_KIND } from '../topology/records.js';
+import type { Topology } from '../topology/topology.js';
 
 /** A route reads an exchange through a queue whose binding takes every message, and passes its key to one as the routing key. */
 export function withAmqpRouteEnds(
   resources: ConnectorResources,
+  topology: Topology,
   writer: NonNullable<RouteEnd['writer']>,
 ): ConnectorResources {
   const exchanges = resources.collections.find(({ kind }) => kind === 'amqp-exchange');
@@ -15,6 +16,8 @@ export function withAmqpRouteEnds(
   return withRouteEnds(resources, {
     'amqp-queue': { reader, writer },
     'amqp-exchange': {
+      // This reports the queues too.
+      watch: (seen) => topology.watch(seen),
       find(channel) {
         // A channel ends with its exchange's name, which may be percent-encoded. The virtual host may contain dots.
         for (let at = channel.indexOf('.'); at >= 0; at = channel.indexOf('.', at + 1)) {
@@ -28,7 +31,6 @@ export function withAmqpRouteEnds(
       reader,
       writer,
       tap: {
-        registryKinds: [EXCHANGE_KIND],
         partsOf({ source: id, name }) {
           const [vhost, source] = id.split('/').map((part) => percentDecode(part));
           return {

@@ -76,7 +76,7 @@ export function runningResources(context: ConnectionContext): ConnectorResources
     },
   );
   return withShovels(
-    withAmqpRouteEnds(running, async (request) => {
+    withAmqpRouteEnds(running, context.topology, async (request) => {
       const { portableWriter } = await import('../portable/write.js');
       return portableWriter(await clientOf(context, request, vhostOf(request.resource)), request);
     }),

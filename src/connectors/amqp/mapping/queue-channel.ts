@@ -74,6 +74,18 @@ export class QueueChannelMapping {
     return channel as ChannelName;
   }
 
+  /** The name of a queue or an exchange in access rules and routes. Unlike `channelOf`, it refuses nothing. */
+  ruleChannel(vhost: string, name: string): ChannelName {
+    let segment = vhost;
+    try {
+      segment = this.vhostSegment(vhost);
+      return this.channelOf(segment, name);
+    } catch {
+      // An exchange can have any name, and the virtual host may have been created under other settings.
+      return `${PREFIX}${segment}.${name}` as ChannelName;
+    }
+  }
+
   /** Tells `onRelaxed` if strict names would refuse this new virtual host or queue. */
   noteNew(vhost: string, queue?: string): void {
     const { strict, defaultVhost, onRelaxed } = this.#rules;

@@ -199,6 +199,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
       'heart-beat': `${heartbeats.toClient * 1000},${heartbeats.fromClient * 1000}`,
       server: `Polymq/${shared.version}`,
     });
+    await amqp.session.vhost.opening;
   }
 
   #updateReading(): void {

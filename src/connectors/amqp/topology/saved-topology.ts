@@ -109,7 +109,9 @@ async function restore(
   await Promise.all(bindings.map((binding) => topology.unbind(vhost, binding)));
 
   await Promise.all([
-    ...[...saved.exchanges.values()].map((exchange) => topology.createExchange(vhost, exchange)),
+    ...[...saved.exchanges.values()].map((exchange) =>
+      topology.createExchange(vhost, exchange, { isRestored: true }),
+    ),
     ...[...saved.queues.values()].map((queue) => topology.createQueue(vhost, queue, () => queue)),
   ]);
   await Promise.all(saved.bindings.map((binding) => topology.bind(vhost, () => binding)));

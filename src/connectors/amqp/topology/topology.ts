@@ -33,6 +33,8 @@ import { delayQueueChanges } from './stream-delays.js';
 import type { Binding, Exchange, ExchangeDefinition, Outlet, Queue, QueueDefinition } from './types.js';
 import { isDelayed } from './types.js';
 import { Vhost } from './vhost.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { ExchangeTaps } from './exchange-taps.js';
 
 /** The queues in which the messages of delayed exchanges wait if they have no queue yet. */
 export interface Delays {
@@ -61,6 +63,7 @@ export class Topology {
   readonly #vhosts = new Map<string, Vhost>();
   readonly #locks = new NameLocks();
   readonly #unwatch: (() => void)[] = [];
+  readonly #watchers = new Set<(channel: ChannelName) => void>();
 
   readonly #idle: IdleQueues;
   readonly policies: Policies;
@@ -68,6 +71,7 @@ export class Topology {
   /** Must be set before `start`. */
   outlet: Outlet | undefined;
   delays: Delays | undefined;
+  taps: ExchangeTaps | undefined;
   #quorumDeliveryLimit = -1;
 
   /** `supervise` tracks background work that no caller awaits. */
@@ -152,8 +156,17 @@ export class Topology {
         `vhost ${name} not found: limit of ${AMQP_LIMITS.vhosts} virtual hosts is reached`,
       );
     }
-    if (!this.#vhosts.has(name)) this.mapping.noteNew(name);
-    return this.#vhost(name);
+    if (this.#vhosts.has(name)) return this.#vhost(name);
+    this.mapping.noteNew(name);
+    const vhost = this.#vhost(name);
+    this.taps?.attachBuiltIn(vhost);
+    return vhost;
+  }
+
+  /** See `Vhost.onChanged`. Returns the function that stops watching. */
+  watch(seen: (channel: ChannelName) => void): () => void {
+    this.#watchers.add(seen);
+    return () => void this.#watchers.delete(seen);
   }
 
   get vhosts(): readonly Vhost[] {
@@ -188,6 +201,7 @@ export class Topology {
     await this.#broker.change([{ do: 'remove', kind: VHOST_KIND, key: percentEncode(vhost.name) }]);
     await this.delays?.review(vhost, true);
     if (vhost.name !== '/') this.#vhosts.delete(vhost.name);
+    vhost.reportExchanges();
   }
 
   /** Records a use of the queue, which restarts its `x-expires` idle time. */
@@ -203,6 +217,9 @@ export class Topology {
     let vhost = this.#vhosts.get(name);
     if (vhost !== undefined) return vhost;
     this.#vhosts.set(name, (vhost = new Vhost(name, this.#quorumDeliveryLimit)));
+    vhost.onChanged = (changed) => {
+      for (const seen of this.#watchers) seen(this.mapping.ruleChannel(name, changed));
+    };
     if (this.outlet?.vhost === name) vhost.outlet = this.outlet;
     return vhost;
   }
@@ -306,13 +323,25 @@ export class Topology {
     );
   }
 
-  async createExchange(vhost: Vhost, exchange: ExchangeDefinition): Promise<void> {
+  /** An exchange that `isRestored` gets its former bindings back, so no route is bound to it. */
+  async createExchange(
+    vhost: Vhost,
+    exchange: ExchangeDefinition,
+    { isRestored = false } = {},
+  ): Promise<void> {
+    const taps = isRestored ? undefined : this.taps;
     await this.#locks.run({ exclusive: [exchangeLock(vhost, exchange.name)] }, async () => {
       if (vhost.exchanges.has(exchange.name)) return;
       if (exchange.durable) {
         const key = resourceKey(vhost.name, exchange.name);
         const value = exchangeRecord(vhost.name, exchange);
-        await this.#broker.change([{ do: 'put', kind: EXCHANGE_KIND, key, value }]);
+        await this.#broker.change([
+          { do: 'put', kind: EXCHANGE_KIND, key, value },
+          ...(taps?.changesFor(vhost, exchange) ?? []),
+        ]);
+      } else {
+        const attaching = taps?.attachTransient(vhost, exchange);
+        if (attaching !== undefined) await attaching;
       }
       vhost.putExchange(exchange);
       this.ignored.check('exchange argument', exchange.arguments.keys(), {

@@ -61,6 +61,10 @@ export class Vhost {
   tracer: Tracer | undefined;
   /** Set if one of its exchanges is bridged to MQTT's topics. */
   outlet: Outlet | undefined;
+  /** Hears the name of each queue and exchange that comes or goes, and of each queue that loses a binding. */
+  onChanged: ((name: string) => void) | undefined;
+  /** Set while routes are being bound to its built-in exchanges. It never rejects. */
+  opening: Promise<void> | undefined;
   /** Names of queues that are being made. */
   readonly #expected = new Set<string>();
   readonly #sources = new Map<string, BindingTable>();
@@ -111,6 +115,7 @@ export class Vhost {
       alive: true,
     };
     this.queues.set(queue.name, queue);
+    this.onChanged?.(queue.name);
     this.version++;
     return queue;
   }
@@ -133,6 +138,7 @@ export class Vhost {
     this.churn.queuesDeleted++;
     this.exclusiveNames.delete(queue.exclusiveTo, name);
     this.queues.delete(name);
+    this.onChanged?.(name);
     this.version++;
   }
 
@@ -144,6 +150,7 @@ export class Vhost {
       alternate: alternateOf(definition, policies.definition),
       published: 0,
     });
+    this.onChanged?.(definition.name);
     this.version++;
   }
 
@@ -174,6 +181,12 @@ export class Vhost {
 
   removeExchange(name: string): void {
     if (this.exchanges.delete(name)) this.version++;
+    this.onChanged?.(name);
+  }
+
+  /** For the built-in exchanges, which come and go with the virtual host. */
+  reportExchanges(): void {
+    for (const name of this.exchanges.keys()) this.onChanged?.(name);
   }
 
   putBinding(binding: Binding): void {
@@ -193,6 +206,7 @@ export class Vhost {
     const known = table?.find(binding);
     if (table === undefined || known === undefined) return;
     table.remove(known);
+    if (known.destination.kind === 'queue') this.onChanged?.(known.destination.name);
     if (table.all.size === 0) this.#sources.delete(binding.source);
     const destination = destinationKey(known.destination);
     const incoming = this.#incoming.get(destination);

@@ -61,7 +61,7 @@ export class TranslatedChannel {
   readonly model: AmqpChannel;
   readonly #events: ChannelEvents;
   readonly #owner: ChannelOwner;
-  #calls: Promise<unknown> = Promise.resolve();
+  #calls: Promise<unknown>;
   #answer: Method | undefined;
   #unconfirmed: Unconfirmed[] = [];
   /** The confirm number of the first of `#unconfirmed`. */
@@ -73,6 +73,7 @@ export class TranslatedChannel {
     this.model = model;
     this.#events = events;
     this.#owner = owner;
+    this.#calls = model.host.vhost.opening ?? Promise.resolve();
   }
 
   /** Runs a method, after the earlier calls. Resolves with its answer, if it has one. `basic.get` is not supported. */

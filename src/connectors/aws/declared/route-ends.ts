@@ -2,53 +2,58 @@ import { prefixOfKey } from '../../kit/access/namespaces.js';
 import { withRouteEnds } from '../../kit/resources/resource-tap.js';
 import type { ConnectorResources } from '../../kit/resources/resources.js';
 import type { AwsServices } from '../operation.js';
-import { BUS_KIND } from '../events/records.js';
+import { BUS_KIND, RULE_KIND } from '../events/records.js';
 import { FIFO_SUFFIX } from '../names.js';
-import { namespaceOf } from '../namespaces/namespaces.js';
-import { TOPIC_KIND } from '../sns/topics/topic-registry.js';
-
-/** The longest retention that SQS allows, in seconds. */
-const RETENTION = { MessageRetentionPeriod: '1209600' };
-/** The topic has deduplicated already, perhaps for each group, so the queue must not be stricter. */
-const FIFO = { DeduplicationScope: 'messageGroup' };
-const EVERY_EVENT = { source: [{ exists: true }] };
+import { configOfKey, keyOf, namespaceOf } from '../namespaces/namespaces.js';
+import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../sns/topics/topic-registry.js';
+import { retryOnConflict } from '../../../core/registry/conflicts.js';
+import { EVERY_EVENT } from '../events/bus-taps.js';
+import { BUS_PREFIX, DEFAULT_BUS } from '../events/names.js';
+import { TAP_ATTRIBUTES } from '../sns/topics/topic-taps.js';
+import { QUEUE_KIND } from '../sqs/queues/queue-registry.js';
+import { tapQueueOf, type TapQueue } from '../sqs/queues/tap-queue.js';
 
 const reader = async () => (await import('../portable/read.js')).readPortable;
 
 /** A route reads a topic through a raw subscription, and a bus through a rule. Each has an SQS queue in the source's namespace. */
 export function withAwsRouteEnds(resources: ConnectorResources, services: AwsServices): ConnectorResources {
-  const queueFor = (source: string, name: string, attributes: object) => ({
+  const queueFor = (source: string, { name, attributes }: TapQueue) => ({
     kind: 'sqs-queue',
     definition: { name, ...(prefixOfKey(source) !== '' && namespaceOf(services.config, source)), attributes },
   });
   return withRouteEnds(resources, {
     'sqs-queue': {
+      registryKind: QUEUE_KIND,
       reader,
       writer: async (request) => (await import('../portable/queue-writer.js')).queueWriter(services, request),
     },
     'sns-topic': {
+      registryKind: TOPIC_KIND,
       reader,
       writer: async (request) => (await import('../portable/topic-writer.js')).topicWriter(services, request),
       tap: {
-        registryKinds: [TOPIC_KIND],
+        joinKind: SUBSCRIPTION_KIND,
         partsOf({ source: topic, name }) {
-          const isFifo = topic.endsWith(FIFO_SUFFIX);
-          const queue = isFifo ? name + FIFO_SUFFIX : name;
-          const attributes = { RawMessageDelivery: 'true' };
+          const queue = tapQueueOf(topic, name, topic.endsWith(FIFO_SUFFIX));
           return {
-            queue: queueFor(topic, queue, { ...RETENTION, ...(isFifo && FIFO) }),
-            join: { kind: 'sns-subscription', definition: { topic, queue, attributes } },
+            queue: queueFor(topic, queue),
+            join: {
+              kind: 'sns-subscription',
+              definition: { topic, queue: queue.name, attributes: TAP_ATTRIBUTES },
+            },
           };
         },
       },
     },
     'eventbridge-bus': {
+      registryKind: BUS_KIND,
       reader: async () => (await import('../portable/read.js')).readEvent,
       writer: async (request) => (await import('../portable/bus-writer.js')).busWriter(services, request),
       tap: {
-        registryKinds: [BUS_KIND],
+        joinKind: RULE_KIND,
+        storeBuiltIn: (channel) => storeDefaultBus(services, channel),
         partsOf: ({ source: bus, name }) => ({
-          queue: queueFor(bus, name, RETENTION),
+          queue: queueFor(bus, tapQueueOf(bus, name, false)),
           join: {
             kind: 'eventbridge-rule',
             definition: { bus, name, pattern: EVERY_EVENT, targets: [{ id: 'route', queue: name }] },
@@ -56,5 +61,16 @@ export function withAwsRouteEnds(resources: ConnectorResources, services: AwsSer
         }),
       },
     },
+  });
+}
+
+function storeDefaultBus(services: AwsServices, channel: string): Promise<void> | undefined {
+  if (!channel.startsWith(BUS_PREFIX)) return undefined;
+  const key = channel.slice(BUS_PREFIX.length);
+  if (keyOf(configOfKey(services.config, key), DEFAULT_BUS) !== key) return undefined;
+  return retryOnConflict(services.broker, async () => {
+    const { findBus, updateBus } = await import('../events/buses.js');
+    const bus = findBus(services, key);
+    if (bus?.version === 0) await updateBus(services, bus, {});
   });
 }

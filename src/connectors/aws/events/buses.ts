@@ -10,6 +10,7 @@ import { busArn, busChannel, DEFAULT_BUS, isDefaultBus, readEventsArn } from './
 import { requireRight, type Needed } from './operation.js';
 import { BUS_KIND, type BusRecord } from './records.js';
 import { deliveryQueueCreation } from './targets/delivery-queue.js';
+import { busTaps } from './bus-taps.js';
 
 const BUSES_MAX = 10_000;
 /** The names of partner buses, which have slashes, are not among these. */
@@ -61,7 +62,8 @@ export function namedBus(call: Call, needed: Needed, parameter?: string): Bus {
 }
 
 /** The changes that store a bus, and create its queue if it is new. They fail if the bus has changed since it was read. */
-export function busChanges({ broker }: AwsServices, { key, version, value }: Bus): readonly Change[] {
+export function busChanges(services: AwsServices, { key, version, value }: Bus): readonly Change[] {
+  const { broker } = services;
   const put: Change = { do: 'put', kind: BUS_KIND, key, value, expected: version };
   if (version > 0) return [put];
   if (broker.registry.count(BUS_KIND) >= BUSES_MAX)
@@ -73,7 +75,7 @@ export function busChanges({ broker }: AwsServices, { key, version, value }: Bus
     throw invalid(
       `Cannot create event bus ${nameOfKey(key)}: a native queue is named '${channel}'. Delete that queue first.`,
     );
-  return [put, ...creation];
+  return [put, ...creation, ...busTaps(services, key)];
 }
 
 export async function updateBus(services: AwsServices, bus: Bus, fields: Partial<BusRecord>): Promise<void> {

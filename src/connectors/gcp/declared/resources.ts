@@ -34,7 +34,7 @@ import { SUBSCRIBER_OPERATIONS } from '../subscriber/operations/index.js';
 import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { subscriptionDefinition, topicDefinition } from './schema.js';
 import { withRouteEnds } from '../../kit/resources/resource-tap.js';
-import { TOPIC_KIND } from '../registry/records.js';
+import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../registry/records.js';
 
 type Declared = Readonly<Record<string, JsonValue>> & { readonly name: string; readonly project?: string };
 type ServicesOf = (client: Client | undefined) => GcpServices;
@@ -89,12 +89,13 @@ export function runningResources(servicesOf: ServicesOf): ConnectorResources {
   const { defaultProject } = servicesOf(undefined).config;
   const reader = async () => readPortable;
   return withRouteEnds(running, {
-    'pubsub-subscription': { reader },
+    'pubsub-subscription': { registryKind: SUBSCRIPTION_KIND, reader },
     'pubsub-topic': {
+      registryKind: TOPIC_KIND,
       reader,
       writer: async (request) => portableWriter(servicesOf(request.client), request),
       tap: {
-        registryKinds: [TOPIC_KIND],
+        joinKind: SUBSCRIPTION_KIND,
         partsOf({ source, name }) {
           const topic = catalog.projects.reachableName(defaultProject, 'topics', source);
           // An empty policy keeps the subscription from expiring.

@@ -148,6 +148,7 @@ export class HostedConnector implements Connector {
 
   async #loadSessions(listener: string): Promise<OpenSession> {
     await this.#starting;
+    await this.#context.routesStarted;
     const { protocol, server } = await this.#load();
     const { host, browserOrigins, bodies, clock, log } = this.#context;
     const open = await protocol.sessionsOf(listener, server.shared, {

@@ -45,6 +45,8 @@ export function isVisible(resource: Resource, client: Client | undefined): boole
 export class ResourceManager {
   readonly prefixes: readonly ChannelPrefix[];
   readonly prefixOf: PrefixFinder;
+  /** In alphabetical order. */
+  readonly kinds: readonly string[];
   readonly #connectors: readonly ConnectorResources[];
   readonly #placement: Placement | undefined;
 
@@ -55,6 +57,7 @@ export class ResourceManager {
   ) {
     this.prefixes = prefixes;
     this.prefixOf = prefixOf;
+    this.kinds = connectors.flatMap(({ collections }) => collections.map(({ kind }) => kind)).sort();
     this.#connectors = connectors;
     this.#placement = placement;
   }
@@ -62,11 +65,6 @@ export class ResourceManager {
   /** A manager that has these resources too. */
   with(more: ConnectorResources): ResourceManager {
     return new ResourceManager([...this.#connectors, more], this, this.#placement);
-  }
-
-  /** In alphabetical order. */
-  get kinds(): readonly string[] {
-    return this.#connectors.flatMap(({ collections }) => collections.map(({ kind }) => kind)).sort();
   }
 
   /** The decoders of all connectors. Without a client, they may use every schema. */

@@ -12,7 +12,7 @@ interface TapPart {
 }
 
 /** A tap that consists of the protocol's own resources. */
-export interface TapPlan extends Pick<Tap, 'registryKinds'> {
+export interface TapPlan extends Pick<Tap, 'joinKind' | 'storeBuiltIn'> {
   /** The queue, and what joins it to the source unless it is a subscription itself. It must work without the source. */
   partsOf(key: TapKey): { readonly queue: TapPart; readonly join?: TapPart };
 }
@@ -60,7 +60,12 @@ function tapOf(resources: ConnectorResources, plan: TapPlan): Tap {
     if (resource !== undefined) await translated(operations.delete(ROUTES, resource));
   };
   return {
-    registryKinds: plan.registryKinds,
+    joinKind: plan.joinKind,
+    storeBuiltIn: plan.storeBuiltIn,
+    joinIdOf(key) {
+      const { queue, join = queue } = plan.partsOf(key);
+      return read(join).find()?.id;
+    },
     async open(key) {
       const { queue, join } = plan.partsOf(key);
       const { channel } = await create(queue);

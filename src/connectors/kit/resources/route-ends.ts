@@ -22,6 +22,10 @@ export type PatternCompiler = (
 ) => (body: Uint8Array, isEncoded: () => boolean) => Steps<FilterVerdict>;
 
 export interface RouteEnd {
+  /** The registry kind that has the resources under their ids. It is needed if one can come or go without a change to its channel. */
+  readonly registryKind?: string;
+  /** The same for resources outside the registry: reports the channel of each that comes or goes. Returns the function that stops it. */
+  readonly watch?: (seen: (channel: ChannelName) => void) => () => void;
   /** Finds a resource by its name in access rules where `ConnectorResources.find` does not, such as an exchange. */
   readonly find?: (channel: ChannelName) => Resource | undefined;
   /** The id that a resource of this kind would have under this name, if that is not the name without the protocol's prefix. */
@@ -36,10 +40,16 @@ export interface RouteEnd {
   readonly writer?: (request: WriterRequest) => Promise<PortableWriter>;
 }
 
-/** Copies the messages of a topic, exchange or filter into a durable queue. It is used on the controller's leader. The route checks the access. */
+/**
+ * Copies the messages of a topic, exchange or filter into a durable queue. It is used on the controller's leader. The route checks the access.
+ * The code that creates a source must also call `attachTaps`.
+ */
 export interface Tap {
-  /** The registry kinds whose changes can create or delete a source. */
-  readonly registryKinds: readonly string[];
+  /** The registry kind and key of what joins the queue to the source, so that the route notices when a client removes it. */
+  readonly joinKind?: string | undefined;
+  joinIdOf?(key: TapKey): string | undefined;
+  /** Stores a source that takes messages before anyone has created it. Undefined for any other name. */
+  readonly storeBuiltIn?: ((channel: ChannelName) => Promise<void> | undefined) | undefined;
   /** `open` can give an open tap another source. */
   readonly isMovable?: boolean;
   /** Creates what is missing, and resolves with the queue once every later message reaches it. */

@@ -55,7 +55,6 @@ class TapSubscriber implements Subscriber {
 
 /** The queues into which routes have a filter's messages copied. They follow the registry, and their messages do not expire. */
 export class Taps implements Tap {
-  readonly registryKinds = [];
   readonly isMovable = true;
   readonly #parts: Parts;
   readonly #active = new Map<ChannelName, Subscription>();

@@ -23,7 +23,7 @@ import { readPortable } from '../messages/portable.js';
 import type { Services } from '../services.js';
 import { requireUsableFilter } from '../sessions/subscriptions.js';
 import { parseFilter, sharedFilter, textProblem } from '../topics/filters.js';
-import { sessionChannel, shareChannel } from '../topics/names.js';
+import { sessionChannel, shareChannel, topicOfChannel } from '../topics/names.js';
 import { NO_BYTES, type Qos } from '../wire/packets.js';
 import { readResources } from './collections.js';
 import { RETAINED, SESSION, SHARE, shareIdOf, TOPIC } from './kinds.js';
@@ -44,6 +44,13 @@ export function runningResources(services: Services): ConnectorResources {
       publish: publisherOf(services),
       preview: previewOf(services),
       routeEnd: {
+        // A native queue or log of the same name hides the topic from other look-ups.
+        find(channel) {
+          const topic = topicOfChannel(channel);
+          return topic === undefined
+            ? undefined
+            : stored.collections.find(({ kind }) => kind === TOPIC)?.get(topic);
+        },
         tap: services.taps,
         nameProblem,
         reader: async () => readPortable,

@@ -28,6 +28,7 @@ import {
 } from './entity.js';
 import { channelOf, ENTITY_KIND } from './names.js';
 import { DEAD_LETTER_QUEUE_SETTINGS, queueSettingsOf } from './queue-settings.js';
+import { topicTaps } from './topic-taps.js';
 
 const SUBSCRIPTIONS_PER_TOPIC_MAX = 2_000;
 /** How many subscriptions of a topic are deleted in one change. */
@@ -100,7 +101,8 @@ export class Entities {
       };
       const entity = entityOf({ key: path.toLowerCase(), value: record, version: 1 });
       this.#check(client, entity);
-      await ownBroker.change(creationOf(entity, record, topic));
+      const taps = kind === 'topic' ? topicTaps(this.#context, entity) : [];
+      await ownBroker.change([...creationOf(entity, record, topic), ...taps]);
       client?.noteChange(`create-${kind}`, entity.channel);
       return entity;
     });

@@ -1,7 +1,6 @@
 import { withRouteEnds } from '../../kit/resources/resource-tap.js';
 import type { ConnectorResources } from '../../kit/resources/resources.js';
 import type { RouteEnd } from '../../kit/resources/route-ends.js';
-import { ENTITY_KIND } from '../entities/names.js';
 import { QUEUE, SUBSCRIPTION, TOPIC } from './kinds.js';
 import { readPortable } from './portable.js';
 
@@ -18,7 +17,6 @@ export function withServiceBusRouteEnds(
       reader,
       writer,
       tap: {
-        registryKinds: [ENTITY_KIND],
         partsOf: ({ source: topic, name }) => ({
           queue: { kind: SUBSCRIPTION, definition: { topic, name } },
         }),

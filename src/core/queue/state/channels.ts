@@ -96,6 +96,7 @@ export class Channels {
   open(name: ChannelName, settings: QueueSettings): Queue {
     const queue = this.create(name, settings);
     if (settings.durable) this.#record(queue, 0, JSON.stringify(settings));
+    this.#core.onChannelOpened?.(name);
     return queue;
   }
 

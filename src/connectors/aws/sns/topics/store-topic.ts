@@ -5,14 +5,16 @@ import type { AwsServices } from '../../operation.js';
 import { archiveChanges } from '../archive/archive.js';
 import { LEDGER_SETTINGS } from '../publishing/deduplication-queue.js';
 import { TOPIC_KIND, type Topic, type TopicRecord } from './topic-registry.js';
+import { topicTaps } from './topic-taps.js';
 
 /** Creates a topic with its internal channels, or defines an `implied` one. Throws `precondition` on a concurrent change. */
 export async function storeTopic(
-  { broker, clock }: AwsServices,
+  services: AwsServices,
   name: string,
   given: Omit<TopicRecord, 'createdAt' | 'archivedSince'>,
   implied?: Topic,
 ): Promise<void> {
+  const { broker, clock } = services;
   const now = clock.now();
   const before = implied?.record;
   const attributes = { ...before?.attributes, ...given.attributes };
@@ -38,5 +40,6 @@ export async function storeTopic(
     });
     changes.push(...archiveChanges(name, before?.attributes ?? {}, attributes));
   }
+  if (implied === undefined) changes.push(...topicTaps(services, name));
   await broker.change(changes);
 }

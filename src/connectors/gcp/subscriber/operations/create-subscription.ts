@@ -15,6 +15,7 @@ import { nameOfKey } from '../../../kit/access/namespaces.js';
 import type { GcpServices } from '../../services.js';
 import type { Subscription } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { withTopicRetention } from '../subscription-view.js';
+import type { Change } from '../../../../core/registry/types.js';
 
 /**
  * Creates a subscription and its queue. An existing queue of that name, such as another protocol's
@@ -25,7 +26,7 @@ export async function createSubscription(
   services: GcpServices,
   request: Subscription,
 ): Promise<Subscription> {
-  const { broker, catalog, clock, config, extensions, ids } = services;
+  const { broker, catalog, config, extensions, ids } = services;
   const name = request.name === '' ? madeName(request.topic, ids.uuid()) : request.name;
   const id = catalog.projects.keyOf(name, 'subscriptions');
   checkNewSubscriptionId(name, nameOfKey(id));
@@ -40,24 +41,33 @@ export async function createSubscription(
     detached: false,
   };
   await runChecks(extensions.subscriptionChecks, subscription, undefined);
+  const created = broker.change(subscriptionCreation(services, id, subscription, topic.id));
+  await created.catch((caught: unknown) => {
+    throw creationError(caught, id);
+  });
+  await keepLog(services, topic.id);
+  return withTopicRetention(subscription, topic.resource);
+}
+
+export function subscriptionCreation(
+  { catalog, clock }: GcpServices,
+  id: string,
+  subscription: Subscription,
+  topicId: string,
+): readonly Change[] {
   const createdAt = catalog.creationTimes.of(SUBSCRIPTION_KIND, id, clock.now());
-  const value = subscriptionRecord(subscription, { topicId: topic.id, createdAt });
-  const created = broker.change([
+  const value = subscriptionRecord(subscription, { topicId, createdAt });
+  return [
     {
       do: 'create-queue',
       channel: subscriptionChannel(id),
       settings: queueSettings(id, subscription),
       ifMissing: true,
       // Fan-out, Seek and snapshots stay within one partition.
-      at: { log: topicChannel(topic.id) },
+      at: { log: topicChannel(topicId) },
     },
     { do: 'put', kind: SUBSCRIPTION_KIND, key: id, value, expected: 0 },
-  ]);
-  await created.catch((caught: unknown) => {
-    throw creationError(caught, id);
-  });
-  await keepLog(services, topic.id);
-  return withTopicRetention(subscription, topic.resource);
+  ];
 }
 
 function madeName(topic: string, uuid: string): string {

@@ -1,0 +1,103 @@
+import type { IdSource } from '../../../base/ids.js';
+import type { Broker } from '../../../core/broker-api.js';
+import type { Change } from '../../../core/registry/types.js';
+import { attachTaps } from '../../kit/resources/attach-taps.js';
+import { TAP_KIND } from '../../kit/resources/route-records.js';
+import type { QueueChannelMapping } from '../mapping/queue-channel.js';
+import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.js';
+import { EVERY_MESSAGE } from './binding-table.js';
+import { creationOf } from './channel-settings.js';
+import { BINDING_KIND, bindingKey, bindingRecord, QUEUE_KIND, queueRecord, resourceKey } from './records.js';
+import type { Binding, ExchangeDefinition, QueueDefinition } from './types.js';
+import type { Vhost } from './vhost.js';
+
+const TAP_ARGUMENTS: FieldTable = new Map([[EVERY_MESSAGE, { tag: 't', value: true }]]);
+
+/** Binds the routes that wait for a new exchange. */
+export class ExchangeTaps {
+  readonly #broker: Broker;
+  readonly #mapping: QueueChannelMapping;
+  readonly #ids: IdSource;
+
+  constructor(broker: Broker, mapping: QueueChannelMapping, ids: IdSource) {
+    this.#broker = broker;
+    this.#mapping = mapping;
+    this.#ids = ids;
+  }
+
+  /** The changes for a durable exchange. */
+  changesFor(vhost: Vhost, exchange: ExchangeDefinition): readonly Change[] {
+    return this.#plan(vhost, exchange).changes;
+  }
+
+  /** Stores the queues for a transient exchange. It appears with its bindings at that commit, because a route closes a tap without a source. */
+  attachTransient(vhost: Vhost, exchange: ExchangeDefinition): Promise<unknown> | undefined {
+    const { changes, bindings } = this.#plan(vhost, exchange);
+    if (changes.length === 0) return undefined;
+    const unwatch = this.#broker.registry.watch(TAP_KIND, (key) => {
+      if (key !== bindings[0]?.destination.name) return;
+      unwatch();
+      vhost.putExchange(exchange);
+      for (const binding of bindings) vhost.putBinding(binding);
+    });
+    return this.#broker.change(changes).finally(unwatch);
+  }
+
+  /** A virtual host exists as soon as a client names it, so its channels wait for `opening`. After a failure, the routes bind themselves. */
+  attachBuiltIn(vhost: Vhost): void {
+    const changes = [...vhost.exchanges.values()].flatMap((exchange) => this.changesFor(vhost, exchange));
+    const opened = (): void => {
+      vhost.opening = undefined;
+      vhost.reportExchanges();
+    };
+    if (changes.length === 0) opened();
+    else vhost.opening = this.#broker.change(changes).then(opened, opened);
+  }
+
+  #plan(
+    vhost: Vhost,
+    { name: source, durable }: ExchangeDefinition,
+  ): { readonly changes: readonly Change[]; readonly bindings: readonly Binding[] } {
+    const broker = this.#broker;
+    const bindings: Binding[] = [];
+    const exchange = {
+      kind: 'amqp-exchange',
+      id: resourceKey(vhost.name, source),
+      channel: this.#mapping.ruleChannel(vhost.name, source),
+      isShadowed: vhost.queues.has(source),
+    };
+    const changes = attachTaps({ broker, ids: this.#ids }, exchange, (name) => {
+      const channel = this.#mapping.ruleChannel(vhost.name, name);
+      const queue: QueueDefinition = {
+        name,
+        channel,
+        durable: true,
+        exclusiveTo: undefined,
+        autoDelete: false,
+        arguments: EMPTY_TABLE,
+      };
+      const binding: Binding = {
+        source,
+        destination: { kind: 'queue', name },
+        routingKey: '#',
+        arguments: TAP_ARGUMENTS,
+        durable,
+      };
+      const stored: Change[] = [
+        ...creationOf(broker, vhost.name, queue, vhost.resolve(queue)),
+        {
+          do: 'put',
+          kind: QUEUE_KIND,
+          key: resourceKey(vhost.name, name),
+          value: queueRecord(vhost.name, queue),
+        },
+      ];
+      const key = bindingKey(vhost.name, binding);
+      if (durable)
+        stored.push({ do: 'put', kind: BINDING_KIND, key, value: bindingRecord(vhost.name, binding) });
+      bindings.push(binding);
+      return { queue: channel, changes: stored };
+    });
+    return { changes, bindings };
+  }
+}

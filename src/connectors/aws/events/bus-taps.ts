@@ -1,0 +1,24 @@
+import type { Change } from '../../../core/registry/types.js';
+import { attachTaps } from '../../kit/resources/attach-taps.js';
+import { queueArn } from '../names.js';
+import type { AwsServices } from '../operation.js';
+import { tapQueueCreation, tapQueueOf } from '../sqs/queues/tap-queue.js';
+import { busChannel, ruleKey } from './names.js';
+import { RULE_KIND, type RuleRecord } from './records.js';
+
+export const EVERY_EVENT = { source: [{ exists: true }] };
+
+/** Gives a rule to each route that waits for a new bus. */
+export function busTaps(services: AwsServices, bus: string): readonly Change[] {
+  return attachTaps(services, { kind: 'eventbridge-bus', id: bus, channel: busChannel(bus) }, (name) => {
+    const tapQueue = tapQueueOf(bus, name, false);
+    const { queue, changes } = tapQueueCreation(services.clock, tapQueue);
+    const value: RuleRecord = {
+      pattern: JSON.stringify(EVERY_EVENT),
+      state: 'ENABLED',
+      targets: [{ Id: 'route', Arn: queueArn(services.config, tapQueue.key) }],
+      tags: {},
+    };
+    return { queue, changes: [...changes, { do: 'put', kind: RULE_KIND, key: ruleKey(bus, name), value }] };
+  });
+}

@@ -1,0 +1,32 @@
+import type { ChannelName } from '../../../../core/channel-name.js';
+import type { Change } from '../../../../core/registry/types.js';
+import { attachTaps } from '../../../kit/resources/attach-taps.js';
+import { FIFO_SUFFIX, queueArn, SNS_PREFIX } from '../../names.js';
+import type { AwsServices } from '../../operation.js';
+import { tapQueueCreation, tapQueueOf } from '../../sqs/queues/tap-queue.js';
+import { storedQueueKey, type SubscriptionRecord } from '../subscriptions/subscription.js';
+import { SUBSCRIPTION_KIND } from './topic-registry.js';
+
+export const TAP_ATTRIBUTES = { RawMessageDelivery: 'true' };
+
+/** Subscribes the routes that wait for a new topic. */
+export function topicTaps(services: AwsServices, topic: string): readonly Change[] {
+  const { clock, config, ids } = services;
+  const channel = (SNS_PREFIX + topic) as ChannelName;
+  return attachTaps(services, { kind: 'sns-topic', id: topic, channel }, (name) => {
+    const tapQueue = tapQueueOf(topic, name, topic.endsWith(FIFO_SUFFIX));
+    const { queue, changes } = tapQueueCreation(clock, tapQueue);
+    const endpoint = queueArn(config, tapQueue.key);
+    const value: SubscriptionRecord = {
+      topic,
+      createdAt: Math.floor(clock.now() / 1000),
+      protocol: 'sqs',
+      endpoint,
+      attributes: TAP_ATTRIBUTES,
+      subscriber: 'route',
+      queueKey: storedQueueKey(config, endpoint),
+    };
+    const key = `${topic}:${ids.uuid()}`;
+    return { queue, changes: [...changes, { do: 'put', kind: SUBSCRIPTION_KIND, key, value }] };
+  });
+}

@@ -1,0 +1,40 @@
+import type { Clock } from '../../../../base/clock.js';
+import { prefixOfKey } from '../../../kit/access/namespaces.js';
+import type { TapCreation } from '../../../kit/resources/attach-taps.js';
+import { FIFO_SUFFIX, queueChannel } from '../../names.js';
+import { settingsOf } from './queue-attributes.js';
+import { QUEUE_KIND, type QueueRecord } from './queue-registry.js';
+
+/** The longest retention that SQS allows, in seconds. */
+const RETENTION = { MessageRetentionPeriod: '1209600' };
+/** The topic has deduplicated already, perhaps for each group, so the queue must not be stricter. */
+const FIFO = { FifoQueue: 'true', DeduplicationScope: 'messageGroup' };
+
+/** The queue through which a route reads a topic or a bus. It is in the source's namespace. */
+export interface TapQueue {
+  readonly name: string;
+  readonly key: string;
+  readonly attributes: Readonly<Record<string, string>>;
+}
+
+export function tapQueueOf(source: string, tap: string, isFifo: boolean): TapQueue {
+  const name = isFifo ? tap + FIFO_SUFFIX : tap;
+  return { name, key: prefixOfKey(source) + name, attributes: { ...RETENTION, ...(isFifo && FIFO) } };
+}
+
+export function tapQueueCreation(clock: Clock, { key, attributes }: TapQueue): TapCreation {
+  const queue = queueChannel(key);
+  const now = Math.floor(clock.now() / 1000);
+  const value: QueueRecord = { createdAt: now, modifiedAt: now, attributes, tags: {} };
+  return {
+    queue,
+    changes: [
+      { do: 'put', kind: QUEUE_KIND, key, value },
+      {
+        do: 'create-queue',
+        channel: queue,
+        settings: settingsOf(attributes, key.endsWith(FIFO_SUFFIX), key),
+      },
+    ],
+  };
+}

@@ -1,0 +1,34 @@
+import { create } from '@bufbuild/protobuf';
+import type { Change } from '../../../core/registry/types.js';
+import { attachTaps } from '../../kit/resources/attach-taps.js';
+import {
+  parseResourceName,
+  resourceName,
+  subscriptionChannel,
+  topicChannel,
+} from '../names/resource-names.js';
+import { withDefaults } from '../registry/subscription-rules.js';
+import type { GcpServices } from '../services.js';
+import { subscriptionCreation } from '../subscriber/operations/create-subscription.js';
+import { SubscriptionSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+
+/** Subscribes the routes that wait for a new topic. */
+export function topicTaps(services: GcpServices, topicId: string): readonly Change[] {
+  const { catalog, config } = services;
+  return attachTaps(
+    services,
+    { kind: 'pubsub-topic', id: topicId, channel: topicChannel(topicId) },
+    (tap) => {
+      const topic = catalog.projects.reachableName(config.defaultProject, 'topics', topicId);
+      const name = resourceName(parseResourceName(topic, 'topics').project, 'subscriptions', tap);
+      const id = catalog.projects.keyOf(name, 'subscriptions');
+      // An empty policy keeps the subscription from expiring.
+      const request = create(SubscriptionSchema, { name, topic, expirationPolicy: {} });
+      const subscription = withDefaults(request, config.defaultAckDeadlineSeconds);
+      return {
+        queue: subscriptionChannel(id),
+        changes: subscriptionCreation(services, id, subscription, topicId),
+      };
+    },
+  );
+}

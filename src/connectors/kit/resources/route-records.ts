@@ -1,0 +1,89 @@
+// What every node knows of routes and their taps, from the registry alone.
+import type { IdSource } from '../../../base/ids.js';
+import type { BrokerView } from '../../../core/broker-api.js';
+import { TAP_PREFIX, type ChannelName } from '../../../core/channel-name.js';
+import type { RegistryIndex } from '../../../core/registry/types.js';
+import type { TapKey } from './route-ends.js';
+import { ROUTE_KIND } from '../../../core/queue-state.js';
+
+/** The registry kind that remembers each tap until it has been closed. */
+export const TAP_KIND = 'polymq.route-tap';
+
+/** What the name of an end meant when a resource first had it. */
+export interface ResolvedEnd {
+  readonly kind: string;
+  /** If the name was an alias: its channel. An alias that is pointed elsewhere is resolved again. */
+  readonly via?: ChannelName | undefined;
+}
+
+export interface StoredRoute {
+  /** Tells it from an earlier route of the same name. It stays when the route is edited. */
+  readonly id: string;
+  readonly definition: { readonly from: string; readonly fromKind?: string | undefined };
+  /** The user whose access rules apply to it. Absent: none do. */
+  readonly owner?: string | undefined;
+  /** It is outside the definition, where an earlier release would take it for an edit. */
+  readonly resolved?: Partial<Record<'source' | 'target', ResolvedEnd | undefined>> | undefined;
+}
+
+export interface TapRecord extends TapKey {
+  /** The id of its route. */
+  readonly route: string;
+  /** The kind of its source. */
+  readonly kind: string;
+  /** Absent until it has been opened. */
+  readonly queue?: ChannelName | undefined;
+  /** Rises with each tap of the route. A source that is created again gets a new tap, while the old one may still hold messages. */
+  readonly generation: number;
+  /** When its route got another source. Only the messages that it had by then are delivered. */
+  readonly endedAt?: number | undefined;
+}
+
+const BY_ROUTE: RegistryIndex = { kind: TAP_KIND, groupOf: ({ value }) => (value as TapRecord).route };
+export const BY_SOURCE: RegistryIndex = {
+  kind: ROUTE_KIND,
+  groupOf: ({ value }) => (value as StoredRoute).definition.from,
+};
+
+/** Oldest first. */
+export function tapsOfRoute({ registry }: BrokerView, route: string): readonly TapRecord[] {
+  const taps = Array.from(registry.scanGroup<TapRecord>(BY_ROUTE, route), ({ value }) => value);
+  return taps.sort((a, b) => a.generation - b.generation);
+}
+
+/** The routes whose `from` is this channel or one of its aliases, whatever kind they mean. */
+export function routesFrom<T extends StoredRoute>(broker: BrokerView, channel: ChannelName): readonly T[] {
+  const names = new Set([channel, ...broker.aliases(channel).map(({ alias }) => alias)]);
+  return [...names].flatMap((name) =>
+    Array.from(broker.registry.scanGroup<T>(BY_SOURCE, name), ({ value }) => value),
+  );
+}
+
+export function resolvedKind(
+  broker: BrokerView,
+  name: string,
+  end: ResolvedEnd | undefined,
+): string | undefined {
+  return end?.via === undefined || end.via === broker.resolve(name as ChannelName) ? end?.kind : undefined;
+}
+
+/** Undefined until the source has existed. A tap shows the kind before the route has stored it. */
+export function sourceKindOf(
+  broker: BrokerView,
+  { id, definition, resolved }: StoredRoute,
+): string | undefined {
+  if (definition.fromKind !== undefined) return definition.fromKind;
+  if (resolved?.source !== undefined) return resolvedKind(broker, definition.from, resolved.source);
+  return tapsOfRoute(broker, id).findLast(({ endedAt }) => endedAt === undefined)?.kind;
+}
+
+/** Nobody can guess its name, so nobody can create the queue beforehand. */
+export function newTap(
+  { broker, ids }: { readonly broker: BrokerView; readonly ids: IdSource },
+  { id: route, owner }: StoredRoute,
+  { kind, id: source }: { readonly kind: string; readonly id: string },
+): TapRecord {
+  const name = TAP_PREFIX + ids.uuid().replaceAll('-', '').slice(-16);
+  const generation = (tapsOfRoute(broker, route).at(-1)?.generation ?? 0) + 1;
+  return { route, kind, source, owner, name, generation };
+}

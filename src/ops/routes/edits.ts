@@ -1,0 +1,43 @@
+// What a stored route keeps when it gets a new definition.
+import type { Change } from '../../core/registry/types.js';
+import type { RouteDefinition } from './definition.js';
+import { isReadDirectly } from './local-source.js';
+import { findEnd, sourceName } from './names.js';
+import type { RouteParts } from './parts.js';
+import { startTimeOf, type RouteRecord } from './records.js';
+import { endTaps } from './taps.js';
+
+/** Naming the kind that the source has already, as an export does, changes nothing. */
+export function keepsSource(
+  parts: RouteParts,
+  before: RouteRecord,
+  { from, fromKind }: RouteDefinition,
+): boolean {
+  const old = before.definition;
+  return old.from === from && [old.fromKind, sourceName(parts, before).kind].includes(fromKind);
+}
+
+export function keptBy(
+  parts: RouteParts,
+  before: RouteRecord,
+  definition: RouteDefinition,
+): Pick<RouteRecord, 'resolved' | 'passedStart'> {
+  const { to, toKind, start = 'new' } = before.definition;
+  const isSameSource = keepsSource(parts, before, definition);
+  const source = isSameSource ? before.resolved?.source : undefined;
+  const target = to === definition.to && toKind === definition.toKind ? before.resolved?.target : undefined;
+  const isPassed = start !== (definition.start ?? 'new') && startTimeOf(start) <= parts.clock.now();
+  const passedStart = before.passedStart ?? (isPassed ? start : undefined);
+  return { resolved: (source ?? target) && { source, target }, ...(isSameSource && { passedStart }) };
+}
+
+/** The changes for a route that gets another source. */
+export function leaveSource(parts: RouteParts, before: RouteRecord, name: string): readonly Change[] {
+  const old = findEnd(parts, sourceName(parts, before));
+  if (old !== undefined && isReadDirectly(parts, old))
+    parts.log.warn('A route has a new source. What it had not read stays in the former one', {
+      route: name,
+      formerSource: old.channel,
+    });
+  return endTaps(parts, before.id);
+}

@@ -1,0 +1,81 @@
+import { isDeepStrictEqual } from 'node:util';
+import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.js';
+import type { Resource } from '../../connectors/kit/resources/resources.js';
+import { resolvedKind } from '../../connectors/kit/resources/route-records.js';
+import { findEnd, sourceName, targetName, type EndName } from './names.js';
+import type { RouteParts } from './parts.js';
+import { ROUTE_KIND, type RouteRecord } from './records.js';
+
+/** The two ends of a running route. Each keeps the kind of the first resource that has had its name. */
+export class ResolvedEnds {
+  /** With the kinds, which may not be stored yet. */
+  record: RouteRecord;
+  readonly #parts: RouteParts;
+
+  constructor(parts: RouteParts, record: RouteRecord) {
+    this.#parts = parts;
+    this.record = record;
+  }
+
+  get source(): EndName {
+    return sourceName(this.#parts, this.record);
+  }
+
+  get target(): EndName {
+    return targetName(this.#parts, this.record);
+  }
+
+  /** A connector's new channel looks like a native one until the change that creates it is durable. */
+  get mayBeHalfCreated(): boolean {
+    const { broker, manager } = this.#parts;
+    return [this.source, this.target].some(({ channel, kind }) => {
+      const real = broker.resolve(channel);
+      return (
+        kind === undefined &&
+        manager.prefixes.some(({ prefix }) => real.startsWith(prefix)) &&
+        Object.values(NATIVE_KINDS).some((native) => manager.collection(native).get(real) !== undefined)
+      );
+    });
+  }
+
+  /** Looks both ends up. A change to any of `names` can alter the result. */
+  resolve(): { readonly source: Resource | undefined; readonly names: readonly string[] } {
+    const names: string[] = [];
+    const source = this.#resolve('source', names);
+    this.#resolve('target', names);
+    return { source, names };
+  }
+
+  /** Stores the kinds, unless the route has been edited or deleted. */
+  async store(): Promise<void> {
+    const { broker } = this.#parts;
+    const value = this.record;
+    const entry = broker.registry.get<RouteRecord>(ROUTE_KIND, value.definition.name);
+    if (entry === undefined || isDeepStrictEqual(entry.value.resolved, value.resolved)) return;
+    if (isSameRoute(entry.value, value))
+      await broker.change([{ do: 'put', kind: ROUTE_KIND, key: entry.key, value, expected: entry.version }]);
+  }
+
+  #resolve(side: 'source' | 'target', names: string[]): Resource | undefined {
+    const { broker } = this.#parts;
+    const { resolved } = this.record;
+    const end = this[side];
+    const real = broker.resolve(end.channel);
+    const found = findEnd(this.#parts, end);
+    names.push(end.channel, real, ...(found === undefined ? [] : [found.channel, found.id]));
+    const kind = found?.kind ?? end.kind;
+    if (kind !== undefined && kind !== resolvedKind(broker, end.channel, resolved?.[side])) {
+      const isAlias = real !== end.channel && found?.channel !== end.channel;
+      this.record = {
+        ...this.record,
+        resolved: { ...resolved, [side]: { kind, ...(isAlias && { via: real }) } },
+      };
+    }
+    return found;
+  }
+}
+
+/** Storing the kinds is no edit. */
+export function isSameRoute(a: RouteRecord | undefined, b: RouteRecord): boolean {
+  return isDeepStrictEqual({ ...a, resolved: undefined }, { ...b, resolved: undefined });
+}
