@@ -1,3 +1,4 @@
+import { deflateSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { useServer } from '../../support/broker/server.js';
@@ -55,6 +56,31 @@ describe('message transforms', () => {
     expect(await publish('filter', ['1', '2', '3'])).toHaveLength(3);
     expect((await received('filter', 2)).toSorted()).toEqual(['1', '3']);
     expect(waiting('filter')).toMatchObject({ ready: 0, inFlight: 0 });
+  });
+
+  it('stream messages in order that grow too much for one part', async () => {
+    // Google's client does not have this transform yet.
+    const messageTransforms = [
+      { compression: { compressionAlgorithm: 'ZLIB', compressionMode: 'DECOMPRESS' } },
+    ];
+    const topic = topicName('grow');
+    await clients.publisher.createTopic({ name: topic });
+    await fetch(`http://127.0.0.1:${server().address('gcp').port}/v1/${subscriptionName('grow')}`, {
+      method: 'PUT',
+      body: JSON.stringify({
+        topic,
+        messageTransforms,
+        enableMessageOrdering: true,
+        ackDeadlineSeconds: 600,
+      }),
+    });
+    const letters = ['a', 'b', 'c', 'd'];
+    const messages = letters.map((one) => ({
+      data: deflateSync(Buffer.alloc(3 * 2 ** 20, one)),
+      orderingKey: 'k',
+    }));
+    await clients.publisher.publish({ topic, messages });
+    expect((await received('grow', 4)).map((text) => text[0])).toEqual(letters);
   });
 
   it('refuse a whole publish when one message fails', async () => {

@@ -21,7 +21,11 @@ async function startTeamRegistry() {
   await register(registryUrl, 'shared', ORDER);
   const references = [{ name: 'Order', subject: 'shared', version: 1 }];
   const schema = await register(registryUrl, 'orders-value', '"Order"', { references });
-  const state = { failure: undefined as number | 'silence' | undefined, paths: [] as string[] };
+  const state = {
+    failure: undefined as number | 'silence' | undefined,
+    unknownStatus: 404,
+    paths: [] as string[],
+  };
   const server = createServer(({ url = '', headers }, response) => {
     state.paths.push(url);
     const status = headers.authorization === `Basic ${btoa('key:s3cret')}` ? state.failure : 401;
@@ -29,7 +33,11 @@ async function startTeamRegistry() {
     if (status !== undefined || !url.startsWith('/sr/')) response.writeHead(status ?? 404).end('<html>');
     else
       void fetch(registryUrl + url.slice(3))
-        .then(async (answer) => response.writeHead(answer.status).end(await answer.text()))
+        .then(async (answer) =>
+          response
+            .writeHead(answer.status === 404 ? state.unknownStatus : answer.status)
+            .end(await answer.text()),
+        )
         .catch(() => response.destroy());
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -148,6 +156,17 @@ describe('an external registry', () => {
     expect(state.paths).toHaveLength(1 + EXTERNAL_LIMITS.unknownIds);
     clock.advance(EXTERNAL_LIMITS.pauseMs);
     expect(await source.schemaById(id)).toMatchObject({ type: 'AVRO', references: [{ subject: 'shared' }] });
+  });
+
+  it('takes a 403 for an unknown id only while it can read something else', async () => {
+    const { state, settings, id } = await startTeamRegistry();
+    const source = new ExternalSource(settings, new ManualClock());
+    state.unknownStatus = 403;
+    expect(await source.schemaById(100)).toBeUndefined();
+    expect(await source.schemaById(id)).toBeDefined();
+    expect(await source.schemaById(101)).toBeUndefined();
+    state.failure = 403;
+    await expect(source.schemaById(102)).rejects.toThrow('with status 403');
   });
 
   it('does not take a wrong address or password for a missing schema, and shows no password', async () => {

@@ -8,6 +8,9 @@ import { avroOf, ORDER, ORDER_KEY, prefixed, produceTo, register, startWithSchem
 const PAID = { order: 'A-101', total: 1234, state: 'PAID' };
 const PAID_JSON = JSON.stringify(PAID);
 const PROTO = 'syntax = "proto3"; message Other { bool no = 9; } message Order { string order = 1; }';
+const WITH_ANY = `syntax = "proto3"; import "google/protobuf/any.proto";
+  message Event { google.protobuf.Any data = 1; } message Paid { string order = 1; }`;
+const ANY_PAID = '\x00\x0a\x0c\x0a\x05/Paid\x12\x03\x0a\x01A';
 const NOW = { channel: ORDERS, timeoutMs: 0 };
 
 describe('waits and traces', () => {
@@ -44,6 +47,22 @@ describe('waits and traces', () => {
       'body.order is "5", not "8"',
     );
     expect((await mq.trace('PAID')).messages).toHaveLength(2);
+  });
+
+  it('match an Any in both forms, and cannot know about one of an unknown type', async () => {
+    const mq = await startKafkaKit();
+    const { id } = await register(mq.env['SCHEMA_REGISTRY_URL']!, 'any', WITH_ANY, {
+      schemaType: 'PROTOBUF',
+    });
+    const send = await mq.producer();
+    await send({ value: prefixed(id, ANY_PAID) });
+    for (const data of [{ '@type': '/Paid', order: 'A' }, { type_url: '/Paid' }])
+      await mq.waitForMessage({ channel: ORDERS, body: { data }, ...PATIENT });
+    const other = { ...NOW, body: { data: { order: 'B' } } };
+    await mq.expectNoMessage(other);
+    await send({ value: prefixed(id, ANY_PAID.replace('Paid', 'Lost')) });
+    await mq.waitForMessage({ channel: ORDERS, count: 2, ...PATIENT });
+    await expect(mq.expectNoMessage(other)).rejects.toThrow('Cannot know');
   });
 
   it('see keys, also of a tombstone', async () => {
@@ -284,6 +303,63 @@ describe('a route', () => {
     const letters = await browse(api, 'routes.json.dead-letters', 2);
     expect(letters.map(({ body }) => Buffer.from(body, 'base64'))).toEqual([unknown, large]);
     expect(letters[0]?.attributes['polymq-reason']).toContain('schema 77, which the registry does not have');
+  });
+
+  it("filters by the record's type, and writes standard JSON on request", async () => {
+    const { running, api, registryUrl, value } = await startWithOrders();
+    const { id } = await register(registryUrl, 'any', WITH_ANY, { schemaType: 'PROTOBUF' });
+    await api.create('native-queue', { name: 'out' });
+    const attributes = { 'polymq-record-type': 'Event' };
+    await api.create('route', {
+      from: ORDERS,
+      to: 'out',
+      decode: true,
+      standardJson: true,
+      filter: { attributes },
+    });
+    expect(featuresInUse(running.broker.registry)).toContain('route-standard-json');
+    await produceTo(
+      running,
+      { value: prefixed(value.id, avroOf(ORDER, PAID)) },
+      { value: prefixed(id, ANY_PAID) },
+    );
+    expect(await browse(api, 'out', 1)).toMatchObject([
+      { body: '{"data":{"@type":"/Paid","order":"A"}}', attributes },
+    ]);
+  });
+
+  it("decodes a key of eight bytes only with its topic's key schema, and keeps binary headers", async () => {
+    const { running, api, registryUrl, value, key } = await startWithOrders();
+    const other = await register(registryUrl, 'other-key', '"string"');
+    await api.create('native-queue', { name: 'out' });
+    await api.create('route', { from: ORDERS, to: 'out', decode: true });
+    const longs = [prefixed(value.id, '\0\0\0'), prefixed(other.id, '\x04ab'), prefixed(99, '"a"')];
+    const headers = [
+      { name: '__value_schema_id', value: value.header },
+      { name: 'raw', value: Buffer.of(255) },
+    ];
+    const keys = [...longs, prefixed(key.id, avroOf(ORDER_KEY, { shop: 10_000 }))];
+    await produceTo(running, ...keys.map((one) => ({ key: one, value: avroOf(ORDER, PAID), headers })));
+    const delivered = await browse(api, 'out', 4);
+    expect(delivered.map(({ attributes }) => attributes['polymq-key'])).toEqual([
+      ...longs.map(String),
+      '{"shop":10000}',
+    ]);
+    expect(delivered[0]?.attributes['kafka_headers']).toBe('[["raw","/w=="]]');
+  });
+
+  it('dead-letters the original if its filter needs a key that it cannot decode', async () => {
+    const { running, api, value } = await startWithOrders();
+    await api.create('native-queue', { name: 'out' });
+    await api.create('route', { name: 'r', from: ORDERS, to: 'out', decode: true, filter: { key: 'shop' } });
+    const data = prefixed(value.id, avroOf(ORDER, PAID));
+    await produceTo(running, { key: prefixed(99, '\x08shop'), value: data });
+    expect(await browse(api, 'routes.r.dead-letters', 1)).toMatchObject([
+      {
+        body: data.toString('base64'),
+        attributes: { 'polymq-reason': expect.stringMatching(/^Cannot tell.*schema 99/) },
+      },
+    ]);
   });
 
   it('names `encode` when it dead-letters a tombstone for SQS', async () => {

@@ -24,6 +24,11 @@ export function prepareDelivery(
   return hasTransforms(subscription) ? runSteps(services, subscription, handed) : handed;
 }
 
+/** The bytes that the delivery steps have added to a message's data. */
+export function growthOf({ message }: Delivery, verdict: DeliveryVerdict): number {
+  return typeof verdict === 'string' ? 0 : Math.max(0, verdict.data.length - message.body.length);
+}
+
 /** Whether the subscription's messages must go through the delivery steps. */
 export function hasTransforms({ resource }: SubscriptionInfo): boolean {
   return resource.messageTransforms.some(({ disabled }) => !disabled);

@@ -1,3 +1,4 @@
+import { GrowthGate } from './growth-gate.js';
 import type { Log } from '../../../base/log.js';
 import type { Delivery, SettleReport } from '../../../core/queue-types.js';
 import { ConsumerSource } from '../../kit/delivery/consumer-source.js';
@@ -5,9 +6,9 @@ import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
 import type { Outcome } from '../../kit/delivery/outcome.js';
 import type { OutgoingHttp, PostOutcome } from '../../../transport/outgoing/http-client.js';
 import { endpointName, postDetails } from '../../../transport/outgoing/post-events.js';
-import type { HandedMessage } from '../extensions.js';
+import type { DeliveryVerdict, HandedMessage } from '../extensions.js';
 import { reportHanded, TRANSFORM_REPORTS } from '../messages/message-events.js';
-import { prepareDelivery, refusalOf } from '../messages/prepare-delivery.js';
+import { growthOf, hasTransforms, prepareDelivery, refusalOf } from '../messages/prepare-delivery.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import { subscriptionChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
@@ -43,6 +44,7 @@ const EVENTARC_PARAMETER = '__GCP_CloudEventsMode';
 export class PushSender {
   readonly #context: PushContext;
   readonly #window = new PushWindow();
+  readonly #growth = new GrowthGate();
   readonly #source: ConsumerSource;
   readonly #loop: DeliveryLoop<Delivery>;
   #info: SubscriptionInfo;
@@ -113,14 +115,20 @@ export class PushSender {
     let handed: HandedMessage;
     let outcome: PostOutcome;
     try {
-      const prepared = await prepareDelivery(services, info, delivery);
+      const prepared = await this.#prepare(info, delivery, stopping);
+      if (prepared === 'late') {
+        this.#window.abandoned();
+        return { kind: 'interrupted', isCounted: false };
+      }
       if (prepared === 'drop' || prepared === 'refuse') {
         // A transform's verdict says nothing about the endpoint's health.
         this.#window.abandoned();
         return transformOutcome(prepared, info);
       }
       handed = prepared;
-      outcome = await this.#post(info, delivery, handed, stopping);
+      outcome = await this.#post(info, delivery, handed, stopping).finally(() =>
+        this.#growth.release(growthOf(delivery, prepared)),
+      );
     } catch (error) {
       this.#window.abandoned();
       throw error;
@@ -144,6 +152,24 @@ export class PushSender {
     // The pause must begin before the message is requeued, or the message would be pushed again at once.
     this.#source.applyWindow();
     return { kind: 'failed', report };
+  }
+
+  /** `late`: the message has waited so long for its turn that its lease might end during the request. */
+  #prepare(
+    info: SubscriptionInfo,
+    delivery: Delivery,
+    stopping: AbortSignal,
+  ): DeliveryVerdict | Promise<DeliveryVerdict | 'late'> {
+    const { services } = this.#context;
+    if (!hasTransforms(info)) return prepareDelivery(services, info, delivery);
+    const lateAt = services.clock.now() + PUSH_LIMITS.leaseMarginMs;
+    return this.#growth.run<DeliveryVerdict | 'late'>(
+      () =>
+        stopping.aborted || services.clock.now() > lateAt
+          ? 'late'
+          : prepareDelivery(services, info, delivery),
+      (verdict) => (verdict === 'late' ? 0 : growthOf(delivery, verdict)),
+    );
   }
 
   /** Reports a push that was made. Returns the report for its nack. */

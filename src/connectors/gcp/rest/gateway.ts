@@ -1,11 +1,5 @@
-import {
-  fromBinary,
-  toBinary,
-  toJson,
-  type DescMessage,
-  type DescService,
-  type Message,
-} from '@bufbuild/protobuf';
+import { fromBinary, toBinary, type DescMessage, type DescService, type Message } from '@bufbuild/protobuf';
+import { responseJson } from './response-json.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { Slice, type Steps } from '../../../base/slices.js';
 import type { ServiceHandlers, UnaryHandler } from '../../../transport/grpc/service-calls.js';
@@ -18,7 +12,7 @@ import { brokerErrorOf, statusOf } from '../errors.js';
 import { decodedBody, isEncoded, payloadTooLarge, type BodyOptions } from './request-body.js';
 import { Conversions } from './conversions.js';
 import { readRestRequest, type RestRequest } from './request-reader.js';
-import { DETAIL_TYPES, replyError, replyJson } from './responses.js';
+import { replyError, replyJson } from './responses.js';
 import { RestCall } from './rest-call.js';
 import { RouteMatcher, variableField } from './route-matcher.js';
 import { REST_ROUTES, type RestRoute } from './routes.js';
@@ -176,7 +170,7 @@ export class RestGateway {
       yield;
       const message = bytes === undefined ? (answer as Message) : fromBinary(output, bytes);
       yield;
-      const json = toJson(output, message, { registry: DETAIL_TYPES });
+      const json = responseJson(output, message);
       yield;
       replyJson(exchange, json);
     }

@@ -1,3 +1,4 @@
+import { TRANSFORM_LIMITS } from '../transforms/limits.js';
 import { realTime, type Timer } from '../../../base/clock.js';
 import type { BrokerError } from '../../../core/errors.js';
 import type { Consumer, ConsumerProfile, Delivery } from '../../../core/queue-types.js';
@@ -52,6 +53,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
   #transforming: Promise<void> | undefined;
   #stopListening: (() => void) | undefined;
   #topUpQueued = false;
+  #onWritten: (() => void) | undefined;
   #ended = false;
 
   /** The subscription had transforms when the consumer began, so this stream reports its deliveries itself. */
@@ -140,6 +142,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
   release(): void {
     if (this.#ended) return;
     this.#ended = true;
+    this.#onWritten?.();
     this.#closeTimer.cancel();
     this.#stopListening?.();
     this.#subscription.used(this.#services.clock.now());
@@ -254,8 +257,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
   #sendTransformed(deliveries: readonly Delivery[]): void {
     const before = this.#transforming ?? Promise.resolve();
     const done: Promise<void> = before
-      .then(() => transformed(this.#services, this.#subscription, deliveries))
-      .then((handed) => this.#send(handed))
+      .then(() => this.#transformInParts(deliveries))
       .catch((caught: unknown) => {
         // The messages are redelivered when their leases expire.
         this.#services.log.error('Failed to apply Pub/Sub message transforms', { error: String(caught) });
@@ -266,11 +268,25 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     this.#transforming = done;
   }
 
+  /** Transforms can expand messages a thousandfold, so each part waits until the client has read most of the earlier ones. */
+  async #transformInParts(deliveries: readonly Delivery[]): Promise<void> {
+    for (let rest = deliveries; rest.length > 0 && !this.#ended;) {
+      if (this.#pendingBytes > TRANSFORM_LIMITS.growthBytesMax) {
+        await new Promise<void>((resolve) => (this.#onWritten = resolve));
+        continue;
+      }
+      const handed = await transformed(this.#services, this.#subscription, rest);
+      this.#send(handed);
+      rest = handed.rest.filter((delivery) => this.#services.broker.holds(delivery));
+    }
+  }
+
   #write(response: Buffer): void {
     if (this.#ended) return;
     this.#pendingBytes += response.length;
     this.#call.write(response, () => {
       this.#pendingBytes -= response.length;
+      this.#onWritten?.();
       if (this.#creditBytes < GCP_LIMITS.streamWindowBytes / 2) this.topUp();
     });
   }

@@ -1,7 +1,8 @@
+import { TRANSFORM_LIMITS } from '../transforms/limits.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { GCP_LIMITS } from '../config.js';
 import type { HandedMessage } from '../extensions.js';
-import { prepareDelivery, refusalOf } from '../messages/prepare-delivery.js';
+import { growthOf, prepareDelivery, refusalOf } from '../messages/prepare-delivery.js';
 import { deliveredFields } from '../messages/message-mapping.js';
 import type { GcpServices } from '../services.js';
 import { encodeReceivedMessages, receivedLength, type ReceivedParts } from '../wire/received-messages.js';
@@ -13,6 +14,8 @@ import { TRANSFORM_REPORTS } from '../messages/message-events.js';
 export interface Transformed {
   readonly deliveries: readonly Delivery[];
   readonly messages: readonly HandedMessage[];
+  /** The deliveries that were not transformed, because the others have grown too much. */
+  readonly rest: readonly Delivery[];
 }
 
 /**
@@ -64,13 +67,17 @@ export async function transformed(
 ): Promise<Transformed> {
   const kept: Delivery[] = [];
   const messages: HandedMessage[] = [];
-  for (const delivery of deliveries) {
+  let growthBytes = 0;
+  for (const [index, delivery] of deliveries.entries()) {
+    if (growthBytes > TRANSFORM_LIMITS.growthBytesMax)
+      return { deliveries: kept, messages, rest: deliveries.slice(index) };
     // Refusing a message also requeued the later messages of its ordering key.
     if (subscription.batchesKeys && !services.broker.holds(delivery)) continue;
     const verdict = await prepareDelivery(services, subscription.info, delivery);
     if (typeof verdict !== 'string') {
       kept.push(delivery);
       messages.push(verdict);
+      growthBytes += growthOf(delivery, verdict);
       continue;
     }
     const settlement =
@@ -81,5 +88,5 @@ export async function transformed(
       report: TRANSFORM_REPORTS[verdict],
     });
   }
-  return { deliveries: kept, messages };
+  return { deliveries: kept, messages, rest: [] };
 }

@@ -58,13 +58,14 @@ async function transformOnce(
   });
   const { data, attributes } = message;
   if (!isUtf8(data)) return failed('the message data is not valid UTF-8');
-  const input = JSON.stringify([
-    {
-      data: Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString(),
-      attributes: Object.fromEntries(attributes),
-    },
-    metadataOf(metadata),
-  ]);
+  const input = (): string =>
+    JSON.stringify([
+      {
+        data: Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString(),
+        attributes: Object.fromEntries(attributes),
+      },
+      metadataOf(metadata),
+    ]);
   const result = await sandbox.run({ fn: { name, code }, input });
   if (result.kind === 'failed') return failed(result.reason);
   try {

@@ -20,9 +20,15 @@ export interface SandboxOptions {
   readonly dataBytesMax: number;
 }
 
+/** As JSON, a message can have six times its size, so the input may be a function that makes it when its turn comes. */
+type WaitingRequest = Omit<SandboxRequest, 'input'> & {
+  readonly input?: SandboxRequest['input'] | (() => string);
+};
+
 interface Job {
-  readonly request: SandboxRequest;
-  readonly timeMs: number;
+  readonly request: WaitingRequest;
+  /** Set when it is dispatched. */
+  timeMs: number;
   readonly resolve: (result: SandboxResult) => void;
   readonly reject: (error: Error) => void;
 }
@@ -67,7 +73,7 @@ export class Sandbox {
    * Runs a function on an input, or only checks that it exists. Rejects with `limit` when too many jobs wait, with
    * `precondition` when transforms are turned off, and with `draining` during shutdown.
    */
-  run(request: SandboxRequest): Promise<SandboxResult> {
+  run(request: WaitingRequest): Promise<SandboxResult> {
     if (this.#stopped) return Promise.reject(shuttingDown());
     if (!this.enabled) return Promise.reject(transformsOff('Cannot run a message transform'));
     if (this.#waitingCount >= TRANSFORM_LIMITS.queuedMax) {
@@ -75,11 +81,9 @@ export class Sandbox {
         new BrokerError('limit', 'Too many messages are waiting to be transformed. Try again later.'),
       );
     }
-    const mib = Math.floor((request.input?.length ?? 0) / MIB);
-    const timeMs = TRANSFORM_LIMITS.timeMs + mib * TRANSFORM_LIMITS.timePerMibMs;
     return new Promise((resolve, reject) => {
       const jobs = this.#waiting.get(request.fn.code) ?? [];
-      jobs.push({ request, timeMs, resolve, reject });
+      jobs.push({ request, timeMs: 0, resolve, reject });
       this.#waiting.set(request.fn.code, jobs);
       this.#waitingCount++;
       this.#next();
@@ -128,7 +132,10 @@ export class Sandbox {
       this.#setTimer(TRANSFORM_LIMITS.startMs, () => this.#lost('it timed out'), new SystemClock());
       return;
     }
-    this.#thread.worker.postMessage({ ...job.request, timeMs: job.timeMs });
+    const input = typeof job.request.input === 'function' ? job.request.input() : job.request.input;
+    job.timeMs =
+      TRANSFORM_LIMITS.timeMs + Math.floor((input?.length ?? 0) / MIB) * TRANSFORM_LIMITS.timePerMibMs;
+    this.#thread.worker.postMessage({ ...job.request, input, timeMs: job.timeMs });
     this.#watch(job);
   }
 

@@ -117,7 +117,10 @@ class Reader {
     else if (field !== undefined && /^Struct$|Value$/.test(type.name))
       this.#field(field, fields.get(field.number) ?? []);
     else if (type.name === 'Value') this.#json.scalar(null);
-    else this.#json.literal(toJsonString(type, fromBinary(type, bytes)));
+    else {
+      this.#json.count(bytes.length >> 3);
+      this.#json.literal(toJsonString(type, fromBinary(type, bytes)));
+    }
   }
 
   #any(fields: WireFields): void {

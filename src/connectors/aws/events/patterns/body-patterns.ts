@@ -1,10 +1,12 @@
+import { markedNumberOf } from '../../../../base/exact-json.js';
+import { isObject } from '../../../../base/json.js';
 import { bufferOf } from '../../../../base/bytes.js';
 import { readFilteredBody } from '../../../kit/decoding/filtered-body.js';
 import { StepLimitError } from '../../../../base/step-budget.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { PatternCompiler } from '../../../kit/resources/route-ends.js';
 import { filterBudget } from '../../sns/filters/filter-values.js';
-import { compilePattern } from './compile-pattern.js';
+import { compilePattern, type EventPattern } from './compile-pattern.js';
 import { EventFields } from './event-fields.js';
 import { checkPattern, explain, matches } from './pattern.js';
 
@@ -16,6 +18,7 @@ export const compileBodyPattern: PatternCompiler = (text) => {
     throw new BrokerError('invalid-argument', `Invalid filter.body: ${(cause as Error).message}`, { cause });
   }
   const pattern = compilePattern(text);
+  const bounds = numericBounds(pattern);
   const paths = `.${pattern.paths.join('.')}.`;
   const isWanted = (name: string): boolean => paths.includes(`.${name}.`);
   const isAscii = !/[^\s!-~]|\\u/.test(text);
@@ -29,6 +32,10 @@ export const compileBodyPattern: PatternCompiler = (text) => {
     try {
       const fields = new EventFields(read.json, read.text, filterBudget(1, body.length));
       if (matches(pattern, fields)) return undefined;
+      const rounded = roundLongNumbers(bounds, fields);
+      if (rounded === 'at-bound')
+        return { cannotTell: 'a number has too many digits to be compared with the bound beside it' };
+      if (rounded === 'some' && matches(pattern, fields)) return undefined;
       return read.hasOtherCharset && !isAscii
         ? { cannotTell: 'the body is neither UTF-8 nor UTF-16' }
         : explain(pattern, fields);
@@ -38,3 +45,34 @@ export const compileBodyPattern: PatternCompiler = (text) => {
     }
   };
 };
+
+/** The bounds of the `numeric` rules, by path. */
+function numericBounds({ order, paths }: EventPattern): ReadonlyMap<string, readonly number[]> {
+  const bounds = new Map<string, readonly number[]>();
+  for (const { path, rules } of order.keys()) {
+    const name = paths[path] ?? '';
+    const terms = rules.flatMap((rule) => (isObject(rule) ? (rule['numeric'] ?? []) : []));
+    const numbers = terms.map((term) => Number(markedNumberOf(term) ?? term));
+    if (numbers.length > 0) bounds.set(name, [...(bounds.get(name) ?? []), ...numbers]);
+  }
+  return bounds;
+}
+
+/** On a bus, a number that a float cannot hold is in no range. A route would delete its message, so it compares the nearest float. */
+function roundLongNumbers(
+  bounds: ReadonlyMap<string, readonly number[]>,
+  fields: EventFields,
+): 'none' | 'some' | 'at-bound' {
+  let hasRounded = false;
+  for (const [path, numbers] of bounds) {
+    const { values } = fields.at(path);
+    for (const [index, value] of values.entries()) {
+      const text = markedNumberOf(value);
+      if (text === undefined) continue;
+      if (numbers.includes(Number(text))) return 'at-bound';
+      values[index] = Number(text);
+      hasRounded = true;
+    }
+  }
+  return hasRounded ? 'some' : 'none';
+}

@@ -11,6 +11,7 @@ import { requireDeliverable } from '../../transforms/transforms-off.js';
 import type { CallEvents } from '../../requests/unary.js';
 import type { PullRequestView } from '../../wire/acknowledge.js';
 import { encodeDeliveries, transformed } from '../received.js';
+import { settle } from '../settle.js';
 import type { LiveSubscription } from '../subscriptions.js';
 import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 
@@ -41,6 +42,11 @@ export async function pull(
   });
   if (deliveries.length === 0) return Buffer.alloc(0);
   const changed = hasTransforms(live.info) ? await transformed(services, live, deliveries) : undefined;
+  if (changed !== undefined && changed.rest.length > 0)
+    await settle(services, live, {
+      tokens: changed.rest,
+      settlement: { kind: 'nack', to: 'origin', uncounted: true },
+    });
   const handed = changed ?? { deliveries };
   if (receiver.isIntermediary)
     for (const [i, delivery] of handed.deliveries.entries())

@@ -2,6 +2,7 @@ import avro from 'avsc';
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
+import type { DecodedStep } from '../../../kit/decoding/body-decoder.js';
 import { SchemaError } from '../../../kit/schemas/schema-error.js';
 import type { Schema, SchemaSource, SchemaType } from '../schema-source.js';
 import { CACHE_LIMITS, Codecs } from './codecs.js';
@@ -260,5 +261,58 @@ describe('the cache', () => {
     for (let id = 2; id <= CACHE_LIMITS.codecs + 1; id++) await Promise.all([get(1), get(id)]);
     await Promise.all([get(1), get(2)]);
     expect(asked.filter((id) => id <= 2)).toEqual([1, 2, 2]);
+  });
+});
+
+describe('the standard form', () => {
+  const imports = ['any', 'struct', 'wrappers', 'timestamp', 'duration', 'field_mask', 'empty'].map(
+    (name) => `import "google/protobuf/${name}.proto";`,
+  );
+  const long = 'x'.repeat(5000);
+  const any = (name: string, fields: object) => ({ '@type': `type.googleapis.com/${name}`, ...fields });
+  const standardOf = (step: DecodedStep): unknown => {
+    const result = step.standard?.() ?? step;
+    return 'problem' in result ? result.problem : JSON.parse(result.body.toString());
+  };
+  const eventWith = (type: string) =>
+    codecOf(
+      'PROTOBUF',
+      `syntax = "proto3"; ${imports.join(' ')} message Event { google.protobuf.${type} data = 1; } message Paid { string order = 1; }`,
+    );
+
+  it.each([
+    ['Any', any('Paid', { order: 'A' }), true],
+    [
+      'Any',
+      any('google.protobuf.Any', { value: any('google.protobuf.Duration', { value: '1.500s' }) }),
+      true,
+    ],
+    ['Struct', { a: [long, null, 1.5, true, { b: {} }] }, true],
+    ['StringValue', long, true],
+    ['BytesValue', btoa(long), true],
+    ['FieldMask', `aB,${long}`, true],
+    ['Struct', { a: [null] }, false],
+    ['NullValue', null, false],
+    ['FloatValue', 19.9, false],
+    ['Int64Value', '9007199254740993', false],
+    ['Timestamp', '2026-01-31T09:00:00Z', false],
+    ['Empty', {}, false],
+  ])('of %s is what the library has encoded (%#)', async (type, data, hasTwoForms) => {
+    const { step, encode } = await eventWith(type);
+    const decoded = step(encode(JSON.stringify({ data })));
+    expect(standardOf(decoded)).toEqual({ data });
+    expect(decoded.standard !== undefined).toBe(hasTwoForms);
+  });
+
+  it('does not exist for an Any of an unknown type', async () => {
+    const { step } = await eventWith('Any');
+    expect(standardOf(step(hex('00 0a 04 0a 02 2f 58')))).toContain("the type 'X'");
+  });
+
+  it('names the branch of an Avro union of records', async () => {
+    const union = ['Paid', 'Cancelled'].map((name) => ({ type: 'record', name, fields: [] }));
+    const { step } = await codecOf('AVRO', { type: 'array', items: union });
+    expect(standardOf(step(hex('02 02 00')))).toEqual([{ Cancelled: {} }]);
+    expect((await codecOf('AVRO', union)).step(hex('02')).recordType).toBe('Cancelled');
   });
 });
