@@ -40,9 +40,9 @@ const FOREIGN_CLIENTS = 'test/system/clients/**/*.test.ts';
 /** These add the example connector to the product, so they can share a process only with each other. */
 const WITH_EXAMPLE = [
   'conformance/**/*',
-  'process/connectors/{moved-messages,routed-messages,routes}',
+  'process/connectors/{moved-messages,route-costs,route-ends,routed-messages,routes}',
   'system/{browser,cluster}/conformance',
-  'system/cluster/eventbridge',
+  'system/cluster/{eventbridge,route-ends}',
 ].map((name) => `test/${name}.test.ts`);
 /** These start servers or programs, and change nothing in their own process. */
 const SERVERS = [
