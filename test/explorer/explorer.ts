@@ -112,8 +112,8 @@ export class Explorer {
     return new Scripts(seed, this.#options.isCluster ?? false, this.#faults);
   }
 
-  async #brokerFor({ isCluster, hasBridge, isTraced = false }: Script): Promise<Broker> {
-    const setup = { isCluster, hasBridge, isTraced };
+  async #brokerFor({ isCluster, hasBridge, isTraced = false, isTight = false }: Script): Promise<Broker> {
+    const setup = { isCluster, hasBridge, isTraced, isTight };
     if (this.#broker && isDeepStrictEqual(this.#broker.setup, setup)) return this.#broker;
     await this.close();
     const broker = (this.#broker = new Broker(setup, this.#options.build));

@@ -2,9 +2,10 @@
 import { CLIENTS } from './clients/index.js';
 import { compare, Violation } from './compare.js';
 import { excuse } from './known-faults.js';
-import { backlogHolder, routeName } from './model/kinds/cross-protocol.js';
+import { routeName } from './model/kinds/routes.js';
 import { kindName } from './model/model.js';
 import { seenBy } from './model/views.js';
+import { backlogHolder } from './model/routes/move.js';
 import type { World } from './world/world.js';
 import { checkDeliveries, checkTestKit } from './test-kit.js';
 
@@ -62,7 +63,11 @@ const queuesHoldTheirMessages: Invariant = async (world) => {
 
 const routesHaveCaughtUp: Invariant = async ({ broker, model }) => {
   for (const route of model.all('route')) {
-    if (model.copies(backlogHolder(route, model)).length > 0) continue;
+    const isHeld = !model.has(route.from) || !model.has(route.to) || route.route?.paused === true;
+    // The counts of the queues have shown the backlog of any other source.
+    const isNews =
+      model.kind(route.from!).role === 'log' || model.emptied.has(backlogHolder(route, model).name);
+    if (isHeld || !isNews || model.copies(backlogHolder(route, model)).length > 0) continue;
     const { stats } = await broker.api<{ stats: { backlog?: number } }>(
       'GET',
       `/resources/route/${routeName(route, model)}`,

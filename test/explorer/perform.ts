@@ -9,6 +9,7 @@ import { compare, formatMessage, Violation, type Received } from './compare.js';
 import { countQueues } from './invariants.js';
 import { excuse } from './known-faults.js';
 import { kindName } from './model/model.js';
+import { drainingClient } from './model/routes/drain.js';
 import type { Prediction } from './model/steps.js';
 import { EXPIRE_MINUTES, MINUTE_MS, type Send, type Step, type StepName } from './script.js';
 import {
@@ -19,6 +20,7 @@ import {
   editResource,
   purgeResource,
 } from './world/resources.js';
+import { holdAndLeave, registerSchemas } from './world/route-steps.js';
 import type { World } from './world/world.js';
 import { checkDeliveries } from './test-kit.js';
 
@@ -128,6 +130,17 @@ const ACTIONS: {
     world.connectProxies();
     if (event !== 'target-up') world.proxies[event === 'source-cut' ? 'source' : 'target'].cut();
     await awaitShovels(world);
+  },
+  foresee: () => Promise.resolve(),
+  async launch(world, step, prediction) {
+    await createResource(world, step.resource);
+    await send(world, step.send, prediction);
+  },
+  register: registerSchemas,
+  async drain(world, { from, isInterrupted }, prediction) {
+    if (isInterrupted) await holdAndLeave(world, from);
+    const via = drainingClient(world.model, from);
+    await receive(world, { do: 'receive', from, via, outcomes: ['ack'] }, prediction);
   },
   async restart(world, { declare }) {
     world.cutClients();

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import { Explorer, formatFailure, type Failure } from './explorer.js';
+import { SEEDS_PER_SETUP } from './generate/scripts.js';
 import { KNOWN_FAULTS } from './known-faults.js';
 import { formatScript, MINUTE_MS, type Script } from './script.js';
 
@@ -60,23 +61,33 @@ const flags = command
   .parse()
   .opts<Flags>();
 
-const explorer = new Explorer({
+const options = {
   isCluster: flags.cluster,
   build: flags.build,
   faults: KNOWN_FAULTS.filter(({ name }) => flags.exceptions && !flags.find?.includes(name)),
   patienceMs: flags.patienceSeconds && flags.patienceSeconds * 1000,
-});
+};
+const minutes = flags.replay === undefined ? (flags.minutes ?? (flags.seed === undefined ? 1 : 0)) : 0;
+// A broker and its clients take turns, so a second broker uses the time in which the first one waits.
+const explorers = Array.from({ length: minutes === 0 || flags.cluster ? 1 : 2 }, () => new Explorer(options));
+const counts = { passed: 0, failed: 0, steps: 0 };
+const end = performance.now() + minutes * MINUTE_MS;
+let nextSeed = flags.seed ?? randomInt(900_000_000);
 
-function* scripts(): Generator<Script> {
+/** Each explorer takes all the seeds that share a broker. */
+function* scripts(explorer: Explorer): Generator<Script> {
   if (flags.replay !== undefined) return yield JSON.parse(readFileSync(flags.replay, 'utf8')) as Script;
-  const end = performance.now() + (flags.minutes ?? (flags.seed === undefined ? 1 : 0)) * MINUTE_MS;
-  let seed = flags.seed ?? randomInt(900_000_000);
-  console.log(`Exploring from seed ${seed}`);
-  do yield explorer.generate(seed++);
-  while (performance.now() < end);
+  for (;;) {
+    const first = nextSeed;
+    const limit = (nextSeed += SEEDS_PER_SETUP - (first % SEEDS_PER_SETUP));
+    for (let seed = first; seed < limit; seed++) {
+      yield explorer.generate(seed);
+      if (performance.now() >= end || (counts.failed > 0 && !flags.keepGoing)) return;
+    }
+  }
 }
 
-async function report(found: Failure): Promise<void> {
+async function report(explorer: Explorer, found: Failure): Promise<void> {
   const seconds = flags.shrinkSeconds ?? (flags.replay === undefined ? 180 : 0);
   if (seconds > 0)
     console.log(`Shrinking seed ${found.script.seed} (${found.verdict}) for up to ${seconds} s`);
@@ -88,21 +99,23 @@ async function report(found: Failure): Promise<void> {
   console.log(`${formatFailure(failure)}\nTo run it again, add: --replay ${file}\n`);
 }
 
-for (const signal of ['SIGINT', 'SIGTERM'])
-  process.once(signal, () => void explorer.close().finally(() => process.exit(130)));
-
-const counts = { passed: 0, failed: 0, steps: 0 };
-try {
-  for (const script of scripts()) {
+async function explore(explorer: Explorer): Promise<void> {
+  for (const script of scripts(explorer)) {
     const failure = await explorer.run(script);
+    if (counts.failed > 0 && !flags.keepGoing) return;
     counts[failure ? 'failed' : 'passed']++;
     counts.steps += (failure?.script ?? script).steps.length;
-    if (failure) await report(failure);
-    if (failure && !flags.keepGoing) break;
+    if (failure) await report(explorer, failure);
   }
-} finally {
-  await explorer.close();
 }
+
+const closeAll = (): Promise<unknown> => Promise.all(explorers.map((explorer) => explorer.close()));
+
+for (const signal of ['SIGINT', 'SIGTERM'])
+  process.once(signal, () => void closeAll().finally(() => process.exit(130)));
+
+if (flags.replay === undefined) console.log(`Exploring from seed ${nextSeed}`);
+await Promise.all(explorers.map(explore)).finally(closeAll);
 console.log(`${counts.steps} steps\n${counts.passed} passed, ${counts.failed} failed`);
 // The clients of a killed broker may still have timers.
 process.stdout.write('', () => process.exit(counts.failed > 0 ? 1 : 0));

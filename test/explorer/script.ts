@@ -1,5 +1,6 @@
 /* The language of scripts. A script is plain data, so it can be printed, shrunk and replayed. */
 import type { Filter, Options } from './options.js';
+import type { RouteOptions, RouteSteps } from './route-script.js';
 
 export type Protocol = 'aws' | 'pubsub' | 'amqp' | 'servicebus' | 'kafka' | 'mqtt' | 'native';
 
@@ -62,6 +63,7 @@ export type Settings = Optional<
     type: string;
     from: string;
     to: string;
+    route: RouteOptions;
     deadLetter: string;
     filter: Filter;
     key: string;
@@ -117,7 +119,7 @@ export interface Send {
   readonly messages: readonly Message[];
 }
 
-export interface Steps {
+export interface Steps extends RouteSteps<Resource, Send> {
   create: Resource;
   /** Replaces the resource's settings. */
   edit: Resource;
@@ -179,10 +181,16 @@ export interface Setup {
   readonly hasBridge: boolean;
   /** Tracing is on, and the test kit's answers are checked. The broker takes other paths without it, so only some scripts have it. */
   readonly isTraced?: boolean | undefined;
+  /** Some of the broker's limits are tiny. */
+  readonly isTight?: boolean | undefined;
+  /** The broker's time when a run began, in milliseconds. */
+  readonly startedAt?: number;
 }
 
 export interface Script extends Setup {
   readonly seed: number;
+  /** The shapes that it was made from. */
+  readonly shapes?: readonly string[];
   readonly steps: readonly Step[];
 }
 

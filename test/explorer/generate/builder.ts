@@ -2,70 +2,50 @@ import type { Random } from 'fast-check';
 import { ABILITIES } from '../model/abilities.js';
 import { assume, Undetermined } from '../model/copy.js';
 import { KINDS } from '../model/kinds/index.js';
-import { kindName, type Dice, type Kind } from '../model/model.js';
-import type { Protocol, Resource, Send, Step, StepName } from '../script.js';
+import type { Dice, Kind, Model } from '../model/model.js';
+import type { Message, Outcome, Resource, Send, Settings, Step } from '../script.js';
 import { generateMessage } from './messages.js';
-import { generateSpecialStep } from './steps.js';
 import type { Plan } from './plan.js';
 
-const PROTOCOLS: readonly Protocol[] = [
-  'aws',
-  'aws',
-  'amqp',
-  'amqp',
-  'servicebus',
-  'servicebus',
-  'pubsub',
-  'kafka',
-  'kafka',
-  'mqtt',
-  'native',
-];
 const RESOURCES_MAX = 14;
 const NESTING_MAX = 3;
+const ATTEMPTS = 5;
 
-/** How often each step is tried. A restart costs as much as a hundred sends. */
-const WEIGHTS: Readonly<Partial<Record<StepName, number>>> = {
-  send: 80,
-  receive: 40,
-  create: 20,
-  edit: 12,
-  delete: 12,
-  advance: 10,
-  network: 20,
-  purge: 2, seek: 50,
-  select: 4,
-  offsets: 3,
-  restart: 1,
-  kill: 1,
-};
-const STEP_NAMES = Object.entries(WEIGHTS).flatMap(([name, weight]) =>
-  Array<StepName>(weight).fill(name as StepName),
-);
+export const GENERATED_KINDS = Object.keys(KINDS).filter((name) => KINDS[name]!.generate !== undefined);
 
-/** Adds random steps to a plan. A system has few protocols, so that its resources meet. */
+/** The builders of one script number their resources and messages together. */
+export interface Counters {
+  names: number;
+  messages: number;
+}
+
+export interface Batch extends Partial<Pick<Send, 'via' | 'ending'>> {
+  readonly count?: number;
+  /** Replaces fields of each random message. */
+  readonly change?: (number: number, message: Message) => Partial<Message>;
+}
+
+/** Adds steps to a plan. A step whose result the model cannot predict is drawn again, or left out. */
 export class Builder implements Dice {
+  /** What `any` chooses from. */
+  kinds: readonly string[] = GENERATED_KINDS;
   readonly #random: Random;
   readonly #plan: Plan;
-  readonly #kinds: readonly string[];
-  #names = 0;
-  #messages = 0;
+  readonly #counters: Counters;
+  /** Each system lacks some features altogether, so that they do not keep the others shallow. */
+  readonly #has: { readonly largeBodies: boolean; readonly timers: boolean; readonly endings: boolean };
   #nesting = 0;
+  #isSparing = false;
 
-  constructor(random: Random, plan: Plan) {
+  constructor(random: Random, plan: Plan, counters: Counters) {
     this.#random = random;
     this.#plan = plan;
-    const protocols = this.#several([1, 2, 2, 3], () => this.pick(PROTOCOLS));
-    const own = Object.keys(KINDS).filter(
-      (name) => KINDS[name]!.generate && protocols.includes(KINDS[name]!.protocol),
-    );
-    this.#kinds = [...own, ...this.#several([0, 1, Math.ceil(own.length / 2)], () => 'route')];
+    this.#counters = counters;
+    this.#has = { largeBodies: this.oneIn(6), timers: this.oneIn(2), endings: this.oneIn(2) };
   }
 
-  build(): void {
-    this.#several([3, 5, 7], () => this.#try('create'));
-    this.#several([20, 30, 40], () => this.#try(this.pick(STEP_NAMES)));
-    this.#finish();
+  get model(): Model {
+    return this.#plan.model;
   }
 
   pick<const T>(values: readonly T[]): T {
@@ -73,168 +53,135 @@ export class Builder implements Dice {
     return values[this.#random.nextInt(0, values.length - 1)] as T;
   }
 
+  oneIn(count: number): boolean {
+    return this.#random.nextInt(1, count) === 1;
+  }
+
   maybe<const T>(...values: readonly T[]): T | undefined {
     return this.#random.nextInt(0, 9) < 3 ? this.pick(values) : undefined;
   }
 
+  several<T>(counts: readonly number[], make: () => T): T[] {
+    return Array.from({ length: this.pick(counts) }, make);
+  }
+
   some(...kinds: readonly string[]): string {
     const kind = this.pick(kinds);
-    const existing = this.#plan.model.all(kind);
-    if (existing.length > 0 && !this.maybe(true)) return this.pick(existing).name;
-    const resource = this.#newResource(kind);
-    assume(this.#plan.add({ do: 'create', ...resource }), 'it can be created');
+    const existing = this.#isSparing ? kinds.flatMap((one) => this.model.all(one)) : this.model.all(kind);
+    if (existing.length > 0 && (this.#isSparing || !this.maybe(true))) return this.pick(existing).name;
+    const resource = this.draft(kind);
+    assume(this.add({ do: 'create', ...resource }), 'it can be created');
     return resource.name;
   }
 
   maybeSome(...kinds: readonly string[]): string | undefined {
-    return this.#nesting < NESTING_MAX && this.maybe(true) ? this.some(...kinds) : undefined;
+    const isWanted = !this.#isSparing && this.#nesting < NESTING_MAX && this.maybe(true);
+    return isWanted ? this.some(...kinds) : undefined;
   }
 
   any(test: (kind: Kind) => boolean): string {
-    return this.some(...this.#kinds.filter((name) => test(KINDS[name]!)));
+    return this.some(...this.kinds.filter((name) => test(KINDS[name]!)));
   }
 
-  readonly #generators: { readonly [Name in StepName]?: () => Step<Name> } = {
-    create: () => {
-      const deleted = [...this.#plan.model.deleted.values()].filter(
-        ({ name }) => this.#kind(name).generate !== undefined,
-      );
-      return {
-        do: 'create',
-        ...(this.maybe(undefined, ...deleted) ?? this.#newResource(this.pick(this.#kinds))),
-      };
-    },
-    edit: () => ({ do: 'edit', ...this.#edited(this.#existing((kind) => kind.editable)) }),
-    delete: () => ({ do: 'delete', name: this.#existing((kind) => kind.generate !== undefined).name }),
-    purge: () => ({
-      do: 'purge',
-      name: this.#existing((kind) => kind.role === 'queue' && kind.define !== undefined).name,
-    }),
-    send: () => ({ do: 'send', ...this.#send() }),
-    receive: () => {
-      const from = this.#filledQueue();
-      const via = this.pick(this.#kind(from).receivers!);
-      const choices = this.pick(ABILITIES[via].outcomes!);
-      return {
-        do: 'receive',
-        from,
-        via,
-        outcomes: [...new Set(this.#several([1, 2, 3], () => this.pick(choices)))],
-      };
-    },
-    select: () => {
-      const from = this.#filledQueue();
-      return {
-        do: 'select',
-        from,
-        via: this.pick(this.#kind(from).receivers!.filter((via) => ABILITIES[via].hasSelectors)),
-      };
-    },
-    offsets: () => ({
-      do: 'offsets',
-      of: this.pick(this.#plan.model.all('kafka-topic')).name,
-      commits: this.#several([1, 2, 3], () => this.pick(['inside', 'beside'])),
-      ending: this.pick(['commit', 'commit', 'rollback']),
-    }),
-    advance: () => ({ do: 'advance', minutes: this.pick([10, 10, 20]) }),
-    network: () => {
-      const { model } = this.#plan;
-      assume(
-        model.all().some(({ type }) => type === 'remote'),
-        'there is a remote shovel',
-      );
-      return {
-        do: 'network',
-        event: model.isTargetDown ? this.pick(['source-cut', 'source-cut', 'target-up']) : 'target-down',
-      };
-    },
-    restart: () => {
-      const kind = this.pick(this.#kinds.filter((name) => KINDS[name]!.declaredAt));
-      const old = this.pick([undefined, ...this.#plan.model.all(kind)]);
-      return { do: 'restart', declare: old ? this.#edited(old) : this.#newResource(kind) };
-    },
-    kill: () => ({ do: 'kill', after: this.maybe(true) ? undefined : this.#send() }),
-  };
+  existing(test: (kind: Kind, self: Resource) => unknown): Resource[] {
+    return this.model.all().filter((self) => test(this.model.kind(self.name), self));
+  }
 
-  #try(name: StepName): void {
+  /** Returns whether the step was added. */
+  add(step: Step): boolean {
+    return this.#plan.add(step);
+  }
+
+  /** Draws steps until one can be added. */
+  attempt(draw: () => Step, attempts = ATTEMPTS): boolean {
+    for (let i = 0; i < attempts; i++) if (this.ifPossible(() => this.add(draw()))) return true;
+    return false;
+  }
+
+  ifPossible<T>(work: () => T): T | undefined {
     try {
-      const step = name === 'seek' ? generateSpecialStep(this, this.#plan.model) : this.#generators[name]!();
-      // Repeated receives reach a queue's delivery limit.
-      this.#several(name === 'receive' ? [1, 1, 2, 5] : [1], () => this.#plan.add(step));
+      return work();
     } catch (error) {
-      if (!(error instanceof Undetermined)) throw error;
+      if (error instanceof Undetermined) return undefined;
+      throw error;
     }
   }
 
-  /** Lets every waiting message arrive, and reads every queue. */
-  #finish(): void {
-    const plan = this.#plan;
-    const readAll = (): void => {
-      for (const { name } of plan.model.all().filter((one) => this.#kind(one.name).role === 'queue')) {
-        const receivers = this.#kind(name).receivers!;
-        [this.pick(receivers), ...receivers].some(
-          (via) =>
-            plan.model.ready(plan.model.get(name)).length > 0 &&
-            plan.add({ do: 'receive', from: name, via, outcomes: ['ack'] }),
-        );
-      }
-    };
-    plan.add({ do: 'network', event: 'target-up' });
-    for (const { to } of plan.model.all('route'))
-      if (!plan.model.has(to)) plan.add({ do: 'create', ...plan.model.deleted.get(to!)! });
-    readAll();
-    if (plan.model.all().some((one) => plan.model.copies(one).some(({ dueAt }) => dueAt !== undefined)))
-      plan.add({ do: 'advance', minutes: 20 });
-    readAll();
+  newName(kind: string): string {
+    return `${kind}_${++this.#counters.names}`;
   }
 
-  #newResource(kind: string): Resource {
-    assume(this.#plan.model.resources.size < RESOURCES_MAX, 'the system is small');
+  /** A resource with random settings. Those that it refers to are created, or as few as possible with `isSparing`. */
+  draft(kind: string, isSparing = this.#isSparing): Resource {
+    assume(this.model.resources.size < RESOURCES_MAX, 'the system is small');
+    const wasSparing = this.#isSparing;
+    this.#isSparing = isSparing;
     this.#nesting++;
     try {
       const settings = KINDS[kind]!.generate!(this);
-      return { name: `${kind}_${++this.#names}`, ...settings };
+      return { name: this.newName(kind), ...settings };
     } finally {
       this.#nesting--;
+      this.#isSparing = wasSparing;
     }
   }
 
-  #edited(old: Resource): Resource {
-    const { editable } = this.#kind(old.name);
-    if (editable === undefined) return old;
-    const field = this.pick(editable);
-    return { ...old, [field]: this.#newResource(kindName(old.name))[field] };
+  /** Creates a resource with only these settings. */
+  create(kind: string, settings: Settings & Partial<Resource> = {}): string {
+    const { name = this.newName(kind) } = settings;
+    assume(this.add({ do: 'create', name, ...settings }), 'it can be created');
+    return name;
   }
 
-  #send(): Send {
-    const { model } = this.#plan;
-    const candidates = this.#several([2], () => this.#existing((kind) => kind.senders));
-    const target =
-      candidates.find(({ name }) => model.all().some(({ from }) => from === name)) ?? candidates[0]!;
-    const kind = this.#kind(target.name);
-    const via = this.pick(kind.senders!);
+  /** Creates a resource whose other settings are random. */
+  vary(kind: string, settings: Settings = {}): string {
+    const name = this.newName(kind);
+    const isAdded = this.attempt(() => ({ do: 'create', ...this.draft(kind, true), ...settings, name }));
+    return isAdded ? name : this.create(kind, { ...settings, name });
+  }
+
+  batch(target: Resource, { count = this.pick([1, 2, 3, 4, 6]), change, ...given }: Batch = {}): Send {
+    const kind = this.model.kind(target.name);
+    const via = given.via ?? this.pick(kind.senders ?? []);
     const { endings } = ABILITIES[via];
-    const messages = this.#several([1, 2, 3, 5], () =>
-      generateMessage(this, { via, target, kind, number: ++this.#messages }),
-    );
-    return { to: target.name, via, ending: endings && this.maybe(...endings), messages };
+    const messages = this.several([count], () => {
+      const number = ++this.#counters.messages;
+      const message = generateMessage(this, { via, target, kind, number });
+      const isTimed = this.#has.timers || target.type === 'x-delayed-message';
+      return {
+        ...message,
+        ...(!this.#has.largeBodies && message.body?.includes('dots>') && { body: `{"n":"#${number}"}` }),
+        ...(!isTimed && { delayMinutes: undefined, ttlMinutes: undefined }),
+        ...change?.(number, message),
+      };
+    });
+    const ending = endings && this.#has.endings ? this.maybe(...endings) : undefined;
+    return { to: target.name, via, ending, ...given, messages };
   }
 
-  #filledQueue(): string {
-    const { model } = this.#plan;
-    const readable = model.all().filter(({ name }) => ['queue', 'alias'].includes(this.#kind(name).role));
-    return this.pick(readable.filter(({ name }) => model.ready(model.real(name)).length > 0)).name;
+  send(to: string, batch: Batch = {}): boolean {
+    return this.attempt(() => ({ do: 'send', ...this.batch(this.model.get(to), batch) }));
   }
 
-  #existing(test: (kind: Kind) => unknown): Resource {
-    return this.pick(this.#plan.model.all().filter(({ name }) => test(this.#kind(name))));
+  readyIn(name: string): number {
+    return this.model.has(name) ? this.model.ready(this.model.real(name)).length : 0;
   }
 
-  #kind(name: string): Kind {
-    return this.#plan.model.kind(name);
+  /** Receives all ready messages or `count` of them, with some of the `allowed` outcomes. */
+  receive(from: string, allowed?: readonly Outcome[], count?: number): boolean {
+    if (this.readyIn(from) === 0 || this.model.movers({ name: from }).length > 0) return false;
+    const ways = (this.model.kind(from).receivers ?? [])
+      .flatMap((via) => (ABILITIES[via].outcomes ?? []).map((all) => ({ via, all })))
+      .map(({ via, all }) => ({ via, choices: all.filter((one) => allowed?.includes(one) ?? true) }))
+      .filter(({ choices }) => choices.length > 0);
+    return this.attempt(() => {
+      const { via, choices } = this.pick(ways);
+      const outcomes = [...new Set(this.several([1, 2, 3], () => this.pick(choices)))];
+      return { do: 'receive', from, via, outcomes, count };
+    });
   }
 
-  #several<T>(counts: readonly number[], make: () => T): T[] {
-    return Array.from({ length: this.pick(counts) }, make);
+  advance(minutes = 10): boolean {
+    return !this.model.setup.isCluster && this.add({ do: 'advance', minutes });
   }
 }

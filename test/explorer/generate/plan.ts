@@ -2,12 +2,17 @@ import type { KnownFault } from '../known-faults.js';
 import { assume, Undetermined } from '../model/copy.js';
 import { KINDS } from '../model/kinds/index.js';
 import { Model } from '../model/model.js';
+import { isTightQueue, TIGHT_MQTT_MESSAGES } from '../model/routes/room.js';
 import { predict } from '../model/steps.js';
 import type { Setup, Step } from '../script.js';
+
+const MINUTES_MAX = 3 * 24 * 60;
 
 /** Collects the steps whose results the model can predict. It needs no broker. */
 export class Plan {
   readonly steps: Step[] = [];
+  /** The number of stored messages after each step. */
+  readonly backlogs: number[] = [];
   model: Model;
   readonly #faults: readonly KnownFault[];
 
@@ -20,8 +25,17 @@ export class Plan {
   add(step: Step): boolean {
     try {
       predict(this.model, step);
+      const { model } = this;
+      assume(model.now < MINUTES_MAX, 'no default retention ends');
+      assume(
+        model
+          .all()
+          .every((one) => !isTightQueue(one, model) || model.copies(one).length <= TIGHT_MQTT_MESSAGES),
+        'no client overfills a subscriber',
+      );
       assume(!this.#faults.some((fault) => fault.avoids?.(this.model, step)), 'no known fault strikes');
       this.steps.push(JSON.parse(JSON.stringify(step)));
+      this.backlogs.push(model.all().reduce((sum, one) => sum + model.copies(one).length, 0));
       return true;
     } catch (error) {
       if (!(error instanceof Undetermined)) throw error;

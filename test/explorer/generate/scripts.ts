@@ -1,11 +1,11 @@
 import { Arbitrary, Stream, Value, type Random } from 'fast-check';
 import type { KnownFault } from '../known-faults.js';
 import type { Message, Script, Send, Step } from '../script.js';
-import { Builder } from './builder.js';
+import { compose } from './compose.js';
 import { Plan } from './plan.js';
 
-/** The bridge is a setting of the broker, so neighbouring seeds agree on it and can share one. */
-const SEEDS_PER_SETUP = 25;
+/** Neighbouring seeds agree on the broker's settings, so that they can share one. */
+export const SEEDS_PER_SETUP = 24;
 
 /** The list without one stretch of it: long stretches first, and the end first. */
 function* shorter<T>(items: readonly T[]): Generator<T[]> {
@@ -43,7 +43,26 @@ function* simplerSteps(step: Step): Generator<Step> {
   }
 }
 
+/** Without some of the systems that share a script. Resources that a step names together are of one system. */
+function* fewerSystems(steps: readonly Step[]): Generator<Step[]> {
+  const namesIn = (step: Step): string[] => JSON.stringify(step).match(/(?<=[a-z])_\d+/g) ?? [];
+  let systems: string[][] = [];
+  for (const names of steps.map(namesIn).filter(({ length }) => length > 0)) {
+    const joined = systems.filter((system) => names.some((name) => system.includes(name)));
+    systems = [...systems.filter((system) => !joined.includes(system)), [...names, ...joined.flat()]];
+  }
+  for (const kept of [systems.slice(-1), ...shorter(systems)]) {
+    const isKept = (step: Step): boolean => namesIn(step).every((name) => kept.flat().includes(name));
+    const left = steps.flatMap((step): Step[] => {
+      if (isKept(step)) return [step];
+      return step.do === 'restart' || step.do === 'kill' ? [{ do: step.do }] : [];
+    });
+    if (left.length < steps.length) yield left;
+  }
+}
+
 function* candidates(steps: readonly Step[]): Generator<readonly Step[]> {
+  yield* fewerSystems(steps);
   // A resource takes the steps that need it along, so this shortens a script fastest.
   for (const step of steps) if (step.do === 'create') yield steps.filter((other) => other !== step);
   yield* shorter(steps);
@@ -60,14 +79,18 @@ export class Scripts extends Arbitrary<Script> {
   constructor(seed: number, isCluster: boolean, faults: readonly KnownFault[]) {
     super();
     const setup = Math.floor(seed / SEEDS_PER_SETUP);
-    this.#head = { seed, isCluster, hasBridge: setup % 2 === 1, isTraced: !isCluster && setup % 3 !== 0 };
+    this.#head = {
+      seed,
+      isCluster,
+      hasBridge: setup % 2 === 1,
+      isTraced: !isCluster && setup % 3 === 1,
+      isTight: setup % 5 >= 3,
+    };
     this.#faults = faults;
   }
 
   generate(random: Random): Value<Script> {
-    const plan = new Plan(this.#head, this.#faults);
-    new Builder(random, plan).build();
-    return new Value({ ...this.#head, steps: plan.steps }, undefined);
+    return new Value(compose(random, this.#head, this.#faults), undefined);
   }
 
   canShrinkWithoutContext(value: unknown): value is Script {

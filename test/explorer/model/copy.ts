@@ -63,6 +63,8 @@ export interface Copy
       forwards: number;
       /** The headers that it had in Kafka, which it gets back there. */
       kafkaHeaders: readonly Attribute[];
+      /** What the next route restores, after one with `encode`. */
+      unencoded: Pick<Message, 'body' | 'attributes'>;
       /** It was sent or is read through an alias. */
       isAliased: boolean;
       /** Dead-lettering or a bridge has added attributes, which the model does not list. */

@@ -68,8 +68,15 @@ const DEDUPLICATION_MINUTES = 5;
 /** More than a script has steps. */
 const RANKS_PER_PRIORITY = 10_000;
 
+const KIND_NAMES_MAX = 10_000;
+/** The model asks for these more often than for anything else. */
+const kindNames = new Map<string, string>();
+
 export function kindName(name: string): string {
-  return /([a-z-]+)_\d/.exec(name)?.[1] ?? name;
+  if (kindNames.size > KIND_NAMES_MAX) kindNames.clear();
+  let kind = kindNames.get(name);
+  if (kind === undefined) kindNames.set(name, (kind = /([a-z-]+)_\d/.exec(name)?.[1] ?? name));
+  return kind;
 }
 
 /** Where every message must be once the broker has come to rest. */

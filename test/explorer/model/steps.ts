@@ -7,6 +7,8 @@ import { kindName, REFERENCES, type Model } from './model.js';
 import { advance, comeToRest, receive } from './receiving.js';
 import { consume, redrive, seek, snapshot } from './replays.js';
 import { seenBy } from './views.js';
+import { drain, drainingClient } from './routes/drain.js';
+import { REGISTRY } from './routes/move.js';
 
 /** What the client of a step must see. */
 export interface Prediction {
@@ -188,6 +190,25 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
     model.isTargetDown = event !== 'target-up';
     return {};
   },
+  foresee(model, { resource }) {
+    assume(!model.has(resource.name) && model.kind(resource.name).define !== undefined, 'it is missing');
+    model.deleted.set(resource.name, resource);
+    return {};
+  },
+  launch(model, step) {
+    EFFECTS.create(model, { do: 'create', ...step.resource });
+    comeToRest(model);
+    assume(model.moves === 0, 'no backlog races with the sender');
+    return send(model, step.send);
+  },
+  register(model) {
+    assume(!model.has(REGISTRY), 'the schemas are new');
+    put(model, { name: REGISTRY });
+    return {};
+  },
+  drain: (model, step) => ({
+    received: drain(model, step).map((copy) => seenBy(drainingClient(model, step.from), copy)),
+  }),
   restart(model, { declare }) {
     if (declare === undefined) return {};
     if (model.has(declare.name)) assumeEditable(model, declare);

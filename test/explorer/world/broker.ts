@@ -1,10 +1,13 @@
 import { writeFileSync } from 'node:fs';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 import { startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { MIB } from '../model/copy.js';
+import { TIGHT_MQTT_MESSAGES } from '../model/routes/room.js';
 import type { Setup } from '../script.js';
 
 const NODES = 2;
@@ -17,6 +20,8 @@ const TRACE_EVENTS_MAX = 2_000;
 
 const SETTINGS = {
   ...EVERY_LISTENER,
+  CONNECTORS_KAFKA_SCHEMA_REGISTRY_ENABLE: 'true',
+  CONNECTORS_KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '0',
   CONNECTORS_AWS_WEBHOOK_ALLOW: 'loopback',
   CONNECTORS_AWS_WEBHOOK_WARNING: 'false',
   CONNECTORS_PUB_SUB_PUSH_ALLOW: 'loopback',
@@ -26,6 +31,16 @@ const SETTINGS = {
   CONNECTORS_AMQP_MAX_MESSAGE_SIZE: String(MIB),
   CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES: String(MIB),
   CONNECTORS_MQTT_CAPABILITIES_MAX_PACKET_SIZE_BYTES: String(MIB),
+};
+
+/** A broker lives for seconds here, in which optimizing its code costs more time than it saves. */
+const NODE_FLAGS = ['--no-opt'];
+
+const TIGHT_SETTINGS = {
+  STORE_MEMORY_MAX_BYTES: String(8 * MIB),
+  CONNECTORS_MQTT_MAX_QUEUED_MESSAGES: String(TIGHT_MQTT_MESSAGES),
+  CONNECTORS_AMQP_MAX_FRAME_SIZE: '8192',
+  CONNECTORS_AMQP10_MAX_FRAME_SIZE: '4096',
 };
 
 interface ClusterState {
@@ -46,15 +61,17 @@ export class HttpError extends Error {
   }
 }
 
+/** Node's client takes a fraction of the time of `fetch`, and every step makes several calls. */
 async function request<T>(method: string, url: string, body?: object, headers: object = {}): Promise<T> {
-  const response = await fetch(url, {
-    method,
-    headers: { ...headers, ...(body && { 'content-type': 'application/json' }) },
-    ...(body && { body: JSON.stringify(body) }),
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const options = { method, headers: { ...headers, ...(body && { 'content-type': 'application/json' }) } };
+    httpRequest(url, options, resolve)
+      .on('error', reject)
+      .end(body && JSON.stringify(body));
   });
-  const text = await response.text();
-  if (!response.ok)
-    throw new HttpError(response.status, `${method} ${new URL(url).pathname}: ${response.status} ${text}`);
+  const text = await readText(response);
+  const status = response.statusCode!;
+  if (status >= 300) throw new HttpError(status, `${method} ${new URL(url).pathname}: ${status} ${text}`);
   return JSON.parse(text || '{}') as T;
 }
 
@@ -68,6 +85,7 @@ export class Broker {
   #nodes: BrokerProcess[] = [];
   #aheadMs = 0;
   #hasDeclarations = false;
+  #hasSchemas = false;
   #leaders = '';
 
   /** `build` is the folder of another built checkout. */
@@ -95,6 +113,13 @@ export class Broker {
     return request(method, url, body, { authorization: `Basic ${btoa('guest:guest')}` });
   }
 
+  /** Returns the schema's id. */
+  async register(subject: string, schema: object): Promise<number> {
+    const url = `http://127.0.0.1:${this.port('schema-registry')}/subjects/${subject}/versions`;
+    this.#hasSchemas = true;
+    return (await request<{ id: number }>('POST', url, schema)).id;
+  }
+
   /** The warnings and errors that the running nodes have logged. */
   complaints(): string[] {
     return this.#nodes.flatMap((node) => [
@@ -110,7 +135,8 @@ export class Broker {
 
   /** Removes what a failed script has left. Returns whether the broker can be used again. */
   async reset(): Promise<boolean> {
-    if (this.setup.isCluster || this.#hasDeclarations || this.#nodes.length === 0) return false;
+    if (this.setup.isCluster || this.#hasDeclarations || this.#hasSchemas || this.#nodes.length === 0)
+      return false;
     const isReset = this.api('POST', '/test/reset', {}).then(
       () => true,
       () => false,
@@ -120,7 +146,7 @@ export class Broker {
 
   /** Starts the nodes that do not run. */
   async start(config: object = {}): Promise<void> {
-    const { isCluster, hasBridge, isTraced = false } = this.setup;
+    const { isCluster, hasBridge, isTraced = false, isTight } = this.setup;
     const file = join(this.#folder.path, 'polymq.json');
     writeFileSync(file, JSON.stringify(config));
     this.#hasDeclarations = Object.keys(config).length > 0;
@@ -142,9 +168,18 @@ export class Broker {
       const node = await spawnBroker({
         folder: join(this.#folder.path, 'store'),
         args: ['--all', '--config', file],
-        environment: { ...SETTINGS, ...store, ...(hasBridge && { CONNECTORS_MQTT_EXCHANGE: 'amq.topic' }) },
+        environment: {
+          ...SETTINGS,
+          ...store,
+          ...(isTight && TIGHT_SETTINGS),
+          ...(hasBridge && { CONNECTORS_MQTT_EXCHANGE: 'amq.topic' }),
+        },
         // A restart forgets the jumps of the test clock. Time must not run backwards, so the new process is that far ahead.
-        nodeFlags: ['--import', `data:text/javascript,const{now}=Date;Date.now=()=>now()+${this.#aheadMs}`],
+        nodeFlags: [
+          ...NODE_FLAGS,
+          '--import',
+          `data:text/javascript,const{now}=Date;Date.now=()=>now()+${this.#aheadMs}`,
+        ],
         readyTimeoutMs: START_MS_MAX,
         ...(this.#main !== undefined && { main: this.#main }),
       });

@@ -1,7 +1,7 @@
 /* Creates, changes and deletes the model's resources in the broker. The admin API runs each protocol's own operation. */
 import { addBodyParameters, confirmSubscription } from '../clients/aws.js';
 import { deleteSnapshot } from '../clients/pubsub.js';
-import { routeName } from '../model/kinds/cross-protocol.js';
+import { routeName } from '../model/kinds/routes.js';
 import { kindName } from '../model/model.js';
 import { MINUTE_MS, type Resource } from '../script.js';
 import { HttpError } from './broker.js';
@@ -9,6 +9,7 @@ import type { World } from './world.js';
 
 /** The kinds that have another name in the admin API. */
 const API_KINDS: Readonly<Record<string, string>> = {
+  'amqp-namesake': 'amqp-queue',
   'amqp-stream': 'amqp-queue',
   'amqp-alias': 'amqp-queue',
   'sqs-alias': 'sqs-queue',

@@ -39,7 +39,7 @@ export class World {
   constructor(broker: Broker, rules: Rules) {
     this.broker = broker;
     this.rules = rules;
-    this.model = new Model(KINDS, broker.setup);
+    this.model = new Model(KINDS, { ...broker.setup, startedAt: broker.now() });
   }
 
   /** The steps share a client whose connection holds no state. Any other client is a new one. */

@@ -1,0 +1,56 @@
+import { GENERATED_KINDS, type Builder } from '../builder.js';
+import { SUBSCRIBERS } from '../exercise.js';
+import * as applications from './applications.js';
+import * as routes from './routes.js';
+
+export interface Shape {
+  /** Such as `workQueue sqs-queue`. */
+  readonly name: string;
+  build(builder: Builder): void;
+}
+
+const TOPICS = Object.keys(SUBSCRIBERS);
+const QUEUES = ['amqp-queue', 'sqs-queue', 'native-queue', 'servicebus-queue', 'pubsub-subscription'];
+const times = (count: number, variety = ''): string[] => Array<string>(count).fill(variety);
+
+/** Each shape with its varieties. One that is listed twice is built twice as often. */
+const FAMILIES: readonly (readonly [(builder: Builder, variety: string) => void, readonly string[]])[] = [
+  [applications.single, [...GENERATED_KINDS, ...QUEUES, ...times(2, 'kafka-topic'), 'amqp-exchange']],
+  [applications.mixture, times(4)],
+  [applications.workQueue, [...QUEUES, 'amqp-queue', 'mqtt-session']],
+  [applications.retries, [...QUEUES, 'servicebus-subscription']],
+  [applications.retryLoop, ['amqp-queue', 'amqp-exchange']],
+  [applications.timers, [...QUEUES, 'servicebus-subscription', 'mqtt-session']],
+  [applications.duplicates, ['sqs-queue', 'sns-topic', 'servicebus-queue', 'servicebus-topic']],
+  [applications.fanOut, [...TOPICS, 'amqp-exchange']],
+  [applications.consumerGroups, times(2, 'kafka-topic')],
+  [applications.transactions, ['kafka-topic', 'amqp-queue', 'servicebus-queue', 'kafka-topic', 'mqtt-topic']],
+  [applications.replay, times(2, 'pubsub-subscription')],
+  [applications.overflow, times(2, 'amqp-queue')],
+  [routes.pipeline, [...QUEUES, ...TOPICS, ...routes.LOGS]],
+  [routes.filters, times(2)],
+  [routes.bodyFilter, times(1)],
+  [routes.keys, ['template', 'copied', 'template', 'topic']],
+  [routes.start, routes.LOGS],
+  [routes.schemas, ['kafka-topic', 'amqp-queue']],
+  [routes.lateEnds, [...TOPICS.filter((kind) => kind !== 'mqtt-topic'), 'kafka-topic', 'sqs-queue']],
+  [routes.namesake, times(1)],
+  [routes.boundedTarget, ['amqp-queue', 'amqp-exchange', 'amqp-queue']],
+  [routes.idleSource, ['amqp-queue', 'servicebus-queue', 'pubsub-subscription']],
+  [routes.expiry, times(1)],
+  [routes.conversion, ['encode', 'keepTypes']],
+  [routes.circle, ['topic', 'queue']],
+];
+
+const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
+
+/** In an order that spreads each family evenly. */
+export const SHAPES: readonly Shape[] = FAMILIES.flatMap(([build, varieties]) =>
+  varieties.map((variety) => ({
+    name: `${build.name} ${variety}`.trim(),
+    build: (builder: Builder) => build(builder, variety),
+  })),
+)
+  .map((shape, i) => ({ shape, place: (i * GOLDEN_RATIO) % 1 }))
+  .sort((a, b) => a.place - b.place)
+  .map(({ shape }) => shape);
