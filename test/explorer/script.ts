@@ -50,6 +50,7 @@ export interface Message extends Optional<
     delayMinutes: number;
     ttlMinutes: number;
     isRetained: boolean;
+    isTransient: boolean;
   }
 > {
   /** One character for each byte, as in `key`. `<5000 dots>` stands for that many dots, and null for an absent body. */

@@ -91,9 +91,15 @@ export async function replayTopic(world: World, { from, to }: Resource): Promise
 
 export const webhookClient: Client = {
   read: async ({ webhooks }, { name, type }) =>
-    (webhooks.requests.get(name) ?? []).map(({ body, summary }) => {
+    (webhooks.requests.get(name) ?? []).map(({ body, summary, colour }) => {
       if (type !== 'wrapped')
-        return { body: fromBytes(body).replace(',"added":"yes"', ''), attributes: [['request', summary]] };
+        return {
+          body: fromBytes(body).replace(',"added":"yes"', ''),
+          attributes: [
+            ['request', summary],
+            ['colour', colour],
+          ],
+        };
       const { data = '', attributes = {}, orderingKey } = JSON.parse(body.toString()).message;
       return {
         body: fromBytes(Buffer.from(data, 'base64')),

@@ -53,3 +53,18 @@ export async function seekSubscription(world: World, { name, to }: Step<'seek'>)
     ...(to === 'snapshot' ? { snapshot: snapshotOf(name) } : { time }),
   });
 }
+
+/** All scripts share it. */
+export async function createSchema({ broker }: World): Promise<void> {
+  const definition = JSON.stringify({
+    type: 'record',
+    name: 'Numbered',
+    fields: [{ name: 'n', type: 'string' }],
+  });
+  const response = await fetch(
+    `http://127.0.0.1:${broker.port('gcp')}/v1/projects/polymq/schemas?schemaId=numbered`,
+    { method: 'POST', body: JSON.stringify({ type: 'AVRO', definition }) },
+  );
+  const text = await response.text();
+  if (!response.ok && response.status !== 409) throw new Error(`The schema was refused: ${text}`);
+}

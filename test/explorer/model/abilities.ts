@@ -45,6 +45,7 @@ export const ABILITIES: Readonly<Record<ClientName, Abilities>> = {
       ['ack', 'reject', 'cut'],
       ['ack-commit'],
       ['ack-rollback'],
+      ['expire'],
     ],
   },
   amqp10: {

@@ -63,6 +63,10 @@ function send(model: Model, { to, via, ending, messages }: Send): Prediction {
     lane: to,
   }));
   assume(copies.length > 0, 'there is a message');
+  assume(
+    model.during !== 'crash' || !copies.some(({ isTransient }) => isTransient),
+    'a confirmed message is synced',
+  );
   if (ABILITIES[via].protocol === 'aws')
     assume(
       copies.every((one) => (target.isGrouped ? one.key !== undefined && !one.delayMinutes : !one.id)),
@@ -212,7 +216,7 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
   restart(model, { declare }) {
     if (declare === undefined) return {};
     if (model.has(declare.name)) assumeEditable(model, declare);
-    assume(!declare.usesPolicy && !declare.isTransient, 'the file has all of it');
+    assume(!declare.usesPolicy && !declare.hasSchema && !declare.isTransient, 'the file has all of it');
     put(model, declare);
     return {};
   },

@@ -41,10 +41,9 @@ function deathMarks(via: ClientName, { deaths = [], hops }: Copy): Attribute[] {
 export function seenBy(via: ClientName, stored: Copy): Copy {
   const { protocol, lacks = [] } = ABILITIES[via];
   const copy = viewAs(stored, protocol);
-  const carried = Object.entries(stored.carried ?? {}).map(([name, value]): Attribute => [
-    `polymq-${name.replace(/[A-Z]/, '-$&').toLowerCase()}`,
-    value!,
-  ]);
+  const carried = Object.entries(stored.carried ?? {})
+    .filter(([name]) => name !== 'id' || protocol !== 'native')
+    .map(([name, value]): Attribute => [`polymq-${name.replace(/[A-Z]/, '-$&').toLowerCase()}`, value!]);
   return {
     ...copy,
     ...Object.fromEntries(lacks.map((property) => [property, undefined])),

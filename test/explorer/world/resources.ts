@@ -1,7 +1,7 @@
 /* Creates, changes and deletes the model's resources in the broker. The admin API runs each protocol's own operation. */
 import { addBodyParameters, confirmSubscription } from '../clients/aws.js';
-import { deleteSnapshot } from '../clients/pubsub.js';
 import { routeName } from '../model/kinds/routes.js';
+import { createSchema, deleteSnapshot } from '../clients/pubsub.js';
 import { kindName } from '../model/model.js';
 import { MINUTE_MS, type Resource } from '../script.js';
 import { HttpError } from './broker.js';
@@ -16,6 +16,8 @@ const API_KINDS: Readonly<Record<string, string>> = {
   'pubsub-alias': 'pubsub-subscription',
   'pubsub-push': 'pubsub-subscription',
   'sns-webhook': 'sns-subscription',
+  'servicebus-dead-letters': 'servicebus-dead-letter-queue',
+  'eventbridge-timer': 'eventbridge-rule',
   'mqtt-binding': 'amqp-binding',
 };
 
@@ -33,13 +35,17 @@ function define({ model }: World, self: Resource): Record<string, unknown> | und
 }
 
 /** Puts in the addresses and times that the model does not know. */
-async function fillIn({ webhooks, broker }: World, definition: object): Promise<Record<string, unknown>> {
-  const text = JSON.stringify(definition).replace(/<in (\d+) minutes>/g, (_, minutes) =>
-    new Date(broker.now() + Number(minutes) * MINUTE_MS).toISOString().replace(/\..*/, ''),
-  );
-  return JSON.parse(
-    text.includes('<webhooks>') ? text.replace('<webhooks>', `http://${await webhooks.address()}`) : text,
-  );
+async function fillIn(
+  { webhooks, proxies, broker }: World,
+  definition: object,
+): Promise<Record<string, unknown>> {
+  let text = JSON.stringify(definition).replace(/<(cron )?in (\d+) minutes>/g, (_, cron, minutes) => {
+    const time = new Date(broker.now() + Number(minutes) * MINUTE_MS).toISOString().replace(/\..*/, '');
+    return cron ? time.replace(/(\d+)-(\d+)-(\d+)T(\d+):(\d+).*/, '$5 $4 $3 $2 ? $1') : time;
+  });
+  for (const [name, server] of Object.entries({ webhooks, ...proxies }))
+    if (text.includes(`<${name}>`)) text = text.replace(`<${name}>`, await server.address());
+  return JSON.parse(text);
 }
 
 async function findPath(world: World, self: Resource): Promise<string> {
@@ -72,9 +78,7 @@ export async function awaitShovels(world: World): Promise<void> {
 }
 
 async function createShovel(world: World, self: Resource): Promise<void> {
-  const uri = async (end: 'source' | 'target') =>
-    `amqp://${self.type === 'remote' ? await world.proxies[end].address() : ''}`;
-  const value = { ...define(world, self), 'src-uri': await uri('source'), 'dest-uri': await uri('target') };
+  const { value } = await fillIn(world, define(world, self)!);
   await world.broker.manage('PUT', `/parameters/shovel/%2F/${self.name}`, { value });
   await awaitShovels(world);
 }
@@ -85,6 +89,7 @@ export async function createResource(world: World, self: Resource): Promise<void
   const definition = define(world, self);
   if (kind === 'amqp-policy') return editResource(world, self);
   if (kind === 'amqp-shovel') return createShovel(world, self);
+  if (self.hasSchema) await createSchema(world);
   const policy = model.kind(self.name).policy?.(self);
   if (policy)
     await broker.manage('PUT', `/policies/%2F/${self.name}`, {

@@ -28,9 +28,17 @@ abstract class LocalServer {
   }
 }
 
+interface Request {
+  readonly body: Buffer;
+  /** The method, the query, a rule's header and the credentials. */
+  readonly summary: string;
+  /** The header of that name. */
+  readonly colour: string;
+}
+
 export class Webhooks extends LocalServer {
   /** By the request's path, without its slash. */
-  readonly requests = new Map<string, readonly { readonly body: Buffer; readonly summary: string }[]>();
+  readonly requests = new Map<string, readonly Request[]>();
   /** How many more requests get an error. */
   readonly failures = new Map<string, number>();
   /** From SNS's requests to confirm a subscription. */
@@ -56,7 +64,10 @@ export class Webhooks extends LocalServer {
           headers['x-rule'],
           headers.authorization ?? headers['key'],
         ].join(' ');
-        this.requests.set(name, [...(this.requests.get(name) ?? []), { body, summary }]);
+        this.requests.set(name, [
+          ...(this.requests.get(name) ?? []),
+          { body, summary, colour: String(headers['colour']) },
+        ]);
       }
       response.end();
     });

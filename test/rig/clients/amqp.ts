@@ -39,7 +39,7 @@ export interface AmqpDelivery extends Delivery {
 
 function encode(name: string, message: Message) {
   const options = defined({
-    persistent: true,
+    persistent: !message.isTransient,
     messageId: message.id,
     contentType: message.contentType,
     correlationId: message.correlationId,

@@ -107,6 +107,8 @@ export interface Message {
   readonly metadata?: string | undefined;
   readonly traceContext?: string | undefined;
   readonly priority?: number | undefined;
+  /** AMQP 0-9-1: it is confirmed before it is synced. */
+  readonly isTransient?: boolean | undefined;
   readonly delayMs?: number | undefined;
   readonly ttlMs?: number | undefined;
   /** In the native API this is a property of each message, instead of the queue. */

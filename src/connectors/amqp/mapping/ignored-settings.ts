@@ -19,7 +19,7 @@ const BOUNDS_AND_DEAD_LETTERS = [
 ];
 
 /** The settings that have an effect. Every other one that is accepted is ignored. */
-const EFFECTIVE = {
+export const EFFECTIVE = {
   'queue argument': [...BOUNDS_AND_DEAD_LETTERS, 'max-priority', 'queue-type', 'single-active-consumer'].map(
     (name) => `x-${name}`,
   ),

@@ -99,7 +99,7 @@ const PROPERTIES = {
   cluster_id: name,
 };
 
-const KEYS = {
+export const KEYS = {
   'src-protocol': protocol,
   'src-uri': uris,
   'src-queue': queueName,

@@ -1,6 +1,7 @@
 import { GENERATED_KINDS, type Builder } from '../builder.js';
 import { SUBSCRIBERS } from '../exercise.js';
 import * as applications from './applications.js';
+import * as options from './options.js';
 import * as routes from './routes.js';
 
 export interface Shape {
@@ -27,6 +28,30 @@ const FAMILIES: readonly (readonly [(builder: Builder, variety: string) => void,
   [applications.transactions, ['kafka-topic', 'amqp-queue', 'servicebus-queue', 'kafka-topic', 'mqtt-topic']],
   [applications.replay, times(2, 'pubsub-subscription')],
   [applications.overflow, times(2, 'amqp-queue')],
+  [
+    options.everyFilter,
+    [
+      'sns-subscription',
+      'sns-subscription body',
+      'eventbridge-rule body',
+      'pubsub-subscription',
+      'servicebus-rule',
+      'amqp-binding',
+    ],
+  ],
+  [options.everyTarget, ['eventbridge-rule', 'scheduler-schedule']],
+  [options.correlations, times(1)],
+  [options.timestamps, times(1)],
+  [options.wildcards, times(1)],
+  [options.priorities, times(1)],
+  [options.slowWorker, ['sqs-queue', 'pubsub-subscription']],
+  [options.backOff, times(1)],
+  [options.deadLetterKeys, ['held', 'dropped']],
+  [options.compaction, times(1)],
+  [options.retained, times(1)],
+  [options.archive, ['sns-topic', 'eventbridge-bus', 'pubsub-topic']],
+  [options.unused, ['amqp-queue', 'servicebus-queue', 'pubsub-subscription', 'mqtt-session']],
+  [options.checkedTopic, times(1)],
   [routes.pipeline, [...QUEUES, ...TOPICS, ...routes.LOGS]],
   [routes.filters, times(2)],
   [routes.bodyFilter, times(1)],

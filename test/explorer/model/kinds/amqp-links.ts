@@ -4,7 +4,7 @@ import { FILTERS, filtersIn } from '../filters.js';
 import type { Kind, Model } from '../model.js';
 import { isExchange, toMs } from './amqp-definitions.js';
 
-const TOPIC_KEYS = ['k1', '#', 'a.*', 'a.#', '*.b.#', 'a.#.c', 'k1.#'];
+export const TOPIC_KEYS = ['k1', '#', 'a.*', 'a.#', '*.b.#', 'a.#.c', 'k1.#'];
 const SHOVELLED_TYPE = 'application/x-shovelled';
 
 function leadsTo(start: string, goal: string, model: Model): boolean {
@@ -75,13 +75,18 @@ export const AMQP_LINK_KINDS: Readonly<Record<string, Kind>> = {
       transforms: dice.maybe(true),
       acksEarly: dice.maybe(true, undefined),
     }),
-    define: ({ from, to, prefetch, transforms, acksEarly }) => ({
-      ...(isExchange(from!) ? { 'src-exchange': from, 'src-exchange-key': '' } : { 'src-queue': from }),
-      ...(isExchange(to!) ? { 'dest-exchange': to, 'dest-exchange-key': 'k1' } : { 'dest-queue': to }),
-      'src-prefetch-count': prefetch,
-      'ack-mode': acksEarly && 'on-publish',
-      'dest-publish-properties': transforms && { content_type: SHOVELLED_TYPE },
-      'reconnect-delay': 0.01,
+    define: ({ name, type, from, to, prefetch, transforms, acksEarly }) => ({
+      name,
+      value: {
+        'src-uri': `amqp://${type ? '<source>' : ''}`,
+        'dest-uri': `amqp://${type ? '<target>' : ''}`,
+        ...(isExchange(from!) ? { 'src-exchange': from, 'src-exchange-key': '' } : { 'src-queue': from }),
+        ...(isExchange(to!) ? { 'dest-exchange': to, 'dest-exchange-key': 'k1' } : { 'dest-queue': to }),
+        'src-prefetch-count': prefetch,
+        'ack-mode': acksEarly && 'on-publish',
+        'dest-publish-properties': transforms && { content_type: SHOVELLED_TYPE },
+        'reconnect-delay': 0.01,
+      },
     }),
     check(self, model) {
       const source = model.get(self.from);

@@ -103,6 +103,7 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
         ...generateFifo(dice),
         sizeLimit: dice.maybe(MIB / 16, undefined),
         leaseMinutes: dice.maybe(15),
+        usesArn: dice.pick([true, undefined]),
         deadLetter,
         maxDeliveries,
         ...(timer && { [timer]: dice.pick(DURATIONS) }),
@@ -114,17 +115,25 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
       attributes: {
         VisibilityTimeout: (self.leaseMinutes ?? 5) * 60,
         MaximumMessageSize: self.sizeLimit,
+        RedrivePolicy: self.usesArn &&
+          self.deadLetter && {
+            deadLetterTargetArn: arn('sqs', nameIn(model, self.deadLetter)),
+            maxReceiveCount: self.maxDeliveries,
+          },
         ...(self.isGrouped && {
+          FifoQueue: true,
           ContentBasedDeduplication: self.deduplicatesBodies,
           DeduplicationScope: self.deduplicatesInGroup && 'messageGroup',
         }),
         DelaySeconds: (self.delayMinutes ?? 0) * 60,
         MessageRetentionPeriod: self.ttlMinutes && self.ttlMinutes * 60,
       },
-      deadLetter: self.deadLetter && {
-        queue: nameIn(model, self.deadLetter),
-        maxReceiveCount: self.maxDeliveries,
-      },
+      deadLetter: self.usesArn
+        ? undefined
+        : self.deadLetter && {
+            queue: nameIn(model, self.deadLetter),
+            maxReceiveCount: self.maxDeliveries,
+          },
     }),
     check(self, model) {
       assume(!self.isGrouped || self.delayMinutes === undefined, 'a FIFO queue has no delay');
@@ -168,6 +177,7 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
       attributes: self.isGrouped
         ? {
             ContentBasedDeduplication: self.deduplicatesBodies,
+            FifoTopic: true,
             FifoThroughputScope: self.deduplicatesInGroup && 'MessageGroup',
             ArchivePolicy: self.keepsAcked && { MessageRetentionPeriod: 7 },
           }
@@ -230,7 +240,7 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
     }),
     define: (self, model) => ({
       topic: self.from,
-      url: `<webhooks>/${self.name}`,
+      url: `http://<webhooks>/${self.name}`,
       attributes: {
         ...subscriptionAttributes(self, model),
         DeliveryPolicy: self.usesPolicy && {

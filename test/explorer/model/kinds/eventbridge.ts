@@ -169,7 +169,7 @@ export const EVENTBRIDGE_KINDS: Readonly<Record<string, Kind>> = {
     }),
     define: ({ name, type }) => ({
       name,
-      url: '<webhooks>/*',
+      url: 'http://<webhooks>/*',
       method: 'PUT',
       auth:
         type === 'basic'

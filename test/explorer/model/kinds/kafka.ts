@@ -62,7 +62,7 @@ export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
       ...dice.pick([
         {},
         {},
-        { type: 'compact', windowMinutes: dice.maybe(15) },
+        { type: 'compact', windowMinutes: dice.maybe(15), compactsByAge: dice.maybe(true) },
         { maxBytes: MIB / 2 },
         { ttlMinutes: dice.pick(DURATIONS) },
       ]),
@@ -82,7 +82,8 @@ export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
           'cleanup.policy': 'compact',
           'delete.retention.ms': MINUTE_MS,
           'min.compaction.lag.ms': self.windowMinutes && self.windowMinutes * MINUTE_MS,
-          'min.cleanable.dirty.ratio': 0,
+          'min.cleanable.dirty.ratio': self.compactsByAge ? 1 : 0,
+          'max.compaction.lag.ms': self.compactsByAge && (self.windowMinutes ?? 5) * MINUTE_MS,
         }),
       },
     }),

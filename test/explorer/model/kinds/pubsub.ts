@@ -24,7 +24,10 @@ const inKeyOrder = (self: Resource, copy: Copy): Copy =>
 const retentionOf = (self: Resource): number | undefined => self.ttlMinutes ?? self.idleMinutes;
 
 const udf = (functionName: string, statements: string): object => ({
-  javascriptUdf: { functionName, code: `function ${functionName}(message) { ${statements}; return message; }` },
+  javascriptUdf: {
+    functionName,
+    code: `function ${functionName}(message) { ${statements}; return message; }`,
+  },
 });
 const adding = (name: string): object =>
   udf('add', `message.attributes = { ...message.attributes, ${name}: 'yes' }`);
@@ -48,9 +51,10 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
     channel: ({ name }) => `gcp.${name}`,
     define: (self) => ({
       name: self.name,
+      schemaSettings: self.hasSchema && { schema: 'projects/polymq/schemas/numbered', encoding: 'JSON' },
       messageRetentionDuration: self.keepsAcked && '604800s',
       messageTransforms: self.transforms && [
-        udf("dropBlue", "if (message.attributes?.colour === 'blue') return null"),
+        udf('dropBlue', "if (message.attributes?.colour === 'blue') return null"),
         DISABLED,
         adding('published'),
       ],
@@ -64,7 +68,8 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
       if (self.keepsAcked) model.notes(self).set('kept', [...kept, copy]);
       model.fanOut(self, copy);
     },
-    refuses(_self, copy) {
+    refuses(self, copy) {
+      if (self.hasSchema && !/^\{"n":"#\d+"}$/.test(copy.body ?? '')) return true;
       const isBlank = isEmpty(copy) && !copy.attributes?.length;
       assume(!isBlank || copy.hops === 0, "a route's own attributes do not decide");
       return isBlank || exceeds(copy, MIB, 'all');
@@ -79,7 +84,7 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
     generate: (dice) => ({
       from: dice.some('pubsub-topic'),
       isGrouped: dice.maybe(true),
-      type: dice.pick(['wrapped', undefined]),
+      type: dice.pick(['wrapped', 'headers', undefined]),
       fails: dice.maybe('once'),
     }),
     define: ({ name, from, isGrouped, type }) => ({
@@ -87,11 +92,19 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
       topic: from,
       ackDeadlineSeconds: 300,
       enableMessageOrdering: isGrouped,
-      pushConfig: { pushEndpoint: `<webhooks>/${name}`, noWrapper: type ? undefined : {} },
+      pushConfig: {
+        pushEndpoint: `http://<webhooks>/${name}`,
+        noWrapper: type === 'wrapped' ? undefined : { writeMetadata: type && true },
+      },
     }),
     offer(self, copy, model) {
       assume(model.during !== 'crash', 'no lease of a push outlasts a crash');
-      model.store(self, { ...inKeyOrder(self, copy), attributes: self.type ? copy.attributes : [] });
+      model.store(self, {
+        ...inKeyOrder(self, copy),
+        attributes: copy.attributes?.filter(
+          ([name]) => self.type === 'wrapped' || (self.type && name === 'colour'),
+        ),
+      });
     },
   },
 

@@ -14,6 +14,24 @@ export const SCHEDULER_KINDS: Readonly<Record<string, Kind>> = {
     generate: () => ({}),
   },
 
+  // A rule of the default bus, which fires once, after 15 to 16 minutes.
+  'eventbridge-timer': {
+    protocol: 'aws',
+    role: 'link',
+    generate: (dice) => ({ to: dice.some('sqs-queue') }),
+    check: (self, model) => assume(!isFifo(model, self.to!), 'the target needs no group'),
+    define: (self, model) => ({
+      name: self.name,
+      bus: 'default',
+      schedule: 'cron(<cron in 16 minutes>)',
+      targets: [{ ...defineTarget(self, model), input: INPUT }],
+    }),
+    onPut(self, _old, model) {
+      model.copies(self).push({ body: INPUT, protocols: ['aws'], hops: 0, dueAt: model.now + 16 });
+    },
+    run: (self, model) => model.take(self).forEach((copy) => deliver(self, copy, model, copy)),
+  },
+
   // It fires 15 minutes after its creation, and as a `rate` also after 5 and 25. `from` is its group.
   'scheduler-schedule': {
     protocol: 'aws',
@@ -56,7 +74,8 @@ export const SCHEDULER_KINDS: Readonly<Record<string, Kind>> = {
       checkTarget(self, model);
       assume(model.has(self.to) || kindName(self.to!) !== 'eventbridge-bus', 'its bus exists');
       assume(
-        !isFifo(model, self.to!) || model.all('scheduler-schedule').length === 1,
+        !isFifo(model, self.to!) ||
+          model.all('scheduler-schedule').filter(({ to }) => to === self.to).length === 1,
         'no two schedules send one body',
       );
     },

@@ -17,9 +17,11 @@ const CORRELATIONS = {
   attributes: ['properties', { colour: 'red', size: 'xl' }],
 } as const;
 
+export const CORRELATED_FIELDS = Object.keys(CORRELATIONS) as (keyof typeof CORRELATIONS)[];
+
 export const generateRule = (dice: Dice): Settings => ({
   filter: dice.pick(filtersIn('sql')),
-  correlates: dice.maybe('attributes', ...(Object.keys(CORRELATIONS) as (keyof typeof CORRELATIONS)[])),
+  correlates: dice.maybe('attributes', ...CORRELATED_FIELDS),
   transforms: dice.maybe(true),
 });
 
