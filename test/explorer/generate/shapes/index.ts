@@ -2,6 +2,7 @@ import { GENERATED_KINDS, type Builder } from '../builder.js';
 import { SUBSCRIBERS } from '../exercise.js';
 import * as applications from './applications.js';
 import * as options from './options.js';
+import * as rare from './rare-options.js';
 import * as routes from './routes.js';
 
 export interface Shape {
@@ -45,13 +46,14 @@ const FAMILIES: readonly (readonly [(builder: Builder, variety: string) => void,
   [options.wildcards, times(1)],
   [options.priorities, times(1)],
   [options.slowWorker, ['sqs-queue', 'pubsub-subscription']],
-  [options.backOff, times(1)],
-  [options.deadLetterKeys, ['held', 'dropped']],
-  [options.compaction, times(1)],
+  [options.backOff, ['arguments', 'policy']],
+  [options.deadLetterKeys, ['held', 'held policy', 'dropped']],
+  [options.compaction, ['plain', 'lag']],
   [options.retained, times(1)],
   [options.archive, ['sns-topic', 'eventbridge-bus', 'pubsub-topic']],
   [options.unused, ['amqp-queue', 'servicebus-queue', 'pubsub-subscription', 'mqtt-session']],
   [options.checkedTopic, times(1)],
+[rare.amqpLimits, ['arguments', 'policy']],[rare.shortLived, times(1)],[rare.shovels, times(1)],[rare.forwarding, times(1)],[rare.failingEndpoints, times(1)],[rare.sizeLimits, times(1)],[rare.redrives, times(1)],[rare.delays, times(1)],[rare.equalBodies, times(1)],
   [routes.pipeline, [...QUEUES, ...TOPICS, ...routes.LOGS]],
   [routes.filters, times(2)],
   [routes.bodyFilter, times(1)],

@@ -8,7 +8,7 @@ import type { Builder } from '../builder.js';
 import { entryOf, ordinary, passTimers, readAll, RETURNS, subscribe, subscribeAll } from '../exercise.js';
 import { parentFor } from './applications.js';
 
-function sendSome(
+export function sendSome(
   b: Builder,
   name: string,
   count = 3,
@@ -69,7 +69,7 @@ export function wildcards(b: Builder): void {
   const from = b.create('amqp-exchange', {
     type: 'topic',
     to: b.create('amqp-exchange'),
-    usesPolicy: b.maybe(true),
+    usesPolicy: !b.oneIn(3),
   });
   for (const key of TOPIC_KEYS.filter((one) => one !== '#'))
     b.create('amqp-binding', { from, key, to: b.create('amqp-queue') });
@@ -106,12 +106,12 @@ export function slowWorker(b: Builder, kind: string): void {
 }
 
 /** Each failure makes the next attempt wait longer. */
-export function backOff(b: Builder): void {
+export function backOff(b: Builder, variety: string): void {
   const queue = b.create('amqp-queue', {
     type: 'quorum',
     retryMinutes: b.pick([10, 15]),
     retries: b.maybe('failed', 'returned'),
-    usesPolicy: b.maybe(true),
+    usesPolicy: variety === 'policy',
   });
   sendSome(b, queue);
   b.several([3], () => {
@@ -128,8 +128,8 @@ export function deadLetterKeys(b: Builder, variety: string): void {
   const queue = b.create('amqp-queue', {
     deadLetter,
     deadLetterKey: b.pick(['own', 'own', 'k2']),
-    usesPolicy: b.pick([true, undefined]),
-    ...(variety === 'held' ? { type: 'quorum', holdsDeadLetters: true } : { maxBytes: 36 }),
+    usesPolicy: variety.endsWith('policy'),
+    ...(variety.startsWith('held') ? { type: 'quorum', holdsDeadLetters: true } : { maxBytes: 36 }),
   });
   b.create('amqp-binding', { from, to: queue });
   for (const key of ['k1', 'k2']) {
@@ -141,11 +141,10 @@ export function deadLetterKeys(b: Builder, variety: string): void {
   }
 }
 
-export function compaction(b: Builder): void {
+export function compaction(b: Builder, variety: string): void {
   const topic = b.create('kafka-topic', {
     type: 'compact',
-    windowMinutes: b.maybe(15),
-    compactsByAge: b.maybe(true),
+...(variety === 'lag' && { windowMinutes: 15, compactsByAge: true }),
     partitions: b.maybe(3),
   });
   b.several([3], () => {
@@ -160,6 +159,9 @@ export function compaction(b: Builder): void {
 export function retained(b: Builder): void {
   const to = b.create('mqtt-topic');
   subscribe(b, to, true);
+  b.create('mqtt-retained', { to, type: b.pick(['binary', undefined]) });
+  b.add({ do: 'subscribe', to });
+  b.add({ do: 'delete', name: b.model.all('mqtt-retained')[0]!.name });
   for (const last of [{}, { body: '' }, { ttlMinutes: 15 }]) {
     for (const more of [{ isRetained: true }, { isRetained: true, ...last }, { isRetained: undefined }])
       b.send(to, {
@@ -176,13 +178,13 @@ export function retained(b: Builder): void {
 /** A subscriber that has come late gets the earlier messages. */
 export function archive(b: Builder, kind: string): void {
   const from = b.create(kind, { isGrouped: kind === 'sns-topic' || undefined, keepsAcked: true });
-  const log = kind === 'eventbridge-bus' ? b.vary('eventbridge-archive', { from }) : undefined;
+  const log = kind === 'eventbridge-bus' ? b.vary('eventbridge-archive', { from, ttlMinutes: DAY_MINUTES }) : undefined;
   sendSome(b, from);
   const subscriber = subscribe(b, from, b.oneIn(2));
   sendSome(b, from);
   readAll(b);
   b.add({ do: 'seek', name: log ?? subscriber, to: 'start' });
-  if (log && b.model.get(log).ttlMinutes) b.advance(DAY_MINUTES + 10);
+  if (log) b.advance(DAY_MINUTES + 10);
 }
 
 /** A queue stays while it is used, and then goes. */
@@ -234,6 +236,7 @@ export function everyTarget(b: Builder, kind: string): void {
       { to: b.create('eventbridge-destination', { type: 'basic' }), type: 'detail' },
       { to: b.create('eventbridge-destination') },
     );
+  else b.create('eventbridge-timer', { to: queue });
   for (const settings of targets) b.create(kind, { from, ...settings });
   b.create(kind, { from, to: b.create('sqs-queue', { isGrouped: true, deduplicatesBodies: true }) });
   subscribeAll(b);
