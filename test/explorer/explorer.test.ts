@@ -3,14 +3,9 @@ import { natsMissing } from '../support/cluster/nats-server.js';
 import { scaled, seedOr } from '../support/harness/switches.js';
 import { nativeClient } from './clients/native.js';
 import { Explorer, formatFailure } from './explorer.js';
-import { KINDS } from './model/kinds/index.js';
-import { kindName } from './model/model.js';
 import { formatScript, type Message, type Script } from './script.js';
 
 vi.setConfig({ testTimeout: 600_000 });
-
-/** The test kit's checks take at least 50 ms for each step, so only scripts among this many first seeds have them. */
-const TRACED_SEEDS = 74;
 
 const seeds = (first: number, count: number): number[] => Array.from({ length: count }, (_, i) => first + i);
 
@@ -22,16 +17,12 @@ function useExplorer(isCluster: boolean): Explorer {
 
 function testSeeds(explorer: Explorer, first: number, count: number): void {
   it.each(seeds(seedOr(first), scaled(count)))('keeps every message of seed %i', async (seed) => {
-    const script = explorer.generate(seed);
-    const failure = await explorer.run({
-      ...script,
-      isTraced: script.isTraced && seed < seedOr(first) + scaled(TRACED_SEEDS),
-    });
+    const failure = await explorer.run(explorer.generate(seed));
     if (failure) expect.fail(formatFailure(failure));
   });
 }
 
-describe('one node', () => testSeeds(useExplorer(false), 1, 199));
+describe('one node', () => testSeeds(useExplorer(false), 0, 168));
 
 describe.skipIf(natsMissing)('a cluster', () => testSeeds(useExplorer(true), 25, 15));
 
@@ -100,14 +91,5 @@ describe('the explorer', () => {
       { do: 'send', to: 'sns-topic_1', via: 'sns', messages: [{ body: '#1' }] },
     ];
     expect(await explorer.run({ ...script, steps })).toBeUndefined();
-  });
-
-  it('generates every kind, and the same script for the same seed', () => {
-    const steps = seeds(0, 80).flatMap((seed) => explorer.generate(seed).steps);
-    const created = steps.flatMap((step) => (step.do === 'create' ? kindName(step.name) : []));
-    expect(new Set(created)).toEqual(
-      new Set(Object.keys(KINDS).filter((name) => 'generate' in KINDS[name]!)),
-    );
-    expect(explorer.generate(7)).toEqual(explorer.generate(7));
   });
 });

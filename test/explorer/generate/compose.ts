@@ -14,10 +14,14 @@ const SYSTEMS_PER_RESTART = 11;
 /** What these steps leave behind is lost more easily than a message. */
 const SUBTLE_STEPS = /^(?!create|send|advance|foresee|select)/;
 
+export function hasRestarts(seed: number): boolean {
+  return (seed + 1) % SEEDS_PER_ROUND === 0;
+}
+
 /** The scripts with restarts and those without each take all shapes in turn, half a cycle apart. */
 function shapesOf(seed: number): Shape[] {
   const round = Math.floor(seed / SEEDS_PER_ROUND);
-  if ((seed + 1) % SEEDS_PER_ROUND !== 0) return [SHAPES[(seed - round) % SHAPES.length]!];
+  if (!hasRestarts(seed)) return [SHAPES[(seed - round) % SHAPES.length]!];
   const first = round * SYSTEMS_PER_RESTART + (SHAPES.length >> 1);
   return Array.from({ length: SYSTEMS_PER_RESTART }, (_, i) => SHAPES[(first + i) % SHAPES.length]!);
 }

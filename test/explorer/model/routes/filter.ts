@@ -52,13 +52,7 @@ export function passesContent({ route = {} }: Resource, copy: Copy): boolean | u
   assume(copy.envelopes === undefined, 'the model knows the fields of the body');
   if (!isText(copy) || hasControls(copy)) return undefined;
   const text = (copy.body ?? '').replace(BYTE_ORDER_MARK, '');
-  if (!text.startsWith('{')) {
-    assume(
-      copy.hops === 0 && (text !== '' || !copy.contentEncoding),
-      'it is known whether the body is encoded',
-    );
-    return copy.contentEncoding ? undefined : false;
-  }
+  if (!text.startsWith('{')) return false;
   if (!text.endsWith('}')) return undefined;
   return text.includes('"colour"') && BODY_FILTERS[route.body].test(JSON.parse(text) as Order);
 }

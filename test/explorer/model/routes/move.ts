@@ -51,7 +51,12 @@ function move(route: Resource, stored: Copy, model: Model): void {
   const moved = plan(route, read, model);
   if (moved === 'filtered') return;
   if (moved === 'dead' || model.refuses(route.to!, moved)) {
-    const letter = { ...asDeadLetter(convert(read, 'native')), hops: read.hops + 1, ttlMinutes: undefined };
+    const letter = {
+      ...asDeadLetter(convert(read, 'native')),
+      hops: read.hops + 1,
+      carried: undefined,
+      ttlMinutes: undefined,
+    };
     model.store(model.get(model.childOf(route)), letter);
   } else if (model.kind(route.from!).role === 'log') {
     // A log's backlog does not show a record that the route has yet to read.

@@ -1,0 +1,136 @@
+/* The model leaves out the steps that it cannot predict, so a shape could become empty without anybody noticing. */
+import fc from 'fast-check';
+import { beforeAll, expect, it } from 'vitest';
+import { findAttribute, type Copy } from '../model/copy.js';
+import { KINDS } from '../model/kinds/index.js';
+import { kindName, Model } from '../model/model.js';
+import { BYTE_ORDER_MARK } from '../model/routes/filter.js';
+import { predict } from '../model/steps.js';
+import type { Script, Step } from '../script.js';
+import { GENERATED_KINDS } from './builder.js';
+import { hasRestarts } from './compose.js';
+import { Scripts } from './scripts.js';
+import { SHAPES } from './shapes/index.js';
+
+const CYCLES = 4;
+
+/** `got` has the messages that clients read in this step. */
+type Witness = (got: readonly Copy[], step: Step, model: Model) => boolean;
+
+const gets =
+  (test: (copy: Copy, model: Model) => unknown): Witness =>
+  (got, _step, model) =>
+    got.some((copy) => test(copy, model));
+const hasRoute = (model: Model, test: (options: NonNullable<Step<'create'>['route']>) => unknown): boolean =>
+  model.all('route').some(({ route = {} }) => test(route));
+
+const WITNESSES: readonly (readonly [shape: string, what: string, Witness])[] = [
+  [
+    'workQueue',
+    'takes a part of the messages again',
+    (got, step) => step.do === 'receive' && step.count !== undefined && got.some((one) => one.wasDelivered),
+  ],
+  ['retries', 'reaches the delivery limit', gets((one) => one.wasDeadLetter)],
+  ['retryLoop amqp-queue', 'goes round twice', gets(({ deaths = [] }) => deaths.length >= 4)],
+  ['retryLoop amqp-exchange', 'goes round twice', gets(({ deaths = [] }) => deaths.length >= 4)],
+  ['timers', 'gets a delayed message', gets((one) => one.dueAt)],
+  [
+    'duplicates',
+    'uses an id again after its window',
+    (got) => new Set(got.map(({ id }, i) => id ?? i)).size < got.length,
+  ],
+  [
+    'fanOut servicebus-topic',
+    'reads sessions',
+    (_got, step, model) => step.do === 'receive' && model.get(step.from).isGrouped === true,
+  ],
+  [
+    'consumerGroups',
+    'resumes from an offset',
+    (_got, step, model) =>
+      step.do === 'consume' &&
+      new Set(model.copies(model.get(step.from)).map((one) => one.committedBy?.includes(step.group) === true))
+        .size === 2,
+  ],
+  ['transactions', 'reads past an aborted transaction', gets((_one, model) => model.aborted.size)],
+  [
+    'replay',
+    'restores messages',
+    (_got, step, model) => step.do === 'seek' && model.ready(model.get(step.name)).length > 0,
+  ],
+  ['overflow', 'drops the oldest message', gets(({ deaths }) => deaths?.[0]?.death === 'length')],
+  ['pipeline', 'passes two routes', gets(({ hops }) => hops === 2)],
+  [
+    'filters',
+    'has a list of values',
+    gets((_one, model) =>
+      hasRoute(model, ({ attributes = {} }) => Object.values(attributes).some(Array.isArray)),
+    ),
+  ],
+  ['bodyFilter', 'passes a byte order mark', gets((one) => one.body?.startsWith(BYTE_ORDER_MARK))],
+  ['keys template', 'makes a key', gets((one) => one.isKeyExact)],
+  [
+    'start',
+    'begins in the future',
+    gets((_one, model) => hasRoute(model, ({ start }) => Number(start) > model.now)),
+  ],
+  ['schemas', 'decodes a record', gets((one) => findAttribute(one, 'polymq-record-type'))],
+  ['lateEnds', 'routes the first message', (_got, step, model) => step.do === 'launch' && model.stores > 0],
+  ['namesake', 'routes past the queue', gets((_one, model) => model.all('amqp-namesake').length)],
+  [
+    'boundedTarget',
+    'gets more than fits',
+    (got, step, model) => step.do === 'drain' && got.length > model.get(step.from).maxLength!,
+  ],
+  ['idleSource pubsub-subscription', 'routes a day later', gets((one) => one.storedAt! > 24 * 60)],
+  [
+    'expiry',
+    'keeps an expiry',
+    (_got, _step, model) =>
+      model.all().some((self) => model.copies(self).some((one) => one.hops > 0 && one.ttlMinutes)),
+  ],
+  ['conversion encode', 'encodes a body', gets((one) => one.unencoded && one.unencoded.body !== one.body)],
+  ['circle queue', 'reaches the limit on hops', gets(({ hops }) => hops === 17)],
+];
+
+const generate = (seed: number): Script => fc.sample(new Scripts(seed, false, []), { seed, numRuns: 1 })[0]!;
+const scripts: Script[] = [];
+
+beforeAll(() => {
+  for (let seed = 0; scripts.length < CYCLES * SHAPES.length; seed++)
+    if (!hasRestarts(seed)) scripts.push(generate(seed));
+}, 120_000);
+
+function occurs(shape: string, witness: Witness): boolean {
+  return scripts
+    .filter(({ shapes }) => shapes![0]!.startsWith(shape))
+    .some((script) => {
+      const model = new Model(KINDS, script);
+      return script.steps.some((step) => {
+        const { received = [] } = predict(model, step);
+        const logs = model.all().filter(({ name }) => model.kind(name).role === 'log');
+        return witness([...received, ...logs.flatMap((log) => model.copies(log))], step, model);
+      });
+    });
+}
+
+it.each(WITNESSES)('%s %s', (shape, _what, witness) => {
+  expect(occurs(shape, witness)).toBe(true);
+});
+
+it('delivers messages to a client in every shape', () => {
+  expect(SHAPES.map(({ name }) => name).filter((name) => !occurs(name, (got) => got.length > 0))).toEqual([]);
+});
+
+it('creates every kind', () => {
+  const created = scripts
+    .flatMap(({ steps }) => steps)
+    .flatMap((step) => (step.do === 'create' ? kindName(step.name) : []));
+  expect(GENERATED_KINDS.filter((kind) => !created.includes(kind))).toEqual([]);
+});
+
+it('kills and restarts the broker in the same way for the same seed', () => {
+  const script = generate(scripts.findIndex((_script, seed) => hasRestarts(seed)));
+  expect(script.steps.map((step) => step.do)).toEqual(expect.arrayContaining(['kill', 'restart']));
+  expect(generate(script.seed)).toEqual(script);
+}, 120_000);
