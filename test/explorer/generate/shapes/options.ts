@@ -144,7 +144,7 @@ export function deadLetterKeys(b: Builder, variety: string): void {
 export function compaction(b: Builder, variety: string): void {
   const topic = b.create('kafka-topic', {
     type: 'compact',
-...(variety === 'lag' && { windowMinutes: 15, compactsByAge: true }),
+    ...(variety === 'lag' && { windowMinutes: 15, compactsByAge: true }),
     partitions: b.maybe(3),
   });
   b.several([3], () => {
@@ -178,7 +178,8 @@ export function retained(b: Builder): void {
 /** A subscriber that has come late gets the earlier messages. */
 export function archive(b: Builder, kind: string): void {
   const from = b.create(kind, { isGrouped: kind === 'sns-topic' || undefined, keepsAcked: true });
-  const log = kind === 'eventbridge-bus' ? b.vary('eventbridge-archive', { from, ttlMinutes: DAY_MINUTES }) : undefined;
+  const log =
+    kind === 'eventbridge-bus' ? b.vary('eventbridge-archive', { from, ttlMinutes: DAY_MINUTES }) : undefined;
   sendSome(b, from);
   const subscriber = subscribe(b, from, b.oneIn(2));
   sendSome(b, from);

@@ -9,9 +9,21 @@ export function amqpLimits(b: Builder, variety: string): void {
   const usesPolicy = variety === 'policy';
   const deadLetter = b.create('amqp-queue');
   const stream = b.create('amqp-stream', { usesPolicy, ttlMinutes: 15 });
-  const full = b.create('amqp-queue', { usesPolicy, deadLetter, maxLength: 2, rejectsWhenFull: true, keepsRefused: true });
+  const full = b.create('amqp-queue', {
+    usesPolicy,
+    deadLetter,
+    maxLength: 2,
+    rejectsWhenFull: true,
+    keepsRefused: true,
+  });
   const small = b.create('amqp-queue', { usesPolicy, deadLetter, maxBytes: 24, ttlMinutes: 15 });
-  const slow = b.create('amqp-queue', { usesPolicy, deadLetter, type: 'quorum', maxDeliveries: 2, timesOut: true });
+  const slow = b.create('amqp-queue', {
+    usesPolicy,
+    deadLetter,
+    type: 'quorum',
+    maxDeliveries: 2,
+    timesOut: true,
+  });
   for (const name of [stream, full, small, slow]) sendSome(b, name, 3, (n) => ({ body: `#${n}`.padEnd(12) }));
   b.receive(slow, ['expire']);
   sendSome(b, stream);
@@ -25,7 +37,10 @@ export function shortLived(b: Builder): void {
   const inner = [{ isDisabled: true }, { isTransient: true }, { deletesItself: true }].map((settings) => {
     const to = b.create('amqp-exchange', settings);
     b.create('amqp-binding', { from, to });
-    b.create('amqp-binding', { from: to, to: b.create('amqp-queue', { ...settings, isDisabled: undefined }) });
+    b.create('amqp-binding', {
+      from: to,
+      to: b.create('amqp-queue', { ...settings, isDisabled: undefined }),
+    });
     return to;
   });
   sendSome(b, inner[0]!, 1);
@@ -77,7 +92,8 @@ export function failingEndpoints(b: Builder): void {
   b.add({ do: 'delete', name: to });
   sendSome(b, from);
   const topic = b.create('pubsub-topic');
-  for (const type of ['wrapped', 'headers']) b.create('pubsub-push', { from: topic, type, fails: 'once', isGrouped: b.maybe(true) });
+  for (const type of ['wrapped', 'headers'])
+    b.create('pubsub-push', { from: topic, type, fails: 'once', isGrouped: b.maybe(true) });
   sendSome(b, topic);
 }
 
@@ -88,7 +104,10 @@ export function sizeLimits(b: Builder): void {
     const name = b.create(kind, { sizeLimit });
     const sizes = [sizeLimit + 1, kind === 'sqs-queue' ? sizeLimit : sizeLimit - OVERHEAD_BYTES_MAX];
     subscribeAll(b);
-    sendSome(b, name, 2, (n) => ({ body: `#${n}<${sizes[n % 2]! - `#${n}`.length} dots>`, attributes: undefined }));
+    sendSome(b, name, 2, (n) => ({
+      body: `#${n}<${sizes[n % 2]! - `#${n}`.length} dots>`,
+      attributes: undefined,
+    }));
   }
 }
 
@@ -96,7 +115,11 @@ export function sizeLimits(b: Builder): void {
 export function redrives(b: Builder): void {
   for (const kind of ['sqs-queue', 'native-queue']) {
     const deadLetter = b.create(kind);
-    const queue = b.create(kind, { deadLetter, maxDeliveries: 2, usesArn: kind === 'sqs-queue' || undefined });
+    const queue = b.create(kind, {
+      deadLetter,
+      maxDeliveries: 2,
+      usesArn: kind === 'sqs-queue' || undefined,
+    });
     sendSome(b, queue);
     b.several([2], () => b.receive(queue, ['release']));
     b.add({ do: 'redrive', from: deadLetter });
@@ -119,11 +142,20 @@ export function delays(b: Builder): void {
 export function equalBodies(b: Builder): void {
   const isQueueScoped = b.oneIn(2);
   const entries = ['sqs-queue', 'sns-topic'].map((kind) =>
-    b.create(kind, { isGrouped: true, deduplicatesBodies: true, deduplicatesInGroup: isQueueScoped === (kind === 'sqs-queue') || undefined }),
+    b.create(kind, {
+      isGrouped: true,
+      deduplicatesBodies: true,
+      deduplicatesInGroup: isQueueScoped === (kind === 'sqs-queue') || undefined,
+    }),
   );
   b.create('sns-subscription', { from: entries[1], to: b.create('sqs-queue'), type: 'raw' });
   b.several([2], () => {
-    for (const name of entries) sendSome(b, name, 6, () => ({ body: b.pick(['#0', '#00']), key: b.pick(['k1', 'k2']), id: b.maybe('same') }));
+    for (const name of entries)
+      sendSome(b, name, 6, () => ({
+        body: b.pick(['#0', '#00']),
+        key: b.pick(['k1', 'k2']),
+        id: b.maybe('same'),
+      }));
     b.advance();
   });
 }
