@@ -44,8 +44,6 @@ export interface Options {
   isTransient: boolean;
   /** It goes with its last consumer, binding or message. */
   deletesItself: boolean;
-  /** An AMQP consumer loses a message that it holds for five minutes. */
-  timesOut: boolean;
   /** A body must be JSON with the text `n`. */
   hasSchema: boolean;
   /** The age of a record starts a compaction, in place of the share of new bytes. */

@@ -67,8 +67,7 @@ async function receive(world: World, step: Step<'receive'>, prediction: Predicti
   });
   raise(compare(from.name, expected, received));
   if (model.has(from.name)) await checkDeliveries(world, from, expected, received);
-  if (step.outcomes.includes('expire') && step.via !== 'amqp')
-    await broker.advance(EXPIRE_MINUTES * MINUTE_MS);
+  if (step.outcomes.includes('expire')) await broker.advance(EXPIRE_MINUTES * MINUTE_MS);
 }
 
 function seek(world: World, step: Step<'seek'>): Promise<void> {

@@ -8,7 +8,7 @@ import { stomp } from '../../rig/clients/stomp.js';
 import { Violation, type Received } from '../compare.js';
 import { bridgeKey } from '../model/kinds/mqtt.js';
 import { kindName } from '../model/model.js';
-import { EXPIRE_MINUTES, MINUTE_MS, type Message, type Resource } from '../script.js';
+import type { Message, Resource } from '../script.js';
 import type { World } from '../world/world.js';
 import { answer, type Client, type Receiving } from './client.js';
 import { decode, encode, fromRheaValue } from './messages.js';
@@ -23,24 +23,15 @@ const ADDRESSES = {
     encode(kindName(name) === 'mqtt-topic' ? { ...message, key: bridgeKey(name) } : message),
 };
 
-async function awaitTimeout(world: World, consumer: Consumer): Promise<void> {
-  await world.broker.advance(EXPIRE_MINUTES * MINUTE_MS);
-  await world.until('the consumer timeout', async () =>
-    String(await answer(consumer.take(0, 0))).includes('cancelled'),
-  );
-}
-
 /** A part of the messages is got one by one, or through the prefetch if nothing is settled while the consumer runs. */
 async function consume(
   client: RigClient,
   name: string,
   { from, isPartial, count, outcomes }: Receiving,
-  world: World,
 ): Promise<Consumer> {
   const first = await client.consume(name, {
     prefetch: isPartial ? (outcomes.includes('ack') ? 0 : count) : ALL,
   });
-  if (outcomes.includes('expire')) return { ...first, stop: () => awaitTimeout(world, first) };
   if (!from.hasOneConsumer || !first.stop) return first;
   // A second consumer must get nothing.
   const second = await client.consume(name, { prefetch: ALL });

@@ -45,7 +45,6 @@ export const ABILITIES: Readonly<Record<ClientName, Abilities>> = {
       ['ack', 'reject', 'cut'],
       ['ack-commit'],
       ['ack-rollback'],
-      ['expire'],
     ],
   },
   amqp10: {

@@ -123,11 +123,13 @@ export function convert(copy: Copy, protocol: Protocol): Copy {
   return {
     ...copy,
     ...Object.fromEntries(known.map(([one, value]) => [one, hasField(one) ? value : undefined])),
-    // SQS and SNS may have no room for them.
+    // SQS and SNS may have no room for them. The default priority is not carried.
     carried:
       protocol === 'aws'
         ? undefined
-        : Object.fromEntries(known.filter(([one, value]) => value && !hasField(one))),
+        : Object.fromEntries(
+            known.filter(([one, value]) => value && !(one === 'priority' && value === '0') && !hasField(one)),
+          ),
     attributes: (protocol === 'kafka' ? copy.kafkaHeaders : undefined) ?? [
       ...new Map(copy.attributes?.map(([name, value]) => [name, value])),
     ],

@@ -31,6 +31,7 @@ export interface Kind {
   readonly outlives?: readonly Reference[];
   /** The size limit, beside which bodies are generated. */
   readonly bytesMax?: number;
+  readonly neverExpires?: true;
   generate?(dice: Dice): Settings;
   /** Its definition in the admin API and the configuration file. */
   define?(self: Resource, model: Model): object;
@@ -243,7 +244,9 @@ export class Model {
     const here = keeps ? this.#visiting(self, given) : given;
     const copy = keeps && !kind.forwards?.(self, this) ? this.arrive(here) : here;
     const delay = copy.delayMinutes ?? self.delayMinutes;
-    const ttl = Math.min(copy.ttlMinutes ?? Infinity, self.ttlMinutes ?? Infinity);
+    const ttl = kind.neverExpires
+      ? Infinity
+      : Math.min(copy.ttlMinutes ?? Infinity, self.ttlMinutes ?? Infinity);
     assume(delay === undefined || ttl === Infinity, 'a delayed message does not expire');
     assume(
       this.during !== 'jump' || (delay === undefined && ttl === Infinity),
@@ -275,13 +278,10 @@ export class Model {
 
   deadLetter(self: Resource, copy: Copy, death: Death): void {
     this.moves++;
+    // In Service Bus a message keeps its own time to live, which counts again when it is forwarded.
+    const ttlMinutes = this.kind(self.name).protocol === 'servicebus' ? copy.ttlMinutes : undefined;
     const deaths = [...(copy.deaths ?? []), { queue: self.name, death, hops: copy.hops }];
-    this.kind(self.name).deadLetter?.(
-      self,
-      { ...asDeadLetter(copy), deaths, ttlMinutes: undefined },
-      this,
-      death,
-    );
+    this.kind(self.name).deadLetter?.(self, { ...asDeadLetter(copy), deaths, ttlMinutes }, this, death);
   }
 
   /** The message passes a step that a crash may repeat. */

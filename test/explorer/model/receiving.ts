@@ -113,10 +113,6 @@ export function receive(model: Model, { from, via, outcomes, count }: Step<'rece
     'an alias is plain',
   );
   assume(!outcomes.includes('expire') || !queue.leaseMinutes, 'the lease ends in time');
-  assume(
-    via !== 'amqp' || !outcomes.includes('expire') || (queue.timesOut === true && !queue.hasOneConsumer),
-    'the one consumer times out',
-  );
   if (from === queue.name) model.usedAt.set(from, model.now);
   const isAcked = outcomes.join() === 'ack';
   assume(
@@ -157,12 +153,6 @@ export function receive(model: Model, { from, via, outcomes, count }: Step<'rece
   }
   assume(!isOverLimit(queue, model), 'returned messages fit');
   if (outcomes.includes('expire')) advance(model, EXPIRE_MINUTES);
-  assume(
-    via !== 'amqp' ||
-      model.during !== 'jump' ||
-      model.copies(queue).every(({ step, dueAt }) => step !== model.step && dueAt === undefined),
-    'nothing reaches the consumer while it times out',
-  );
   assume(model.has(from), 'the queue is not deleted as idle meanwhile');
   const delivered = taken.map((copy) => deliveredTo(via, model.get(from), copy));
   if (queue.deletesItself) {

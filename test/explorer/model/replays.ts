@@ -77,7 +77,8 @@ export function redrive(model: Model, { from }: Step<'redrive'>): void {
         ![source.maxLength, source.maxBytes, source.delayMinutes, source.to, source.isDisabled].some(
           Boolean,
         ) &&
-        copy.expiresAt === Infinity,
+        copy.expiresAt === Infinity &&
+        !copy.ttlMinutes,
       'its source takes it back as it is',
     );
     model.notes(source).set('unknown', []);

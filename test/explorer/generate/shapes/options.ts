@@ -82,7 +82,6 @@ export function priorities(b: Builder): void {
   const queue = b.create('amqp-queue', {
     type: 'priority',
     hasOneConsumer: b.maybe(true),
-    timesOut: true,
     usesPolicy: b.maybe(true),
   });
   b.several([2], () => {

@@ -22,12 +22,13 @@ export function amqpLimits(b: Builder, variety: string): void {
     deadLetter,
     type: 'quorum',
     maxDeliveries: 2,
-    timesOut: true,
   });
   for (const name of [stream, full, small, slow]) sendSome(b, name, 3, (n) => ({ body: `#${n}`.padEnd(12) }));
-  b.receive(slow, ['expire']);
+  b.receive(slow, ['release']);
+  b.advance();
   sendSome(b, stream);
-  b.receive(slow, ['expire']);
+  b.receive(slow, ['cut']);
+  b.advance();
   b.create('amqp-queue', { usesPolicy, idleMinutes: 15 });
 }
 
@@ -71,10 +72,12 @@ export function forwarding(b: Builder): void {
   const from = b.create('servicebus-topic', { ttlMinutes: 15 });
   const entry = b.create('servicebus-queue', { to: from });
   b.create('servicebus-subscription', { from, to });
-  b.create('servicebus-subscription', { from, deadLetter, keepsExpired: true });
+  b.create('servicebus-subscription', { from, keepsExpired: true });
+  const rejecting = b.create('servicebus-subscription', { from, deadLetter });
   const disabled = b.create('servicebus-subscription', { from, isDisabled: true });
   sendSome(b, entry);
   b.receive(to, ['release', 'reject']);
+  b.receive(rejecting, ['reject']);
   b.advance();
   b.add({ do: 'edit', name: disabled, from });
   sendSome(b, from);

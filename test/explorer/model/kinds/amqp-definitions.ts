@@ -44,7 +44,6 @@ export function generateQueue(dice: Dice): Settings {
     deadLetter,
     deadLetterKey: deadLetter && dice.maybe('own', 'own', 'k2'),
     hasOneConsumer: dice.maybe(true, undefined),
-    timesOut: dice.maybe(true, undefined),
     usesPolicy: dice.maybe(true),
   };
 }
@@ -53,7 +52,6 @@ export function queueKeys(self: Resource): object {
   const { deadLetter, deadLetterKey = 'k1' } = self;
   return {
     'delivery-limit': self.maxDeliveries && self.maxDeliveries - 1,
-    'consumer-timeout': self.timesOut && toMs(5),
     'max-length': self.maxLength,
     'max-length-bytes': self.maxBytes,
     overflow: self.rejectsWhenFull ? `reject-publish${self.keepsRefused ? '-dlx' : ''}` : undefined,

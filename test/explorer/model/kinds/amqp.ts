@@ -94,7 +94,10 @@ function enqueue(queue: Resource, copy: Copy, model: Model): void {
   model.store(self, self.type === 'priority' ? ordered : copy);
   while (isOverLimit(self, model)) {
     assume(!self.rejectsWhenFull, 'only a direct sender meets a full queue that rejects');
-    assume(!isRouted(copy), 'no route waits for room');
+    assume(
+      !isRouted(copy) || !model.all('route').some(({ to }) => to === self.name),
+      'no route waits for room',
+    );
     assume(
       model.during !== 'jump' && model.movers(self).length === 0,
       'nothing leaves a queue while it overflows',

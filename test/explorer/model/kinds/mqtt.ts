@@ -120,6 +120,8 @@ export const MQTT_KINDS: Readonly<Record<string, Kind>> = {
     },
     onDelete(self, model) {
       model.notes(model.get(self.to)).set('retained', []);
+      // In MQTT, an empty message deletes a retained one, and subscribers get that too.
+      model.publish(self.to!, { body: '', protocols: ['mqtt'], hops: 0 });
     },
   },
 

@@ -218,6 +218,7 @@ export const SERVICE_BUS_KINDS: Readonly<Record<string, Kind>> = {
   },
 
   'servicebus-dead-letters': {
+    neverExpires: true,
     protocol: 'servicebus',
     role: 'queue',
     receivers: CLIENTS,
