@@ -241,6 +241,11 @@ function mayBeInKey(name: string, wanted: unknown, decoded: DecodedBody | undefi
 /** Resolves the escapes that JSON writers use for ordinary characters. Empty if the text has none. */
 function unescaped(text: string): string {
   if (!text.includes('\\')) return '';
+  // A replacement holds all of its matches at once, so a text with millions of escapes is done in pieces.
+  return text.replaceAll(/(?:[^\\]+|\\u[\da-fA-F]{4}|\\[^]){1,4096}/g, unescapePiece);
+}
+
+function unescapePiece(text: string): string {
   return text.replaceAll(/\\(?:u([\da-fA-F]{4})|["/\\])/g, (escape, hex: string | undefined) =>
     hex === undefined ? escape.charAt(1) : String.fromCharCode(parseInt(hex, 16)),
   );

@@ -21,6 +21,10 @@ beforeAll(async () => {
     nodeFlags: ['--max-old-space-size=256'],
     environment: {
       ...EVERY_LISTENER,
+      TEST_API_ENABLE: 'true',
+      TRACE_ENABLE: 'true',
+      TRACE_CONTENT: 'true',
+      TRACE_MEMORY_MAX_BYTES: String(128 * MIB),
       CONNECTORS_PUB_SUB_PUSH_ALLOW: '127.0.0.1',
       CONNECTORS_PUB_SUB_PUSH_ALLOW_HTTP: 'true',
     },
@@ -87,6 +91,14 @@ it('a body filter reads 15 MiB of empty objects, and dead-letters what exceeds a
   ];
   await route('filter', bodies, { filter: { body: { kind: ['a'] } } });
   await expectOutcomes('filter', { moved: 1, 'dead-lettered': 2, filtered: 1 });
+});
+
+it('a wait finds a text behind millions of escapes', async () => {
+  await channel.assertQueue('escapes');
+  channel.sendToQueue('escapes', Buffer.from(`"${'\\"'.repeat(7.5 * MIB)}K\\u00f6ln"`));
+  await channel.waitForConfirms();
+  const query = { channel: 'amqp.default.escapes', text: 'Köln', timeoutMs: POLL.timeout };
+  expect((await call('POST', `${addressOf('api')}/api/v1/test/wait`, query))['channel']).toBe(query.channel);
 });
 
 it('an event bus takes many dense events at once', async () => {

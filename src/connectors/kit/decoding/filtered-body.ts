@@ -13,8 +13,8 @@ const SAMPLE_BYTES = 4096;
 const NOT_IN_TEXT = /[\x00-\x08\x0e-\x1a\x1c-\x1f]/;
 /** How gzip, zlib, Zstandard, a JSON object and a schema's prefix begin in Base64. */
 const WRAPPED_IN_BASE64 = /^(?:H4sI|eJ[w-z]|KLUv|ey[AJ]|ew[o0]|AAAA)[\w+/\r\n-]{5,}=*\s*$/;
-/** An object, or a comment, which lenient parsers allow before one. */
-const MEANT_AS_OBJECT = /^(?:\{|\/[/*][^{]*\{)/;
+/** An object, also behind a comment or a Markdown fence, which lenient parsers skip. */
+const MEANT_AS_OBJECT = /^(?:\{|(?:\/[/*]|```)[^{]*\{)/;
 
 /** The third result of a filter. It never deletes or rewrites a message. */
 export interface CannotTell {

@@ -44,6 +44,7 @@ it.each([
   ['large truncated JSON', `{"total":1,${LARGE}`, 'truncated'],
   ["Python's NaN", '{"total":500,"rate":NaN}', 'invalid'],
   ['a long number at the bound', '{"total":100.00000000000000000001}', 'too many digits'],
+  ['a Markdown fence', ['```json', ORDER, '```'].join('\n'), 'invalid'],
   ['deep JSON', `{"total":500,"a":${'['.repeat(300)}${']'.repeat(300)}}`, '256 levels'],
 ])('cannot tell for %s', (_, body, reason) => {
   expect(verdictOn(body)).toContain(reason);
