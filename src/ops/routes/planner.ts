@@ -32,10 +32,10 @@ export interface Step {
   readonly taken: Taken;
   readonly result: Result;
   /** Absent if nothing is stored. */
-  readonly prepared?: Prepared;
-  readonly omitted?: readonly string[];
+  readonly prepared?: Prepared | undefined;
+  readonly omitted?: readonly string[] | undefined;
   /** What is stored in place of the body of `taken`. */
-  readonly body?: Uint8Array | null;
+  readonly body?: Uint8Array | null | undefined;
 }
 
 /** Decides what happens to each message of a batch, without any effect. */
@@ -132,10 +132,15 @@ export class Planner {
       if (error.kind !== 'invalid-argument') throw error;
       return this.#stopLoop(taken) ?? this.deadLetter(taken, `Cannot decode the message. ${error.message}`);
     }
-    const step = await this.#moveIfWanted(taken, target, decoded);
-    return step.result.event === 'moved'
-      ? { ...step, taken, body: decoded.message.body }
-      : { ...step, taken };
+    const planned = this.#moveIfWanted(taken, target, decoded);
+    const { result, prepared, omitted } = planned instanceof Promise ? await planned : planned;
+    return {
+      taken,
+      result,
+      prepared,
+      omitted,
+      body: result.event === 'moved' ? decoded.message.body : undefined,
+    };
   }
 
   /** Any certain mismatch leaves the message out. Otherwise it is dead-lettered if a part of the filter cannot tell. */
