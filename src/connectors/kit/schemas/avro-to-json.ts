@@ -1,6 +1,7 @@
 import { shortestFloat, type JsonWriter } from '../decoding/json-writer.js';
 import { unsignedOf, valueEnd, WIRE } from '../decoding/protobuf-fields.js';
 import type { AvroNode } from './avro-node.js';
+import { decodeString } from './decode-string.js';
 import { SchemaError } from './schema-error.js';
 
 /** The JSON for a value of a logical type, or undefined if the value is to be written as its underlying type. */
@@ -82,7 +83,7 @@ class Reader {
       // A negative count is followed by the block's size.
       if (count < 0) this.#long();
       for (let left = Math.abs(count); left > 0; left--) {
-        if (typeName === 'map') this.#json.key(this.#take(this.#size()).toString());
+        if (typeName === 'map') this.#json.key(decodeString(this.#take(this.#size())));
         this.#write(types[0] as AvroNode);
       }
     }
@@ -103,7 +104,7 @@ class Reader {
       case 'bytes':
         return this.#take(this.#size());
       case 'string':
-        return this.#take(this.#size()).toString();
+        return decodeString(this.#take(this.#size()));
       case 'enum': {
         const symbols = this.#symbols.get(type) ?? [...type.symbols];
         this.#symbols.set(type, symbols);

@@ -27,6 +27,7 @@ import {
   type WireField,
   type WireFields,
 } from '../decoding/protobuf-fields.js';
+import { decodeString } from './decode-string.js';
 import { SchemaError } from './schema-error.js';
 
 /** A larger value of a well-known type, such as a Struct, is not given to the library. By default it is shown by its fields. */
@@ -235,7 +236,7 @@ function scalarOf(type: ScalarType, given: WireField | undefined): string | numb
   if (field.wireType !== wireType) throw new SchemaError('a field has the wrong wire type');
   switch (type) {
     case ScalarType.STRING:
-      return field.bytes.toString();
+      return decodeString(field.bytes);
     case ScalarType.BYTES:
       return field.bytes.toString('base64');
     case ScalarType.DOUBLE:

@@ -316,3 +316,16 @@ describe('the standard form', () => {
     expect((await codecOf('AVRO', union)).step(hex('02')).recordType).toBe('Cancelled');
   });
 });
+
+it.each([
+  ['AVRO', 'string', '06 ??'],
+  ['AVRO', { type: 'map', values: 'null' }, '02 06 ?? 00'],
+  ['PROTOBUF', 'syntax = "proto3"; message M { string s = 1; }', '00 0a 03 ??'],
+] as const)(
+  'does not replace the bytes of a %s string that is not UTF-8 (%#)',
+  async (type, schema, data) => {
+    const { decode } = await codecOf(type, schema);
+    expect(() => decode(hex(data.replace('??', '61 e4 62')))).toThrow('not valid UTF-8');
+    expect(decode(hex(data.replace('??', 'ef bf bd')))).toContain('\ufffd');
+  },
+);
