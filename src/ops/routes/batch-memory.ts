@@ -6,6 +6,17 @@ import { BATCH } from './ends.js';
 const ROUTES_PART = 1 / 4;
 /** What a message in a batch counts for besides its body and its protocol's own form. */
 const MESSAGE_OVERHEAD_BYTES = 256;
+/** What decoding and the target's transforms may add to one batch. The remaining messages come with the next. */
+const GROWTH_BYTES_MAX = 8 * 2 ** 20;
+/** A batch may always grow by this much. Otherwise routes that are short of memory would read a whole batch to move one message. */
+const GROWTH_BYTES_MIN = 256 * 1024;
+
+/** What a batch takes beyond the messages that were read. */
+export interface Growth {
+  /** Returns whether the batch may go on with another message. */
+  add(bytes: number): boolean;
+  release(): void;
+}
 
 export interface Reservation {
   /** Replaces the estimate with what was read. */
@@ -34,6 +45,20 @@ export class BatchMemory {
   async reserve(bytes: number, signal: AbortSignal): Promise<Reservation | undefined> {
     if (signal.aborted) return undefined;
     return this.tryReserve(bytes) ?? this.#wait(bytes, signal);
+  }
+
+  trackGrowth(): Growth {
+    const reservation = this.#hold(0);
+    let total = 0;
+    return {
+      add: (bytes) => {
+        if (bytes <= 0) return true;
+        total += bytes;
+        reservation.resize(total);
+        return total <= GROWTH_BYTES_MAX && (total <= GROWTH_BYTES_MIN || this.#fits(0));
+      },
+      release: () => reservation.release(),
+    };
   }
 
   #wait(bytes: number, signal: AbortSignal): Promise<Reservation | undefined> {

@@ -1,5 +1,6 @@
 import { BrokerError } from '../../core/errors.js';
 import { Admission } from './admission.js';
+import type { Growth } from './batch-memory.js';
 import type { Result, RouteBatch } from './ends.js';
 import { Entry, type Tolerance } from './entry.js';
 import type { OpenTarget } from './local-target.js';
@@ -33,8 +34,9 @@ export class Forwarder {
   /** Finishes the messages in order. Stops where the target is full, and rejects at any other message that must be tried again. */
   async forward(batch: RouteBatch, target: OpenTarget): Promise<void> {
     const admission = new Admission(this.#parts.broker, target.resource);
+    const growth = this.#parts.batchMemory.trackGrowth();
     try {
-      const { steps, obstacle } = await this.#plan(batch, target, admission);
+      const { steps, obstacle } = await this.#plan(batch, target, admission, growth);
       // A route that only keeps pace with its target's consumer must not pause longer and longer.
       const keepsPace = steps.length > 0 && obstacle?.errorCode === 'no-room';
       const toleratesRefusals = target.writer.toleratesRefusals === true;
@@ -42,6 +44,7 @@ export class Forwarder {
       if (obstacle !== undefined && !keepsPace) throw obstacle;
     } finally {
       admission.release();
+      growth.release();
     }
   }
 
@@ -66,15 +69,21 @@ export class Forwarder {
   }
 
   /** The planner never sees a forbidden message, so it cannot become a dead letter either. */
-  async #plan(batch: RouteBatch, target: OpenTarget, admission: Admission): ReturnType<Planner['plan']> {
+  async #plan(
+    batch: RouteBatch,
+    target: OpenTarget,
+    admission: Admission,
+    growth: Growth,
+  ): ReturnType<Planner['plan']> {
     const { messages } = batch;
     const forbidden = batch.forbidden?.();
     if (forbidden === undefined || forbidden.size === 0)
-      return this.#planner.plan(messages, target, admission);
+      return this.#planner.plan(messages, target, admission, growth);
     const plan = await this.#planner.plan(
       messages.filter((one) => !forbidden.has(one)),
       target,
       admission,
+      growth,
     );
     const steps: Step[] = [];
     for (const taken of messages) {

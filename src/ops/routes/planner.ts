@@ -9,6 +9,7 @@ import { cannotPublish } from '../../connectors/kit/resources/resource-manager.j
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Admission } from './admission.js';
+import type { Growth } from './batch-memory.js';
 import type { Result, Taken } from './ends.js';
 import { compileFilter, type CompiledFilter } from './filter.js';
 import { fit } from './fit.js';
@@ -24,8 +25,6 @@ const HOPS_MAX = 16;
 /** Dead-letter queues can be routed in a circle too. A message that has made this many hops is dropped. */
 const DEAD_LETTER_HOPS_MAX = 2 * HOPS_MAX;
 const REASON_CHARS_MAX = 500;
-/** What decoding and the target's transforms may add to one batch. The remaining messages come with the next. */
-const BATCH_GROWTH_BYTES_MAX = 8 * 2 ** 20;
 
 /** What a route is going to do with one message. */
 export interface Step {
@@ -58,13 +57,12 @@ export class Planner {
     messages: readonly Taken[],
     target: OpenTarget,
     admission: Admission,
+    growth: Growth,
   ): Promise<{ readonly steps: Step[]; readonly obstacle?: BrokerError }> {
     const { manager } = this.#parts;
     const { resource } = target;
     const steps: Step[] = [];
-    let growthBytes = 0;
     for (const taken of messages) {
-      if (growthBytes > BATCH_GROWTH_BYTES_MAX) break;
       try {
         // Most writers answer at once, which saves three promises for each message.
         const planned =
@@ -78,7 +76,7 @@ export class Planner {
           admission.take(queues, step.body ?? taken.message.body ?? NO_BODY);
         }
         steps.push(step);
-        growthBytes += growthOf(step);
+        if (!growth.add(growthOf(step))) break;
       } catch (caught) {
         const error = manager.brokerErrorOf(resource.kind, caught);
         // Converting a message depends on nothing else, so an internal error would block the route for ever.
