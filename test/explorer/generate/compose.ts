@@ -11,6 +11,8 @@ import { SHAPES, type Shape } from './shapes/index.js';
 /** The last of each so many seeds has restarts. The others have one system each. */
 const SEEDS_PER_ROUND = 12;
 const SYSTEMS_PER_RESTART = 11;
+/** A cluster's steps are slower, and a script must end before its shortest timer does. */
+const CLUSTER_SYSTEMS_PER_RESTART = 6;
 /** What these steps leave behind is lost more easily than a message. */
 const SUBTLE_STEPS = /^(?!create|send|advance|foresee|select)/;
 
@@ -19,11 +21,12 @@ export function hasRestarts(seed: number): boolean {
 }
 
 /** The scripts with restarts and those without each take all shapes in turn, half a cycle apart. */
-function shapesOf(seed: number): Shape[] {
+function shapesOf(seed: number, isCluster: boolean): Shape[] {
   const round = Math.floor(seed / SEEDS_PER_ROUND);
   if (!hasRestarts(seed)) return [SHAPES[(seed - round) % SHAPES.length]!];
-  const first = round * SYSTEMS_PER_RESTART + (SHAPES.length >> 1);
-  return Array.from({ length: SYSTEMS_PER_RESTART }, (_, i) => SHAPES[(first + i) % SHAPES.length]!);
+  const length = isCluster ? CLUSTER_SYSTEMS_PER_RESTART : SYSTEMS_PER_RESTART;
+  const first = round * length + (SHAPES.length >> 1);
+  return Array.from({ length }, (_, i) => SHAPES[(first + i) % SHAPES.length]!);
 }
 
 /** Cuts a system's steps in three, right after steps that leave state behind. */
@@ -77,7 +80,7 @@ export function compose(
   faults: readonly KnownFault[],
 ): Script {
   const counters: Counters = { names: 0, messages: 0 };
-  const shapes = shapesOf(head.seed);
+  const shapes = shapesOf(head.seed, head.isCluster);
   const systems = shapes.map((shape) => {
     const plan = new Plan(head, faults);
     const builder = new Builder(random, plan, counters);

@@ -127,7 +127,7 @@ export function disturb(b: Builder): void {
   b.attempt(() => b.pick([edit, edit, edit, select, network, network, purge, remove, recreate, recreate])(b));
 }
 
-export function exercise(b: Builder, entry: string, rounds = b.pick([2, 3])): void {
+export function exercise(b: Builder, entry: string, rounds: number = b.pick([2, 3])): void {
   subscribeAll(b);
   for (let round = 0; round < rounds; round++) {
     const { deleted } = b.model;

@@ -30,6 +30,7 @@ export function single(b: Builder, kind: string): void {
   if (kind === 'amqp-policy') b.vary('amqp-queue');
   b.attempt(() => ({ do: 'create', ...b.draft(kind), name }));
   if (kind === 'eventbridge-destination') b.vary('eventbridge-rule', { to: name });
+  if (kind === 'scheduler-group') b.vary('scheduler-schedule', { from: name });
   exercise(b, entryOf(b, name));
 }
 

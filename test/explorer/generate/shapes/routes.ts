@@ -88,7 +88,8 @@ export function filters(b: Builder): void {
     key: b.pick(['k1', 'k2', 'k12', 'xk1']),
   });
   sendOrdinary(b, from, 10, change);
-  b.add({ do: 'edit', ...b.model.get(routes[0]), route: generateFilter(b) });
+  const old = b.model.get(routes[0]);
+  b.add({ do: 'edit', ...old, route: { ...old.route, ...generateFilter(b) } });
   sendOrdinary(b, from, 6, change);
 }
 

@@ -78,19 +78,18 @@ function define(self: Resource, model: Model): object {
 }
 
 function assumeEditable(self: Resource, old: Resource, model: Model): void {
-  const { paused, attributes, keys, body, ...rest } = self.route ?? {};
-  const { paused: wasPaused, attributes: a, keys: k, body: b, ...oldRest } = old.route ?? {};
-  assume(
-    JSON.stringify(rest) === JSON.stringify(oldRest) && (paused !== undefined || !wasPaused),
-    'an edit names what it changes',
-  );
-  assume(self.to === old.to || (!rest.namesKinds && !rest.followsKey), 'the kind of the target stays');
-  const isLog = model.kind(self.from!).role === 'log';
-  assume(
-    isDeepStrictEqual([attributes, keys, body], [a, k, b]) ||
-      (!isLog && (attributes ?? keys ?? body) !== undefined),
-    'a new filter meets no record that the old one was about to read',
-  );
+  const { route: after = {} } = self;
+  const { route: before = {} } = old;
+  // A new filter could meet a record of a log that the old one was about to read.
+  const editable =
+    model.kind(self.from!).role === 'log' ? ['paused'] : ['paused', 'attributes', 'keys', 'body'];
+  for (const field of Object.keys({ ...before, ...after }) as (keyof RouteOptions)[])
+    assume(
+      isDeepStrictEqual(before[field], after[field]) ||
+        (editable.includes(field) && after[field] !== undefined),
+      'an edit names what it changes',
+    );
+  assume(self.to === old.to || (!after.namesKinds && !after.followsKey), 'the kind of the target stays');
 }
 
 function onPut(self: Resource, old: Resource | undefined, model: Model): void {
