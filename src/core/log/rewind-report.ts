@@ -9,8 +9,8 @@ import type { EventLog } from './event-log.js';
 export class RewindReport {
   readonly #core: CoreContext;
   readonly #log: EventLog | undefined;
-  /** The sequences of the messages that stay. The rewind replaces their slots too. */
-  readonly #kept = new Set<number>();
+  /** The sequences of the messages that stay, with the slots that replace theirs. */
+  readonly #kept = new Map<number, number>();
   #restored = 0;
   #removed = 0;
   #hasReportedRest = false;
@@ -22,13 +22,19 @@ export class RewindReport {
 
   /** `held` is the sequence of the queue's current copy; 0 = none. */
   staged(slot: number, held: number): void {
-    if (held > 0) this.#kept.add(held);
+    if (held > 0) this.#kept.set(held, slot);
     else if (isReporting(this.#core) && this.#log !== undefined && this.#restored++ < BULK_EVENTS_MAX)
       expectCopy(this.#core, slot, { source: this.#core.events.placeOf(this.#log, 'log')?.resource });
   }
 
   removing(queue: Queue, slot: number): void {
-    if (this.#kept.has(this.#core.queues.table.sequence(slot))) return;
+    const { table, tracked } = this.#core.queues;
+    const replacement = this.#kept.get(table.sequence(slot));
+    if (replacement !== undefined) {
+      const id = tracked.idAt(slot);
+      if (id !== undefined) tracked.trackWaiting(replacement, id);
+      return;
+    }
     if (++this.#removed <= BULK_EVENTS_MAX) {
       reportDrop(this.#core, { queue, slot }, 'purged', () => ({
         reason: 'a seek marked it as acknowledged',

@@ -58,6 +58,18 @@ describe('message events of Pub/Sub', () => {
       expect([body, attributes]).toEqual(['hello', { region: 'eu' }]);
   });
 
+  it('report the purge of a message that a seek has left in its subscription', async () => {
+    await o.sdk.pubSubTopic('kept', { retainAckedMessages: true });
+    const id = await publish('kept');
+    await o.sdk.gcp.subscriber.seek({ subscription: subscriptionName('kept-inbox'), time: { seconds: 1 } });
+    await o.post('/resources/pubsub-subscription/kept-inbox/purge', {});
+    await o.journeys.reaches(id, [
+      'published gcp.kept',
+      'enqueued gcp.sub.kept-inbox < gcp.kept',
+      'purged gcp.sub.kept-inbox: the queue was purged',
+    ]);
+  });
+
   it.each([
     ['attributes.region = "eu"', 'attributes.region = "eu" did not match: the message has region = "us"'],
     [
