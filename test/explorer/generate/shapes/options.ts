@@ -65,11 +65,11 @@ export function everyFilter(b: Builder, variety: string): void {
 }
 
 /** Every binding key of a topic exchange meets every routing key. */
-export function wildcards(b: Builder): void {
+export function wildcards(b: Builder, variety: string): void {
   const from = b.create('amqp-exchange', {
     type: 'topic',
     to: b.create('amqp-exchange'),
-    usesPolicy: !b.oneIn(3),
+    usesPolicy: variety === 'policy',
   });
   for (const key of TOPIC_KEYS.filter((one) => one !== '#'))
     b.create('amqp-binding', { from, key, to: b.create('amqp-queue') });
@@ -158,7 +158,10 @@ export function compaction(b: Builder, variety: string): void {
 export function retained(b: Builder): void {
   const to = b.create('mqtt-topic');
   subscribe(b, to, true);
-  b.create('mqtt-retained', { to, type: b.pick(['binary', undefined]) });
+  b.create('mqtt-retained', { to });
+  const other = b.create('mqtt-topic');
+  b.create('mqtt-retained', { to: other, type: 'binary' });
+  b.add({ do: 'subscribe', to: other });
   b.add({ do: 'subscribe', to });
   b.add({ do: 'delete', name: b.model.all('mqtt-retained')[0]!.name });
   for (const last of [{}, { body: '' }, { ttlMinutes: 15 }]) {
@@ -178,8 +181,10 @@ export function retained(b: Builder): void {
 export function archive(b: Builder, kind: string): void {
   const from = b.create(kind, { isGrouped: kind === 'sns-topic' || undefined, keepsAcked: true });
   const log =
-    kind === 'eventbridge-bus' ? b.vary('eventbridge-archive', { from, ttlMinutes: DAY_MINUTES }) : undefined;
-  sendSome(b, from);
+    kind === 'eventbridge-bus'
+      ? b.vary('eventbridge-archive', { from, ttlMinutes: DAY_MINUTES, filter: 'listed' })
+      : undefined;
+  sendSome(b, from, 6);
   const subscriber = subscribe(b, from, b.oneIn(2));
   sendSome(b, from);
   readAll(b);
@@ -195,9 +200,11 @@ export function unused(b: Builder, kind: string): void {
     idleMinutes,
     usesPolicy: kind === 'amqp-queue' ? b.maybe(true) : undefined,
   });
+  const topic = kind === 'servicebus-queue' && b.create('servicebus-topic', { idleMinutes });
   b.several([2], () => {
     b.advance(idleMinutes === 15 ? 10 : idleMinutes - 10);
     sendSome(b, queue, 1);
+    if (topic) sendSome(b, topic, 1);
     readAll(b);
   });
   b.advance(idleMinutes === 15 ? 20 : idleMinutes + 10);

@@ -130,6 +130,29 @@ export function redrives(b: Builder): void {
   }
 }
 
+/** Pub/Sub's dead letters go through a topic, and its back-off doubles. */
+export function deadLetterTopic(b: Builder): void {
+  const deadLetter = b.create('pubsub-topic');
+  const parked = subscribe(b, deadLetter, true);
+  const maxDeliveries = b.pick([5, 6]);
+  const queue = b.create('pubsub-subscription', {
+    from: b.create('pubsub-topic'),
+    deadLetter,
+    maxDeliveries,
+    type: b.maybe('exactly-once'),
+  });
+  subscribe(b, deadLetter, true);
+  sendSome(b, queue);
+  b.several([maxDeliveries], () => b.receive(queue, ['release']));
+  b.add({ do: 'redrive', from: parked });
+  const patient = b.create('pubsub-subscription', { from: b.create('pubsub-topic'), retryMinutes: 5 });
+  sendSome(b, patient);
+  b.several(
+    [3],
+    () => b.receive(patient, ['release']) && b.advance(5) && b.readyIn(patient) === 0 && b.advance(5),
+  );
+}
+
 /** A message's own delay replaces its queue's, and an exchange routes a delayed message when it can. */
 export function delays(b: Builder): void {
   const delayed = (n: number) => ({ delayMinutes: [undefined, 5, 15][n % 3] });

@@ -29,7 +29,13 @@ export const SCHEDULER_KINDS: Readonly<Record<string, Kind>> = {
     onPut(self, _old, model) {
       model.copies(self).push({ body: INPUT, protocols: ['aws'], hops: 0, dueAt: model.now + 16 });
     },
-    run: (self, model) => model.take(self).forEach((copy) => deliver(self, copy, model, copy)),
+    run(self, model) {
+      assume(
+        model.copies(self).every(({ dueAt }) => dueAt !== model.now + 1),
+        'the clock does not stop within that minute',
+      );
+      for (const copy of model.take(self)) deliver(self, copy, model, copy);
+    },
   },
 
   // It fires 15 minutes after its creation, and as a `rate` also after 5 and 25. `from` is its group.
