@@ -22,7 +22,7 @@ function testSeeds(explorer: Explorer, first: number, count: number): void {
   });
 }
 
-describe('one node', () => testSeeds(useExplorer(false), 0, 168));
+describe('one node', () => testSeeds(useExplorer(false), 0, 240));
 
 describe.skipIf(natsMissing)('a cluster', () => testSeeds(useExplorer(true), 25, 15));
 
