@@ -135,3 +135,16 @@ it.each([
     expect((await receiver.take(1))[0]!.header.deliveryCount ?? 0).toBe(Number(deliveryFailed));
   },
 );
+
+it('flags and counts the returns of a dead letter like those of any message', async () => {
+  const { channel, get } = await start({ 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': 'dead' });
+  await channel.assertQueue('dead', { arguments: { 'x-queue-type': 'quorum', ...retries('failed') } });
+  channel.reject(await get(), false);
+  for (const acquired of [undefined, 1, 2]) {
+    await expect.poll(async () => (await channel.checkQueue('dead')).messageCount).toBe(1);
+    const message = (await channel.get('dead')) as GetMessage;
+    expect(message.fields.redelivered).toBe(acquired !== undefined);
+    expect(message.properties.headers?.['x-acquired-count']).toBe(acquired);
+    channel.nack(message, false, true);
+  }
+});

@@ -6,6 +6,7 @@ import { foreignParts } from './foreign-message.js';
 import type { MessageParts } from './message-origin.js';
 import { partsOf } from './message-origin.js';
 import { delayedRetryOf } from './delayed-retry.js';
+import { PREFIX } from './queue-channel.js';
 
 /**
  * The exchange, routing key and properties of a delivery, in a content header of at most `frameMax` bytes. With `countsFirst`, a quorum queue
@@ -31,8 +32,9 @@ export function deliveryParts(
           ? withIntegerHeader(parts, 'x-delivery-count', receiveCount - 1, frameMax)
           : parts;
       if (!isRetry(delivery, queue)) return counted;
-      // A dead letter's attempts include those in its earlier queues.
-      const acquired = delivery.reRoutedFrom === '' ? attempt - 1 : Math.max(receiveCount - 1, 1);
+      const acquired = hasOnlyOwnAttempts(delivery.reRoutedFrom)
+        ? attempt - 1
+        : Math.max(receiveCount - 1, 1);
       return withIntegerHeader(counted, 'x-acquired-count', acquired, frameMax);
     }
     case 'stream':
@@ -45,7 +47,12 @@ export function isRedelivery(delivery: Delivery, queue: Queue): boolean {
   return delivery.redelivered || isRetry(delivery, queue);
 }
 
+/** The attempts of another protocol's dead letter may include those in its earlier queues. */
+function hasOnlyOwnAttempts(reRoutedFrom: string): boolean {
+  return reRoutedFrom === '' || reRoutedFrom.startsWith(PREFIX);
+}
+
 function isRetry({ attempt, redelivered, reRoutedFrom, delayedTo }: Delivery, queue: Queue): boolean {
   if (attempt === 1 || delayedRetryOf(queue) === undefined) return false;
-  return redelivered || reRoutedFrom === '' || delayedTo > 0;
+  return redelivered || hasOnlyOwnAttempts(reRoutedFrom) || delayedTo > 0;
 }
