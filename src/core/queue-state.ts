@@ -16,7 +16,7 @@ interface StoredRoute {
 }
 
 /** A source of another kind only shares the queue's name. */
-const QUEUE_KINDS = /(queue|subscription)$/;
+const QUEUE_KINDS = /(queue|subscription|session)$/;
 
 const ROUTES_BY_QUEUE: RegistryIndex = {
   kind: ROUTE_KIND,
@@ -35,8 +35,13 @@ export function isEmpty(queue: Pick<QueueStats, 'bytes'> | undefined): boolean {
 /** Whether a queue has a consumer, a waiting receive, or a route that moves its messages, even one that is paused or waits. */
 export function isInUse(broker: BrokerView, queue: ChannelName): boolean {
   const stats = broker.queueStats(queue);
+  return stats !== undefined && (stats.consumers + stats.waiters > 0 || hasRoute(broker, queue));
+}
+
+/** Whether a route moves the queue's messages, under any of its names. */
+export function hasRoute(broker: BrokerView, queue: ChannelName): boolean {
+  const stats = broker.queueStats(queue);
   if (stats === undefined) return false;
-  if (stats.consumers + stats.waiters > 0) return true;
   const names = [stats.channel, ...broker.aliases(stats.channel).map(({ alias }) => alias)];
   return names.some((name) => [...broker.registry.scanGroup(ROUTES_BY_QUEUE, name)].length > 0);
 }

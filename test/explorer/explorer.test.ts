@@ -81,6 +81,20 @@ describe('the explorer', () => {
     expect((await explorer.run(JSON.parse(formatScript(shrunk.script))))?.verdict).toBe('altered');
   });
 
+  it('keeps an MQTT session beyond its expiry while a route reads it', async () => {
+    const steps: Script['steps'] = [
+      { do: 'create', name: 'mqtt-topic_1' },
+      { do: 'create', name: 'mqtt-session_2', from: 'mqtt-topic_1', idleMinutes: 15 },
+      { do: 'create', name: 'native-queue_3' },
+      { do: 'create', name: 'route_4', from: 'mqtt-session_2', to: 'native-queue_3' },
+      { do: 'advance', minutes: 20 },
+      { do: 'send', to: 'mqtt-topic_1', via: 'mqtt', messages: [{ body: '#1' }] },
+      { do: 'delete', name: 'route_4' },
+      { do: 'advance', minutes: 20 },
+    ];
+    expect(await explorer.run({ ...script, steps })).toBeUndefined();
+  });
+
   it('gets every message once an empty filter policy has replaced a filter', async () => {
     const subscription = { name: 'sns-subscription_3', from: 'sns-topic_1', to: 'sqs-queue_2' };
     const steps: Script['steps'] = [

@@ -11,6 +11,9 @@ import { Session, type SessionRecord } from './session.js';
 import type { Subscriptions } from './subscriptions.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 
+/** How often a session that only a route keeps from expiring looks whether the route still exists. */
+const ROUTE_CHECK_MS = 60_000;
+
 export interface OpenRequest {
   readonly clientId: string;
   readonly cleanStart: boolean;
@@ -234,6 +237,10 @@ export class Sessions {
     const endsAt =
       expirySeconds === NEVER ? Infinity : expiryCheckAt(clock, disconnectedAt + expirySeconds * 1000);
     const willAt = will === undefined ? Infinity : disconnectedAt + will.note.delaySeconds * 1000;
+    if (endsAt <= now && this.#parts.queues.hasRoute(session.channel)) {
+      this.#publishWill(session);
+      return now + ROUTE_CHECK_MS;
+    }
     if (endsAt <= now) {
       this.#parts.counters.expired_sessions_total++;
       void this.end(session);

@@ -1,5 +1,6 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
+import { hasRoute } from '../../../core/queue-state.js';
 import { BrokerError } from '../../../core/errors.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import type { QueueSettings, LeaseToken } from '../../../core/queue-types.js';
@@ -37,6 +38,10 @@ export class Queues {
 
   constructor(broker: Broker) {
     this.#broker = broker;
+  }
+
+  hasRoute(channel: ChannelName): boolean {
+    return hasRoute(this.#broker, channel);
   }
 
   get registry(): RegistryView {
