@@ -84,8 +84,10 @@ async function checkIdle(world: World, queues: readonly Resource[]): Promise<voi
         model.kind(one.name).role === 'log' ||
         (model.ready(one).length === 0 && !model.copies(one).some(({ isLeased }) => isLeased)),
     );
-  // A group's lag keeps the broker busy only for a while after its member has left.
-  const mayLag = model.all('kafka-topic').some((topic) => model.notes(topic).has('has groups'));
+  // A group's lag keeps the broker busy only for a while after its member has left, also if the topic is created again.
+  const mayLag = model
+    .all('kafka-topic')
+    .some((topic) => model.notes(topic).has('has groups') || model.usedNames.has(topic.name));
   if (isEmpty && !mayLag) return expectAnswer(world, 'idle', {}, true);
   const busy = queues.filter((queue) => model.ready(queue).some(({ wasDeadLetter }) => !wasDeadLetter));
   await Promise.all(
