@@ -1,6 +1,6 @@
 import { asBuffer } from '../bytes.js';
 import { decompress, DECOMPRESSED_BYTES_MAX } from './compression/decompress.js';
-import { BATCH_HEADER_BYTES, readBatchHeader } from './header.js';
+import { BATCH_HEADER_BYTES, readBatchHeader, type BatchHeader } from './header.js';
 import { RecordCursor, type RecordHeader } from './record-cursor.js';
 
 export interface KafkaRecord {
@@ -12,6 +12,33 @@ export interface KafkaRecord {
   readonly headers: readonly RecordHeader[];
 }
 
+/** Other protocols read a batch that inflates to more than this in several pages. */
+const REMEMBERED_BYTES_MIN = 2 * 2 ** 20;
+
+/** The last such batch, until the garbage collector wants its memory. */
+let remembered:
+  | WeakRef<{
+      readonly compression: BatchHeader['compression'];
+      readonly payload: Buffer;
+      readonly bytes: Buffer;
+    }>
+  | undefined;
+
+function inflate(compression: BatchHeader['compression'], payload: Buffer, bytesMax: number): Buffer {
+  const last = remembered?.deref();
+  if (
+    last !== undefined &&
+    last.compression === compression &&
+    last.bytes.length <= bytesMax &&
+    last.payload.equals(payload)
+  )
+    return last.bytes;
+  const bytes = decompress(compression, payload, bytesMax, 'keep');
+  if (bytes.length - payload.length >= REMEMBERED_BYTES_MIN)
+    remembered = new WeakRef({ compression, payload: Buffer.from(payload), bytes });
+  return bytes;
+}
+
 /** The records of one batch. Their bytes are views of the batch, or of a decompressed copy. The CRC is not checked. */
 export function* readRecords(
   batch: Uint8Array,
@@ -19,7 +46,7 @@ export function* readRecords(
 ): Generator<KafkaRecord, void, undefined> {
   const header = readBatchHeader(batch);
   const payload = asBuffer(batch).subarray(BATCH_HEADER_BYTES, header.batchBytes);
-  const bytes = decompress(header.compression, payload, decompressedBytesMax, 'keep');
+  const bytes = inflate(header.compression, payload, decompressedBytesMax);
   const cursor = new RecordCursor(bytes, header.recordCount);
   while (cursor.next())
     yield {
