@@ -24,7 +24,7 @@ export type ErrorKind =
  * - `message-too-large`: one message exceeds the store's limit, in whatever batch it is sent.
  * - `missing-channel`: the message may suggest other names. `detail` is the message without them.
  * - `missing-service`: the other node has no such service, because it is older or still starting.
- * - `no-room`: a transfer does not fit into a queue: now (`limit`), or even if that were empty (`invalid-argument`).
+ * - `no-room`: a transfer does not fit into a queue: now (`limit`), or even if that were empty (`invalid-argument`). `detail` may name the queue.
  * - `queue-full`: a partition has no room for some outbox messages. `detail` lists their numbers.
  * - `unexpected`: something other than a BrokerError was thrown.
  * - `version-conflict`: a compare-and-set of the registry failed. `detail` names the entry.

@@ -85,19 +85,20 @@ export class Admission {
 
   /** Takes room in queues that were measured. Throws `limit` if the message must wait, and `invalid-argument` if it can never fit. */
   take(queues: readonly ReachedQueue[], body: Uint8Array): void {
-    let fits = true;
+    let full: ChannelName | undefined;
     for (const { channel, bytes = body.length } of queues) {
       const claim = this.#known.get(channel);
       if (claim?.room === undefined) continue;
       const { planned } = claim.traffic;
       add(planned, bytes, 1);
       add(claim.own, bytes, 1);
-      fits &&= claim.room.fits(
+      const fits = claim.room.fits(
         planned.bytes - claim.measured.bytes,
         planned.messages - claim.measured.messages,
       );
+      if (!fits) full = channel;
     }
-    if (!fits) throw this.#refuse(queues, body);
+    if (full !== undefined) throw this.#refuse(queues, body, full);
   }
 
   /** Call it once, when the batch has been stored or has failed. */
@@ -118,7 +119,7 @@ export class Admission {
   }
 
   /** Gives back the room of a message that did not fit. Through aliases, one queue can get several of its copies. */
-  #refuse(queues: readonly ReachedQueue[], body: Uint8Array): BrokerError {
+  #refuse(queues: readonly ReachedQueue[], body: Uint8Array, full: ChannelName): BrokerError {
     const needs = new Map<Claim, Amount>();
     for (const { channel, bytes = body.length } of queues) {
       const claim = this.#known.get(channel);
@@ -137,7 +138,10 @@ export class Admission {
           `The message has ${bytes} bytes, and ${this.#place} holds at most ${limit}.`,
         );
     }
-    return new BrokerError('limit', `Its target ${this.#place} is full.`, { errorCode: 'no-room' });
+    return new BrokerError('limit', `Its target ${this.#place} is full.`, {
+      errorCode: 'no-room',
+      detail: full,
+    });
   }
 }
 

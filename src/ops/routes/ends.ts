@@ -27,6 +27,8 @@ export interface Taken {
   readonly seen: readonly string[];
   /** It reached a source that the route no longer had. */
   readonly isLate: boolean;
+  /** Why `message` has only the body. */
+  readonly whyUnread?: string;
 }
 
 /** Why a route is finished with a message. */
@@ -60,3 +62,6 @@ export interface RouteSource {
   /** With `isRemoved`, the source also forgets how far it has been read. */
   close(isRemoved: boolean): Promise<void>;
 }
+
+/** A message passes through at most this many routes, so that a loop ends. */
+export const HOPS_MAX = 16;

@@ -1,7 +1,12 @@
 import { globMatcher } from '../../base/glob.js';
 import type { Steps } from '../../base/slices.js';
 import type { RouteFilter } from './definition.js';
-import { formatBytes, NO_BODY, type PortableMessage } from '../../connectors/kit/portable/message.js';
+import {
+  formatBytes,
+  NO_BODY,
+  type Attribute,
+  type PortableMessage,
+} from '../../connectors/kit/portable/message.js';
 import type { FilterVerdict, PatternCompiler } from '../../connectors/kit/resources/route-ends.js';
 import { BrokerError } from '../../core/errors.js';
 
@@ -12,20 +17,32 @@ interface Condition {
   readonly name: string;
   /** `*` stands for any text. */
   readonly patterns: readonly string[];
-  readonly valueOf: (message: PortableMessage) => string | undefined;
+  /** The ways to write the message's value. Empty if it has none. */
+  readonly textsOf: (message: PortableMessage) => readonly string[];
 }
 
 function conditionsOf({ attributes = {}, key = '' }: RouteFilter = {}): readonly Condition[] {
   const conditions = Object.entries(attributes).map(([name, wanted]): Condition => ({
     name,
     patterns: [wanted].flat().map(String),
-    valueOf: (message) => message.attributes.findLast((one) => one.name === name)?.value,
+    textsOf: (message) => attributeTexts(message.attributes.findLast((one) => one.name === name)),
   }));
   if (key === '') return conditions;
   return [
     ...conditions,
-    { name: 'key', patterns: [key].flat().map(String), valueOf: (one) => one.key && formatBytes(one.key) },
+    {
+      name: 'key',
+      patterns: [key].flat().map(String),
+      textsOf: (one) => (one.key ? [formatBytes(one.key)] : []),
+    },
   ];
+}
+
+/** Some clients send text as bytes. */
+function attributeTexts(attribute: Attribute | undefined): readonly string[] {
+  if (attribute === undefined) return [];
+  const { type, value } = attribute;
+  return type === 'binary' ? [value, formatBytes(Buffer.from(value, 'base64'))] : [value];
 }
 
 function textOf({ name, patterns }: Condition): string {
@@ -74,9 +91,10 @@ function compileConditions(filter: RouteFilter): CompiledFilter['attributes'] {
   const conditions = conditionsOf(filter).map((one) => ({ ...one, matchers: one.patterns.map(globMatcher) }));
   return (message, ignored) => {
     for (const condition of conditions) {
-      const { name, matchers, valueOf } = condition;
-      const value = valueOf(message);
-      if (name === ignored || (value !== undefined && matchers.some((matches) => matches(value)))) continue;
+      const { name, matchers, textsOf } = condition;
+      const texts = textsOf(message);
+      if (name === ignored || texts.some((text) => matchers.some((matches) => matches(text)))) continue;
+      const [value] = texts;
       const found = value === undefined ? `no ${name}` : `${name} = ${value.slice(0, QUOTED_CHARS_MAX)}`;
       return `needs ${textOf(condition)}, and the message has ${found}`;
     }

@@ -12,7 +12,8 @@ import type { PortableReader } from '../../connectors/kit/resources/route-ends.j
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Tags } from '../../core/message.js';
 import { decodeRefused } from './encoding.js';
-import type { Stored, Taken } from './ends.js';
+import { HOPS_MAX, type Stored, type Taken } from './ends.js';
+import { whyHeadIsTooLarge } from './head-size.js';
 import { readNote, type Note } from './note.js';
 import type { RouteParts } from './parts.js';
 import { isDeadLetterQueue } from './records.js';
@@ -56,12 +57,18 @@ export function tracedAs(
 export function readTaken(reading: Reading, stored: Stored, partition?: PortableMessage['partition']): Taken {
   const { resource, topic, endedAt = Infinity } = reading;
   const { channel, storedAt } = stored;
-  const shown = reading.read(stored.message, { resource, channel, storedAt });
   const note = readNote(stored.message.note);
+  const isLate = storedAt > endedAt;
+  const whyUnread = whyHeadIsTooLarge(stored.message);
+  if (whyUnread !== undefined) {
+    const message = { body: stored.message.body, key: undefined, attributes: [], properties: {} };
+    return { stored, message, hops: note?.hops ?? 0, seen: [], isLate, whyUnread };
+  }
+  const shown = reading.read(stored.message, { resource, channel, storedAt });
   const isRouted = note !== undefined || shown.attributes.some(({ name }) => name.startsWith(ADDED_PREFIX));
   const restored = isRouted ? restore(shown, note, isDeadLetterQueue(resource.channel)) : shown;
   const { body, attributes, properties, own } = restored;
-  // The attribute still counts for a message that a client or a shovel has sent on.
+  // The attribute still counts for a message that a client or a shovel has sent on, but it can only dead-letter that message.
   const hops = isRouted ? shown.attributes.findLast(({ name }) => name === ADDED.hops)?.value : undefined;
   // The key of a message that a filter has matched is its actual topic.
   const place =
@@ -72,9 +79,12 @@ export function readTaken(reading: Reading, stored: Stored, partition?: Portable
     message: partition
       ? { body, key: shown.key, attributes, properties, time: shown.time, partition, own }
       : restored,
-    hops: Math.max(note?.hops ?? 0, hops !== undefined && /^\d{1,9}$/.test(hops) ? Number(hops) : 0),
+    hops: Math.max(
+      note?.hops ?? 0,
+      hops !== undefined && /^\d{1,9}$/.test(hops) ? Math.min(Number(hops), HOPS_MAX) : 0,
+    ),
     seen: place === undefined ? [] : seenAt(placeName(place), stored, note),
-    isLate: storedAt > endedAt,
+    isLate,
   };
 }
 

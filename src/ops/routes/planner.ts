@@ -10,7 +10,7 @@ import type { Resource } from '../../connectors/kit/resources/resources.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Admission } from './admission.js';
 import type { Growth } from './batch-memory.js';
-import type { Result, Taken } from './ends.js';
+import { HOPS_MAX, type Result, type Taken } from './ends.js';
 import { compileFilter, type CompiledFilter } from './filter.js';
 import { fit } from './fit.js';
 import type { OpenTarget } from './local-target.js';
@@ -20,8 +20,6 @@ import type { RouteParts } from './parts.js';
 import { deadLetterQueueOf, routeLabel, type RouteRecord } from './records.js';
 import { asSideCopy } from '../../core/message.js';
 
-/** A message passes at most this many routes. The next one dead-letters it. */
-const HOPS_MAX = 16;
 /** Dead-letter queues can be routed in a circle too. A message that has made this many hops is dropped. */
 const DEAD_LETTER_HOPS_MAX = 2 * HOPS_MAX;
 const REASON_CHARS_MAX = 500;
@@ -92,7 +90,10 @@ export class Planner {
     const hops = taken.hops + 1;
     const reason = why.slice(0, REASON_CHARS_MAX);
     const channel = deadLetterQueueOf(this.#record.definition.name);
-    const tags = new Map(attributeTags(message.attributes))
+    // A message that was not converted keeps its stored form.
+    const unread = taken.whyUnread === undefined ? undefined : taken.stored.message;
+    const plain = unread?.origin === undefined ? unread : undefined;
+    const tags = new Map(plain?.tags ?? attributeTags(message.attributes))
       .set(ADDED.reason, reason)
       .set(ADDED.hops, String(hops));
     if (message.key !== undefined) tags.set(ADDED.key, formatBytes(message.key));
@@ -100,8 +101,9 @@ export class Planner {
       channel,
       body: message.body ?? NO_BODY,
       tags,
-      metadata: message.properties.metadata,
-      note: writeNote(message, { hops, seen: [] }, 'everything'),
+      origin: unread?.origin,
+      metadata: plain?.metadata ?? message.properties.metadata,
+      note: writeNote(message, { hops, seen: [] }, unread === undefined ? 'everything' : 'nothing'),
       provenance: asSideCopy(tracedAs(this.#parts, taken.stored)),
     };
     return {
@@ -165,6 +167,8 @@ export class Planner {
 
   #stopByAttributes(taken: Taken, ignored?: string): Step | undefined {
     if (taken.isLate) return filtered(taken, `${this.#label} had another source by then`);
+    if (taken.whyUnread !== undefined)
+      return this.#stopLoop(taken) ?? this.deadLetter(taken, taken.whyUnread);
     const mismatch = this.#filter.attributes(taken.message, ignored);
     return mismatch === undefined ? undefined : this.#mismatch(taken, mismatch);
   }

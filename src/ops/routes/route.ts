@@ -162,10 +162,14 @@ export class Route {
 
   /** Returns the reason for waiting. A reason that repeats is logged once. */
   #logged(caught: unknown): string {
-    const { kind, message, cause } = BrokerError.from(caught);
+    const { kind, message, cause, errorCode, detail } = BrokerError.from(caught);
     if (kind === 'draining' || message === this.#loggedFailure) return message;
     this.#loggedFailure = message;
-    const fields = { route: this.#record.definition.name, reason: message };
+    const fields = {
+      route: this.#record.definition.name,
+      reason: message,
+      ...(errorCode === 'no-room' && { queue: detail }),
+    };
     this.#parts.log.warn('A route waits', kind === 'internal' ? { ...fields, error: cause } : fields);
     return message;
   }

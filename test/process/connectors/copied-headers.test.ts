@@ -66,3 +66,10 @@ it('a copied polymq-encoded restores only the body that it was made for, and rep
   for (const body of ['done', 'AA==']) await publish('again', { body, attributes });
   await arrivals().toMatchObject([{ body: 'done', attributes: { 'ce:type': 'own' } }, { body: '\0' }]);
 });
+
+it('a count of hops that a client has set never drops its message', async () => {
+  await api().create('native-queue', { name: 'in' });
+  await api().create('route', { name: 'r', from: 'in', to: 'out' });
+  await publish('in', { attributes: { 'polymq-hops': '99' } });
+  await arrivals('routes.r.dead-letters').toHaveLength(1);
+});

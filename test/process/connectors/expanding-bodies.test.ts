@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { deflateSync } from 'node:zlib';
 import { connect, type ConfirmChannel, type Options } from 'amqplib';
+import { CompressionTypes, Kafka } from 'kafkajs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { prefixed, register } from '../../interop/kafka/schema-rig.js';
 import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
@@ -91,6 +92,26 @@ it('a body filter reads 15 MiB of empty objects, and dead-letters what exceeds a
   ];
   await route('filter', bodies, { filter: { body: { kind: ['a'] } } });
   await expectOutcomes('filter', { moved: 1, 'dead-lettered': 2, filtered: 1 });
+});
+
+it('a route dead-letters a record whose header inflates to 30 MiB of control characters', async () => {
+  const kafka = new Kafka({ brokers: [`127.0.0.1:${broker.port('kafka')}`], logLevel: 0 });
+  const producer = kafka.producer({ createPartitioner: () => () => 0 });
+  onTestFinished(() => producer.disconnect());
+  await producer.connect();
+  const messages = [{ value: 'large', headers: { h: Buffer.alloc(30 * MIB, 1) } }, { value: 'small' }];
+  await producer.send({ topic: 'header', compression: CompressionTypes.GZIP, messages });
+  await create('sqs-queue', { name: 'header' });
+  await create('route', {
+    name: 'header',
+    from: 'kafka.header',
+    to: 'sqs.header',
+    start: 'first',
+    encode: true,
+  });
+  await expectOutcomes('header', { moved: 1, 'dead-lettered': 1 });
+  const letters = await call('GET', `${addressOf('api')}/api/v1/queues/routes.header.dead-letters`);
+  expect(letters['bytes']).toBeGreaterThan(30 * MIB);
 });
 
 it('a wait finds a text behind millions of escapes', async () => {

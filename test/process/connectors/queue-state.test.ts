@@ -212,3 +212,41 @@ it('if-empty counts an unacknowledged message, and not one that was just acknowl
   holder.ackAll();
   await expect(holder.deleteQueue('q', { ifEmpty: true })).resolves.toEqual({ messageCount: 0 });
 });
+
+describe('a waiting route keeps its backlog', () => {
+  const wait = (from: string) => create(['route', { name: 'r', from, to: 'sqs.later' }]);
+
+  async function expectArrival(): Promise<void> {
+    await create(['sqs-queue', { name: 'later' }]);
+    await poll(() => stats('sqs.later')?.ready).toBe(1);
+  }
+
+  it('when its topic would expire', async () => {
+    await create(['servicebus-topic', { name: 't', autoDeleteOnIdle: 'PT10M' }]);
+    await wait('servicebus.t');
+    await api().call('POST', 'queues/servicebus.t/publish', { body: 'x' });
+    await api().call('POST', 'test/clock', { advanceMs: DAY_MS });
+    await expectArrival();
+  });
+
+  it('when the last consumer of its auto-delete queue leaves', async () => {
+    const connection = await connect(`amqp://127.0.0.1:${broker().address('amqp').port}`);
+    onTestFinished(() => connection.close());
+    const channel = await connection.createChannel();
+    await channel.assertQueue('q', { autoDelete: true });
+    await wait('amqp.default.q');
+    await channel.cancel((await channel.consume('q', () => undefined)).consumerTag);
+    channel.sendToQueue('q', Buffer.from('x'));
+    await expectArrival();
+  });
+
+  it('when a client tries to detach its subscription', async () => {
+    await create(['pubsub-topic', { name: 'top' }]);
+    await wait('gcp.top');
+    await api().call('POST', 'queues/gcp.top/publish', { body: 'x' });
+    const id = broker().broker.queues('gcp.sub.')[0]!.slice('gcp.sub.'.length);
+    const url = `http://127.0.0.1:${broker().address('gcp').port}/v1/projects/p/subscriptions/${id}:detach`;
+    expect(await (await fetch(url, { method: 'POST' })).text()).toContain('belongs to a route');
+    await expectArrival();
+  });
+});

@@ -5,6 +5,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { Change } from '../../../core/registry/types.js';
 import { IgnoredSettings } from '../mapping/ignored-settings.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
+import { hasRoute } from '../../../core/queue-state.js';
 import { AMQP_LIMITS } from '../config.js';
 import { ReplyError } from '../wire/reply.js';
 import { creationOf, deletionOf, isDurable, deadLetterUpdateOf, updateOf } from './channel-settings.js';
@@ -161,6 +162,10 @@ export class Topology {
     const vhost = this.#vhost(name);
     this.taps?.attachBuiltIn(vhost);
     return vhost;
+  }
+
+  hasRoute({ channel }: Queue): boolean {
+    return hasRoute(this.#broker, channel);
   }
 
   /** See `Vhost.onChanged`. Returns the function that stops watching. */

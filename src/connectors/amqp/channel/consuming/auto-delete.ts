@@ -13,7 +13,11 @@ export async function deleteUnused(
   left: readonly Queue[],
   endedConnection?: number,
 ): Promise<void> {
-  const unused = new Set(left.filter((queue) => queue.autoDelete && queue.alive && queue.consumers === 0));
+  const unused = new Set(
+    left.filter(
+      (queue) => queue.autoDelete && queue.alive && queue.consumers === 0 && !topology.hasRoute(queue),
+    ),
+  );
   const exclusive = endedConnection === undefined ? [] : vhost.exclusiveNames.of(endedConnection);
   const where = (queue: Queue): boolean =>
     (unused.has(queue) && queue.consumers === 0) ||

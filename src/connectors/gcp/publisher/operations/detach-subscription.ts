@@ -1,4 +1,6 @@
 import { create } from '@bufbuild/protobuf';
+import { isTapName } from '../../../../core/channel-name.js';
+import { precondition } from '../../errors.js';
 import { SUBSCRIPTION_KIND, withResource } from '../../registry/records.js';
 import { subscriptionChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
@@ -20,6 +22,8 @@ export async function detachSubscription(
   if (!resource.detached) {
     const queue = subscriptionChannel(id);
     const broker = catalog.grants.toManage(client, 'queue', queue);
+    if (isTapName(queue))
+      throw precondition('This subscription belongs to a route. Pause or delete the route instead.');
     const value = withResource(record, { ...resource, detached: true });
     await broker.change([{ do: 'put', kind: SUBSCRIPTION_KIND, key: id, value, expected: version }]);
     client?.noteChange('DetachSubscription', queue);
