@@ -1,0 +1,73 @@
+/* The options that a script sets, under the names of `declared.ts`. */
+import { KINDS } from '../model/kinds/index.js';
+import { Model } from '../model/model.js';
+import { predict } from '../model/steps.js';
+import { PROPERTIES, type Message, type Resource, type Script, type Send, type Step } from '../script.js';
+import { apiKind } from '../world/resources.js';
+
+const TYPES: Readonly<Record<string, string>> = {
+  int: 'integer',
+  long: 'integer',
+  decimal: 'number',
+  bytes: 'binary',
+};
+
+function pathsIn(value: unknown): string[] {
+  if (typeof value !== 'object' || value === null) return [];
+  if (Array.isArray(value)) return value.flatMap(pathsIn);
+  return Object.entries(value).flatMap(([name, inner]) =>
+    inner === undefined ? [] : [name, ...pathsIn(inner).map((path) => `${name}.${path}`)],
+  );
+}
+
+const optionsOf = (kind: string, definition: unknown): string[] => [
+  kind,
+  ...pathsIn(definition).map((path) => `${kind} ${path}`),
+];
+
+function resourceOptions(self: Resource, model: Model): string[] {
+  const kind = model.kind(self.name);
+  return [
+    ...optionsOf(apiKind(self.name), kind.define?.(self, model)),
+    ...optionsOf('amqp-policy', { definition: kind.policy?.(self) }),
+    ...(kind.role === 'alias' ? optionsOf('alias', { alias: self.name, channel: self.to }) : []),
+  ];
+}
+
+function messageOptions(message: Message, { via }: Send, target: Resource): string[] {
+  const properties = PROPERTIES.map((name) => [name.replace(/[A-Z]/, '-$&').toLowerCase(), message[name]]);
+  return optionsOf('message', {
+    ...message,
+    attributes: message.attributes?.map(([, value, type = 'text']) => ({ [TYPES[type] ?? type]: value })),
+    properties: { ...Object.fromEntries(properties), expiry: message.ttlMinutes },
+    correlationData: via === 'mqtt' ? message.correlationId : undefined,
+    partition: target.partitions,
+    policy:
+      via === 'servicebus'
+        ? { dueAt: message.delayMinutes }
+        : via === 'native' && {
+            delayMs: message.delayMinutes,
+            expirationMs: message.ttlMinutes,
+            maxReceiveCount: target.maxDeliveries,
+            maxReceiveQueue: target.deadLetter,
+          },
+  });
+}
+
+function stepOptions(step: Step, model: Model): string[] {
+  if (step.do === 'consume') return ['kafka-group'];
+  if (step.do === 'seek' && apiKind(step.name) === 'sns-subscription')
+    return ['sns-subscription attributes.ReplayPolicy'];
+  if (step.do === 'receive') return [apiKind(step.from)];
+  if (step.do === 'send')
+    return step.messages.flatMap((one) => messageOptions(one, step, model.get(step.to)));
+  return step.do === 'create' || step.do === 'edit' ? resourceOptions(step, model) : [];
+}
+
+export function generatedOptions(script: Script): string[] {
+  const model = new Model(KINDS, script);
+  return script.steps.flatMap((step) => {
+    predict(model, step);
+    return stepOptions(step, model);
+  });
+}
