@@ -16,19 +16,23 @@ const SKIPPED = { kind: GENERATION.kind, key: 'skipped' } as const;
 export class LostOffsets {
   readonly #broker: OpenBroker;
   readonly #generation: number;
+  /** False until `finish` has run, if there ever was a loss. */
+  areSkipped: boolean;
 
   constructor(broker: OpenBroker, generation: number) {
     this.#broker = broker;
     this.#generation = generation;
+    this.areSkipped = generation === 0;
   }
 
-  get areSkipped(): boolean {
+  /** Throws if the leadership is lost. */
+  #isRecorded(): boolean {
     return (this.#broker.registry.get<number>(SKIPPED.kind, SKIPPED.key)?.value ?? 0) >= this.#generation;
   }
 
   /** Call it before the log is served. */
   async skipIn(channel: ChannelName): Promise<void> {
-    if (this.#broker.logStats(channel)?.settings.batchFormat === undefined) return;
+    if (this.#isRecorded() || this.#broker.logStats(channel)?.settings.batchFormat === undefined) return;
     await this.#broker.batches.append({
       channel,
       offsetMin: this.#generation * OFFSETS_PER_GENERATION,
@@ -46,6 +50,7 @@ export class LostOffsets {
 
   /** Logs that are created from now on begin at offset 0. */
   async finish(): Promise<void> {
-    await this.#broker.change([{ do: 'put', ...SKIPPED, value: this.#generation }]);
+    if (!this.#isRecorded()) await this.#broker.change([{ do: 'put', ...SKIPPED, value: this.#generation }]);
+    this.areSkipped = true;
   }
 }
