@@ -9,7 +9,7 @@ import {
 } from '../names/resource-names.js';
 import { withDefaults } from '../registry/subscription-rules.js';
 import type { GcpServices } from '../services.js';
-import { subscriptionCreation } from '../subscriber/operations/create-subscription.js';
+import { subscriptionCreation } from '../subscriber/subscription-creation.js';
 import { SubscriptionSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
 /** Subscribes the routes that wait for a new topic. */

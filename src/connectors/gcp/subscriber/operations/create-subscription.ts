@@ -1,21 +1,14 @@
 import { creationError, resourceExists } from '../../errors.js';
 import { runChecks } from '../../extensions.js';
 import { keepLog } from '../../publisher/log-retention.js';
-import { SUBSCRIPTION_KIND, subscriptionRecord } from '../../registry/records.js';
-import { checkSubscription, queueSettings, withDefaults } from '../../registry/subscription-rules.js';
-import {
-  checkNewSubscriptionId,
-  parseResourceName,
-  resourceName,
-  subscriptionChannel,
-  topicChannel,
-} from '../../names/resource-names.js';
+import { checkSubscription, withDefaults } from '../../registry/subscription-rules.js';
+import { checkNewSubscriptionId, parseResourceName, resourceName } from '../../names/resource-names.js';
 import { noteProject } from '../../names/project-hint.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import type { GcpServices } from '../../services.js';
 import type { Subscription } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { withTopicRetention } from '../subscription-view.js';
-import type { Change } from '../../../../core/registry/types.js';
+import { subscriptionCreation } from '../subscription-creation.js';
 
 /**
  * Creates a subscription and its queue. An existing queue of that name, such as another protocol's
@@ -47,27 +40,6 @@ export async function createSubscription(
   });
   await keepLog(services, topic.id);
   return withTopicRetention(subscription, topic.resource);
-}
-
-export function subscriptionCreation(
-  { catalog, clock }: GcpServices,
-  id: string,
-  subscription: Subscription,
-  topicId: string,
-): readonly Change[] {
-  const createdAt = catalog.creationTimes.of(SUBSCRIPTION_KIND, id, clock.now());
-  const value = subscriptionRecord(subscription, { topicId, createdAt });
-  return [
-    {
-      do: 'create-queue',
-      channel: subscriptionChannel(id),
-      settings: queueSettings(id, subscription),
-      ifMissing: true,
-      // Fan-out, Seek and snapshots stay within one partition.
-      at: { log: topicChannel(topicId) },
-    },
-    { do: 'put', kind: SUBSCRIPTION_KIND, key: id, value, expected: 0 },
-  ];
 }
 
 function madeName(topic: string, uuid: string): string {

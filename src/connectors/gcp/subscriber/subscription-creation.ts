@@ -1,0 +1,28 @@
+import type { Change } from '../../../core/registry/types.js';
+import { subscriptionChannel, topicChannel } from '../names/resource-names.js';
+import { SUBSCRIPTION_KIND, subscriptionRecord } from '../registry/records.js';
+import { queueSettings } from '../registry/subscription-rules.js';
+import type { GcpServices } from '../services.js';
+import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+
+/** The changes that create a subscription and its queue. */
+export function subscriptionCreation(
+  { catalog, clock }: GcpServices,
+  id: string,
+  subscription: Subscription,
+  topicId: string,
+): readonly Change[] {
+  const createdAt = catalog.creationTimes.of(SUBSCRIPTION_KIND, id, clock.now());
+  const value = subscriptionRecord(subscription, { topicId, createdAt });
+  return [
+    {
+      do: 'create-queue',
+      channel: subscriptionChannel(id),
+      settings: queueSettings(id, subscription),
+      ifMissing: true,
+      // Fan-out, Seek and snapshots stay within one partition.
+      at: { log: topicChannel(topicId) },
+    },
+    { do: 'put', kind: SUBSCRIPTION_KIND, key: id, value, expected: 0 },
+  ];
+}
