@@ -6,6 +6,7 @@ import { CLIENTS } from './clients/index.js';
 import { commitOffsets, consumeInGroup } from './clients/kafka.js';
 import { createSnapshot, seekSubscription } from './clients/pubsub.js';
 import { compare, formatMessage, Violation, type Received } from './compare.js';
+import { converse } from './conversations/index.js';
 import { countQueues } from './invariants.js';
 import { excuse } from './known-faults.js';
 import { kindName } from './model/model.js';
@@ -106,6 +107,7 @@ const ACTIONS: {
       ),
     ),
   seek,
+  converse,
   async redrive({ broker, model }, { from }) {
     const path = `/queues/${encodeURIComponent(model.channel(from))}/redrive`;
     let cursor: string | undefined;

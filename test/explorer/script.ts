@@ -104,6 +104,7 @@ export type Outcome =
   | 'ack-rollback'
   | 'expire'
   | 'hold'
+  | 'postpone'
   | 'close'
   | 'cut';
 
@@ -162,6 +163,8 @@ export interface Steps extends RouteSteps<Resource, Send> {
     readonly commits: readonly ('inside' | 'beside')[];
     readonly ending: 'commit' | 'rollback';
   };
+  /** Runs one of `conversations/`, whose resources begin with `name`. */
+  converse: { readonly about: string; readonly name: string };
   advance: { readonly minutes: number };
   /** Changes the network between the broker and the ends of remote shovels. */
   network: { readonly event: 'target-down' | 'target-up' | 'source-cut' };
@@ -199,6 +202,9 @@ export const DAY_MINUTES = 1440;
 export const MINUTE_MS = 60_000;
 /** The time that passes when a receiver lets a lease run out. */
 export const EXPIRE_MINUTES = 10;
+
+/** The outcome `postpone` extends a lease to this time, or returns a native message with this delay. */
+export const POSTPONE_MINUTES = 10;
 
 export function isTransaction(ending: Ending | undefined): boolean {
   return ending === 'commit' || ending === 'rollback' || ending === 'abandon';

@@ -8,7 +8,14 @@ import type {
 } from '../../rig/clients/client.js';
 import type { Received } from '../compare.js';
 import type { Model } from '../model/model.js';
-import { MINUTE_MS, outcomeOf, type Message, type Outcome, type Resource } from '../script.js';
+import {
+  MINUTE_MS,
+  outcomeOf,
+  POSTPONE_MINUTES,
+  type Message,
+  type Outcome,
+  type Resource,
+} from '../script.js';
 import type { Connector, World } from '../world/world.js';
 import { answer, together, type Answer, type Receiving, type Sending } from './client.js';
 import { decode, encode } from './messages.js';
@@ -91,6 +98,8 @@ async function receive<C extends Messenger>(
   });
   await consumer.stop?.();
   await admit(consumer.untaken?.() ?? []);
+  if (outcomes.includes('postpone'))
+    await consumer.postpone!(withOutcome('postpone'), POSTPONE_MINUTES * MINUTE_MS);
   // Such a client is shared, and has no other outcomes.
   if (dialect.protocol.guarantees?.settlesAnywhere) return consumer.release(withOutcome('release'));
 

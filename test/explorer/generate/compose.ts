@@ -15,6 +15,8 @@ const SYSTEMS_PER_RESTART = 11;
 const CLUSTER_SYSTEMS_PER_RESTART = 6;
 /** What these steps leave behind is lost more easily than a message. */
 const SUBTLE_STEPS = /^(?!create|send|advance|foresee|select)/;
+/** These need the clock to themselves. */
+const UNSHARED_SHAPES = /^(states|conversations)/;
 
 export function hasRestarts(seed: number): boolean {
   return (seed + 1) % SEEDS_PER_ROUND === 0;
@@ -26,7 +28,9 @@ function shapesOf(seed: number, isCluster: boolean): Shape[] {
   if (!hasRestarts(seed)) return [SHAPES[(seed - round) % SHAPES.length]!];
   const length = isCluster ? CLUSTER_SYSTEMS_PER_RESTART : SYSTEMS_PER_RESTART;
   const first = round * length + (SHAPES.length >> 1);
-  return Array.from({ length }, (_, i) => SHAPES[(first + i) % SHAPES.length]!);
+  return Array.from({ length }, (_, i) => SHAPES[(first + i) % SHAPES.length]!).filter(
+    ({ name }) => !UNSHARED_SHAPES.test(name),
+  );
 }
 
 /** Cuts a system's steps in three, right after steps that leave state behind. */

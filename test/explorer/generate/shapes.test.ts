@@ -30,6 +30,20 @@ const WITNESSES: readonly (readonly [shape: string, what: string, Witness])[] = 
     'takes a part of the messages again',
     (got, step) => step.do === 'receive' && step.count !== undefined && got.some((one) => one.wasDelivered),
   ],
+  ['states waiting', 'purges', (_got, step) => step.do === 'purge'],
+  [
+    'states waiting',
+    'reads past a group that waits for a retry',
+    (_got, step, model) =>
+      step.do === 'receive' &&
+      model.get(step.from).retryMinutes !== undefined &&
+      model.ready(model.get(step.from)).length > 0,
+  ],
+  [
+    'states limits restarted',
+    'reaches a limit after a restart',
+    gets((one, model) => one.wasDeadLetter && model.arrivals.restartedIn),
+  ],
   ['retries', 'reaches the delivery limit', gets((one) => one.wasDeadLetter)],
   ['retryLoop amqp-queue', 'goes round twice', gets(({ deaths = [] }) => deaths.length >= 4)],
   ['retryLoop amqp-exchange', 'goes round twice', gets(({ deaths = [] }) => deaths.length >= 4)],
@@ -119,7 +133,11 @@ it.each(WITNESSES)('%s %s', (shape, _what, witness) => {
 });
 
 it('delivers messages to a client in every shape', () => {
-  expect(SHAPES.map(({ name }) => name).filter((name) => !occurs(name, (got) => got.length > 0))).toEqual([]);
+  expect(
+    SHAPES.map(({ name }) => name).filter(
+      (name) => !occurs(name, (got, step) => got.length > 0 || step.do === 'converse'),
+    ),
+  ).toEqual([]);
 });
 
 it('creates every kind', () => {

@@ -185,7 +185,7 @@ export class Model {
     const keeps = kind.role === 'queue' || kind.role === 'log';
     const here = keeps ? this.#visiting(self, given) : given;
     const copy = keeps && !kind.forwards?.(self, this) ? this.arrive(here) : here;
-    const delay = copy.delayMinutes ?? self.delayMinutes;
+    const delay = copy.delayMinutes === 0 ? undefined : (copy.delayMinutes ?? self.delayMinutes);
     const ttl = kind.neverExpires
       ? Infinity
       : Math.min(copy.ttlMinutes ?? Infinity, self.ttlMinutes ?? Infinity);

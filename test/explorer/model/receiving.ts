@@ -3,6 +3,7 @@ import {
   DAY_MINUTES,
   EXPIRE_MINUTES,
   outcomeOf,
+  POSTPONE_MINUTES,
   toBytes,
   type ClientName,
   type Outcome,
@@ -49,11 +50,14 @@ function settle(model: Model, queue: Resource, copy: Copy, settlement: Settlemen
     return;
   }
   const retryMinutes = protocol === 'pubsub' || queue.type === 'quorum' ? queue.retryMinutes : undefined;
-  if (outcome === 'hold') {
+  const postponed = outcome === 'postpone' ? POSTPONE_MINUTES : undefined;
+  if (outcome === 'hold' || (postponed && protocol !== 'native')) {
     assume(!retryMinutes && !model.setup.isCluster && copy.expiresAt === Infinity, 'only the lease ends');
-    model
-      .copies(queue)
-      .push({ ...copy, isLeased: true, dueAt: model.now + (queue.leaseMinutes ?? LEASE_MINUTES) });
+    model.copies(queue).push({
+      ...copy,
+      isLeased: true,
+      dueAt: model.now + (postponed ?? queue.leaseMinutes ?? LEASE_MINUTES),
+    });
     return;
   }
   assume(
@@ -73,24 +77,28 @@ function settle(model: Model, queue: Resource, copy: Copy, settlement: Settlemen
   );
   const returned = { ...placed(model, queue, copy, settlement), deliveries, wasDelivered: true };
   if (retryMinutes && (queue.retries ?? cause) === cause) {
-    assume(
-      model.during !== 'jump' && copy.expiresAt === Infinity && !queue.isGrouped,
-      'a retry is the only timer',
-    );
+    assume(model.during !== 'jump' && copy.expiresAt === Infinity, 'a retry is the only timer');
     // Pub/Sub's longest back-off is ten minutes.
     const minutes = Math.min(
       retryMinutes * Math.max(deliveries!, 1),
       protocol === 'pubsub' ? 10 : RETRY_MINUTES_MAX,
     );
-    model.copies(queue).push({ ...unordered(returned), dueAt: model.now + minutes });
-  } else model.copies(queue).push(returned);
+    model
+      .copies(queue)
+      .push({ ...(queue.isGrouped ? returned : unordered(returned)), dueAt: model.now + minutes });
+  } else if (postponed) model.copies(queue).push({ ...returned, dueAt: model.now + postponed });
+  else model.copies(queue).push(returned);
   model.copies(queue).sort((a, b) => a.serial! - b.serial!);
+}
+
+/** A group gives no more messages while a receiver holds one of them, or one waits for its retry. */
+export function blocksGroup({ key, isLeased, wasDelivered, dueAt = 0 }: Copy, model: Model): boolean {
+  return Boolean(key) && (isLeased === true || (wasDelivered === true && dueAt > model.now));
 }
 
 export function receive(model: Model, { from, via, outcomes, count }: Step<'receive'>): Copy[] {
   const queue = model.real(from);
-  // A group gives no more messages while a receiver holds one of them.
-  const blocked = queue.isGrouped ? model.copies(queue).filter(({ isLeased, key }) => isLeased && key) : [];
+  const blocked = queue.isGrouped ? model.copies(queue).filter((copy) => blocksGroup(copy, model)) : [];
   assume(blocked.length === 0 || model.copies(queue).every(({ hops }) => hops === 0), 'the groups are known');
   const first = firstOf(
     model.ready(queue).filter(({ key }) => !blocked.some((one) => one.key === key)),
@@ -148,7 +156,7 @@ export function receive(model: Model, { from, via, outcomes, count }: Step<'rece
     );
     const outcome = outcomeOf(outcomes, copy);
     // Only the first message of an ordering key's batch uses up an attempt.
-    const isUncounted = via === 'pubsub' && queue.isGrouped;
+    const isUncounted = via === 'pubsub' && queue.isGrouped && taken.length > 1;
     settle(model, queue, isUncounted ? { ...copy, deliveries: undefined } : copy, { outcome, via });
   }
   assume(!isOverLimit(queue, model), 'returned messages fit');

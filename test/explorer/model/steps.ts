@@ -5,7 +5,7 @@ import { ABILITIES } from './abilities.js';
 import { assume, exceeds, MIB, type Copy } from './copy.js';
 import { REFERENCES } from './kind.js';
 import { kindName, type Model } from './model.js';
-import { advance, comeToRest, receive } from './receiving.js';
+import { advance, blocksGroup, comeToRest, receive } from './receiving.js';
 import { consume, redrive, seek, snapshot } from './replays.js';
 import { seenBy } from './views.js';
 import { drain, drainingClient } from './routes/drain.js';
@@ -140,9 +140,14 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
   purge(model, { name }) {
     const queue = model.get(name);
     assume(queue.type !== 'compact', 'it can be purged');
+    // Delayed messages go too, and leased ones stay.
+    if (/^(sqs|native)-queue|^pubsub-subscription/.test(name))
+      model.update(queue, ({ isLeased }) => (isLeased ? {} : { dueAt: undefined }));
     assume(
-      model.take(queue).length > 0 && model.copies(queue).length + model.movers(queue).length === 0,
-      'all messages are ready',
+      model.take(queue).length > 0 &&
+        model.copies(queue).every(({ isLeased }) => isLeased) &&
+        model.movers(queue).length === 0,
+      'it is known which messages go',
     );
     return {};
   },
@@ -182,6 +187,10 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
     model.get(of);
     const last = commits.findLastIndex((one) => one === 'beside' || ending === 'commit');
     return { offset: last < 0 ? -1 : last + 1 };
+  },
+  converse(model) {
+    assume(!model.setup.isCluster && model.resources.size === 0, 'a conversation has the clock to itself');
+    return {};
   },
   advance(model, { minutes }) {
     advance(model, minutes);
@@ -248,8 +257,9 @@ export function predict<Name extends StepName>(model: Model, step: Step<Name>): 
   }
   for (const self of model.all()) {
     assume(
-      !model.copies(self).some(({ isLeased }) => isLeased) || model.movers(self).length === 0,
-      'no route waits for a lease',
+      !model.copies(self).some((copy) => copy.isLeased ?? (self.isGrouped && blocksGroup(copy, model))) ||
+        model.movers(self).length === 0,
+      'no route waits for a lease or a blocked group',
     );
     const kind = model.kind(self.name);
     kind.check?.(self, model);

@@ -148,6 +148,8 @@ export interface Consumer<D extends Delivery = Delivery> {
   ack(deliveries: readonly D[]): Promise<void>;
   /** Makes the messages ready again. */
   release(deliveries: readonly D[]): Promise<void>;
+  /** Makes the messages ready again after this time. Absent if the protocol cannot. */
+  postpone?(deliveries: readonly D[], ms: number): Promise<void>;
   /** Dead-letters or drops the messages. Absent if the protocol cannot. */
   reject?(deliveries: readonly D[]): Promise<void>;
   /** Removes and returns what was pushed and not taken yet, even after a failure. Absent if nothing is pushed. */

@@ -78,12 +78,14 @@ async function consumeQueue(
     if (answer.RequestTypeData === Downstream.closeByServer) throw new Error('The broker closed the stream');
     return answer;
   };
-  const settling = (type: number) => async (deliveries: readonly QueueDelivery[]) => {
-    for (const id of new Set(deliveries.map(({ transaction }) => transaction))) {
-      const SequenceRange = deliveries.filter((one) => one.transaction === id).map((one) => one.sequence);
-      await ask(() => stream.settle(type, id, { SequenceRange }));
-    }
-  };
+  const settling =
+    (type: number, more: object = {}) =>
+    async (deliveries: readonly QueueDelivery[]) => {
+      for (const id of new Set(deliveries.map(({ transaction }) => transaction))) {
+        const SequenceRange = deliveries.filter((one) => one.transaction === id).map((one) => one.sequence);
+        await ask(() => stream.settle(type, id, { SequenceRange, ...more }));
+      }
+    };
   return {
     async take(max, waitMs) {
       const request = { MaxItems: Math.min(max, TAKE_MAX), WaitTimeout: Math.max(waitMs, 1) };
@@ -97,6 +99,10 @@ async function consumeQueue(
       }));
     },
     ack: settling(Downstream.ackRange),
+    postpone: (deliveries, ms) =>
+      settling(Downstream.nackRange, {
+        Metadata: { 'polymq.confirm': 'true', 'polymq.delay-ms': String(ms) },
+      })(deliveries),
     release: settling(Downstream.nackRange),
   };
 }

@@ -144,6 +144,10 @@ async function connect(endpoint: Endpoint, signal?: AbortSignal): Promise<PubSub
         ...(consuming.prefetch === 0
           ? pulling(subscription)
           : await lifetime.run(() => streaming(subscription, consuming))),
+        postpone: (deliveries, ms) =>
+          settling((ackIds) =>
+            subscriber.modifyAckDeadline({ subscription, ackIds, ackDeadlineSeconds: ms / 1000 }, call),
+          )(deliveries),
         ack: settling((ackIds) => subscriber.acknowledge({ subscription, ackIds }, call)),
         release: settling((ackIds) =>
           subscriber.modifyAckDeadline({ subscription, ackIds, ackDeadlineSeconds: 0 }, call),

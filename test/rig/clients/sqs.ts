@@ -111,6 +111,13 @@ export function openSqs({ config, call, cut }: AwsSession): SqsClient {
           if (entries.length === 1) await client.deleteMessage({ QueueUrl, ...entries[0]! }, call);
           else await inBatches(entries, (Entries) => client.deleteMessageBatch({ QueueUrl, Entries }, call));
         },
+        async postpone(deliveries, ms) {
+          for (const { raw } of deliveries)
+            await client.changeMessageVisibility(
+              { QueueUrl, ReceiptHandle: raw.ReceiptHandle, VisibilityTimeout: toSeconds(ms) },
+              call,
+            );
+        },
         async release(deliveries) {
           const entries = deliveries.map(({ raw }) => ({
             ReceiptHandle: raw.ReceiptHandle,

@@ -1,9 +1,11 @@
+import { CONVERSATIONS } from '../../conversations/index.js';
 import { GENERATED_KINDS, type Builder } from '../builder.js';
 import { SUBSCRIBERS } from '../exercise.js';
 import * as applications from './applications.js';
 import * as options from './options.js';
 import * as rare from './rare-options.js';
 import * as routes from './routes.js';
+import { GROUPS, states } from './states.js';
 
 export interface Shape {
   /** Such as `workQueue sqs-queue`. */
@@ -14,6 +16,11 @@ export interface Shape {
 const TOPICS = Object.keys(SUBSCRIBERS);
 const QUEUES = ['amqp-queue', 'sqs-queue', 'native-queue', 'servicebus-queue', 'pubsub-subscription'];
 const times = (count: number, variety = ''): string[] => Array<string>(count).fill(variety);
+
+function conversations(b: Builder, protocol: string): void {
+  for (const { name } of CONVERSATIONS[protocol]!)
+    b.add({ do: 'converse', about: `${protocol} ${name}`, name: b.newName('talk') });
+}
 
 /** Each shape with its varieties. One that is listed twice is built twice as often. */
 const FAMILIES: readonly (readonly [(builder: Builder, variety: string) => void, readonly string[]])[] = [
@@ -63,6 +70,8 @@ const FAMILIES: readonly (readonly [(builder: Builder, variety: string) => void,
   [rare.deadLetterTopic, times(1)],
   [rare.delays, times(1)],
   [rare.equalBodies, times(1)],
+  [states, Object.keys(GROUPS).flatMap((group) => [group, `${group} restarted`])],
+  [conversations, Object.keys(CONVERSATIONS)],
   [routes.pipeline, [...QUEUES, ...TOPICS, ...routes.LOGS]],
   [routes.filters, times(2)],
   [routes.bodyFilter, times(1)],

@@ -4,7 +4,7 @@ import { FILTERS, filtersIn } from '../filters.js';
 import type { Kind, Model } from '../model.js';
 import { isExchange, toMs } from './amqp-definitions.js';
 
-export const TOPIC_KEYS = ['k1', '#', 'a.*', 'a.#', '*.b.#', 'a.#.c', 'k1.#'];
+export const TOPIC_KEYS = ['k1', '#', 'a.*', 'a.#', '*.b.#', 'a.#.c', 'k1.#', '#.c', 'a.*.c', '#.b.#'];
 const SHOVELLED_TYPE = 'application/x-shovelled';
 
 function leadsTo(start: string, goal: string, model: Model): boolean {

@@ -1,0 +1,87 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import rhea from 'rhea';
+import { amqp } from '../../rig/clients/amqp.js';
+import { encode, type Amqp10Delivery } from '../../rig/clients/amqp10-peer.js';
+import { amqp10, amqp10Anonymous } from '../../rig/clients/amqp10.js';
+import { declare, holds } from './amqp.js';
+import { check, messages, type Conversation, type Talk } from './talk.js';
+
+async function outcomes(t: Talk): Promise<void> {
+  const old = await t.world.connect(amqp);
+  const client = await t.world.connect(amqp10Anonymous);
+  const dead = await t.create(old, '-dead');
+  const queue = await declare(t, old, '', {
+    deadLetterExchange: '',
+    deadLetterRoutingKey: dead,
+    arguments: { 'x-queue-type': 'quorum' },
+  });
+  const consumer = await client.consume(queue);
+  await client.send(queue, messages('a'));
+  const next = async (count: number) => {
+    const [got] = (await t.gets('A returned message', consumer, 'a')) as Amqp10Delivery[];
+    check('The delivery count', got!.deliveryCount, count);
+    await nextTurn();
+    return got!.transfer;
+  };
+  (await next(0)).release();
+  (await next(0)).modified({ delivery_failed: false });
+  (await next(0)).modified({ delivery_failed: true, message_annotations: { 'x-note': 'v' } });
+  (await next(1)).modified({ undeliverable_here: true });
+  check('An annotation', (await holds(t, old, dead, 'a'))[0]!.attributes['x-note'], 'v');
+}
+
+async function properties(t: Talk): Promise<void> {
+  const old = await t.world.connect(amqp);
+  const { peer } = await t.world.connect(amqp10);
+  const queue = await t.create(old);
+  const more = { creation_time: new Date(7000), group_id: 'group', message_annotations: { 'x-note': 'v' } };
+  await peer.send(
+    await peer.sender(`/queues/${queue}`),
+    encode({ body: 'a', priority: 7, replyTo: 'replies' }, more),
+  );
+  const { timestamp, appId, deliveryMode, priority, replyTo, headers } = (await holds(t, old, queue, 'a'))[0]!
+    .raw.properties;
+  check(
+    'Properties',
+    [timestamp, appId, deliveryMode, priority, replyTo, headers?.['x-note']],
+    [7, 'group', 2, 7, 'replies', 'v'],
+  );
+}
+
+async function streamFilters(t: Talk): Promise<void> {
+  const old = await t.world.connect(amqp);
+  const client = await t.world.connect(amqp10);
+  const stream = await declare(t, old, '', { arguments: { 'x-queue-type': 'stream' } });
+  await client.send(
+    stream,
+    ['red', 'reddish', 'dark-red', 'blue'].map((body, n) => ({
+      body,
+      subject: body,
+      attributes: { colour: body, n },
+    })),
+  );
+  const filters = [
+    ['sql', "n >= 1 AND colour <> 'dark-red'", 'reddish blue'],
+    ['sql', "n < 1 OR colour LIKE '%-r_d'", 'red dark-red'],
+    ['sql', "colour NOT IN ('red', 'dark-red') AND missing IS NULL", 'reddish blue'],
+    ['application-properties', { colour: '&s:red' }, 'red dark-red'],
+    ['application-properties', { colour: '&p:red', n: rhea.types.wrap_int(1) }, 'reddish'],
+  ] as const;
+  for (const [type, value, text] of filters) {
+    const filter = {
+      'rabbitmq:stream-offset-spec': rhea.types.wrap_described('first', 'rabbitmq:stream-offset-spec'),
+      [type === 'sql' ? 'sql-filter' : `amqp:${type}-filter`]: rhea.types.wrap_described(
+        value,
+        `amqp:${type}-filter`,
+      ),
+    };
+    await t.gets(
+      JSON.stringify(value),
+      await client.peer.consume({ address: `/queues/${stream}`, filter }, 10, nextTurn),
+      text,
+    );
+  }
+  await client.close();
+}
+
+export const AMQP10: readonly Conversation[] = [outcomes, properties, streamFilters];

@@ -1,0 +1,109 @@
+import { eventsStore, native } from '../../rig/clients/native.js';
+import { Downstream } from '../../support/clients/native-shapes.js';
+import { MINUTE_MS } from '../script.js';
+import { check, messages, words, type Conversation, type Talk } from './talk.js';
+
+const START = { first: 2, last: 3, sequence: 4, time: 5, secondsAgo: 6 };
+
+const texts = (got: readonly { readonly Body: Buffer }[]): string =>
+  got.map(({ Body }) => Body.toString()).join(' ');
+
+async function settlements(t: Talk): Promise<void> {
+  const client = await t.world.connect(native);
+  const name = await t.create(client);
+  const other = await t.create(client, '-other');
+  await client.send(name, messages('a b c d e f g h i', { attributes: { n: 'v' }, metadata: 'note' }));
+  for (const isPeek of [true, false])
+    check('A receive', texts((await client.native.receive(name, { max: 2, isPeek })).Messages), 'a b');
+  const stream = client.native.downstream();
+  check('AutoAck', texts((await stream.get(name, { MaxItems: 1, AutoAck: true })).Messages), 'c');
+  for (const type of [Downstream.ackAll, Downstream.nackAll, Downstream.reQueueAll]) {
+    const { TransactionId, Messages } = await stream.get(name, { MaxItems: 2 });
+    const SequenceRange = [Messages[1]!.Attributes.Sequence];
+    await stream.settle(Downstream.reQueueRange, TransactionId, { ReQueueChannel: other, SequenceRange });
+    await stream.settle(type, TransactionId, { ReQueueChannel: other });
+  }
+  await t.drains('Returned messages', await client.consume(name), 'f');
+  const [moved] = await t.drains('Requeued messages', await client.consume(other), 'e g h i');
+  check(
+    'A requeued message',
+    [moved!.attributes, moved!.metadata, moved!.deliveryCount],
+    [{ n: 'v' }, 'note', 0],
+  );
+  await client.send(name, [{ body: 'j' }, { body: 'k', delayMs: 5 * MINUTE_MS }]);
+  await client.native.ackAll(name);
+  await t.advance(6);
+  await t.drains('After AckAll', await client.consume(name), '');
+}
+
+async function policies(t: Talk): Promise<void> {
+  const client = await t.world.connect(native);
+  const name = await t.create(client);
+  const dead = await t.create(client, '-dead');
+  const consumer = await client.consume(name);
+  const parked = await client.consume(dead);
+  await client.send(name, [
+    { body: 'a', deadLetter: { name: '', maxDeliveries: 1 } },
+    { body: 'b', deadLetter: { name: dead, maxDeliveries: 1 }, ttlMs: 5 * MINUTE_MS },
+    { body: 'c', deadLetter: { name: dead, maxDeliveries: 2 } },
+  ]);
+  for (const text of ['a b c', 'c']) await consumer.release(await t.gets('Own limits', consumer, text));
+  await parked.release(await t.gets('Dead letters', parked, 'b c'));
+  await t.advance(6);
+  await t.drains('A dead letter keeps its expiration', parked, 'c');
+}
+
+async function startPositions(t: Talk): Promise<void> {
+  const client = await t.world.connect(eventsStore);
+  const Channel = await t.create(client);
+  await client.send(Channel, messages('a b'));
+  const time = Math.floor(t.world.broker.now() / 1000) + 300;
+  await t.advance(10);
+  await client.send(Channel, messages('c d'));
+  await t.advance(1);
+  const reads = async (ClientID: string, type: number, value: number, text: string): Promise<void> => {
+    const subscription = client.native.subscribe({
+      Channel,
+      ClientID,
+      EventsStoreTypeData: type,
+      EventsStoreTypeValue: value,
+    });
+    await t.world.until(`the events of ${ClientID}`, () => subscription.events.length >= words(text).length);
+    check(ClientID, texts(subscription.events), text);
+    subscription.cancel();
+  };
+  await reads('last', START.last, 0, 'd');
+  await reads('sequence', START.sequence, 2, 'b c d');
+  await reads('seconds', START.time, time, 'c d');
+  await reads('milliseconds', START.time, time * 1000, 'c d');
+  await reads('ago', START.secondsAgo, 400, 'c d');
+  await client.send(Channel, messages('e'));
+  // A stored position counts, whatever the start type is.
+  await reads('last', START.first, 0, 'e');
+}
+
+async function liveEvents(t: Talk): Promise<void> {
+  const { native: client } = await t.world.connect(native);
+  const listen = (filter: string, Group = '') =>
+    client.listen({ Channel: `${t.name}.${filter}`, Group }).events;
+  const all = [listen('a.*'), listen('a.>'), listen('*.b'), listen('a.*', 'g'), listen('a.*', 'g')];
+  const send = (key: string, body: string) =>
+    client.sendEvent({ Channel: `${t.name}.${key}`, Body: Buffer.from(body) });
+  // A subscription has no answer, so events are sent until each one has got this body.
+  const reach = (body: string): Promise<void> =>
+    t.world.until('an event for each subscriber', async () => {
+      await send('a.b', body);
+      return all.every((events) => texts(events).includes(body));
+    });
+  await reach('!start');
+  for (const key of words('a a.b a.c a.b.c c.b')) await send(key, key);
+  await reach('!end');
+  const got = [...all.slice(0, 3), all.slice(3).flat()].map((events) =>
+    words(texts(events))
+      .filter((one) => !one.startsWith('!'))
+      .sort(),
+  );
+  check('Wildcards and groups', got, ['a.b a.c', 'a.b a.b.c a.c', 'a.b c.b', 'a.b a.c'].map(words));
+}
+
+export const NATIVE: readonly Conversation[] = [settlements, policies, startPositions, liveEvents];

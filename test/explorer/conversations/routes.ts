@@ -1,0 +1,119 @@
+import { createHash } from 'node:crypto';
+import { amqp } from '../../rig/clients/amqp.js';
+import { eventBridge } from '../../rig/clients/eventbridge.js';
+import { kafka } from '../../rig/clients/kafka.js';
+import { native } from '../../rig/clients/native.js';
+import { sqs } from '../../rig/clients/sqs.js';
+import { holds } from './amqp.js';
+import { bodies, check, words, type Conversation, type Talk } from './talk.js';
+
+/** Returns the channel of its dead letters. */
+async function route(t: Talk, suffix: string, definition: object): Promise<string> {
+  const name = `${t.name}-${suffix}`;
+  await t.world.broker.api('POST', '/resources/route', { name, ...definition });
+  t.atEnd(() => t.world.broker.api('DELETE', `/resources/route/${name}`));
+  return `routes.${name}.dead-letters`;
+}
+
+async function records(t: Talk): Promise<void> {
+  const client = await t.world.connect(kafka);
+  const queues = await t.world.connect(sqs);
+  const from = `kafka.${await t.create(client, '', { partitions: 3 })}`;
+  const copy = await t.create(client, '-copy', { partitions: 3 });
+  const far = await t.create(client, '-far');
+  const fifo = await t.create(queues, '.fifo');
+  const middle = await t.create(await t.world.connect(native));
+  for (const [i, to] of [`kafka.${copy}`, `sqs.${fifo}`, middle].entries())
+    await route(t, String(i), { from, to });
+  await route(t, 'back', { from: middle, to: `kafka.${far}` });
+  const sent = [
+    { partition: 0, key: Buffer.from('a key'), value: Buffer.from('a'), timestamp: '1700000000001' },
+    { partition: 1, key: Buffer.from([255, 0]), value: null, timestamp: '1700000000002' },
+    { partition: 2, key: null, value: Buffer.from('c'), timestamp: '1700000000003' },
+  ];
+  await client.send(
+    t.name,
+    sent.map((record) => ({ body: '', record })),
+  );
+  for (const topic of [copy, far]) {
+    const got = (await t.take(topic, await client.consume(topic, { from: 0 }), sent.length))
+      .map(({ partition, record: { key, value, timestamp } }) => ({ partition, key, value, timestamp }))
+      .sort((a, b) => a.timestamp.localeCompare(b.timestamp));
+    check(topic, got, topic === copy ? sent : sent.map((one) => ({ ...one, partition: 0 })));
+  }
+  const groups = (await t.drains(fifo, await queues.consume(fifo), 'a c')).map(({ key }) => key);
+  check('Groups', groups.sort(), [createHash('sha256').update('a key').digest('hex'), `${t.name}-1`]);
+}
+
+/** Properties pass SQS as attributes, in an encoding, or by way of the dead letters. */
+async function roundTrips(t: Talk): Promise<void> {
+  const client = await t.world.connect(amqp);
+  const queues = await t.world.connect(sqs);
+  const end = await t.create(client);
+  const properties = { id: 'id', contentType: 'a/b', correlationId: 'c', subject: 'paid', priority: 3 };
+  const typed = { f: false, n: 1.5, b: Buffer.from([255]) };
+  const many = Object.fromEntries(words('a b c d e f g h i j k:l').map((name) => [name, name]));
+  const ways = [
+    [{ keepTypes: true }, typed],
+    [{ encode: true }, many],
+    [{}, many],
+  ] as const;
+  for (const [i, [options, attributes]] of ways.entries()) {
+    const entry = await t.create(client, `-${i}`);
+    const to = `sqs.${await t.create(queues, `-${i}`)}`;
+    const dead = await route(t, `in${i}`, { from: amqp.channelOf(entry), to, ...options });
+    await route(t, `out${i}`, { from: i === 2 ? dead : to, to: amqp.channelOf(end), ...options });
+    await client.send(entry, [{ body: 'a', attributes, ...properties }]);
+    const [got] = await holds(t, client, end, 'a');
+    check(JSON.stringify(options), got, {
+      ...got,
+      ...properties,
+      attributes: { ...got!.attributes, ...attributes },
+    });
+  }
+}
+
+async function filters(t: Talk): Promise<void> {
+  const client = await t.world.connect(native);
+  const from = await t.create(client);
+  const to = await t.create(client, '-to');
+  const dead = await route(t, 'r', {
+    from,
+    to,
+    filter: { attributes: { v: ['ab*b*ba', 'x*x', 'a.c'], w: '*' }, body: { n: [1] } },
+  });
+  const body = '{"n":1}';
+  const attributes = { v: 'xx', w: '' };
+  await client.send(from, [
+    ...words('abba x abc a.cd XX xxy yxx abbba a.c').map((v) => ({ body, attributes: { ...attributes, v } })),
+    { body, attributes: { v: 'x-x' } },
+    { body: '{"n":', attributes: { v: 'other' } },
+    { body: `[${body}]`, attributes },
+    { body, attributes: { ...attributes, 'polymq-hops': '16' } },
+    { body: ` \n${body}`, attributes: { ...attributes, v: 'x15x', 'polymq-hops': '15' } },
+    { body: Buffer.from(`\ufeff${body}`, 'utf16le'), attributes },
+  ]);
+  const got = await t.take('A filter', await client.consume(to), 4);
+  check(
+    'A filter',
+    got.map((one) => one.attributes['v']),
+    words('abbba a.c x15x xx'),
+  );
+  check('Dead letters', bodies(await t.take(dead, await client.consume(dead), 1)), [body]);
+}
+
+async function events(t: Talk): Promise<void> {
+  const client = await t.world.connect(eventBridge);
+  const queues = await t.world.connect(native);
+  const from = `eventbridge.${await t.create(client)}`;
+  await route(t, 'r', {
+    from,
+    to: await t.create(queues),
+    filter: { attributes: { source: 'rig', 'detail-type': 'test' } },
+  });
+  await client.put(t.name, ['{"n":1}']);
+  const [got] = await t.take('An event', await queues.consume(t.name), 1);
+  check('An event', JSON.parse(got!.body.toString()).detail, { n: 1 });
+}
+
+export const ROUTES: readonly Conversation[] = [records, roundTrips, filters, events];

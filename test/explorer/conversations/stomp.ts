@@ -1,0 +1,75 @@
+import { amqp } from '../../rig/clients/amqp.js';
+import type { Delivery } from '../../rig/clients/client.js';
+import { Inbox } from '../../rig/clients/parts.js';
+import { openStomp } from '../../rig/clients/stomp-session.js';
+import { stomp } from '../../rig/clients/stomp.js';
+import { holds } from './amqp.js';
+import { check, messages, type Conversation, type Talk } from './talk.js';
+
+async function open(t: Talk) {
+  return t.world.connect({
+    async connect(endpoint) {
+      const { client, lifetime, call } = await openStomp(endpoint, stomp);
+      const inbox = new Inbox<Delivery>(lifetime);
+      client.onUnhandledMessage = ({ body, headers }) =>
+        inbox.add({ body: Buffer.from(body), attributes: headers, id: headers['ack'] });
+      return { call, inbox, cut: lifetime.cut };
+    },
+  });
+}
+
+async function ackModes(t: Talk): Promise<void> {
+  const client = await t.world.connect(amqp);
+  const dead = await t.create(client, '-dead');
+  const queue = await t.create(client, '', { deadLetter: { name: dead, maxDeliveries: 0 } });
+  const { call, inbox } = await open(t);
+  for (const [ack, left, rejected] of [
+    ['client', 'e f', 'c d'],
+    ['client-individual', 'a c e f', 'd'],
+    ['auto', '', ''],
+  ] as const) {
+    await client.send(queue, messages('a b c d e f'));
+    await call('SUBSCRIBE', { id: ack, ack, destination: `/amq/queue/${queue}` });
+    const got = await t.gets(ack, inbox, 'a b c d e f');
+    if (ack !== 'auto') {
+      await call('ACK', { id: got[1]!.id });
+      await call('NACK', { id: got[3]!.id, requeue: 'false' });
+      await call('NACK', { id: got[4]!.id });
+      await t.gets('After NACK', inbox, 'e');
+      await call('BEGIN', { transaction: ack });
+      await call('ACK', { id: got[5]!.id, transaction: ack });
+      await call('ABORT', { transaction: ack });
+    }
+    await call('UNSUBSCRIBE', { id: ack });
+    await holds(t, client, queue, left);
+    await holds(t, client, dead, rejected);
+  }
+}
+
+async function durableTopic(t: Talk): Promise<void> {
+  const { call, inbox } = await open(t);
+  const subscription = {
+    id: t.name,
+    destination: `/topic/${t.name}.*`,
+    durable: 'true',
+    'auto-delete': 'false',
+    'x-max-length': 2,
+  };
+  const headers = { note: 'a:b\nc\\d', 'app-id': 'app', timestamp: '7' };
+  await call('SUBSCRIBE', subscription);
+  await call('UNSUBSCRIBE', { id: t.name });
+  for (const key of ['a', 'b', 'c', 'c.d'])
+    await call('SEND', { destination: `/topic/${t.name}.${key}`, ...headers }, Buffer.from(key));
+  await call('SUBSCRIBE', subscription);
+  const [first] = await t.gets('A durable subscription', inbox, 'b c');
+  check('Headers', first!.attributes, {
+    ...first!.attributes,
+    ...headers,
+    destination: `/topic/${t.name}.b`,
+  });
+  await call('UNSUBSCRIBE', subscription);
+  // A queue that had stayed would keep this.
+  await call('SEND', { destination: `/topic/${t.name}.a` }, Buffer.from('late'));
+}
+
+export const STOMP: readonly Conversation[] = [ackModes, durableTopic];
