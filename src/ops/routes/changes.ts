@@ -240,7 +240,7 @@ function checkEnds(parts: RouteParts, record: RouteRecord, isReplaced: (route: s
   if (start !== 'new' && !canStart)
     throw invalid(`Cannot start at '${start}': ${labelOf(source)} is not a log. Remove \`start\`.`);
   if (source.role !== 'queue') return;
-  for (const rival of routesFrom<RouteRecord>(broker, broker.resolve(source.channel))) {
+  for (const rival of routesFrom(broker, broker.resolve(source.channel)) as readonly RouteRecord[]) {
     const { name } = rival.definition;
     const other = isReplaced(name) ? undefined : findEnd(parts, sourceName(parts, rival));
     if (other !== undefined && isSameEnd(parts, source, other)) throw secondRoute(source, name);

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { deflateSync } from 'node:zlib';
 import { connect, type ConfirmChannel, type Options } from 'amqplib';
-import { CompressionTypes, Kafka } from 'kafkajs';
+import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { prefixed, register } from '../../interop/kafka/schema-rig.js';
 import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
@@ -95,7 +95,7 @@ it('a body filter reads 15 MiB of empty objects, and dead-letters what exceeds a
 });
 
 it('a route dead-letters a record whose header inflates to 30 MiB of control characters', async () => {
-  const kafka = new Kafka({ brokers: [`127.0.0.1:${broker.port('kafka')}`], logLevel: 0 });
+  const kafka = new Kafka({ brokers: [`127.0.0.1:${broker.port('kafka')}`], logLevel: logLevel.NOTHING });
   const producer = kafka.producer({ createPartitioner: () => () => 0 });
   onTestFinished(() => producer.disconnect());
   await producer.connect();

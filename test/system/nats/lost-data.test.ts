@@ -2,7 +2,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { Kafka } from 'kafkajs';
+import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ConfigOverrides } from '../../../src/app/index.js';
 import { channelName } from '../../../src/core/channel-name.js';
@@ -197,7 +197,7 @@ describe.skipIf(natsMissing !== undefined)('a cluster whose NATS has lost data',
         const node = await cluster.start({
           kafka: { enable: true, port: 0, groupInitialRebalanceDelayMs: 0 },
         });
-        const kafka = new Kafka({ brokers: [`127.0.0.1:${node.port('kafka')}`], logLevel: 0 });
+        const kafka = new Kafka({ brokers: [`127.0.0.1:${node.port('kafka')}`], logLevel: logLevel.NOTHING });
         /** Returns the offset of the first record. */
         const pass = async (topic: string, values: string[]) => {
           const producer = kafka.producer({ createPartitioner: () => () => 0 });

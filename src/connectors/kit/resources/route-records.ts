@@ -52,10 +52,10 @@ export function tapsOfRoute({ registry }: BrokerView, route: string): readonly T
 }
 
 /** The routes whose `from` is this channel or one of its aliases, whatever kind they mean. */
-export function routesFrom<T extends StoredRoute>(broker: BrokerView, channel: ChannelName): readonly T[] {
+export function routesFrom(broker: BrokerView, channel: ChannelName): readonly StoredRoute[] {
   const names = new Set([channel, ...broker.aliases(channel).map(({ alias }) => alias)]);
   return [...names].flatMap((name) =>
-    Array.from(broker.registry.scanGroup<T>(BY_SOURCE, name), ({ value }) => value),
+    Array.from(broker.registry.scanGroup<StoredRoute>(BY_SOURCE, name), ({ value }) => value),
   );
 }
 
