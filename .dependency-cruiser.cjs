@@ -14,7 +14,7 @@ const CORE_ORDER = [
   'recovery/',
   'live/',
   'faults/',
-  '(broker|broker-api|broker-life|broker-types|channel-calls|local-broker|own-broker)\\.ts$',
+  '(broker|broker-api|broker-life|broker-types|channel-calls|local-broker|own-broker|queue-state)\\.ts$',
   'access/',
 ];
 const inCore = (parts) => parts.map((part) => `^src/core/${part}`);

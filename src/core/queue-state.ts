@@ -7,6 +7,8 @@ import { isLimited } from './queue/state/bounds.js';
 import { Room } from './queue/state/room.js';
 import type { RegistryIndex } from './registry/types.js';
 
+export { isEmpty } from './queue/state/bounds.js';
+
 /** The registry kind of routes, whose keys are their names. */
 export const ROUTE_KIND = 'polymq.route';
 
@@ -26,11 +28,6 @@ const ROUTES_BY_QUEUE: RegistryIndex = {
     return kind === undefined || QUEUE_KINDS.test(kind) ? definition?.from : undefined;
   },
 };
-
-/** Whether a queue has no message in any state. A message counts in `bytes` from the start of its write until its removal. */
-export function isEmpty(queue: Pick<QueueStats, 'bytes'> | undefined): boolean {
-  return queue === undefined || queue.bytes === 0;
-}
 
 /** Whether a queue has a consumer, a waiting receive, or a route that moves its messages, even one that is paused or waits. */
 export function isInUse(broker: BrokerView, queue: ChannelName): boolean {

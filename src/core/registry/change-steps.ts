@@ -15,7 +15,7 @@ import { DEFAULT_QUEUE_SETTINGS } from '../queue-types.js';
 import { versionConflict } from './conflicts.js';
 import type { RegistryStore } from './registry-store.js';
 import type { Change } from './types.js';
-import { isEmpty } from '../queue-state.js';
+import { isEmpty } from '../queue/state/bounds.js';
 
 /** Largest registry value, as JSON. */
 export const REGISTRY_VALUE_BYTES_MAX = 1024 * 1024;

@@ -14,6 +14,11 @@ export function queueIsFull(name: string): BrokerError {
   return new BrokerError('limit', `Queue '${name}' is full`);
 }
 
+/** Whether a queue has no message in any state. A message counts in `bytes` from the start of its write until its removal. */
+export function isEmpty(queue: { readonly bytes: number } | undefined): boolean {
+  return queue === undefined || queue.bytes === 0;
+}
+
 export function isLimited({ maxLength, maxLengthBytes }: QueueSettings): boolean {
   return maxLength !== 0 || maxLengthBytes !== 0;
 }
