@@ -67,6 +67,8 @@ export interface Copy
       unencoded: Pick<Message, 'body' | 'attributes'>;
       /** It was sent or is read through an alias. */
       isAliased: boolean;
+      /** It was published to an MQTT topic with the retain flag. */
+      wasRetained: boolean;
       /** Dead-lettering or a bridge has added attributes, which the model does not list. */
       hasAddedAttributes: boolean;
       /** The topics and forwarding queues that it has passed since a client could last receive it. */

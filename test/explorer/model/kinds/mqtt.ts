@@ -46,7 +46,14 @@ export const MQTT_KINDS: Readonly<Record<string, Kind>> = {
     channel: ({ name }) => `mqtt.${mqttTopic(name)}`,
     refuses: (_self, copy) => exceeds(copy, MIB, 'all'),
     accept(self, copy, model) {
-      const keyed = { ...copy, key: copy.key ?? mqttTopic(self.name), isRetained: undefined };
+      // A route between MQTT's topics keeps the flag.
+      assume(!copy.wasRetained, 'no routed message races with a later one to be retained');
+      const keyed = {
+        ...copy,
+        key: copy.key ?? mqttTopic(self.name),
+        isRetained: undefined,
+        wasRetained: copy.isRetained,
+      };
       if (copy.isRetained) {
         assume(!copy.body?.includes('dots>'), 'a retained message is small');
         assume(
