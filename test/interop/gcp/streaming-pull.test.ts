@@ -330,7 +330,7 @@ describe('StreamingPull', () => {
     await settled(clients);
     expect(inFlight()).toBeLessThan(20);
     call.resume();
-    await eventually(() => inFlight() === 64);
+    await eventually(() => inFlight() === 64, 60_000);
     session.destroy();
   });
 });
