@@ -22,11 +22,13 @@ function plan(route: Resource, read: Copy, model: Model): Copy | 'filtered' | 'd
   const { decode, standardJson = false, followsKey } = route.route ?? {};
   if (!passesAttributes(route, read)) return 'filtered';
   const copy = decode ? decodeRecord(read, standardJson) : read;
-  assume(copy === read || model.has(REGISTRY), 'the schemas are registered');
-  const passes = copy && passesContent(route, copy);
+  const isRegistered: boolean = model.has(REGISTRY);
+  assume(copy === read || isRegistered, 'the schemas are registered');
   assume(!decode || read.hops < HOPS_MAX, 'a loop decodes nothing');
+  if (copy === undefined) return 'dead';
+  const passes = passesContent(route, copy);
   if (passes === false) return 'filtered';
-  if (copy === undefined || passes === undefined || copy.hops >= HOPS_MAX) return 'dead';
+  if (passes === undefined || copy.hops >= HOPS_MAX) return 'dead';
   assume(!followsKey || copy.key === bridgeKey(route.to!), 'the key names the target');
   const isCopied = model.kind(route.from!).role !== 'queue';
   const isNew = route.key !== undefined && route.route?.keys !== undefined;
