@@ -63,6 +63,5 @@ export async function moveDeadLetters(broker: Broker, fromRoute: string, toRoute
   }
   await broker.refresh([channel]);
   const left = broker.queueStats(channel);
-  if (left !== undefined && isEmpty(left))
-    await broker.change([{ do: 'delete-queue', channel }]);
+  if (left !== undefined && isEmpty(left)) await broker.change([{ do: 'delete-queue', channel }]);
 }
