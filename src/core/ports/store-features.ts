@@ -24,6 +24,12 @@ export const ROUTE_STANDARD_JSON = 'route-standard-json';
 /** The feature for a subscription in its user's own group. An earlier release would find the group's queue unused, and delete it. */
 export const OWN_GROUPS = 'own-groups';
 
+/**
+ * The feature for a cluster whose partitions work without the controller. An earlier release would look for their state in the catalog,
+ * and would confirm changes without waiting for every node that serves.
+ */
+export const INDEPENDENT_PARTITIONS = 'independent-partitions';
+
 /** The feature that keeps the old part of a log's index in the journal. */
 export const INDEX_PAGES = 'index-pages';
 
@@ -41,6 +47,7 @@ export const STORE_FEATURES = new Map<string, number>([
   [ROUTE_DECODING, 10],
   [ROUTE_STANDARD_JSON, 11],
   [OWN_GROUPS, 12],
+  [INDEPENDENT_PARTITIONS, 13],
 ]);
 
 /** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */
