@@ -15,7 +15,8 @@ import { started, type Instance, type InstanceParts, type RunningBroker } from '
 import { openJournal } from './store/journal.js';
 import { Lifecycle, type Stage } from './serving/lifecycle.js';
 import { withReleasedNames, type PublicBroker } from './released-names.js';
-import { Serving, type ApiSources } from './serving/serving.js';
+import type { ApiSources } from './serving/api-port.js';
+import { Serving } from './serving/serving.js';
 import type { Config } from './settings.js';
 import type { ResourceManager } from '../connectors/kit/resources/resource-manager.js';
 

@@ -9,7 +9,7 @@ import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { ClusterPartition } from '../../ops/cluster-status.js';
 import { readiness, type Phase } from '../../ops/health.js';
 import { sums } from '../../ops/overview.js';
-import type { ApiSources } from '../serving/serving.js';
+import type { ApiSources } from '../serving/api-port.js';
 import type { Membership } from './membership.js';
 
 const NO_LEASE = 'this node has no lease';

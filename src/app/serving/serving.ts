@@ -5,7 +5,6 @@ import { MovableClock } from '../../base/movable-clock.js';
 import { within } from '../../base/within.js';
 import { stateQueueTest } from '../../connectors/kit/channel-prefixes.js';
 import type { Address, Connector } from '../../connectors/kit/connector.js';
-import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import type { Lifetime } from '../../connectors/kit/lifetime.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { TopicBridge } from '../../connectors/kit/topic-bridge.js';
@@ -13,12 +12,9 @@ import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { OpenBroker } from '../../core/broker-types.js';
 import type { ClusterNodes } from '../../core/ports/cluster-nodes.js';
 import { MessageEvents } from '../../core/ports/observer.js';
-import type { Placement, RoutingTarget } from '../../core/ports/placement.js';
-import { createApiServer, type ApiServer } from '../../ops/api/server.js';
+import type { Placement } from '../../core/ports/placement.js';
 import { Backups } from '../../ops/backup/backups.js';
 import type { Peers } from '../../ops/peers.js';
-import type { Readiness } from '../../ops/health.js';
-import { createMetrics, type MetricsSources } from '../../ops/metrics.js';
 import { RouteHost } from '../../ops/routes/host.js';
 import { CertificateExpiry } from '../../ops/security/certificate-expiry.js';
 import { openSecurity, type Security } from '../../ops/security/security.js';
@@ -28,28 +24,20 @@ import { Tracer } from '../../ops/trace/tracer.js';
 import { Traces } from '../../ops/trace/traces.js';
 import type { Faults } from '../../core/faults/faults.js';
 import { memoryLimits } from '../core-limits.js';
-import { startAdministration } from './administration.js';
-import { CHANNELS, enabledConnectors, openResources, protocolCatalog } from './connectors.js';
+import { createApiPort, type ApiSources } from './api-port.js';
+import { CHANNELS, enabledConnectors, openResources } from './connectors.js';
 import { portGuests } from './port-guests.js';
 import { openConnector } from './open-connectors.js';
-import { DASHBOARD } from '../dashboard.js';
 import type { InstanceParts } from '../instance.js';
 import type { Stage } from './lifecycle.js';
 import { VERSION } from '../version.js';
 import { ConnectorCredentials } from './credentials.js';
-import type { SecuritySource } from '../../ops/api/security/security.js';
 import type { OwnBroker } from '../../core/own-broker.js';
 import { StrictMode } from '../../core/strict/strict-mode.js';
 import { RelaxedSettings } from '../../connectors/kit/relaxed-settings.js';
 import { deferred } from '../../base/deferred.js';
 import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.js';
 import type { StorageQuotaHost } from '../../ops/storage-quota-host.js';
-
-/** The sources of the metrics, readiness and cluster status that the API port reports. */
-export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
-  readonly readiness: () => Readiness;
-  readonly partitionOf?: (target: RoutingTarget) => number;
-};
 
 /** The client-facing parts that both composition roots share: security, connectors and the API port. */
 export class Serving {
@@ -364,118 +352,30 @@ export class Serving {
     };
   }
 
-  #withOwnSources(sources: ApiSources): ApiSources & MetricsSources {
-    const { security } = this;
-    return {
-      ...sources,
-      connectors: () => this.connectors,
-      routeMetrics: () => this.#routes.metrics(),
-      security: () => security.stats(),
-      certificates: this.certificates,
-      memory: this.memory,
-      storageQuotas: this.storageQuotas,
-      drops: this.events.drops,
-      holdsState: this.events.holdsState,
-      clock: this.clock,
-      version: VERSION,
-    };
-  }
-
-  #securitySource(): SecuritySource {
-    return {
-      security: this.security,
-      broker: this.#serves().broker,
-      guardsMetrics: this.#parts.config.authentication.metrics,
-      readImportedUsers: enabledConnectors(this.#parts.config).flatMap(
-        ({ importer }) => importer?.readUsers ?? [],
-      )[0],
-      openPorts: () => this.#credentials.openPorts(),
-      checkRights: (rights, user) => this.#credentials.checkRights(rights, `'${user}'`),
-      deliveriesOf: async (user) => {
-        const { findDeliveries } = await import('../../ops/api/security/user-deliveries.js');
-        return findDeliveries(await this.openResources(), this.#serves().gate, user);
-      },
-      clientSettings: (secret, host) => this.#credentials.clientSettings(secret, host, this.security.tls),
-    };
-  }
-
-  async #decodersOf(clientId: string | undefined): Promise<readonly BodyDecoder[]> {
-    const client = clientId === undefined ? undefined : this.#serves().gate.clientOf(clientId);
-    return (await this.openResources()).decodersFor(client);
-  }
-
   apiStage(sourcesOf: () => ApiSources): Stage {
-    const { config, clock, ids, log } = this.#parts;
     let close = async (): Promise<void> => undefined;
     return {
       name: 'api',
       start: async () => {
-        const { security, testApi } = this;
-        await testApi?.started();
-        const sources = (this.#sources = this.#withOwnSources(sourcesOf()));
-        const metrics = createMetrics(sources);
-        const { broker, gate } = this.#serves();
-        const open = () => this.openResources();
-        this.traces.decodeWith((clientId) => this.#decodersOf(clientId));
-        const protocols = protocolCatalog(config);
-        const { stop, ...administration } = startAdministration({
-          ...this.#serves(),
-          open,
-          protocols,
-          connectors: this.#running,
+        await this.testApi?.started();
+        this.#sources = sourcesOf();
+        const { server, stop } = createApiPort({
+          ...this.#parts,
+          node: this,
+          served: this.#serves(),
+          sources: this.#sources,
+          running: this.#running,
           routes: this.#routes,
+          credentials: this.#credentials,
           peers: this.#peers,
-          events: this.events,
-          memory: this.memory,
-          testApi,
-          clock: this.clock,
-          log,
         });
-        const api = createApiServer({
-          host: config.host,
-          port: config.api.port,
-          gate,
-          resources: { broker, open, protocols, holdsState: this.events.holdsState },
-          ...administration,
-          connectors: this.connectors,
-          identity: security.identity,
-          access: this.#securitySource(),
-          tls: security.tls,
-          strict: this.strict,
-          memory: this.memory,
-          browserOrigins: config.security.browserAllowedOrigins,
-          clock,
-          ids,
-          metrics,
-          events: this.events,
-          traces: this.traces,
-          backups: this.backups,
-          testApi,
-          readiness: sources.readiness,
-          addresses: () => this.addresses,
-          cluster: sources.cluster,
-          partitionOf: sources.partitionOf,
-          overview: sources,
-          pages: DASHBOARD,
-          log: log.child({ component: 'api' }),
-          version: VERSION,
-        });
-        close = async () => {
-          metrics.stop();
-          stop();
-          await this.backups.stop();
-          await api.stop();
-        };
-        await this.#openApiPort(api);
+        close = stop;
+        this.bound([await server.start()]);
+        this.#credentials.warnOfOpenPorts(this.#parts.log);
+        this.#doors.set('api', (socket) => server.admit(socket));
       },
       stop: () => close(),
     };
-  }
-
-  async #openApiPort(api: ApiServer): Promise<void> {
-    this.bound([await api.start()]);
-    this.#credentials.warnOfOpenPorts(this.#parts.log);
-    this.#doors.set('api', (socket) => api.admit(socket));
   }
 
   /** Serves a connection that was accepted elsewhere, on the listener of that name. */

@@ -1,0 +1,163 @@
+import type { Clock } from '../../base/clock.js';
+import type { MemoryAccount } from '../../base/memory/account.js';
+import type { Address, Connector } from '../../connectors/kit/connector.js';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import type { Gatekeeper } from '../../core/access/gatekeeper.js';
+import type { OwnBroker } from '../../core/own-broker.js';
+import type { MessageEvents } from '../../core/ports/observer.js';
+import type { Placement, RoutingTarget } from '../../core/ports/placement.js';
+import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.js';
+import type { StrictMode } from '../../core/strict/strict-mode.js';
+import type { SecuritySource } from '../../ops/api/security/security.js';
+import { createApiServer, type ApiServer } from '../../ops/api/server.js';
+import type { Backups } from '../../ops/backup/backups.js';
+import type { Readiness } from '../../ops/health.js';
+import { createMetrics, type MetricsSources } from '../../ops/metrics.js';
+import type { Peers } from '../../ops/peers.js';
+import type { RouteHost } from '../../ops/routes/host.js';
+import type { CertificateExpiry } from '../../ops/security/certificate-expiry.js';
+import type { Security } from '../../ops/security/security.js';
+import type { TestApi } from '../../ops/test-api/test-api.js';
+import type { Traces } from '../../ops/trace/traces.js';
+import { DASHBOARD } from '../dashboard.js';
+import type { InstanceParts } from '../instance.js';
+import { VERSION } from '../version.js';
+import { startAdministration } from './administration.js';
+import { enabledConnectors, protocolCatalog } from './connectors.js';
+import type { ConnectorCredentials } from './credentials.js';
+
+/** The sources of the metrics, readiness and cluster status that the API port reports. */
+export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
+  readonly readiness: () => Readiness;
+  readonly partitionOf?: (target: RoutingTarget) => number;
+};
+
+/** The public parts of `Serving` that the API port shows. */
+interface ServingNode {
+  readonly addresses: readonly Address[];
+  readonly connectors: readonly Connector[];
+  readonly events: MessageEvents;
+  readonly traces: Traces;
+  readonly backups: Backups;
+  readonly memory: MemoryAccount;
+  readonly certificates: CertificateExpiry;
+  readonly strict: StrictMode;
+  readonly clock: Clock;
+  readonly testApi: TestApi | undefined;
+  readonly security: Security;
+  readonly storageQuotas: StorageQuotas | undefined;
+  openResources(): Promise<ResourceManager>;
+}
+
+interface ApiPortParts extends InstanceParts {
+  readonly node: ServingNode;
+  readonly served: { readonly broker: OwnBroker; readonly gate: Gatekeeper; readonly placement?: Placement };
+  readonly sources: ApiSources;
+  readonly running: readonly Connector[];
+  readonly routes: RouteHost;
+  readonly credentials: ConnectorCredentials;
+  readonly peers: Peers | undefined;
+}
+
+/** Connects the admin API, the metrics and the console to a node. The caller starts the server. */
+export function createApiPort(parts: ApiPortParts): { server: ApiServer; stop: () => Promise<void> } {
+  const { config, log, node, served } = parts;
+  const { events, memory, security, testApi } = node;
+  const sources = metricsSources(parts);
+  const metrics = createMetrics(sources);
+  const open = (): Promise<ResourceManager> => node.openResources();
+  node.traces.decodeWith((clientId) => decodersOf(parts, clientId));
+  const protocols = protocolCatalog(config);
+  const { stop, ...administration } = startAdministration({
+    ...served,
+    open,
+    protocols,
+    connectors: parts.running,
+    routes: parts.routes,
+    peers: parts.peers,
+    events,
+    memory,
+    testApi,
+    clock: node.clock,
+    log,
+  });
+  const server = createApiServer({
+    host: config.host,
+    port: config.api.port,
+    gate: served.gate,
+    resources: { broker: served.broker, open, protocols, holdsState: events.holdsState },
+    ...administration,
+    connectors: node.connectors,
+    identity: security.identity,
+    access: securitySource(parts),
+    tls: security.tls,
+    strict: node.strict,
+    memory,
+    browserOrigins: config.security.browserAllowedOrigins,
+    clock: parts.clock,
+    ids: parts.ids,
+    metrics,
+    events,
+    traces: node.traces,
+    backups: node.backups,
+    testApi,
+    readiness: sources.readiness,
+    addresses: () => node.addresses,
+    cluster: sources.cluster,
+    partitionOf: sources.partitionOf,
+    overview: sources,
+    pages: DASHBOARD,
+    log: log.child({ component: 'api' }),
+    version: VERSION,
+  });
+  return {
+    server,
+    stop: async () => {
+      metrics.stop();
+      stop();
+      await node.backups.stop();
+      await server.stop();
+    },
+  };
+}
+
+function metricsSources({ node, routes, sources }: ApiPortParts): ApiSources & MetricsSources {
+  return {
+    ...sources,
+    connectors: () => node.connectors,
+    routeMetrics: () => routes.metrics(),
+    security: () => node.security.stats(),
+    certificates: node.certificates,
+    memory: node.memory,
+    storageQuotas: node.storageQuotas,
+    drops: node.events.drops,
+    holdsState: node.events.holdsState,
+    clock: node.clock,
+    version: VERSION,
+  };
+}
+
+function securitySource({ config, credentials, node, served }: ApiPortParts): SecuritySource {
+  return {
+    security: node.security,
+    broker: served.broker,
+    guardsMetrics: config.authentication.metrics,
+    readImportedUsers: enabledConnectors(config).flatMap(({ importer }) => importer?.readUsers ?? [])[0],
+    openPorts: () => credentials.openPorts(),
+    checkRights: (rights, user) => credentials.checkRights(rights, `'${user}'`),
+    deliveriesOf: async (user) => {
+      const { findDeliveries } = await import('../../ops/api/security/user-deliveries.js');
+      return findDeliveries(await node.openResources(), served.gate, user);
+    },
+    clientSettings: (secret, host) => credentials.clientSettings(secret, host, node.security.tls),
+  };
+}
+
+async function decodersOf(
+  { node, served }: ApiPortParts,
+  clientId: string | undefined,
+): Promise<readonly BodyDecoder[]> {
+  const client = clientId === undefined ? undefined : served.gate.clientOf(clientId);
+  return (await node.openResources()).decodersFor(client);
+}
