@@ -12,6 +12,7 @@ import type { Fact, RecordState } from './facts.js';
 import { CHANNEL_KINDS, FIRST_CHANNEL_ID, type ChannelKind, type ChannelRecord } from './records.js';
 import { SLICE_ENTRIES } from './slicing.js';
 import { CatalogVersion } from './version.js';
+import { partitionOfKey } from '../keyed/keys.js';
 
 /** A channel that was created, changed or deleted. */
 export interface ChannelUpdate {
@@ -93,6 +94,8 @@ export class Catalog {
 
   partitionOf(target: RoutingTarget): number {
     if (target === ON_CONTROLLER) return CONTROLLER;
+    if ('key' in target) return partitionOfKey(this.registry, target.key);
+    if ('partition' in target) return target.partition;
     const record = 'queue' in target ? this.find('queue', target.queue) : this.find('log', target.log);
     return record?.partition ?? CONTROLLER;
   }

@@ -3,13 +3,15 @@ import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS, type LogSettings } from '../../core/log-types.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js';
+import { ON_CONTROLLER, type ChannelTarget } from '../../core/ports/placement.js';
 import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
 import type { Change } from '../../core/registry/types.js';
 import type { Catalog } from './catalog.js';
 import { chooseSeries, deletionRecord, wasInCatalog, type Series } from './lineage.js';
 import type { Placing } from './placing.js';
 import { RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
+import { INDEPENDENT_PARTITIONS, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
+import { KEY_SPACE, keySpaceOf } from '../keyed/keys.js';
 
 export type ChannelChange = Extract<Change, { channel: ChannelName }> & { do: `${string}-${ChannelKind}` };
 type Creation = Extract<Change, { do: 'create-queue' | 'create-log' }>;
@@ -25,6 +27,7 @@ export function kindOf(change: ChannelChange): ChannelKind {
 export interface TranslationParts {
   readonly catalog: Catalog;
   readonly placing: Placing;
+  readonly partitions: number;
   readonly series: Series[];
   /** New channels with these prefixes go to the controller partition. */
   readonly controllerPrefixes: readonly string[];
@@ -41,6 +44,7 @@ export class Translation {
   readonly #made = { queue: new Map<ChannelName, number>(), log: new Map<ChannelName, number>() };
   readonly #deleted = new Set<string>();
   #series: Series | undefined;
+  #finalizes = false;
 
   constructor(parts: TranslationParts) {
     this.#parts = parts;
@@ -49,6 +53,8 @@ export class Translation {
   /** Translates one change, or returns undefined if it needs no write. Throws as `Broker.change` does. */
   of(change: Change): Change | undefined {
     if (change.do === 'set-alias') this.#checkAlias(change.alias);
+    if (change.do === 'put' && change.kind === STORE_FEATURE_KIND && change.key === INDEPENDENT_PARTITIONS)
+      this.#finalizes = true;
     if (!isChannelChange(change)) return change;
     const kind = kindOf(change);
     const name = this.#parts.catalog.resolve(change.channel);
@@ -83,11 +89,16 @@ export class Translation {
     return { do: 'put', ...place, value: { ...known, settings: updated(known, change.settings) } };
   }
 
-  /** The records by which a partition can later tell that a channel of this batch was deleted. */
+  /** The records by which a partition can later tell that a channel of this batch was deleted, and which keys are its own. */
   lineage(): readonly Change[] {
     const { registry } = this.#parts.catalog;
-    const deletions = [...this.#deleted].filter((one) => !wasInCatalog(registry, one)).map(deletionRecord);
-    return this.#series === undefined ? deletions : [...deletions, this.#series.record()];
+    const records: Change[] = [...this.#deleted]
+      .filter((one) => !wasInCatalog(registry, one))
+      .map(deletionRecord);
+    if (this.#series !== undefined) records.push(this.#series.record());
+    if (this.#finalizes && keySpaceOf(registry) === 1)
+      records.push({ do: 'put', ...KEY_SPACE, value: this.#parts.partitions });
+    return records;
   }
 
   /** Releases the batch's provisional channel counts once it is written or rejected. */
@@ -121,7 +132,7 @@ export class Translation {
     return this.#series.nextIncarnation();
   }
 
-  #partitionOf(target: RoutingTarget): number {
+  #partitionOf(target: ChannelTarget): number {
     if (target === ON_CONTROLLER) return CONTROLLER;
     const { catalog } = this.#parts;
     const made =

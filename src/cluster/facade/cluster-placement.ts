@@ -18,6 +18,9 @@ import { NotHere } from '../partitions/partition.js';
 import type { Links } from '../remote/links.js';
 import type { ClusterBroker, OwnPartitions } from './cluster-broker.js';
 import type { Routes } from './route.js';
+import type { IdSource } from '../../base/ids.js';
+import { KEY_SPACE, MOVE_KIND } from '../keyed/keys.js';
+import { PartitionStores } from '../keyed/partition-stores.js';
 
 const SERVICE = 'site';
 /** Pause before a leader that could not serve a routing target yet is asked again. */
@@ -34,6 +37,7 @@ export interface ClusterPlacementParts {
   readonly links: Links;
   readonly bus: Bus;
   readonly clock: Clock;
+  readonly ids: IdSource;
   readonly log: Log;
 }
 
@@ -42,6 +46,7 @@ export class ClusterPlacement implements Placement {
   /** Whether this node's connectors have started the work that only the controller's leader does. */
   leads = false;
   readonly node: string;
+  readonly state: PartitionStores;
   readonly #parts: ClusterPlacementParts;
   readonly #services = new Map<string, TargetHandlers>();
   readonly #watchers = new Set<() => void>();
@@ -50,10 +55,18 @@ export class ClusterPlacement implements Placement {
   constructor(parts: ClusterPlacementParts) {
     this.#parts = parts;
     this.node = parts.coordinator.self.id;
+    this.state = new PartitionStores({ ...parts, watch: (seen) => this.watch(seen) });
     this.#unserve = [
+      ...[KEY_SPACE.kind, MOVE_KIND].map((kind) =>
+        parts.access.catalog.registry.watch(kind, () => this.changed()),
+      ),
       parts.links.serve(SERVICE, (body, signal) => this.#answer(body, signal)),
       parts.bus.serve(SERVICE, { stream: (_from, stream) => this.#accept(stream) }),
     ];
+  }
+
+  partitionOf(target: RoutingTarget): number {
+    return this.#parts.access.catalog.partitionOf(target);
   }
 
   isHere(target: RoutingTarget): boolean {
@@ -61,6 +74,7 @@ export class ClusterPlacement implements Placement {
     const number = access.catalog.partitionOf(target);
     if (number === CONTROLLER) return this.leads && own.get(CONTROLLER) !== undefined && access.isCurrent;
     if (target === ON_CONTROLLER || !access.isCurrent) return false;
+    if ('key' in target || 'partition' in target) return own.get(number)?.leadership.held === true;
     const partition =
       'queue' in target
         ? broker.ledPartitionOf('queue', target.queue)
@@ -106,7 +120,7 @@ export class ClusterPlacement implements Placement {
     signal?: AbortSignal,
   ): Promise<Uint8Array | 'here'> {
     return this.#forward(target, (leader) =>
-      this.#parts.links.call(leader, SERVICE, encode(service, target, body), signal),
+      this.#parts.links.call(leader, SERVICE, encode(service, this.#sent(target), body), signal),
     );
   }
 
@@ -115,7 +129,7 @@ export class ClusterPlacement implements Placement {
       let stream: NodeStream | undefined;
       try {
         stream = await this.#parts.bus.open(leader, SERVICE);
-        await stream.write(encode(service, target, new Uint8Array(0)));
+        await stream.write(encode(service, this.#sent(target), new Uint8Array(0)));
         if ((await stream.read())?.[0] === ACCEPTED[0]) return stream;
       } catch (error) {
         this.#parts.log.debug('Failed to open a stream to a routing target', { error: String(error) });
@@ -128,6 +142,12 @@ export class ClusterPlacement implements Placement {
 
   close(): void {
     for (const unserve of this.#unserve) unserve();
+  }
+
+  /** Older nodes know neither keys nor numbers. While there are such nodes, every key selects the controller. */
+  #sent(target: RoutingTarget): RoutingTarget {
+    if (target === ON_CONTROLLER || 'queue' in target || 'log' in target) return target;
+    return this.partitionOf(target) === CONTROLLER ? ON_CONTROLLER : target;
   }
 
   async #forward<T>(target: RoutingTarget, ask: (leader: Member) => Promise<T>): Promise<T | 'here'> {

@@ -22,6 +22,8 @@ import {
 import { followCatalog, merge } from './merge.js';
 import { spread, type TargetOf } from './spread.js';
 import { openAll, type StoppedCluster } from './stopped-cluster.js';
+import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
+import { KEY_SPACE } from '../keyed/keys.js';
 
 export type { RestoreRouting, TargetOf, StoppedCluster };
 
@@ -70,6 +72,10 @@ export async function importCluster(
   return importStates(stores, items, (whole, allInFirst) => {
     putEntry(whole, { ...FIRST_CHANNEL_ID, version: 1, value: whole.queues.channels.ids.next });
     if (stores.length === 1) return [whole];
+    // The cluster is new, so it starts finalized. Its nodes then move the keyed records to their partitions.
+    const { kind, key, value } = useStoreFeature(INDEPENDENT_PARTITIONS);
+    putEntry(whole, { kind, key, value, version: 1 });
+    putEntry(whole, { ...KEY_SPACE, value: stores.length, version: 1 });
     const states = stores.map(emptyState);
     spread(whole, states, { targetOf: allInFirst ? () => ON_CONTROLLER : targetsBy(whole.registry), ids });
     return states;

@@ -6,6 +6,7 @@ import {
   copyNames,
   countOn,
   groupedQueuesOf,
+  putEntry,
 } from '../../core/recovery/state-copy.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue-types.js';
@@ -14,20 +15,13 @@ import { wasInCatalog } from '../catalog/lineage.js';
 import { UnknownChannelError } from '../partitions/unknown-channels.js';
 import {
   CHANNEL_KINDS,
-  FIRST_CHANNEL_ID,
   RECORD_KINDS,
   type ChannelKind,
   type ChannelRecord,
   type CreatedRecord,
   type SettingsOf,
 } from '../catalog/records.js';
-
-/** The registry kinds that describe how a cluster is partitioned. They mean nothing to another store. */
-const CLUSTER_KINDS: ReadonlySet<string> = new Set([
-  RECORD_KINDS.queue,
-  RECORD_KINDS.log,
-  FIRST_CHANNEL_ID.kind,
-]);
+import { mergedRecords } from './merge-records.js';
 
 /**
  * Updates the states of all partitions (the controller's first) to match the catalog, because a leader may have stopped
@@ -94,7 +88,8 @@ export function merge(states: readonly PartitionState[], whole: PartitionState):
   for (const state of states) countOn(state, whole);
   const { retired } = whole.core.queues.directory;
   for (const name of retired.keys()) if (isInternal(name)) retired.delete(name);
-  copyNames(controller, whole, ({ kind }) => !CLUSTER_KINDS.has(kind));
+  copyNames(controller, whole, () => false);
+  for (const entry of mergedRecords(states.map(({ registry }) => registry))) putEntry(whole, entry);
   for (const state of states) {
     for (const groupedQueue of groupedQueuesOf(state)) copyGroupedQueue(state, groupedQueue, whole);
     for (const log of state.logs.byId.values()) copyLog(log, whole);

@@ -91,7 +91,7 @@ function partitionsOf(whole: PartitionState, count: number, targetOf: TargetOf):
 }
 
 function channelAt({ queues, logs }: PartitionState, target: RoutingTarget): Channel | undefined {
-  if (target === ON_CONTROLLER) return undefined;
+  if (target === ON_CONTROLLER || 'key' in target || 'partition' in target) return undefined;
   return 'log' in target ? logs.find(target.log) : queues.channels.find(target.queue)?.groupedQueue;
 }
 

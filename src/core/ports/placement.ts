@@ -1,4 +1,5 @@
 import type { ChannelName } from '../channel-name.js';
+import type { PartitionRecords } from './partition-state.js';
 
 /** The routing target of the controller partition. Nodes send this value to each other, so it cannot change. */
 export const ON_CONTROLLER = 'home';
@@ -7,8 +8,11 @@ export const ON_CONTROLLER = 'home';
  * Selects a partition: the one that stores a channel, or `ON_CONTROLLER`, the controller partition. A channel is named as clients name it, so
  * it may be an alias or a message group. A channel that does not exist selects the controller.
  */
-export type RoutingTarget =
+export type ChannelTarget =
   typeof ON_CONTROLLER | { readonly queue: ChannelName } | { readonly log: ChannelName };
+
+/** A key selects the controller until the cluster is finalized, and from then on always the same one of the other partitions. */
+export type RoutingTarget = ChannelTarget | { readonly key: string } | { readonly partition: number };
 
 /** A two-way stream of chunks between two nodes, with credit-based flow control in each direction. */
 export interface NodeStream {
@@ -36,6 +40,8 @@ export interface TargetHandlers {
 export interface Placement {
   /** This node's id. */
   readonly node: string;
+  readonly state: PartitionRecords;
+  partitionOf(target: RoutingTarget): number;
   /** Whether this node serves the target now. While it does, all of `Broker` works as on a single node. */
   isHere(target: RoutingTarget): boolean;
   /**

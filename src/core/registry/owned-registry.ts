@@ -11,6 +11,11 @@ export class OwnedRegistry implements RegistryView {
     this.#leadership = leadership;
   }
 
+  /** The same entries, for a caller that checks the leadership itself. */
+  static unchecked(registry: RegistryView): RegistryView {
+    return registry instanceof OwnedRegistry ? registry.#registry : registry;
+  }
+
   get<T>(kind: string, key: string): RegistryEntry<T> | undefined {
     this.#check();
     return this.#registry.get(kind, key);

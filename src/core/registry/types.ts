@@ -1,6 +1,6 @@
 import type { ChannelName } from '../channel-name.js';
 import type { LogSettings } from '../log-types.js';
-import type { RoutingTarget } from '../ports/placement.js';
+import type { ChannelTarget } from '../ports/placement.js';
 import type { QueueSettings } from '../queue-types.js';
 
 /** A connector's resource, such as a queue, topic or exchange: versioned JSON under a kind and a key. */
@@ -29,7 +29,7 @@ export type Change =
       readonly settings?: Partial<QueueSettings>;
       readonly ifMissing?: boolean;
       /** With several partitions: whose partition it is to share. Absent: one of the emptiest. */
-      readonly at?: RoutingTarget;
+      readonly at?: ChannelTarget;
     }
   | { readonly do: 'update-queue'; readonly channel: ChannelName; readonly settings: Partial<QueueSettings> }
   /**
@@ -42,7 +42,7 @@ export type Change =
       readonly channel: ChannelName;
       readonly settings?: Partial<LogSettings>;
       readonly ifMissing?: boolean;
-      readonly at?: RoutingTarget;
+      readonly at?: ChannelTarget;
     }
   | { readonly do: 'update-log'; readonly channel: ChannelName; readonly settings: Partial<LogSettings> }
   | { readonly do: 'delete-log'; readonly channel: ChannelName }

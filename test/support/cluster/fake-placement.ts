@@ -68,6 +68,13 @@ export class FakePlacements {
     const isHere = (): boolean => this.#leader === node;
     return {
       node,
+      state: {
+        keyedPartitions: () => [],
+        storeOf: () => undefined,
+        keep: () => () => undefined,
+        caughtUp: () => Promise.resolve(),
+      },
+      partitionOf: () => 0,
       isHere,
       owns: isHere,
       watch: (seen) => {

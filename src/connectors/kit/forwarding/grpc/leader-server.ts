@@ -66,7 +66,7 @@ export class LeaderServer implements ForwardedHandlers {
   #hasMoved(target: RoutingTarget): boolean {
     const { placement, routing } = this.#options;
     if (placement.owns(target)) return false;
-    if (target === ON_CONTROLLER) return true;
+    if (target === ON_CONTROLLER || 'key' in target || 'partition' in target) return true;
     // A deleted channel is routed to the controller. It has not moved, and its handlers end its streams with their own status.
     const { ownBroker: broker } = routing.context;
     return (

@@ -1,0 +1,38 @@
+import type { KeyedKind } from '../../core/ports/partition-state.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import type { RegistryView } from '../../core/registry/types.js';
+import { scoreOf } from '../partitions/assignment.js';
+
+/** The number of partitions at the time when the cluster was finalized. Those that are added later get no keys. */
+export const KEY_SPACE = { kind: 'cluster.keys', key: 'partitions' } as const;
+
+/** By the name of a `KeyedState`. The catalog has a `Move` once it has released the state, and a partition once it has copied its share. */
+export const MOVE_KIND = 'cluster.move';
+
+export interface Move {
+  /** Tells it from a move that a lost catalog has made. */
+  readonly id: string;
+  readonly kinds: readonly KeyedKind[];
+}
+
+type Registry = Pick<RegistryView, 'get'>;
+
+/** 1 until the cluster is finalized. */
+export function keySpaceOf(catalog: Registry): number {
+  return catalog.get<number>(KEY_SPACE.kind, KEY_SPACE.key)?.value ?? 1;
+}
+
+/** Stored records are found by this function, so its results must never change. */
+export function partitionOfKey(catalog: Registry, key: string): number {
+  const others = keySpaceOf(catalog) - 1;
+  return others === 0 ? CONTROLLER : 1 + (scoreOf(key, 0) % others);
+}
+
+export function routingKeyOf({ routedBy }: KeyedKind, recordKey: string): string {
+  if (routedBy === 'key') return recordKey;
+  return (recordKey.split('/', 1)[0] ?? '').replace(/%25|%2F/g, decodeURIComponent);
+}
+
+export function moveIn(registry: Registry, name: string): Move | undefined {
+  return registry.get<Move>(MOVE_KIND, name)?.value;
+}

@@ -1,0 +1,72 @@
+import { notLeader } from '../../core/ports/leadership.js';
+import type { KeyedState, PartitionRecords, PartitionStore } from '../../core/ports/partition-state.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import { OwnedRegistry } from '../../core/registry/owned-registry.js';
+import { fromAnotherNode } from '../catalog/catalog-access.js';
+import type { Opened } from '../partitions/replica.js';
+import { keySpaceOf } from './keys.js';
+import { StateKeeper, type StateKeeperParts } from './state-keeper.js';
+
+interface PartitionStoresParts extends StateKeeperParts {
+  readonly own: { get(partition: number): Opened | undefined };
+  /** See `Placement.watch`. */
+  readonly watch: (seen: () => void) => () => void;
+}
+
+/** Gives a node's connectors the records of the partitions that it leads. */
+export class PartitionStores implements PartitionRecords {
+  readonly #parts: PartitionStoresParts;
+  readonly #stores = new WeakMap<Opened, PartitionStore>();
+  #keyed: readonly number[] = [];
+
+  constructor(parts: PartitionStoresParts) {
+    this.#parts = parts;
+  }
+
+  keyedPartitions(): readonly number[] {
+    const length = keySpaceOf(this.#parts.access.catalog.registry) - 1;
+    if (length !== this.#keyed.length) this.#keyed = Array.from({ length }, (_, i) => i + 1);
+    return this.#keyed;
+  }
+
+  storeOf(partition: number): PartitionStore | undefined {
+    const opened = this.#parts.own.get(partition);
+    if (opened === undefined) return undefined;
+    if (!this.#stores.has(opened)) this.#stores.set(opened, this.#createStore(opened));
+    return this.#stores.get(opened);
+  }
+
+  keep(state: KeyedState): () => void {
+    const keeper = new StateKeeper(this.#parts, this, state);
+    const unwatch = this.#parts.watch(() => keeper.update());
+    keeper.update();
+    return () => {
+      unwatch();
+      keeper.stop();
+    };
+  }
+
+  caughtUp(): Promise<void> {
+    return this.#parts.access.caughtUp();
+  }
+
+  #createStore(opened: Opened): PartitionStore {
+    const { access, own } = this.#parts;
+    const { number: partition, broker, leadership } = opened;
+    return {
+      partition,
+      registry: partition === CONTROLLER ? access.catalog.registry : OwnedRegistry.unchecked(broker.registry),
+      get isHeld() {
+        return own.get(partition) === opened && leadership.held;
+      },
+      async change(changes) {
+        if (own.get(partition) !== opened) throw notLeader();
+        if (partition === CONTROLLER) return access.change(changes);
+        // A partition drains when it is handed over, although its node goes on serving.
+        return broker.change(changes).catch((error: unknown) => {
+          throw fromAnotherNode(error);
+        });
+      },
+    };
+  }
+}

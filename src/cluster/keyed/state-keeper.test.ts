@@ -1,0 +1,84 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { MemoryCluster, type MemoryClusterOptions } from '../../../test/support/cluster/memory-cluster.js';
+import type { PartitionStore, RecordChange } from '../../core/ports/partition-state.js';
+import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
+import { MOVE_KIND } from './keys.js';
+
+const KIND = 'test.position';
+const OWNERS = ['', 'a', 'a.', 'a/b', 'a%2Fb', 'a0', 'b', 'c', 'd', 'é'];
+const POLL = { timeout: 30_000, interval: 5 };
+const keyOf = (owner: string, n: number): string => `${owner.replace(/[%/]/g, encodeURIComponent)}/${n}`;
+const put = (key: string, value: unknown): RecordChange => ({ do: 'put', kind: KIND, key, value });
+
+async function start(options: MemoryClusterOptions) {
+  const cluster = new MemoryCluster(options);
+  onTestFinished(() => cluster.stop());
+  const stores = new Map<number, PartitionStore>();
+  const { broker, node } = await cluster.join();
+  const second = await cluster.join();
+  for (const { placement } of [node, second.node])
+    onTestFinished(
+      placement.state.keep({
+        name: 'test',
+        kinds: [{ kind: KIND, routedBy: 'prefix' }],
+        release: async () => [put('last/0', 'released')],
+        open(store) {
+          stores.set(store.partition, store);
+          return () => stores.delete(store.partition);
+        },
+      }),
+    );
+  const storeOf = (key: string) => stores.get(node.placement.partitionOf({ key }));
+  const read = (owner: string, n = 0) => storeOf(owner)?.registry.get(KIND, keyOf(owner, n))?.value;
+  const moved = () => expect.poll(() => [stores.size, broker.registry.count(KIND)], POLL).toEqual([3, 0]);
+  return { cluster, broker, placement: node.placement, second, stores, storeOf, read, moved };
+}
+
+async function finalized() {
+  const rig = await start({ partitions: 4 });
+  await rig.broker.change(
+    OWNERS.flatMap((owner) => Array.from({ length: 100 }, (_, n) => put(keyOf(owner, n), owner))),
+  );
+  expect([rig.placement.partitionOf({ key: 'a' }), rig.stores.size]).toEqual([0, 0]);
+  await rig.broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
+  await rig.moved();
+  return rig;
+}
+
+describe('keyed state', () => {
+  it('moves from the catalog to the partitions of its keys when the cluster is finalized', async () => {
+    const { read, stores, placement } = await finalized();
+    expect(OWNERS.map((owner) => read(owner, 99))).toEqual(OWNERS);
+    expect(read('last')).toBe('released');
+    expect([...stores.values()].reduce((sum, { registry }) => sum + registry.count(KIND), 0)).toBe(1001);
+    // Stored records are found by these numbers.
+    expect(OWNERS.map((key) => placement.partitionOf({ key })).join('')).toMatchInlineSnapshot(
+      `"3131131122"`,
+    );
+  });
+
+  it('follows its partition to the next leader, and refuses the former one', async () => {
+    const { second, stores, moved, read } = await finalized();
+    const former = stores.get(second.node.own.all()[0]!.number)!;
+    await second.stop();
+    await moved();
+    expect(former.isHeld).toBe(false);
+    await expect(former.change([put('a/0', 'late')])).rejects.toMatchObject({ kind: 'unavailable' });
+    expect(OWNERS.map((owner) => read(owner))).toEqual(OWNERS);
+  });
+
+  it('stays where it is when the number of partitions is raised', async () => {
+    const { cluster } = await finalized();
+    const { broker, moved, read } = await start({ partitions: 7, journals: cluster.crash() });
+    await broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
+    await moved();
+    expect(OWNERS.map((owner) => read(owner))).toEqual(OWNERS);
+  });
+
+  it('is replaced by that of a catalog which has gone back to before the move', async () => {
+    const { broker, moved, read } = await finalized();
+    await broker.change([put('a/0', 'restored'), { do: 'remove', kind: MOVE_KIND, key: 'test' }]);
+    await moved();
+    expect([read('a'), read('b')]).toEqual(['restored', undefined]);
+  });
+});

@@ -1,0 +1,162 @@
+import type { Clock } from '../../base/clock.js';
+import type { IdSource } from '../../base/ids.js';
+import type { Log } from '../../base/log.js';
+import { BrokerError } from '../../core/errors.js';
+import { notLeader } from '../../core/ports/leadership.js';
+import type {
+  KeyedState,
+  PartitionRecords,
+  PartitionStore,
+  RecordChange,
+} from '../../core/ports/partition-state.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import type { RegistryEntry, RegistryView } from '../../core/registry/types.js';
+import type { CatalogAccess } from '../catalog/catalog-access.js';
+import { pause } from '../held-calls.js';
+import { KEY_SPACE, keySpaceOf, MOVE_KIND, moveIn, partitionOfKey, type Move } from './keys.js';
+import { recordSlices, type Selection } from './record-slices.js';
+
+const RETRY_MS = 200;
+/** A change of leader explains a few failures, so only this one is logged. */
+const LOGGED_FAILURE = 10;
+/** All partitions of a node move their records at once, so each takes this part of a slice of the catalog. */
+const SLICE_PART = 1 / 8;
+/** The changes of `release` in one write. Each may be as large as a record can be. */
+const RELEASE_CHANGES_MAX = 16;
+
+export interface StateKeeperParts {
+  readonly access: CatalogAccess;
+  readonly clock: Clock;
+  readonly ids: IdSource;
+  readonly log: Log;
+}
+
+/** The work for one leadership of one partition. */
+interface Task {
+  readonly store: PartitionStore;
+  readonly moveId: string | undefined;
+  close?: () => void;
+}
+
+/**
+ * Moves one `KeyedState` out of the catalog, and opens it in the partitions that this node leads. A new leader can repeat each step:
+ * 1. The controller's leader stops writing the records, and says so in the catalog.
+ * 2. A partition's leader copies its share from its own copy of the catalog, and says so in the partition.
+ * 3. It serves the records, and removes them from the catalog.
+ */
+export class StateKeeper {
+  readonly #parts: StateKeeperParts;
+  readonly #partitions: PartitionRecords;
+  readonly #state: KeyedState;
+  readonly #catalog: RegistryView;
+  readonly #tasks = new Map<number, Task>();
+
+  constructor(parts: StateKeeperParts, partitions: PartitionRecords, state: KeyedState) {
+    this.#parts = parts;
+    this.#partitions = partitions;
+    this.#state = state;
+    this.#catalog = parts.access.catalog.registry;
+  }
+
+  /** Call it when a leadership, the key space or a move may have changed. */
+  update(): void {
+    const move = moveIn(this.#catalog, this.#state.name);
+    for (const [partition, task] of this.#tasks)
+      if (task.store !== this.#partitions.storeOf(partition) || task.moveId !== move?.id) this.#end(task);
+    const keyed = this.#partitions.keyedPartitions();
+    for (const partition of move === undefined && keyed.length > 0 ? [CONTROLLER] : keyed) {
+      const store = this.#partitions.storeOf(partition);
+      if (store === undefined || this.#tasks.has(partition)) continue;
+      const task: Task = { store, moveId: move?.id };
+      this.#tasks.set(partition, task);
+      void this.#repeat(task, () => (move === undefined ? this.#release(task) : this.#takeOver(task, move)));
+    }
+  }
+
+  stop(): void {
+    for (const task of this.#tasks.values()) this.#end(task);
+  }
+
+  #end(task: Task): void {
+    this.#tasks.delete(task.store.partition);
+    task.close?.();
+  }
+
+  #isRunning(task: Task): boolean {
+    return this.#tasks.get(task.store.partition) === task;
+  }
+
+  /** Never rejects. */
+  async #repeat(task: Task, work: () => Promise<void>): Promise<void> {
+    const { clock, log } = this.#parts;
+    // `update` may have been called in the middle of a change of the catalog.
+    await Promise.resolve();
+    for (let attempt = 1; this.#isRunning(task); attempt++) {
+      try {
+        await work();
+        return;
+      } catch (error) {
+        if (attempt === (error instanceof BrokerError ? LOGGED_FAILURE : 1))
+          log.warn('Failed to move records from the catalog to their partition. It will be tried again', {
+            records: this.#state.name,
+            partition: task.store.partition,
+            error,
+          });
+        if (this.#isRunning(task)) await pause(clock, RETRY_MS);
+      }
+    }
+  }
+
+  async #write(task: Task, changes: readonly RecordChange[]): Promise<void> {
+    if (!this.#isRunning(task)) throw notLeader();
+    await task.store.change(changes);
+  }
+
+  async #release(task: Task): Promise<void> {
+    const { name, kinds } = this.#state;
+    // Once this is confirmed, every node knows that the cluster is finalized, and none answers from the catalog's records.
+    await this.#write(task, [{ do: 'put', ...KEY_SPACE, value: keySpaceOf(this.#catalog) }]);
+    const changes = await this.#state.release();
+    for (let at = 0; at < changes.length; at += RELEASE_CHANGES_MAX)
+      await this.#write(task, changes.slice(at, at + RELEASE_CHANGES_MAX));
+    const value: Move = { id: this.#parts.ids.uuid(), kinds };
+    await this.#write(task, [{ do: 'put', kind: MOVE_KIND, key: name, value, expected: 0 }]);
+  }
+
+  async #takeOver(task: Task, move: Move): Promise<void> {
+    const { store } = task;
+    const { access } = this.#parts;
+    const share: Selection = {
+      kinds: move.kinds,
+      hasKey: (key) => partitionOfKey(this.#catalog, key) === store.partition,
+      entriesMax: Math.ceil(access.catalog.sliceEntries * SLICE_PART),
+    };
+    if (moveIn(store.registry, this.#state.name)?.id !== move.id) await this.#copy(task, move, share);
+    if (!this.#isRunning(task)) return;
+    task.close ??= this.#state.open(store);
+    for await (const entries of recordSlices(this.#catalog, share)) {
+      if (!this.#isRunning(task)) return;
+      await access.change(entries.map(removal));
+    }
+  }
+
+  async #copy(task: Task, move: Move, share: Selection): Promise<void> {
+    const { registry } = task.store;
+    const place = { kind: MOVE_KIND, key: this.#state.name };
+    if (moveIn(registry, place.key) !== undefined) {
+      // The operator has accepted the loss of the catalog that these records belong to, and keys may select other partitions now.
+      for await (const entries of recordSlices(registry, { ...share, hasKey: () => true }))
+        await this.#write(task, entries.map(removal));
+    }
+    for await (const entries of recordSlices(this.#catalog, share))
+      await this.#write(
+        task,
+        entries.map(({ kind, key, value }) => ({ do: 'put', kind, key, value })),
+      );
+    await this.#write(task, [{ do: 'put', ...place, value: move }]);
+  }
+}
+
+function removal({ kind, key }: RegistryEntry): RecordChange {
+  return { do: 'remove', kind, key };
+}
