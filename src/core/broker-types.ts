@@ -51,7 +51,7 @@ export interface BrokerOptions {
 /** The channels, aliases and records of a broker that has replayed its journal. */
 export type ReplayedState = Pick<
   OpenBroker,
-  'channelNames' | 'queueStats' | 'logStats' | 'idOf' | 'aliases' | 'records'
+  'channelNames' | 'queueStats' | 'logStats' | 'idOf' | 'aliases' | 'records' | 'registry'
 >;
 
 /** Stats of the whole broker, read at scrape time. */

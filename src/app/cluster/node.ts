@@ -6,6 +6,7 @@ import { CONTROLLER_PREFIXES } from '../serving/connectors.js';
 import { indexLimits } from '../core-limits.js';
 import type { InstanceParts } from '../instance.js';
 import { clusterLimits } from './cluster-limits.js';
+import { openPartition, rememberFinalizing } from './first-format.js';
 import type { Membership } from './membership.js';
 
 /**
@@ -32,12 +33,14 @@ export function createNode(
   const { checkpointEveryBytes, backlogShare, ...journalSizes } = PARTITION_SIZES;
   const limits = clusterLimits(config);
   const backlogBytesMax = (limits.backlogBytesMax ?? DEFAULT_CORE_LIMITS.backlogBytesMax) * backlogShare;
-  return new ClusterNode({
+  const node = new ClusterNode({
     ...membership.cluster,
     partitions: config.nats.partitions,
     controllerPrefixes: CONTROLLER_PREFIXES,
     leaseMs: config.nats.leaseMs,
     openJournal: (request) => membership.openJournal({ ...request, ...journalSizes }),
+    openBroker: (options) =>
+      openPartition({ ...membership.cluster, partitions: config.nats.partitions }, options),
     generationOf: (partition) => membership.cluster.guard.generationOf(partition),
     limitsOf: (partition) => ({
       ...limits,
@@ -55,4 +58,6 @@ export function createNode(
     storageQuotas,
     log: parts.log.child({ component: 'cluster' }),
   });
+  rememberFinalizing(membership.cluster, node.broker.registry, parts.log);
+  return node;
 }

@@ -4,6 +4,8 @@ export interface JournalIdentity {
   readonly cluster: number;
   /** The number of partitions that the cluster is known to have. */
   readonly partitions: number;
+  /** Only in a finalized cluster: the number of partitions that it had when it was finalized. */
+  readonly keySpace?: number | undefined;
   /** The number of times that an operator has accepted a loss of this partition's data. */
   readonly generation: number;
 }

@@ -17,6 +17,8 @@ export interface InventoryParts {
   readonly name: string;
   /** A new cluster's id is derived from it. */
   readonly nodeId: string;
+  /** Whether a new cluster would have several partitions. */
+  readonly isPartitioned: boolean;
   readonly records: Records;
   readonly streams: ClusterStreams;
   readonly clock: Clock;
@@ -56,6 +58,25 @@ export class Inventory {
 
   get hasJournals(): boolean {
     return this.#journals > 0;
+  }
+
+  /** See `JournalIdentity.keySpace`. */
+  get keySpace(): number | undefined {
+    return this.#record.keySpace;
+  }
+
+  /** See `ClusterRecord.isNew`. */
+  async isNew(): Promise<boolean> {
+    return this.#record.isNew === true && (await this.#parts.records.cluster.read())?.isNew === true;
+  }
+
+  /** Records that the cluster is no longer new, and with a key space, that it is finalized. */
+  async recordFormat(keySpace?: number): Promise<void> {
+    const chosen = { isNew: undefined, ...(keySpace !== undefined && { keySpace }) };
+    this.#record = { ...this.#record, ...chosen };
+    await this.#parts.records.cluster.update((known) =>
+      known?.cluster === this.clusterId ? { ...known, ...chosen } : undefined,
+    );
   }
 
   /** Reads the cluster's identity. If the bucket has none, it gets that of most partitions, or a new one. */
@@ -187,7 +208,12 @@ export class Inventory {
     );
     // In every release, a partition that has had a leader has had streams.
     while ((await records.leadership(partitions).read()) !== undefined) partitions++;
-    const rebuilt = { cluster, partitions };
+    const rebuilt: ClusterRecord = {
+      cluster,
+      partitions,
+      ...(partitions === 0 && this.#parts.isPartitioned && { isNew: true }),
+      keySpace: identities.find((one) => one.cluster === cluster && one.keySpace !== undefined)?.keySpace,
+    };
     await records.cluster.update((known) => (known === undefined ? rebuilt : undefined));
     return (await records.cluster.read()) ?? rebuilt;
   }

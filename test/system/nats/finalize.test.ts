@@ -1,0 +1,92 @@
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { isFinalized } from '../../../src/app/cluster/first-format.js';
+import { openRecords } from '../../../src/app/cluster/inventory/records.js';
+import { SystemClock } from '../../../src/base/clock.js';
+import { keySpaceOf } from '../../../src/cluster/keyed/keys.js';
+import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.js';
+import { runWithSettings } from '../../support/broker/store-command.js';
+import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+
+const BUCKET = 'polymq-cluster';
+const CONTROLLER_STREAMS = ['polymq-journal-0', 'polymq-checkpoint-0'];
+
+async function setUp() {
+  const nats = await startNats();
+  const nc = await connect({ servers: nats.url });
+  onTestFinished(() => nc.close().then(() => nats.stop()));
+  const start = (partitions = 2) => startNatsNode({ url: nats.url, partitions });
+  return {
+    start,
+    records: await openRecords(nc, BUCKET),
+    /** Starts a node and stops it again. */
+    startsFinalized: async (partitions = 2) => {
+      const node = await start(partitions);
+      const found = isFinalized(node.broker.registry);
+      await node.stop(0);
+      return found;
+    },
+    /** A member that announces no features. */
+    joinAsOlder: async () => {
+      const member = await openNatsCoordinator({
+        nc,
+        id: 'older',
+        about: () => ({ host: 'old-host', role: 'gateway' }),
+        bucket: BUCKET,
+        replicas: 1,
+        clock: new SystemClock(),
+        monotonicMs: () => performance.now(),
+        log: warningLog(),
+      });
+      onTestFinished(() => member.close());
+      return member;
+    },
+    lose: async (streams: string[]) => {
+      for (const name of streams) await (await jetstreamManager(nc)).streams.delete(name);
+      const settings = { STORE_ENGINE: 'nats', NATS_URL: nats.url, NATS_REPLICAS: '1' };
+      expect(await runWithSettings(settings, 'cluster', 'accept-loss', '0')).toMatchObject({ code: 0 });
+    },
+  };
+}
+
+describe.skipIf(natsMissing !== undefined)("a cluster's first format", { timeout: 120_000 }, () => {
+  it('is finalized on each of the nodes that start a new cluster together', async () => {
+    const { start } = await setUp();
+    const check = async () => isFinalized((await start()).broker.registry);
+    expect(await Promise.all([check(), check(), check()])).toEqual([true, true, true]);
+  });
+
+  it('is finalized if the first leader ended before it had chosen', async () => {
+    const { startsFinalized, records } = await setUp();
+    await startsFinalized(1);
+    await records.cluster.update((known) => ({ ...known!, isNew: true }));
+    expect(await startsFinalized()).toBe(true);
+  });
+
+  it('is not finalized with one partition, after raising that number, or after a loss', async () => {
+    const { startsFinalized, lose } = await setUp();
+    expect([await startsFinalized(1), await startsFinalized(2)]).toEqual([false, false]);
+    await lose(CONTROLLER_STREAMS);
+    expect(await startsFinalized()).toBe(false);
+  });
+
+  it('is not finalized beside an older node, nor when the empty cluster starts again without it', async () => {
+    const { startsFinalized, joinAsOlder } = await setUp();
+    const older = await joinAsOlder();
+    expect(await startsFinalized()).toBe(false);
+    await older.close();
+    expect(await startsFinalized()).toBe(false);
+  });
+
+  it('stays finalized after a loss of the controller, also with the bucket', async () => {
+    const { start, startsFinalized, lose } = await setUp();
+    await startsFinalized();
+    await lose([...CONTROLLER_STREAMS, `KV_${BUCKET}`]);
+    expect(await startsFinalized()).toBe(true);
+    await lose(CONTROLLER_STREAMS);
+    const { registry } = (await start(3)).broker;
+    expect([isFinalized(registry), keySpaceOf(registry)]).toEqual([true, 2]);
+  });
+});
