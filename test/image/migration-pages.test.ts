@@ -22,7 +22,7 @@ describe('the migration pages', () => {
       environment = {},
       volumes = [],
       healthcheck,
-    } = serviceUnder(page, 'After');
+    } = serviceUnder(page, 'Change the image');
     const folder = folderWith(filesOf(page));
     const id = await startHealthy(
       ...ports.map((mapping) => `--publish=${mapping}`),

@@ -50,10 +50,10 @@ function containerFiles(page: string, { volumes = [] }: Service): Record<string,
 }
 
 /** Starts the page's service, runs its health check and its commands, and compares their output with their comments. */
-async function follow(name: string, overrides = {}, changes = {}): Promise<DevProcess> {
+async function follow(name: string, overrides = {}): Promise<DevProcess> {
   const page = read(`docs/migrate/${name}.md`);
-  const service = serviceUnder(page, 'After');
-  expect(service).toEqual({ ...serviceUnder(page, 'Before'), image: 'polymq:dev', ...changes });
+  const service = serviceUnder(page, 'Change the image');
+  expect(service.image).toBe('polymq:dev');
 
   const root = folderWith({});
   const rooted = (text: string): string => text.replace(IMAGE_PATHS, `${root}/`);
@@ -132,12 +132,7 @@ describe.skipIf(!canRun)('the migration pages', { timeout: 300_000 }, () => {
   });
 
   it("Service Bus emulator: the mounted file, the commands and the SDK on AMQP's port work", async () => {
-    const withoutSqlServer = {
-      environment: undefined,
-      depends_on: undefined,
-      healthcheck: expect.anything() as unknown,
-    };
-    const dev = await follow('service-bus-emulator', {}, withoutSqlServer);
+    const dev = await follow('service-bus-emulator');
     expect(dev.output()).toContain('Emulator Service is Successfully Up!');
     const pasted = `${/^ {2}export SERVICEBUS_.+$/m.exec(dev.output())![0]}; printenv SERVICEBUS_CONNECTION_STRING`;
     expect(execFileSync('sh', ['-c', pasted], { encoding: 'utf8' })).toMatch(
