@@ -70,6 +70,15 @@ export const BROKER: Topic = {
       responses: { 200: ['The cluster as this node sees it.', 'Cluster'] },
       errors: [404],
     },
+    'POST /api/v1/cluster/finalize': {
+      id: 'finalizeCluster',
+      summary: "Finalize a cluster's upgrade",
+      description:
+        'Afterwards, earlier releases refuse the cluster. It can be repeated. It answers 412 while an older node is a member, and 404 on a single node.',
+      access: 'administrator',
+      responses: { 200: ['Nothing is left to finalize.', 'Finalized'] },
+      errors: [404, 412],
+    },
   },
 };
 

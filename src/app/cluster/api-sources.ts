@@ -6,10 +6,11 @@ import { blockedOf, reportOf } from '../../cluster/partitions/reports.js';
 import type { BrokerStats } from '../../core/broker.js';
 import type { Journal, JournalStats } from '../../core/ports/journal.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { ClusterPartition } from '../../ops/cluster-status.js';
+import type { ClusterPartition, ClusterSource } from '../../ops/cluster-status.js';
 import { readiness, type Phase } from '../../ops/health.js';
 import { sums } from '../../ops/overview.js';
 import type { ApiSources } from '../serving/api-port.js';
+import { finalize, pendingUpgradeOf } from './finalize.js';
 import type { Membership } from './membership.js';
 
 const NO_LEASE = 'this node has no lease';
@@ -80,7 +81,7 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
       },
     },
     partitionOf: (target) => node.access.catalog.partitionOf(target),
-    cluster: membership.statusSource(() => ({ partitions: partitionsOf(node, membership) })),
+    cluster: clusterSource(node, membership),
     // Trouble in one partition is no outage of this node: it still serves the others, and every other node would fail the same calls.
     readiness: () => {
       if (node.access.isCurrent) return readiness(phase(), stats().resourceAlarm);
@@ -89,6 +90,15 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
       return readiness(phase(), reason, reason);
     },
   };
+}
+
+function clusterSource(node: ClusterNode, membership: Membership): ClusterSource {
+  const { coordinator } = membership.cluster;
+  const status = membership.statusSource(() => ({
+    partitions: partitionsOf(node, membership),
+    ...pendingUpgradeOf(node, coordinator),
+  }));
+  return Object.assign(status, { finalize: () => finalize(node, coordinator) });
 }
 
 const SUMMED_STATS = [

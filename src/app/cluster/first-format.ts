@@ -6,15 +6,12 @@ import { KEY_SPACE, keySpaceOf } from '../../cluster/keyed/keys.js';
 import type { ReplayedState } from '../../core/broker-types.js';
 import { openBroker, type BrokerOptions, type OpenBroker } from '../../core/broker.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { featuresInUse, INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
+import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
 import type { RegistryView } from '../../core/registry/types.js';
+import { isFinalized } from './finalize.js';
 import type { Cluster } from './join.js';
 
 type Parts = Pick<Cluster, 'inventory' | 'coordinator'> & { readonly partitions: number };
-
-export function isFinalized(registry: Pick<RegistryView, 'list'>): boolean {
-  return featuresInUse(registry).includes(INDEPENDENT_PARTITIONS);
-}
 
 /** Opens a partition. A controller that is new, or has lost its feature, gets it before any node sees its catalog. */
 export async function openPartition(cluster: Parts, options: BrokerOptions): Promise<OpenBroker> {

@@ -164,24 +164,31 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
 
 function addStatus(app: Routes, clients: ApiClients, options: AdminOptions): void {
   app.get('/api/v1/cluster', async (request): Promise<Json<'Cluster'>> => {
-    if (options.cluster === undefined)
-      throw new BrokerError('not-found', 'This broker is a single node, not part of a cluster.');
+    const cluster = requireCluster(options);
     const { channel, fresh } = readBody(clusterQuery, request.query);
-    await options.cluster.refresh?.(fresh === 'true');
-    if (channel === undefined) return options.cluster();
+    await cluster.refresh?.(fresh === 'true');
+    if (channel === undefined) return cluster();
     const [broker, name] = [clients.brokerOf(request), channelName(channel)];
     await broker.refresh([]);
     const isQueue = broker.queueStats(broker.baseOf(name)) !== undefined;
     if (!isQueue && broker.logStats(name) === undefined)
       throw new BrokerError('not-found', `No queue or log is named '${name}'.`);
     const partition = options.partitionOf?.(isQueue ? { queue: name } : { log: name }) ?? CONTROLLER;
-    return { ...options.cluster(), channel: { name: broker.baseOf(name), partition } };
+    return { ...cluster(), channel: { name: broker.baseOf(name), partition } };
+  });
+  app.post('/api/v1/cluster/finalize', async (): Promise<Json<'Finalized'>> => {
+    return { outcome: (await requireCluster(options).finalize?.()) ?? 'not-needed' };
   });
   app.get('/api/v1/overview', async (request) => ({
     ...(await overviewOf(options.overview, clients.brokerOf(request))),
     // In production, Polymq is the real service, and the console need not warn.
     ...(options.testApi && { strictPoints: new Set(options.strict?.hits.map(({ point }) => point)).size }),
   }));
+}
+
+function requireCluster({ cluster }: AdminOptions): ClusterSource {
+  if (cluster !== undefined) return cluster;
+  throw new BrokerError('not-found', 'This broker is a single node, not part of a cluster.');
 }
 
 function answerNotFound(request: FastifyRequest, reply: FastifyReply): FastifyReply {

@@ -1,15 +1,17 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { isFinalized } from '../../../src/app/cluster/first-format.js';
+import { isFinalized } from '../../../src/app/cluster/finalize.js';
 import { openRecords } from '../../../src/app/cluster/inventory/records.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { keySpaceOf } from '../../../src/cluster/keyed/keys.js';
 import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.js';
+import { runCli } from '../../support/broker/cli.js';
 import { runWithSettings } from '../../support/broker/store-command.js';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 
+const PATIENT = { timeout: 60_000 };
 const BUCKET = 'polymq-cluster';
 const CONTROLLER_STREAMS = ['polymq-journal-0', 'polymq-checkpoint-0'];
 
@@ -88,5 +90,42 @@ describe.skipIf(natsMissing !== undefined)("a cluster's first format", { timeout
     await lose(CONTROLLER_STREAMS);
     const { registry } = (await start(3)).broker;
     expect([isFinalized(registry), keySpaceOf(registry)]).toEqual([true, 2]);
+  });
+});
+
+describe.skipIf(natsMissing !== undefined)('polymq cluster finalize', { timeout: 120_000 }, () => {
+  it('waits for the last older node, and is named by the status until it has run', async () => {
+    const { start, joinAsOlder, records } = await setUp();
+    const older = await joinAsOlder();
+    const leader = await start();
+    const follower = await start();
+    const run = (...args: string[]) => runCli(follower, ['cluster', ...args]);
+    const status = async () => JSON.parse((await run('status', '--json')).out);
+    expect((await run('status')).out).toMatch(/these nodes: older\n.*run: polymq cluster finalize\n/);
+    expect(await run('finalize')).toMatchObject({
+      code: 1,
+      out: '',
+      error: expect.stringContaining('Node older on old-host runs an older version'),
+    });
+
+    await older.close();
+    await expect
+      .poll(status, PATIENT)
+      .toMatchObject({ pendingUpgrade: { command: 'polymq cluster finalize', olderNodes: [] } });
+    expect(JSON.stringify((await status()).health)).not.toContain('finalize');
+    await expect.poll(async () => (await run('finalize')).out, PATIENT).toContain('is finalized. Earlier');
+    expect([leader, follower].map(({ broker }) => isFinalized(broker.registry))).toEqual([true, true]);
+    expect(await status()).not.toHaveProperty('pendingUpgrade');
+    expect(await run('finalize', '--json')).toMatchObject({
+      code: 0,
+      out: '{"outcome":"already-finalized"}\n',
+    });
+    await expect.poll(() => records.cluster.read(), PATIENT).toMatchObject({ keySpace: 2 });
+  });
+
+  it('changes nothing in a cluster with one partition', async () => {
+    const node = await (await setUp()).start(1);
+    expect((await runCli(node, ['cluster', 'finalize'])).out).toContain('nothing to finalize');
+    expect(isFinalized(node.broker.registry)).toBe(false);
   });
 });

@@ -31,6 +31,18 @@ const PARTITION_COLUMNS: readonly Column<Partition>[] = [
   { title: 'Outbox messages', look: 'number', show: ({ letters }) => count(letters) },
 ];
 
+function PendingUpgrade({ command, olderNodes }: NonNullable<Cluster['pendingUpgrade']>) {
+  return (
+    <Card title="The upgrade is not finalized">
+      <p class="card-text">
+        Every partition still depends on the controller's leader.{' '}
+        {olderNodes.length > 0 && `First upgrade these nodes: ${olderNodes.join(', ')}. `}
+        To finalize the upgrade, run <code>{command}</code>. That ends the way back to the earlier release.
+      </p>
+    </Card>
+  );
+}
+
 export function ClusterPage() {
   const cluster = useApi<Cluster>('cluster');
   return (
@@ -50,9 +62,10 @@ export function ClusterPage() {
         </Card>
       ) : (
         <Await of={cluster}>
-          {({ members, partitions, health }) => (
+          {({ members, partitions, health, pendingUpgrade }) => (
             <>
               <ClusterHealth health={cluster.error === undefined ? health : undefined} />
+              {pendingUpgrade && <PendingUpgrade {...pendingUpgrade} />}
               <Card title="Nodes">
                 <Table label="Nodes" columns={MEMBER_COLUMNS} rows={members} keyOf={({ id }) => id} />
               </Card>

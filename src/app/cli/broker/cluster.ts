@@ -4,10 +4,21 @@ import { addApi, ApiClient, withQuery } from '../client/api-client.js';
 import type { Terminal } from '../terminal/output.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
 import { table } from '../terminal/table.js';
+import { addFinalize, formatPendingUpgrade } from './cluster-finalize.js';
 import { asUnknown, formatHealth, requireYes } from './cluster-health.js';
 
 const status = v.object(
-  fieldsOf(responses.Cluster, 'id', 'node', 'leaseLeftMs', 'members', 'channel', 'partitions', 'health'),
+  fieldsOf(
+    responses.Cluster,
+    'id',
+    'node',
+    'leaseLeftMs',
+    'members',
+    'channel',
+    'partitions',
+    'health',
+    'pendingUpgrade',
+  ),
 );
 
 type Partitions = NonNullable<v.InferOutput<typeof status>['partitions']>;
@@ -54,6 +65,7 @@ function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): v
   if (found.partitions !== undefined) terminal.out(`\n${partitionsTable(found.partitions)}`);
   if (found.channel !== undefined)
     terminal.out(`${found.channel.name} is in partition ${found.channel.partition}\n`);
+  terminal.out(formatPendingUpgrade(found.pendingUpgrade));
   terminal.out(formatHealth(found.health));
 }
 
@@ -76,4 +88,5 @@ export function clusterCommand(program: Command, terminal: Terminal): void {
       else printStatus(found, terminal);
       if (check === true) requireYes(found.health);
     });
+  addFinalize(group, terminal);
 }

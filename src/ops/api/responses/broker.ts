@@ -132,7 +132,23 @@ export const Cluster = object({
     ),
   ),
   health: v.optional(CLUSTER_HEALTH),
+  pendingUpgrade: v.optional(
+    object(
+      {
+        command: text('The command that finalizes it.'),
+        olderNodes: list(text(), 'The ids of the members to upgrade first.'),
+      },
+      'Present while the node knows that the upgrade is not finalized. It does not affect `health`.',
+    ),
+  ),
   channel: v.optional(object({ name: text(), partition: integer() }, 'The channel that was asked for.')),
+});
+
+export const Finalized = object({
+  outcome: choice(
+    ['finalized', 'already-finalized', 'not-needed'],
+    '`not-needed` in a cluster with one partition.',
+  ),
 });
 
 export const Health = object({ status: choice(['healthy']), version: text() });

@@ -136,6 +136,10 @@ export type Cluster = {
     /** What can still be stored in NATS. Absent if unknown. */ readonly freeBytes?: number;
     /** The age of the reading of NATS. Absent if there is no recent one. */ readonly ageMs?: number;
   };
+  /** Present while the node knows that the upgrade is not finalized. It does not affect `health`. */ readonly pendingUpgrade?: {
+    /** The command that finalizes it. */ readonly command: string;
+    /** The ids of the members to upgrade first. */ readonly olderNodes: ReadonlyArray<string>;
+  };
   /** The channel that was asked for. */ readonly channel?: {
     readonly name: string;
     readonly partition: number;
@@ -223,6 +227,9 @@ export type Fault = {
 };
 export type FaultList = {
   readonly faults: ReadonlyArray<Fault>;
+};
+export type Finalized = {
+  /** `not-needed` in a cluster with one partition. */ readonly outcome: "finalized" | "already-finalized" | "not-needed";
 };
 /** The event that matched, with the content of its message if the trace store still has it. */ export type FoundMessage = {
   readonly event: "published" | "enqueued" | "filtered" | "dropped" | "delivered" | "acked" | "nacked" | "lease-expired" | "dead-lettered" | "expired" | "purged" | "moved" | "fault" | "refused";

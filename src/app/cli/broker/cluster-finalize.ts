@@ -1,0 +1,55 @@
+import type { Command } from 'commander';
+import * as v from 'valibot';
+import type { ClusterStatus, FinalizeOutcome } from '../../../ops/cluster-status.js';
+import { addApi, ApiClient, ApiRefusal } from '../client/api-client.js';
+import { fieldsOf, responses } from '../client/response-fields.js';
+import { CommandFailure, type Terminal } from '../terminal/output.js';
+
+/** The controller first writes two checkpoints, which may be large. */
+const WAIT_MS = 300_000;
+const NO_WAY_BACK = 'Earlier releases can no longer join this cluster or open its store.';
+
+const OUTCOMES: Readonly<Record<FinalizeOutcome, string>> = {
+  finalized: `The upgrade is finalized. ${NO_WAY_BACK}`,
+  'already-finalized': `The cluster was already finalized. ${NO_WAY_BACK}`,
+  'not-needed': 'A cluster with one partition has nothing to finalize. Nothing was changed.',
+};
+
+export function addFinalize(group: Command, terminal: Terminal): void {
+  const command = addApi(group.command('finalize'), terminal)
+    .description('finish an upgrade of all nodes; this ends the way back to the earlier release')
+    .option('--json', 'print the result as JSON')
+    .action(async () => {
+      const api = new ApiClient(command);
+      // This fails for a single node or a wrong address, before the outcome could be in doubt.
+      await api.get(v.object(fieldsOf(responses.Cluster, 'node')), 'cluster');
+      const answer = v.object(fieldsOf(responses.Finalized, 'outcome'));
+      const result = await api
+        .post(answer, 'cluster/finalize', undefined, { waitMs: WAIT_MS })
+        .catch(explain);
+      const { json } = command.opts<{ json?: boolean }>();
+      terminal.out(`${json === true ? JSON.stringify(result) : OUTCOMES[result.outcome]}\n`);
+    });
+}
+
+function explain(error: unknown): never {
+  if (error instanceof ApiRefusal && error.status === 404)
+    throw new CommandFailure(error.code, [
+      'Cannot finalize the upgrade yet. The node that answered runs an older version of Polymq. Upgrade every node',
+    ]);
+  if (!(error instanceof CommandFailure) || (error instanceof ApiRefusal && error.status < 500)) throw error;
+  throw new CommandFailure(error.code, [
+    ...error.lines,
+    'The upgrade may or may not be finalized. Run this command again.',
+  ]);
+}
+
+export function formatPendingUpgrade(pending: ClusterStatus['pendingUpgrade']): string {
+  if (pending === undefined) return '';
+  const { olderNodes, command } = pending;
+  return [
+    "\nThe upgrade is not finalized, so every partition still depends on the controller's leader.\n",
+    olderNodes.length > 0 ? `First upgrade these nodes: ${olderNodes.join(', ')}\n` : '',
+    `To finalize it, which ends the way back to the earlier release, run: ${command}\n`,
+  ].join('');
+}
