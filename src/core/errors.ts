@@ -25,6 +25,7 @@ export type ErrorKind =
  * - `missing-channel`: the message may suggest other names. `detail` is the message without them.
  * - `missing-service`: the other node has no such service, because it is older or still starting.
  * - `no-room`: a transfer does not fit into a queue: now (`limit`), or even if that were empty (`invalid-argument`). `detail` may name the queue.
+ * - `not-admitted`: a resource alarm or a backlog has refused the call, so it has certainly had no effect (`unavailable`).
  * - `queue-full`: a partition has no room for some outbox messages. `detail` lists their numbers.
  * - `storage-quota`: a send would reach a channel whose storage quota is used up (`unavailable`).
  * - `unexpected`: something other than a BrokerError was thrown.
@@ -35,6 +36,7 @@ export type ErrorCode =
   | 'missing-channel'
   | 'missing-service'
   | 'no-room'
+  | 'not-admitted'
   | 'queue-full'
   | 'storage-quota'
   | 'unexpected'
@@ -44,6 +46,8 @@ export interface BrokerErrorOptions extends ErrorOptions {
   readonly errorCode?: ErrorCode | undefined;
   readonly detail?: string | undefined;
 }
+
+export const NOT_ADMITTED: BrokerErrorOptions = { errorCode: 'not-admitted' };
 
 /** The one error class of the broker. `message` is for people; programs decide by `kind` and `errorCode`. */
 export class BrokerError extends Error {

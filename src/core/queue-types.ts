@@ -162,6 +162,8 @@ export interface SendOptions {
    * write fails. Invalid tokens are ignored. The caller must not settle them in any other way meanwhile.
    */
   readonly acks?: readonly LeaseToken[];
+  /** Makes an invalid token in `acks` fail the send with `lease-lost`. Only a finalized cluster passes this between nodes. */
+  readonly needsValidAcks?: boolean;
   /**
    * Events to append to logs atomically with the send. They are left out if the whole batch is rejected. If a
    * log is missing, the send rejects with `not-found` and nothing is stored.
@@ -276,6 +278,8 @@ export interface ConsumerProfile {
 }
 
 export interface ConsumeRequest extends Receiver {
+  /** In place of `selector`, in a finalized cluster: the text from which the queue's leader compiles one. */
+  readonly selectorSource?: string | undefined;
   readonly selector?: MessageSelector | undefined;
   /** Absent: its prefetch is `credit`. */
   readonly profile?: ConsumerProfile | undefined;

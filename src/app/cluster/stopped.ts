@@ -38,7 +38,7 @@ export function importIntoNats(parts: StoppedStoreParts, file: string): Promise<
       throw new BrokerError('precondition', `NATS_PARTITIONS: ${why}`);
     }
     const items = partitions > 1 ? readStoreFileStateFirst(file) : readStoreFile(file);
-    return importCluster(cluster, items, { targetsBy, ids });
+    return importCluster(cluster, items, { targetsBy: (registry) => targetsBy(registry, parts.config), ids });
   });
 }
 

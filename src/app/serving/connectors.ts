@@ -19,9 +19,9 @@ export const DESCRIPTORS: readonly Descriptor[] = CONNECTORS;
 
 export const CHANNELS = DESCRIPTORS.flatMap(({ channels }) => channels);
 
-/** Channels with these prefixes are always in the controller partition. */
+/** Channels with these prefixes are in the controller partition, unless their connector spreads them. */
 export const CONTROLLER_PREFIXES: readonly string[] = DESCRIPTORS.filter(
-  ({ runsOn }) => runsOn === 'controller',
+  ({ runsOn }) => runsOn !== 'every-node',
 ).flatMap(({ channels }) =>
   channels.flatMap(({ prefix, ownedWith }) => (ownedWith === 'always' ? [prefix] : [])),
 );

@@ -1,16 +1,25 @@
 import type { RestoreRouting, TargetOf } from '../../cluster/transfer/index.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
-import { CONTROLLER_PREFIXES, DESCRIPTORS, registerTranslators } from '../serving/connectors.js';
+import {
+  CONTROLLER_PREFIXES,
+  DESCRIPTORS,
+  registerTranslators,
+  enabledConnectors,
+} from '../serving/connectors.js';
+import type { Config } from '../settings.js';
 
 // Only export and import load this module. They need every connector, because a store can hold the data of a disabled one.
 const STORED = await Promise.all(DESCRIPTORS.map((descriptor) => descriptor.loadStored()));
 
 /** Where the connectors would have created their channels in a cluster. */
-export function targetsBy(registry: RegistryView): TargetOf {
+export function targetsBy(registry: RegistryView, config?: Config): TargetOf {
+  const maySpread =
+    config !== undefined && enabledConnectors(config).every((one) => one.bridge?.(config) === undefined);
   const rules = STORED.flatMap((stored) => stored.placement?.(registry) ?? []);
   return (kind, name) =>
-    CONTROLLER_PREFIXES.some((prefix) => name.startsWith(prefix))
+    CONTROLLER_PREFIXES.some((prefix) => name.startsWith(prefix)) &&
+    !(maySpread && STORED.some((stored) => stored.isSpread?.(name, config)))
       ? ON_CONTROLLER
       : rules.map((rule) => rule(kind, name)).find((target) => target !== undefined);
 }

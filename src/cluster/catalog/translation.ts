@@ -115,7 +115,9 @@ export class Translation {
     // A non-durable queue stays on the controller: it would be lost whenever its partition moved.
     const isInMemory = 'durable' in settings && !settings.durable;
     const at =
-      isInMemory || controllerPrefixes.some((prefix) => name.startsWith(prefix)) ? ON_CONTROLLER : change.at;
+      isInMemory || (change.isSpread !== true && controllerPrefixes.some((prefix) => name.startsWith(prefix)))
+        ? ON_CONTROLLER
+        : change.at;
     const partition = at === undefined ? placing.choose(channelName(name)) : this.#partitionOf(at);
     this.#made[kind].set(channelName(name), partition);
     placing.count(partition, 1);

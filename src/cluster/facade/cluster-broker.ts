@@ -134,7 +134,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     const record = this.#catalog.find('queue', channel);
     if (record === undefined) throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
     const controller = record.partition === CONTROLLER ? this.#parts.own.get(CONTROLLER) : undefined;
-    if (controller !== undefined) {
+    if (controller !== undefined && request.selectorSource === undefined) {
       // The waiting calls may requeue messages, which the new consumer must get first.
       this.#access.releaseIfCurrent();
       return controller.broker.consume(request);
@@ -297,6 +297,10 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   registerRouter(scheme: string, router: DeadLetterRouter): void {
     this.#parts.extensions.routers.set(scheme, router);
     for (const { broker } of this.#parts.own.all()) broker.registerRouter(scheme, router);
+  }
+
+  registerSelectors(compile: (source: string) => queues.MessageSelector): void {
+    this.#parts.extensions.compileSelector = compile;
   }
 
   #at<T>(scope: Scope, channel: ChannelName, call: Call<T>): Promise<T> {

@@ -5,6 +5,7 @@ import type { BatchLogs } from '../../core/batch-types.js';
 import type { OpenBroker } from '../../core/broker.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Commit, CommitResult } from '../../core/commit-types.js';
+import { BrokerError } from '../../core/errors.js';
 import type { GroupLocks } from '../../core/lock-types.js';
 import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
@@ -149,9 +150,20 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     );
   }
 
+  #selectorOf({ selector, selectorSource }: queues.ConsumeRequest): queues.MessageSelector | undefined {
+    if (selectorSource === undefined) return selector;
+    const { compileSelector } = this.#parts.extensions;
+    if (compileSelector !== undefined) return compileSelector(selectorSource);
+    throw new BrokerError(
+      'precondition',
+      "The queue's leader cannot apply a selector. Enable the same protocols on all nodes",
+    );
+  }
+
   #consume(request: queues.ConsumeRequest): queues.Consumer {
     const inner = this.broker.consume({
       ...request,
+      selector: this.#selectorOf(request),
       onCancel: (reason) => {
         this.#consumers.delete(ended);
         request.onCancel(reason);

@@ -77,6 +77,7 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
       connection: request.connection,
       profile: { prefetch: request.profile?.prefetch ?? request.credit },
       isIntermediary: request.isIntermediary,
+      selectorSource: request.selectorSource,
     };
     attachment.tell(Ask.consume, this.#id, (w) => writeValue(w, remoteRequest));
     attachment.consumers.set(this.#id, this);

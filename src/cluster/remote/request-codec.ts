@@ -43,12 +43,15 @@ const APPEND = 16;
 const MOVE = 32;
 const QUOTAS_EACH = 64;
 const QUOTAS_PASS = 128;
+/** All eight bits are taken. This combination, which no options have, goes in front of the flags. */
+const VALID_ACKS_PREFIX = QUOTAS_EACH | QUOTAS_PASS;
 
 /**
  * The `early` option is not sent, because early dispatch needs both the sender and the consumer on the leader's node.
  */
 export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOptions): void {
   const { acks, append } = options;
+  if (options.needsValidAcks === true) w.u8(VALID_ACKS_PREFIX);
   w.u8(
     (options.createMissing === true ? CREATE_MISSING : 0) |
       (options.allOrNothing === true ? ALL_OR_NOTHING : 0) |
@@ -64,8 +67,12 @@ export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOp
 }
 
 export function readSendOptions(r: ByteReader, names: NamesIn): SendOptions {
-  const flags = r.u8();
+  let flags = r.u8();
   const options: Mutable<SendOptions> = {};
+  if (flags === VALID_ACKS_PREFIX) {
+    options.needsValidAcks = true;
+    flags = r.u8();
+  }
   if ((flags & CREATE_MISSING) !== 0) options.createMissing = true;
   if ((flags & ALL_OR_NOTHING) !== 0) options.allOrNothing = true;
   if ((flags & TOGETHER) !== 0) options.together = true;

@@ -23,6 +23,7 @@ export interface RemoteConsumeRequest extends Receiver {
   readonly exclusive: boolean;
   readonly single: boolean;
   readonly perSubChannelMax: number;
+  readonly selectorSource?: string | undefined;
 }
 
 export interface ConsumerHost {

@@ -99,9 +99,10 @@ export interface ConnectorDescriptor<
   readonly channels: readonly ChannelPrefix[];
   /**
    * Where it runs in a cluster. With `controller`, it runs on the leader of the controller partition, and the other nodes forward its
-   * connections. The channels of its `always` prefixes are kept in that partition.
+   * connections. The channels of its `always` prefixes are kept in that partition. With `shared`, it starts on every node, but both rules
+   * hold except where `ProtocolServer.servesHere` and a change's `isSpread` say otherwise.
    */
-  readonly runsOn: 'every-node' | 'controller';
+  readonly runsOn: 'every-node' | 'controller' | 'shared';
   readonly code: ConnectorCode<Settings>;
   /** Imports the code that reads the connector's data where the connector is not running. */
   loadStored(): Promise<StoredData<Settings>>;
@@ -249,6 +250,8 @@ export interface StoredData<Settings = unknown> {
   placement?(
     registry: RegistryView,
   ): (kind: 'queue' | 'log', channel: ChannelName) => RoutingTarget | undefined;
+  /** Whether an import into a cluster lets a channel of a `shared` connector leave the controller partition. */
+  isSpread?(channel: ChannelName, settings: Settings): boolean;
   /** Sets up the routing that an export needs to deliver outbox messages. The controller partition's broker comes first. */
   restoreRouting?(brokers: readonly [OwnBroker, ...OwnBroker[]]): void;
 }

@@ -30,6 +30,8 @@ export type Change =
       readonly ifMissing?: boolean;
       /** With several partitions: whose partition it is to share. Absent: one of the emptiest. */
       readonly at?: ChannelTarget;
+      /** Its connector lets it leave the controller partition, where its prefix would keep it. */
+      readonly isSpread?: boolean;
     }
   | { readonly do: 'update-queue'; readonly channel: ChannelName; readonly settings: Partial<QueueSettings> }
   /**
@@ -43,6 +45,8 @@ export type Change =
       readonly settings?: Partial<LogSettings>;
       readonly ifMissing?: boolean;
       readonly at?: ChannelTarget;
+      /** Its connector lets it leave the controller partition, where its prefix would keep it. */
+      readonly isSpread?: boolean;
     }
   | { readonly do: 'update-log'; readonly channel: ChannelName; readonly settings: Partial<LogSettings> }
   | { readonly do: 'delete-log'; readonly channel: ChannelName }

@@ -3,7 +3,7 @@ import type { EntryWriter } from '../../records/entry-writer.js';
 import { RecordType, writeSequences } from '../../records/records.js';
 import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
-import type { LeaseToken, SettleReport, Transfer } from '../../queue-types.js';
+import type { LeaseToken, SettleReport, SendOptions } from '../../queue-types.js';
 import { reportAcked, reportLeasesEnded } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
 import { BrokerError } from '../../errors.js';
@@ -19,17 +19,25 @@ export class AcksAlong implements SourceAlong {
   #reports: Map<number, SettleReport> | undefined;
   #hasBegun = false;
 
-  /** For a transfer, it throws `lease-lost` unless every token is valid. */
-  constructor(core: CoreContext, tokens: readonly LeaseToken[], transfer?: Transfer) {
+  /** For a transfer and with `needsValidAcks`, it throws `lease-lost` unless every token is valid. */
+  constructor(
+    core: CoreContext,
+    tokens: readonly LeaseToken[],
+    { transfer, needsValidAcks }: SendOptions = {},
+  ) {
     this.#core = core;
     this.#tokens = tokens;
-    if (transfer === undefined) return;
+    if (transfer === undefined && needsValidAcks !== true) return;
     const { byName, table, early } = core.queues;
     for (const [i, { channel, sequence, attempt }] of tokens.entries()) {
       const slot = byName.get(channel)?.groupedQueue.inFlight.get(sequence);
-      if (slot === undefined || table.count(slot) !== attempt || early.at(slot) !== undefined)
+      if (
+        slot === undefined ||
+        table.count(slot) !== attempt ||
+        (transfer !== undefined && early.at(slot) !== undefined)
+      )
         throw new BrokerError('lease-lost', `The lease on message ${sequence} of '${channel}' has ended`);
-      const report = transfer.reports[i];
+      const report = transfer?.reports[i];
       if (report !== undefined) (this.#reports ??= new Map()).set(slot, report);
     }
   }

@@ -1,7 +1,7 @@
 import type { Holding, StoredState } from '../../../base/memory/account.js';
 import { storedShareBytes } from '../../../base/memory/stored-share.js';
 import type { CoreContext } from '../../core-context.js';
-import { BrokerError, TooLarge } from '../../errors.js';
+import { BrokerError, TooLarge, NOT_ADMITTED } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { BEHIND, crowdsOut, isBehind } from '../state/backlog.js';
 import { exceeds } from '../state/bounds.js';
@@ -146,9 +146,9 @@ export class Admission implements StoredState {
       const roomBytes = Math.max(ENTRY_ROOM.bytesMin, this.#core.limits.memoryBytesMax * ENTRY_ROOM.part);
       this.#otherBytesMax ??= this.otherBytes() + roomBytes;
       if (adds === 'channels' || this.otherBytes() > this.#otherBytesMax)
-        throw new BrokerError('unavailable', LOW_MEMORY);
+        throw new BrokerError('unavailable', LOW_MEMORY, NOT_ADMITTED);
     } else if (adds !== false) this.#otherBytesMax = undefined;
-    if (isBehind(this.#core)) throw new BrokerError('unavailable', BEHIND);
+    if (isBehind(this.#core)) throw new BrokerError('unavailable', BEHIND, NOT_ADMITTED);
   }
 
   /**
@@ -163,7 +163,8 @@ export class Admission implements StoredState {
       throw new TooLarge(`A batch may contain at most ${String(limits.batchMax)} messages`);
     }
     const resourceAlarm = this.resourceAlarm();
-    if (resourceAlarm !== undefined && !isMove) throw new BrokerError('unavailable', resourceAlarm);
+    if (resourceAlarm !== undefined && !isMove)
+      throw new BrokerError('unavailable', resourceAlarm, NOT_ADMITTED);
     let bytes = 0;
     let sharedBytes = 0;
     let previous: OutgoingMessage | undefined;
@@ -182,9 +183,9 @@ export class Admission implements StoredState {
       throw new TooLarge(`Batch is too large: the limit is ${String(limits.batchBytesMax)} bytes`);
     }
     if (resourceAlarm !== undefined && !this.#hasRoomToMove(bytes - sharedBytes))
-      throw new BrokerError('unavailable', resourceAlarm);
+      throw new BrokerError('unavailable', resourceAlarm, NOT_ADMITTED);
     if (!isMove && !isShared && crowdsOut(this.#core, bytes - sharedBytes))
-      throw new BrokerError('unavailable', BEHIND);
+      throw new BrokerError('unavailable', BEHIND, NOT_ADMITTED);
     this.#checkedBytes = isMove ? 0 : this.#core.memory.storedBytes;
     this.#sourceBytes = 0;
     this.#targets = undefined;

@@ -1,7 +1,7 @@
 import { countDrops } from '../reports/drops.js';
 import { isTapName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
+import { BrokerError, NOT_ADMITTED } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { AcksAlong } from './acks-along.js';
 import { NOTHING_ALONG, type Along, type EventsAlong, type LogsAlong, type SourceAlong } from './along.js';
@@ -212,7 +212,7 @@ export class Enqueuer {
     return {
       acks:
         acks.length > 0
-          ? new AcksAlong(this.#core, acks, transfer)
+          ? new AcksAlong(this.#core, acks, options)
           : transfer && this.logsAlong?.positions(transfer.positions),
       events: append.length === 0 ? undefined : this.logsAlong?.events(append, isTransfer, isMove(options)),
       isTransfer,
@@ -282,12 +282,16 @@ export class Enqueuer {
       } catch (caught) {
         // The whole send fails, so that no topic confirms a message that one of its queues lacks.
         if (memoryRefusal !== undefined && options.isShared !== true)
-          throw new BrokerError('unavailable', memoryRefusal);
+          throw new BrokerError('unavailable', memoryRefusal, NOT_ADMITTED);
         refused = BrokerError.from(caught);
         if (isTransfer && (refused.kind === 'limit' || refused.errorCode === 'no-room')) throw refused;
         // A topic goes on without a subscriber's full queue. For a route's, it must refuse the publish, as it does during an alarm.
         if (refused.kind === 'limit' && isTapName(message.channel))
-          throw new BrokerError('unavailable', `A route's backlog has reached its limit: ${refused.message}`);
+          throw new BrokerError(
+            'unavailable',
+            `A route's backlog has reached its limit: ${refused.message}`,
+            NOT_ADMITTED,
+          );
         outcomes[i] = { ok: false, error: refused };
       }
     }
