@@ -146,6 +146,8 @@ export interface Journal {
   holdsLongLogs?(): void;
   /** Stores a checkpoint atomically, and may delete older ones. Resolves when it is durable. */
   writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void>;
+  /** The same, but asks for each part only when it is about to be written. Together they have `bytes`. */
+  streamCheckpoint?(position: Position, bytes: number, parts: Iterable<Uint8Array>): Promise<void>;
   /**
    * The non-empty extents, in ascending order. A crash between `discard` and the deletion can leave
    * unreferenced extents in the list, which the caller must discard again.

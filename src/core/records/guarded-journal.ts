@@ -27,6 +27,7 @@ export class GuardedJournal implements Journal {
   readonly scan?: NonNullable<Journal['scan']>;
   readonly raiseFormat?: NonNullable<Journal['raiseFormat']>;
   readonly withRoom?: NonNullable<Journal['withRoom']>;
+  readonly streamCheckpoint?: NonNullable<Journal['streamCheckpoint']>;
   readonly #inner: Journal;
   readonly #log: Log;
   #listener: JournalListener | undefined;
@@ -55,6 +56,10 @@ export class GuardedJournal implements Journal {
     const withRoom = inner.withRoom?.bind(inner);
     if (withRoom !== undefined)
       this.withRoom = (work, options) => this.#rejection() ?? withRoom(work, options);
+    const stream = inner.streamCheckpoint?.bind(inner);
+    if (stream !== undefined)
+      this.streamCheckpoint = (position, bytes, parts) =>
+        this.#checkpointRejection(position) ?? stream(position, bytes, parts);
   }
 
   /** Stops the store. While it is being loaded this only warns, because what is already stored must still open. */
@@ -111,12 +116,16 @@ export class GuardedJournal implements Journal {
   }
 
   writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void> {
+    return this.#checkpointRejection(position) ?? this.#inner.writeCheckpoint(position, parts);
+  }
+
+  #checkpointRejection(position: Position): Promise<void> | undefined {
     if (position < this.#checkpointAt || position > this.position)
       this.violated(
         `a checkpoint at position ${position} is not between the last one at ${this.#checkpointAt} and the journal's end at ${this.position}`,
       );
     this.#checkpointAt = position;
-    return this.#rejection() ?? this.#inner.writeCheckpoint(position, parts);
+    return this.#rejection();
   }
 
   discard(extents: readonly number[]): void {

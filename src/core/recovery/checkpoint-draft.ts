@@ -2,15 +2,12 @@ import type { PartitionState } from './checkpoint.js';
 import { DedupTables } from './dedup-tables.js';
 import { IndexTables } from './index-tables.js';
 import { RegistryTable } from './registry-table.js';
-import { addBlankChunks, lacksBlankChunks } from './table-image.js';
 
 /** The parts of one checkpoint that can be made in slices. The checkpoint itself is written in one tick, and completes them. */
 export class CheckpointDraft {
   readonly tables = new IndexTables();
   readonly dedup: DedupTables;
   readonly registry: RegistryTable;
-  /** Memory for the copy of the message table. */
-  readonly blanks: Uint8Array[] = [];
   readonly #state: PartitionState;
 
   constructor(state: PartitionState) {
@@ -21,21 +18,14 @@ export class CheckpointDraft {
 
   /** Whether the state is so large that `prepare` should come first. */
   get isLarge(): boolean {
-    const { logs, core } = this.#state;
-    return (
-      IndexTables.areLong(logs) ||
-      this.dedup.areLong ||
-      this.registry.isLarge ||
-      lacksBlankChunks(this.blanks, core.queues.table)
-    );
+    const { logs } = this.#state;
+    return IndexTables.areLong(logs) || this.dedup.areLong || this.registry.isLarge;
   }
 
   async prepare(): Promise<void> {
-    const { logs, core } = this.#state;
+    const { logs } = this.#state;
     if (IndexTables.areLong(logs)) await this.tables.prepare(logs);
     if (this.dedup.areLong) await this.dedup.prepare();
     if (this.registry.isLarge) await this.registry.prepare();
-    if (lacksBlankChunks(this.blanks, core.queues.table))
-      await addBlankChunks(this.blanks, core.queues.table);
   }
 }

@@ -15,7 +15,8 @@ import type { RegistryStore } from '../registry/registry-store.js';
 import { readBatchLogs, writeBatchLogs } from './batch-checkpoint.js';
 import { CheckpointDraft } from './checkpoint-draft.js';
 import { readGroupStates, writeGroupStates } from './group-state-checkpoint.js';
-import { restoreTable, usedOf } from './table-image.js';
+import { CheckpointImage } from './checkpoint-image.js';
+import { restoreTable } from './table-image.js';
 import { EVENT_TABLE, type IndexTables } from './index-tables.js';
 import { readPagedLogs, writePagedLogs } from './page-checkpoint.js';
 import { assertCounts } from './checkpoint-counts.js';
@@ -40,13 +41,13 @@ export interface PartitionState {
   readonly registry: RegistryStore;
 }
 
-/** Serializes a snapshot of the whole state. The pending slots in `arriving` count as enqueued. */
+/** Serializes a snapshot of the whole state. The pending slots in `arriving` count as enqueued. Close the image, unless it is read to its end. */
 export function writeCheckpoint(
   state: PartitionState,
   arriving: readonly number[],
   draft = new CheckpointDraft(state),
-): Uint8Array[] {
-  const { tables, blanks } = draft;
+): CheckpointImage {
+  const { tables } = draft;
   const { core, queues, logs, registry } = state;
   const { table } = core.queues;
   const w = new ByteWriter(64 * 1024);
@@ -88,10 +89,7 @@ export function writeCheckpoint(
   head.u64(length);
   const padding = new Uint8Array((8 - (length % 8)) % 8);
   const parts: Uint8Array[] = [head.buffer.subarray(0, HEAD_BYTES), ...description, padding];
-  table.chunks.forEach((chunk, i) => {
-    if (i * CHUNK_SLOTS < end) parts.push(...usedOf(chunk, end - i * CHUNK_SLOTS, blanks));
-  });
-  return parts;
+  return new CheckpointImage(parts, table, Math.min(end, table.chunks.length * CHUNK_SLOTS));
 }
 
 /** Settings objects are immutable, so each is encoded once and reused in later checkpoints. */

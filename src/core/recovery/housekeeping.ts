@@ -17,6 +17,12 @@ const CHECKPOINT_BYTES_PER_COMMIT = 2048;
 /** The share of the commit interval between checkpoints that earlier leaders' commits may fill. */
 const INHERITED_SHARE_MAX = 0.75;
 
+/** A store is at rest if, in this many ticks of its journal, it wrote less than this share of the bytes between two checkpoints. */
+const REST_TICKS = 20;
+const REST_WRITTEN_SHARE_MAX = 1 / 128;
+/** At rest, this share of those bytes is worth a checkpoint. */
+const REST_REPLAY_SHARE_MIN = 1 / 16;
+
 /** Initial buffer size for the acknowledgements that are repeated after a checkpoint. */
 const CHECKPOINT_ACKS_BYTES = 4096;
 
@@ -41,6 +47,8 @@ export class Housekeeping {
   #commits: number;
   #failedAt = -Infinity;
   #rests = false;
+  #ticks = 0;
+  #positionAtRestCheck = 0;
   checkpoints = 0;
 
   /** `replayed`: where replay began, and how many entries it read. Each entry counts as one commit. */
@@ -96,10 +104,13 @@ export class Housekeeping {
     this.#pager.poll();
   }
 
-  #checkpointIfDue(): void {
+  get #spacingBytes(): number {
+    return Math.max(this.#state.core.limits.checkpointEveryBytes, this.#checkpointBytes * CHECKPOINT_SPACING);
+  }
+
+  #checkpointIfDue(due = this.#spacingBytes): void {
     const { journal, limits, clock } = this.#state.core;
     if (!this.#mayBegin) return;
-    const due = Math.max(limits.checkpointEveryBytes, this.#checkpointBytes * CHECKPOINT_SPACING);
     const dueCommits = Math.max(
       limits.checkpointEveryCommits,
       this.#checkpointBytes / CHECKPOINT_BYTES_PER_COMMIT,
@@ -117,7 +128,16 @@ export class Housekeeping {
   /** Called periodically to free the space of consumed messages, even if nothing is being written. */
   tick(): void {
     if (this.#mayBegin) this.#occupy(this.#reclaimer.atRest());
+    if (++this.#ticks % REST_TICKS === 0) this.#checkpointAtRest();
     this.#pager.poll();
+  }
+
+  /** A checkpoint at rest delays no client, and shortens the replay after a crash. */
+  #checkpointAtRest(): void {
+    const { position } = this.#state.core.journal;
+    const isAtRest = position - this.#positionAtRestCheck < this.#spacingBytes * REST_WRITTEN_SHARE_MAX;
+    this.#positionAtRestCheck = position;
+    if (isAtRest) this.#checkpointIfDue(this.#spacingBytes * REST_REPLAY_SHARE_MIN);
   }
 
   #occupy(work: Promise<void> | undefined): void {
@@ -212,15 +232,21 @@ export class Housekeeping {
     pipeline.flushDeferred();
     const position = journal.position;
     const arriving = pipeline.waiting().flatMap((operation) => operation.slots ?? []);
-    const parts = writeCheckpoint(this.#state, arriving, draft);
-    this.#repeatAcks();
-    // The entries that the checkpoint depends on must be durable before it is.
-    await journal.flush();
-    await journal.writeCheckpoint(position, parts);
+    const image = writeCheckpoint(this.#state, arriving, draft);
+    try {
+      this.#repeatAcks();
+      // The entries that the checkpoint depends on must be durable before it is.
+      await journal.flush();
+      if (journal.streamCheckpoint === undefined)
+        await journal.writeCheckpoint(position, await image.collect());
+      else await journal.streamCheckpoint(position, image.byteLength, image.stream());
+    } finally {
+      image.close();
+    }
     this.#checkpointAt = position;
     this.#begunAt = begunAt;
     this.#commits -= commits;
-    this.#checkpointBytes = parts.reduce((sum, part) => sum + part.length, 0);
+    this.#checkpointBytes = image.byteLength;
     this.checkpoints++;
     this.#discard();
     return true;

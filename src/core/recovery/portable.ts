@@ -197,5 +197,5 @@ function bodiesOf(state: PartitionState, stats: PortableStats): Bodies {
 async function checkpointOf(state: PartitionState): Promise<Uint8Array[]> {
   const draft = new CheckpointDraft(state);
   await draft.tables.prepare(state.logs);
-  return writeCheckpoint(state, [], draft);
+  return writeCheckpoint(state, [], draft).collect();
 }

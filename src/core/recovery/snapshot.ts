@@ -7,6 +7,7 @@ import { notLeader } from '../ports/leadership.js';
 import { EntryWriter } from '../records/entry-writer.js';
 import { writeCheckpoint, type PartitionState } from './checkpoint.js';
 import type { Housekeeping } from './housekeeping.js';
+import type { CheckpointImage } from './checkpoint-image.js';
 import { CheckpointDraft } from './checkpoint-draft.js';
 
 /** How long a snapshot waits for a moment with a valid lease, and without a registry change or a seek in progress. */
@@ -31,7 +32,7 @@ export class Snapshot {
   readonly #state: PartitionState;
   readonly #housekeeping: Housekeeping;
   #draft: CheckpointDraft | undefined;
-  #parts: readonly Uint8Array[] = [];
+  #image: CheckpointImage | undefined;
   #position = 0;
   #unpin: (() => void) | undefined;
   #hold: Timer | undefined;
@@ -42,7 +43,7 @@ export class Snapshot {
     this.#housekeeping = housekeeping;
   }
 
-  /** Allocates the memory for `take` in small steps. */
+  /** Encodes the large parts of the state in small steps, so that `take` is short. */
   async prepare(): Promise<void> {
     this.#draft = new CheckpointDraft(this.#state);
     await this.#draft.prepare();
@@ -74,7 +75,8 @@ export class Snapshot {
     pipeline.flushDeferred();
     const waiting = pipeline.waiting();
     const arriving = waiting.flatMap((operation) => operation.slots ?? []);
-    this.#parts = writeCheckpoint(this.#state, arriving, this.#draft);
+    this.#image?.close();
+    this.#image = writeCheckpoint(this.#state, arriving, this.#draft);
     this.#draft = undefined;
     const tail = new EntryWriter();
     tail.begin(0);
@@ -86,11 +88,10 @@ export class Snapshot {
       this.#hold = realTime(clock).after(holdMs, () => this.resume());
     }
     await journal.flush();
-    const stateBytes = this.#parts.reduce((sum, part) => sum + part.length, 0);
     return {
       position,
       extentBytes: journal.extentBytes,
-      stateBytes,
+      stateBytes: this.#image.byteLength,
       tail: tail.take().slice(ENTRY_HEADER_BYTES),
     };
   }
@@ -104,13 +105,7 @@ export class Snapshot {
   }
 
   readState(offset: number, length: number): Uint8Array {
-    let start = 0;
-    const slices = this.#parts.map((part) => {
-      const from = offset - start;
-      start += part.length;
-      return part.subarray(Math.max(0, from), Math.max(0, from + length));
-    });
-    return Buffer.concat(slices);
+    return this.#image?.read(offset, length) ?? new Uint8Array(0);
   }
 
   /** Returns a copy, because the journal reuses its buffers. May reject with `DamagedBytes`. */
@@ -126,6 +121,6 @@ export class Snapshot {
     this.#isClosed = true;
     this.resume();
     this.#unpin?.();
-    this.#parts = [];
+    this.#image?.close();
   }
 }

@@ -1,38 +1,16 @@
-import { nextTurn } from '../../base/turn.js';
 import type { CoreContext } from '../core-context.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
-import { Chunk, CHUNK_SLOTS, SLOT_BYTES, State, type MessageTable } from '../queue/state/message-table.js';
+import { Chunk, CHUNK_SLOTS, SLOT_BYTES, State } from '../queue/state/message-table.js';
 
 /* The message table's format in a checkpoint, where it follows the description. See `checkpoint.ts`. */
 const CHUNK_BYTES = CHUNK_SLOTS * SLOT_BYTES;
 /** Format 1 chunks lack the `bodyBytes` column and are always stored whole. Format 2 was never released. */
 const CHUNK_BYTES_1 = CHUNK_BYTES - CHUNK_SLOTS * 4;
 
-/** How many buffers for copies of chunks are allocated per tick. */
-const CHUNKS_PER_TURN = 4;
-
-/** Whether `blanks` is too short for a copy of the table. */
-export function lacksBlankChunks(blanks: readonly Uint8Array[], table: MessageTable): boolean {
-  return blanks.length + CHUNKS_PER_TURN < table.chunks.length;
-}
-
-/** Adds buffers for a copy of the table, a few per tick. They are filled now, because page faults cost several times the copy itself. */
-export async function addBlankChunks(blanks: Uint8Array[], table: MessageTable): Promise<void> {
-  while (lacksBlankChunks(blanks, table)) {
-    for (let i = 0; i < CHUNKS_PER_TURN; i++) blanks.push(new Uint8Array(CHUNK_BYTES).fill(1));
-    await nextTurn();
-  }
-}
-
-/** Copies the first `slots` slots of a chunk. A full chunk uses a buffer from `blanks` if one is left. */
-export function usedOf(chunk: Chunk, slots: number, blanks: Uint8Array[]): Uint8Array[] {
-  if (slots >= CHUNK_SLOTS) {
-    const copy = blanks.pop() ?? new Uint8Array(CHUNK_BYTES);
-    copy.set(chunk.memory);
-    return [copy];
-  }
-  return chunk.columns.map(
-    ({ start, bytesPerSlot }) => new Uint8Array(chunk.memory.subarray(start, start + slots * bytesPerSlot)),
+/** Copies the first `slots` slots of a chunk, column by column. */
+export function copyUsed({ columns, memory }: Chunk, slots: number): Uint8Array {
+  return Buffer.concat(
+    columns.map(({ start, bytesPerSlot }) => memory.subarray(start, start + slots * bytesPerSlot)),
   );
 }
 

@@ -70,9 +70,8 @@ export class Checkpoints {
   }
 
   /** Stores a checkpoint durably, then deletes all but the newest `kept`. */
-  async write(position: Position, parts: readonly Uint8Array[], kept = KEPT): Promise<void> {
+  async write(position: Position, bytes: number, parts: Iterable<Uint8Array>, kept = KEPT): Promise<void> {
     const name = checkpointName(position);
-    const bytes = parts.reduce((sum, part) => sum + part.byteLength, 0);
     await writeWhole(this.#files, this.#directory, name, encode(position, bytes, parts));
     this.#known = this.#known.filter((known) => known.position !== position);
     this.#known.push({ position, bytes });
@@ -127,7 +126,7 @@ export async function readCheckpoint(
   return file.subarray(HEADER_BYTES, end);
 }
 
-function* encode(position: Position, bytes: number, parts: readonly Uint8Array[]): Iterable<Uint8Array> {
+function* encode(position: Position, bytes: number, parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
   const header = Buffer.alloc(HEADER_BYTES);
   MAGIC.copy(header);
   header.writeBigUInt64LE(BigInt(position), 8);

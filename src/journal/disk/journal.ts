@@ -231,9 +231,14 @@ export class DiskJournal implements Journal {
   }
 
   writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void> {
+    const bytes = parts.reduce((sum, part) => sum + part.byteLength, 0);
+    return this.streamCheckpoint(position, bytes, parts);
+  }
+
+  streamCheckpoint(position: Position, bytes: number, parts: Iterable<Uint8Array>): Promise<void> {
     const write = this.#checkpointing.then(async () => {
       await this.flush();
-      await this.#checkpoints.write(position, parts, this.#space.low || this.#usesReserve ? 1 : 2);
+      await this.#checkpoints.write(position, bytes, parts, this.#space.low || this.#usesReserve ? 1 : 2);
       this.#checkpointFailed = false;
       this.#freeDiscarded();
       // Only now: until a checkpoint covers them, consumed messages still need their part of the reserve.

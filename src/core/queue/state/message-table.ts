@@ -53,6 +53,8 @@ export class Chunk {
   readonly bodyBytes: Uint32Array;
   /** Who got each message last (see `Receivers`). It is made at the first lease, and is not part of a checkpoint. */
   holders: Uint32Array | undefined;
+  /** See `MessageTable.beforeNextUse`. */
+  readonly watchers = new Set<() => void>();
 
   /** `bytes` must start at an offset that is a multiple of eight. */
   constructor(bytes: Uint8Array = new Uint8Array(CHUNK_SLOTS * SLOT_BYTES)) {
@@ -96,7 +98,10 @@ export interface Extras {
  * and no object, so millions of them neither fill the heap nor slow the garbage collector.
  */
 export class MessageTable {
+  /** Only for reading. Changes go through `chunk`. */
   readonly chunks: Chunk[] = [];
+  /** The same, with a gap for each chunk that may have watchers, so that the usual access tests nothing more. */
+  readonly #unwatched: (Chunk | undefined)[] = [];
   readonly extras = new Map<number, Extras>();
   /** The bytes of non-durable messages, by slot. */
   readonly memory = new NumberMap<Uint8Array>();
@@ -126,9 +131,32 @@ export class MessageTable {
     return this.#fresh;
   }
 
+  /** Do not keep the chunk across an `await`: a checkpoint that began meanwhile would not notice a change to it. */
   chunk(slot: number): Chunk {
+    return this.#unwatched[slot >>> SHIFT] ?? this.#notifyWatchers(slot >>> SHIFT);
+  }
+
+  #notifyWatchers(index: number): Chunk {
+    const chunk = this.chunks[index];
     // Slots come from this table, so their chunk exists or was removed.
-    return this.chunks[slot >>> SHIFT] ?? (this.#vacant as Chunk);
+    if (chunk === undefined) return this.#vacant as Chunk;
+    for (const watcher of chunk.watchers) watcher();
+    chunk.watchers.clear();
+    this.#unwatched[index] = chunk;
+    return chunk;
+  }
+
+  /** Calls `watcher` once, before any slot of this chunk is next read or changed. Returns a function that cancels that. */
+  beforeNextUse(index: number, watcher: () => void): () => void {
+    const { watchers } = this.chunks[index] as Chunk;
+    watchers.add(watcher);
+    this.#unwatched[index] = undefined;
+    return () => void watchers.delete(watcher);
+  }
+
+  #addChunk(chunk: Chunk): void {
+    this.chunks.push(chunk);
+    this.#unwatched.push(chunk);
   }
 
   index(slot: number): number {
@@ -142,7 +170,7 @@ export class MessageTable {
       this.#freeHead = this.chunk(slot).next[slot & MASK] as number;
     } else {
       slot = this.#fresh++;
-      if (slot >>> SHIFT >= this.chunks.length) this.chunks.push(new Chunk());
+      if (slot >>> SHIFT >= this.chunks.length) this.#addChunk(new Chunk());
     }
     const c = this.chunk(slot);
     const i = slot & MASK;
@@ -188,6 +216,7 @@ export class MessageTable {
     while (this.#fresh > 0 && this.state(this.#fresh - 1) === State.free) this.#fresh--;
     this.#vacant ??= new Chunk();
     this.chunks.length = Math.ceil(this.#fresh / CHUNK_SLOTS);
+    this.#unwatched.length = this.chunks.length;
     this.#freeHead = NO_SLOT;
     for (let slot = this.#fresh - 1; slot >= 0; slot--) {
       const c = this.chunk(slot);
@@ -307,7 +336,7 @@ export class MessageTable {
     end: number,
     isFree: (chunk: Chunk, i: number, slot: number) => boolean,
   ): void {
-    for (const chunk of chunks) this.chunks.push(chunk);
+    for (const chunk of chunks) this.#addChunk(chunk);
     this.#fresh = end;
     for (let slot = end - 1; slot >= 0; slot--) {
       const c = this.chunk(slot);
