@@ -8,7 +8,8 @@ import { processTree, readProc } from './cpu.js';
 export const SERVER_CORE = 0;
 export const GENERATOR_CORE = 1;
 
-const START_SECONDS_MAX = 60;
+/** RabbitMQ needs minutes to recover a deep queue. */
+const START_SECONDS_MAX = 300;
 const STOP_SECONDS_MAX = 15;
 const OUTPUT_CHARACTERS_MAX = 8192;
 /** Short enough not to distort a start time. */

@@ -1,6 +1,7 @@
 import type { BenchOptions } from '../harness/options.js';
 import type { Row } from '../harness/report.js';
 import { measureDrainedMemory, measurePerfTest } from './amqp.js';
+import { compareDeepQueues, measureDeepQueue } from './deep-queue.js';
 import { AWS_SDK, GOOGLE_CLIENT, measureLibrary, SERVICE_BUS_SDK } from './libraries.js';
 import { reasonOf } from './notes.js';
 import { measureLongLog } from '../logs/long-logs.js';
@@ -23,6 +24,8 @@ export const REAL_MEASURES: readonly RealMeasure[] = [
     run: (id, options) => measureLibrary(id, SERVICE_BUS_SDK, options),
   },
   { id: 'real-drained', slow: true, run: measureDrainedMemory },
+  { id: 'deep-queue', slow: true, run: measureDeepQueue },
+  { id: 'deep-rabbitmq', slow: true, run: compareDeepQueues },
   { id: 'long-kafka', slow: true, run: (id, options) => measureLongLog(id, 'kafka', options) },
   { id: 'long-events', slow: true, run: (id, options) => measureLongLog(id, 'events', options) },
 ];

@@ -13,6 +13,8 @@ export interface Server {
   readonly nodes?: readonly Ports[];
   /** Stops the server and deletes its data. */
   stop(): Promise<void>;
+  /** Ends the process with this signal, and starts another on the same data. */
+  restart?(signal: NodeJS.Signals): Promise<Server & { readonly launchedAt: number }>;
 }
 
 /** A server that the benchmark can measure. */
@@ -51,7 +53,13 @@ export async function launch(options: Launch): Promise<Server> {
   try {
     const ports = await options.ready(child);
     requireLoopback(options.name, listenersOf(child.pid));
-    return { pid: child.pid, ports, stop };
+    const restart: Server['restart'] = async (signal) => {
+      if (signal === 'SIGKILL') child.kill();
+      await child.stop(signal);
+      const launchedAt = performance.now();
+      return { ...(await launch(options)), launchedAt };
+    };
+    return { pid: child.pid, ports, stop, restart };
   } catch (error) {
     await stop();
     throw error;
