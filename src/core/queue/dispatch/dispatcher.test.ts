@@ -173,6 +173,19 @@ describe('bodies that have to be read', () => {
     expect([texts(again), again[0]?.receiveCount]).toEqual([['1'], 1]);
   });
 
+  it('keep their place and sequence when they cannot be read', async () => {
+    const { broker, clock, faults } = await cold();
+    await broker.send([message('1'), message('2')]);
+    faults.failNextRead = broken();
+    await expect(
+      broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease }),
+    ).rejects.toThrow();
+    clock.advance(30_100);
+    const again = await broker.receive({ channel: queue, max: 5, waitMs: 0, dispatchMode: lease });
+    expect(texts(again)).toEqual(['1', '2']);
+    expect(again[0]).toMatchObject({ sequence: 1, delayedTo: 0 });
+  });
+
   it('return their credit to the consumer when they cannot be read', async () => {
     const { broker, clock, faults } = await cold();
     const got: string[] = [];

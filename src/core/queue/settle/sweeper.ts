@@ -90,7 +90,8 @@ export class Sweeper {
     const state = store.table.state(slot);
     if (store.early.at(slot) !== undefined) store.deadlines.set(slot, now + NOT_DURABLE_RETRY_MS);
     else if (state === State.delayed) {
-      if (store.wasOut(slot)) store.endDelay(queue, slot);
+      // A message without `delayedTo` was only set aside, because it could not be read.
+      if (store.wasOut(slot) || store.table.extrasOf(slot).delayedTo === 0) store.endDelay(queue, slot);
       else this.#join(queue, slot);
     } else if (state === State.ready) {
       // It became ready in this tick. Waiting consumers get it first, and the dispatcher expires it.
