@@ -28,6 +28,13 @@ export interface AcquiredLeadership {
   release(): Promise<void>;
 }
 
+/** One term of a member's node lease. `revision` is that of a heartbeat in the term. */
+export interface LeaseTerm {
+  readonly id: string;
+  readonly term: number;
+  readonly revision: number;
+}
+
 /** One of this node's heartbeats, read back from NATS. `storedAt` is the Unix time in ms on the NATS server that stored it. */
 export type HeartbeatWatcher = (about: MemberAbout, storedAt: number) => void;
 
@@ -36,9 +43,15 @@ export interface Coordinator {
   readonly self: Member;
   /** Whether the node lease is valid now. Absent if it never expires. */
   readonly hasLease?: boolean;
+  /** This node's term. Its revision is valid only while the node lease is. */
+  readonly leaseTerm: LeaseTerm;
+  /** Whether another member's term is over for good. It ends a term that has expired. */
+  hasEnded(term: LeaseTerm): Promise<boolean>;
   members(): readonly Member[];
   /** Returns an unwatch function. Absent if there are no heartbeats. */
   watchOwnHeartbeats?(seen: HeartbeatWatcher): () => void;
+  /** Calls `seen` with each heartbeat of another member. Returns an unwatch function. Absent if there are no heartbeats. */
+  watchReports?(seen: (member: Member) => void): () => void;
   /** Publishes this member's report soon, without waiting for its next heartbeat. */
   announce(): void;
   /** Calls `seen` whenever the member list changes. Returns an unwatch function. */

@@ -29,7 +29,7 @@ import type { NodeProblems } from './problems.js';
 import { Links } from './remote/links.js';
 import { servePartitions } from './remote/partition-server.js';
 
-/** How often, in one node lease, a node checks the assignment of partitions and renews its catalog lease. */
+/** How often, in one node lease, a node checks the assignment of partitions and its catalog lease. */
 const POLLS_PER_LEASE = 20;
 const ASKS_PER_LEASE = 8;
 /** A partition with more memory than this checkpoints so rarely that replaying its journal after a crash takes too long. */
@@ -125,9 +125,7 @@ export class ClusterNode {
       ...shared,
       pollMs: leaseMs / POLLS_PER_LEASE,
       openBroker: (request) => this.open(request),
-      hasCatalog: () => access.isCurrent,
-      // The previous leader may have created a channel that this node has not heard of yet, and would delete.
-      beforeServing: () => access.caughtUp(),
+      reachesController: () => access.reachesLeader,
       serve: (opened) => {
         log.info('This node is now the leader of a partition', {
           partition: opened.number,
@@ -160,7 +158,10 @@ export class ClusterNode {
     this.broker = new ClusterBroker({ ...shared, access, routes, own, extensions, live: service });
     this.placement = new ClusterPlacement({ ...shared, access, routes, own, links, broker: this.broker });
     // This also fires when this node's lease is valid again, and its partitions can be served again.
-    this.#unwatch = coordinator.watchLeaderships(() => this.placement.changed());
+    this.#unwatch = coordinator.watchLeaderships(() => {
+      access.releaseIfCurrent();
+      this.placement.changed();
+    });
   }
 
   get partitionCount(): number {
@@ -225,7 +226,7 @@ export class ClusterNode {
     const follows = replicas
       .filter(({ leadership }) => leadership === undefined)
       .map(({ partition, lag, isCaughtUp }) => ({ partition, lag, keepsUp: isCaughtUp }));
-    return aboutOf({ takes, owns, follows });
+    return { ...aboutOf({ takes, owns, follows, keepsLeaders: true }), ...this.access.about() };
   }
 
   /** See `Balancer.leave`. */

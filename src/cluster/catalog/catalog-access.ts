@@ -7,7 +7,7 @@ import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { newFeaturesIn } from '../../core/ports/store-features.js';
 import type { Change } from '../../core/registry/types.js';
-import type { AcquiredLeadership } from '../contract.js';
+import type { AcquiredLeadership, MemberAbout } from '../contract.js';
 import { requireOnAllNodes } from '../features.js';
 import { HeldCalls } from '../held-calls.js';
 import type { Links } from '../remote/links.js';
@@ -15,16 +15,17 @@ import type { Catalog, Replacement } from './catalog.js';
 import { CHANGE_SERVICE, decodeChanges, encodeChanges, jsonOf } from './frames.js';
 import { CatalogLeader } from './catalog-leader.js';
 import { CatalogFollower, type CatalogFollowerParts } from './catalog-follower.js';
+import { ChangeRoute, NO_CONTROLLER } from './change-route.js';
 import { storedFacts } from './stored-catalog.js';
 
 /** How often the controller's leader rechecks an unconfirmed node lease while calls wait for it. */
 const POLL_MS = 50;
 /** How often a new leader compares its catalog in slices, if the old leader's last changes keep arriving. */
 const COMPARISONS_MAX = 3;
-const NO_CONTROLLER = 'This node cannot reach the leader of the controller partition. Try again';
 
 export interface CatalogAccessParts extends Omit<CatalogFollowerParts, 'granted'> {
   readonly links: Links;
+  readonly leaseMs: number;
   readonly partitions: number;
   readonly controllerPrefixes: readonly string[];
   readonly ids: IdSource;
@@ -41,6 +42,7 @@ export class CatalogAccess {
   readonly #follower: CatalogFollower;
   readonly #following: Promise<void>;
   readonly #held: HeldCalls;
+  readonly #changes: ChangeRoute;
   #controller:
     | {
         readonly catalogLeader: CatalogLeader;
@@ -60,6 +62,7 @@ export class CatalogAccess {
     this.#parts = parts;
     this.catalog = parts.catalog;
     this.#held = new HeldCalls(parts.clock, NO_CONTROLLER);
+    this.#changes = new ChangeRoute({ ...parts, hasLeader: () => this.reachesLeader });
     this.#follower = new CatalogFollower({ ...parts, granted: () => this.releaseIfCurrent() });
     this.#following = this.#follower.run();
   }
@@ -80,6 +83,16 @@ export class CatalogAccess {
     return false;
   }
 
+  /** Whether the catalog is current, and this node is the catalog leader or is connected to it. */
+  get reachesLeader(): boolean {
+    return this.isCurrent && (this.isController || this.#follower.controller !== undefined);
+  }
+
+  /** This node's part in the standing leases, for its heartbeat. */
+  about(): MemberAbout {
+    return { ...this.#follower.standing.about(), ...this.#controller?.catalogLeader.about() };
+  }
+
   /** Runs the call when the catalog is current: immediately, or after the calls that are already waiting. */
   pass<T>(call: () => Promise<T>): Promise<T> {
     if (this.#held.size === 0 && this.isCurrent) return call();
@@ -89,6 +102,7 @@ export class CatalogAccess {
   /** Rejects the calls that wait for the catalog, now and from now on. */
   stopHolding(): void {
     this.#holdsCalls = false;
+    this.#changes.stopHolding(closed());
     this.#held.refuse(closed());
   }
 
@@ -101,7 +115,7 @@ export class CatalogAccess {
     return again;
   }
 
-  /** Resolves when the catalog has every change that any node has seen, confirmed or not, or on close. */
+  /** Resolves when the catalog has every change that any node has seen, confirmed or not, or on close. It needs a catalog leader. */
   async caughtUp(): Promise<void> {
     if (this.#controller === undefined && !this.#isClosed)
       await new Promise<void>((resolve) => this.#follower.catchUp(resolve));
@@ -116,23 +130,25 @@ export class CatalogAccess {
 
   /** See `Broker.change`. */
   change(changes: readonly Change[]): Promise<readonly number[]> {
-    return this.pass(async () => {
-      if (this.#controller !== undefined) return this.#controller.catalogLeader.change(changes);
-      // The catalog leader checks this too, unless it is itself the older node.
-      requireOnAllNodes(this.#parts.coordinator, newFeaturesIn(changes, this.catalog.registry));
-      const { controller } = this.#follower;
-      if (controller === undefined) throw new BrokerError('unavailable', NO_CONTROLLER);
-      try {
-        return jsonOf(
-          await this.#parts.links.call(controller, CHANGE_SERVICE, encodeChanges(changes)),
-        ) as number[];
-      } catch (error) {
-        throw fromAnotherNode(error);
-      } finally {
-        // The catalog leader does not wait for a follower whose catalog lease has expired.
-        await this.current();
-      }
-    });
+    return this.pass(() => this.#changes.run(() => this.#change(changes)));
+  }
+
+  async #change(changes: readonly Change[]): Promise<readonly number[]> {
+    if (this.#controller !== undefined) return this.#controller.catalogLeader.change(changes);
+    // The catalog leader checks this too, unless it is itself the older node.
+    requireOnAllNodes(this.#parts.coordinator, newFeaturesIn(changes, this.catalog.registry));
+    const { controller } = this.#follower;
+    if (controller === undefined) throw new BrokerError('unavailable', NO_CONTROLLER);
+    try {
+      return jsonOf(
+        await this.#parts.links.call(controller, CHANGE_SERVICE, encodeChanges(changes)),
+      ) as number[];
+    } catch (error) {
+      throw fromAnotherNode(error);
+    } finally {
+      // The catalog leader does not wait for a follower whose catalog lease has expired.
+      await this.current();
+    }
   }
 
   /** Compares the catalog with the controller's journal in slices, so that `lead` only has to apply the differences. */
@@ -166,7 +182,7 @@ export class CatalogAccess {
     this.#isClosed = true;
     this.#timer?.cancel();
     this.#follower.stop();
-    this.#held.refuse(closed());
+    this.stopHolding();
     this.#controller?.unserve();
     await Promise.all([this.#controller?.catalogLeader.close(), this.#following]);
   }

@@ -3,6 +3,7 @@ import type { Log } from '../../base/log.js';
 import { runInTurns } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import { featuresInUse, INDEPENDENT_PARTITIONS } from '../../core/ports/store-features.js';
 import type { Bus, BusStream, Coordinator, Member } from '../contract.js';
 import { announces } from '../features.js';
 import { leadershipNameOf } from '../partitions/leadership-name.js';
@@ -10,6 +11,7 @@ import type { Catalog, Replacement } from './catalog.js';
 import { flatten } from './differences.js';
 import type { Fact } from './facts.js';
 import { CATALOG_SERVICE, Frame, frame, jsonOf, RESUME_SERVICE } from './frames.js';
+import { StandingLease } from './standing-lease.js';
 
 /** The share of a catalog lease that is left unused, to allow for clock drift. */
 const SAFETY_SHARE = 0.1;
@@ -23,7 +25,7 @@ export interface CatalogFollowerParts {
   readonly catalog: Catalog;
   readonly coordinator: Coordinator;
   readonly bus: Bus;
-  /** The interval between requests to renew the catalog lease. */
+  /** The interval between requests to renew a timed lease. */
   readonly askMs: number;
   /** Called when a catalog lease is granted. */
   readonly granted: () => void;
@@ -38,15 +40,22 @@ interface LeaseRequest {
   readonly answered: (() => void) | undefined;
 }
 
+interface Connection {
+  readonly controller: Member;
+  readonly stream: BusStream;
+  readonly asks: LeaseRequest[];
+  hasClaimed: boolean;
+}
+
 /**
- * The catalog follower. Its catalog is *current* while it holds a catalog lease (a grant), during which the
- * leader confirms no change that this follower has not applied. The lease never outlasts the leader's node
- * lease. Like a node lease, it counts from before the request, on this node's own clocks.
+ * The catalog follower. Its catalog is *current* while it holds a catalog lease, during which no leader confirms a change that this
+ * follower has not applied. A timed lease (a grant) never outlasts the leader's node lease, and counts from before the request, on this
+ * node's own clocks. It is renewed only while the node has no standing lease.
  */
 export class CatalogFollower {
+  readonly standing: StandingLease;
   readonly #parts: CatalogFollowerParts;
-  #connection:
-    { readonly controller: Member; readonly stream: BusStream; readonly asks: LeaseRequest[] } | undefined;
+  #connection: Connection | undefined;
   #until = { monotonicMs: -Infinity, wallMs: -Infinity };
   /** How far the wall clock was ahead of the monotonic clock at the last check. */
   #offsetMs = -Infinity;
@@ -54,13 +63,19 @@ export class CatalogFollower {
   #unasked: (() => void)[] = [];
   #timer: Timer | undefined;
   #wake = (): void => undefined;
+  #unwatch: readonly ((() => void) | undefined)[] = [];
   #isStopped = false;
 
   constructor(parts: CatalogFollowerParts) {
     this.#parts = parts;
+    this.standing = new StandingLease(parts.coordinator);
   }
 
   get isCurrent(): boolean {
+    return this.standing.isGranted ? this.standing.holds : this.#hasTimedLease();
+  }
+
+  #hasTimedLease(): boolean {
     const [monotonicMs, wallMs] = [this.#parts.monotonicMs(), this.#parts.clock.now()];
     const wasMs = this.#offsetMs;
     this.#offsetMs = wallMs - monotonicMs;
@@ -84,6 +99,11 @@ export class CatalogFollower {
   /** Follows until `stop`. Never rejects. */
   async run(): Promise<void> {
     const { coordinator, clock, log } = this.#parts;
+    this.#unwatch = [
+      // The node lease may have returned in a new term.
+      coordinator.watchLeaderships(() => this.#renewLater()),
+      coordinator.watchReports?.((member) => this.#obeyRevocation(member)),
+    ];
     for (let tries = 0; !this.#stopped(); tries++) {
       try {
         const controller = await coordinator.leaderOf(leadershipNameOf(CONTROLLER));
@@ -106,6 +126,9 @@ export class CatalogFollower {
 
   stop(): void {
     this.#isStopped = true;
+    for (const unwatch of this.#unwatch) unwatch?.();
+    this.#timer?.cancel();
+    this.standing.giveUp();
     this.#leave();
     this.#wake();
     for (const done of this.#unasked.splice(0)) done();
@@ -123,23 +146,25 @@ export class CatalogFollower {
       .members()
       .some((one) => one.id === controller.id && announces(one, RESUME_SERVICE));
     const stream = await bus.open(controller, resumes ? RESUME_SERVICE : CATALOG_SERVICE);
-    const connection = { controller, stream, asks: [] };
+    const connection: Connection = { controller, stream, asks: [], hasClaimed: false };
     this.#connection = connection;
     const parts: (readonly Fact[])[] = [];
     try {
       if (this.#stopped()) return false;
       if (resumes) this.#send(Frame.version, JSON.stringify(catalog.version.digests()));
-      this.#renewRegularly();
+      this.#ask();
+      this.#renewLater();
       const replace = await this.#readFirstBatch(stream);
       if (this.#connection !== connection || replace?.() !== true) return false;
-      this.#send(Frame.applied);
+      this.#applied(connection);
       for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
         if (this.#connection !== connection) break;
         if (chunk[0] === Frame.grant) this.#granted(connection.asks, jsonOf(chunk, 1) as number);
+        else if (chunk[0] === Frame.standing) this.#grantedStanding(jsonOf(chunk, 1) as number);
         else parts.push(jsonOf(chunk, 1) as Fact[]);
         if (chunk[0] !== Frame.lastFacts) continue;
         catalog.apply(parts.splice(0).flat());
-        this.#send(Frame.applied);
+        this.#applied(connection);
       }
       return true;
     } finally {
@@ -163,10 +188,9 @@ export class CatalogFollower {
     }
   }
 
-  /** Drops the catalog lease first, because the leader stops waiting for this node when the stream ends. */
+  /** Drops the timed lease first, because the leader stops waiting for it when the stream ends. */
   #leave(): void {
     this.#until = { monotonicMs: -Infinity, wallMs: -Infinity };
-    this.#timer?.cancel();
     const connection = this.#connection;
     this.#connection = undefined;
     if (connection === undefined) return;
@@ -174,10 +198,46 @@ export class CatalogFollower {
     connection.stream.end();
   }
 
-  #renewRegularly(): void {
-    // An unanswered request is not repeated: the stream either delivers the answer or breaks.
-    if (this.#connection?.asks.length === 0) this.#ask();
-    this.#timer = this.#parts.clock.after(this.#parts.askMs, () => this.#renewRegularly());
+  #applied(connection: Connection): void {
+    this.#send(Frame.applied);
+    if (!connection.hasClaimed) this.#claim(connection);
+  }
+
+  #obeyRevocation(member: Member): void {
+    if (!this.standing.obeyRevocation(member)) return;
+    this.#parts.log.warn(
+      "This node has missed a change of definitions, and serves again when it reaches the controller's leader",
+    );
+    this.#renewLater();
+  }
+
+  /** The timer stops once the node has a standing lease and no caller waits to catch up. */
+  #renewLater(): void {
+    this.#timer ??= this.#parts.clock.after(this.#parts.askMs, () => {
+      this.#timer = undefined;
+      const connection = this.#connection;
+      if (connection === undefined || (this.standing.isGranted && this.#unasked.length === 0)) return;
+      this.#renewLater();
+      // An unanswered request is not repeated: the stream either delivers the answer or breaks.
+      if (connection.asks.length > 0) return;
+      this.#ask();
+      if (!this.standing.isGranted) this.#claim(connection);
+    });
+  }
+
+  #claim(connection: Connection): void {
+    if (!featuresInUse(this.#parts.catalog.registry).includes(INDEPENDENT_PARTITIONS)) return;
+    const claim = this.standing.claim();
+    if (claim === undefined) return;
+    connection.hasClaimed = true;
+    this.#send(Frame.claim, JSON.stringify(claim));
+  }
+
+  #grantedStanding(serial: number): void {
+    this.standing.granted(serial);
+    // Nothing watches the clocks for the timed lease from now on.
+    if (this.standing.isGranted) this.#until.monotonicMs = -Infinity;
+    this.#parts.granted();
   }
 
   #ask(): void {
@@ -200,16 +260,18 @@ export class CatalogFollower {
     // The leader is unsure of its own node lease, so its catalog may be incomplete.
     if (ms === 0) {
       if (ask.answered !== undefined) this.#unasked.push(ask.answered);
+      this.#renewLater();
       return;
     }
     const usedMs = ms * (1 - SAFETY_SHARE);
-    this.#until = { monotonicMs: ask.monotonicMs + usedMs, wallMs: ask.wallMs + usedMs };
+    if (!this.standing.isGranted)
+      this.#until = { monotonicMs: ask.monotonicMs + usedMs, wallMs: ask.wallMs + usedMs };
     ask.answered?.();
     this.#parts.granted();
   }
 
   /** Write errors are ignored, because a broken stream also fails its reader. */
-  #send(kind: typeof Frame.ask | typeof Frame.applied | typeof Frame.version, json?: string): void {
+  #send(kind: (typeof Frame)['ask' | 'applied' | 'version' | 'claim'], json?: string): void {
     this.#connection?.stream.write(frame(kind, json)).catch(() => undefined);
   }
 }

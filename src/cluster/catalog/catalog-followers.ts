@@ -8,10 +8,13 @@ import { announces, upgradeAdvice } from '../features.js';
 import type { Catalog } from './catalog.js';
 import type { Fact } from './facts.js';
 import { CATALOG_SERVICE, factFrames, Frame, frame, jsonOf, RESUME_SERVICE } from './frames.js';
+import { LeaseHolders, type LeaseHoldersParts } from './lease-holders.js';
+import type { Claim } from './standing-lease.js';
 import { bucketOf, type Digests } from './version.js';
 
 /** The most unapplied batches that a follower may have. Beyond that, it must reconnect and reload. */
 const BEHIND_MAX = 100_000;
+const LAST_ACKS_MS = 250;
 /** Each refused node is logged once. After this many, the list starts again. */
 const REFUSED_LOGGED_MAX = 100;
 
@@ -21,19 +24,24 @@ export interface CatalogFollowersParts {
   readonly coordinator: Coordinator;
   readonly log: Log;
   readonly leadership: Pick<AcquiredLeadership, 'held' | 'leaseLeftMs'>;
+  readonly leaseMs: number;
   readonly clock: Clock;
   readonly monotonicMs: () => number;
 }
 
 /** The catalog leader's connections to its followers. */
 export class CatalogFollowers {
+  readonly holders: LeaseHolders;
   readonly #parts: CatalogFollowersParts;
   readonly #all = new Set<FollowerConnection>();
   readonly #refused = new Set<string>();
   readonly #unserve: readonly (() => void)[];
 
-  constructor(parts: CatalogFollowersParts) {
+  constructor(parts: CatalogFollowersParts, write: LeaseHoldersParts['write']) {
     this.#parts = parts;
+    const isLoading = (id: string): boolean => [...this.#all].some((one) => one.id === id && one.isLoading);
+    this.holders = new LeaseHolders({ ...parts, write, isLoading });
+    this.holders.inherit(parts.catalog.registry);
     this.#unserve = [CATALOG_SERVICE, RESUME_SERVICE].map((service) =>
       parts.bus.serve(service, {
         stream: (from, stream) => this.#serve(from, stream, service === RESUME_SERVICE),
@@ -42,6 +50,7 @@ export class CatalogFollowers {
   }
 
   publish(facts: readonly Fact[]): void {
+    this.holders.batch++;
     if (this.#all.size === 0) return;
     const frames = [...factFrames(facts)];
     for (const follower of this.#all) follower.publish(facts, frames);
@@ -49,14 +58,15 @@ export class CatalogFollowers {
 
   /** Resolves when every follower has applied all changes or lost its lease. Undefined if already so. */
   confirmed(): Promise<unknown> | undefined {
-    const waits = [...this.#all].flatMap((follower) => follower.confirmed() ?? []);
+    const waits = [...this.#all, this.holders].flatMap((one) => one.confirmed() ?? []);
     return waits.length === 0 ? undefined : Promise.all(waits);
   }
 
-  /** Resolves when all catalog leases have ended, because the next leader does not know about them. */
+  /** Resolves when all timed leases have ended, because the next leader does not know about them. */
   async close(): Promise<void> {
     for (const unserve of this.#unserve) unserve();
     await Promise.all([...this.#all].map((follower) => follower.end()));
+    this.holders.close();
   }
 
   /** A node that lacks a feature of the store gets no catalog, so it serves no clients and takes no partitions. */
@@ -74,23 +84,34 @@ export class CatalogFollowers {
   }
 
   async #serve(from: Member, stream: BusStream, resumes: boolean): Promise<void> {
-    if (!this.#admits(from)) {
+    // A leader that may have been replaced could take newer changes away from a node that is serving.
+    if (!this.#parts.leadership.held || !this.#admits(from)) {
       stream.abort();
       return;
     }
-    const follower = new FollowerConnection(stream, this.#parts);
+    const follower = new FollowerConnection(from.id, stream, this.holders, this.#parts);
     this.#all.add(follower);
     await follower.run(resumes);
     this.#all.delete(follower);
   }
 }
 
+interface Unapplied {
+  /** See `LeaseHolders.batch`. */
+  batch: number;
+  readonly done: Deferred<void>;
+  isOpen: boolean;
+}
+
 /** The connection to one catalog follower. */
 class FollowerConnection {
+  readonly id: string;
+  readonly #holders: LeaseHolders;
   readonly #stream: BusStream;
   readonly #parts: CatalogFollowersParts;
   /** Unapplied batches, oldest first. Each resolves when applied, or when the leases before it expire. */
-  readonly #unapplied: { readonly done: Deferred<void>; isOpen: boolean }[] = [];
+  readonly #unapplied: Unapplied[];
+  readonly #first: Unapplied = { batch: -1, done: deferred(), isOpen: false };
   readonly #gone: Deferred<void> = deferred();
   /** Until the first batch has been encoded: the changes that it must end with. */
   #duringCopy: (readonly Fact[])[] | undefined = [];
@@ -98,21 +119,28 @@ class FollowerConnection {
   #writing = Promise.resolve();
   #isEnding = false;
 
-  constructor(stream: BusStream, parts: CatalogFollowersParts) {
+  constructor(id: string, stream: BusStream, holders: LeaseHolders, parts: CatalogFollowersParts) {
+    this.id = id;
     this.#stream = stream;
+    this.#holders = holders;
     this.#parts = parts;
+    this.#unapplied = [this.#first];
   }
 
-  /** Resolves when the follower has disconnected and its catalog lease has ended. */
+  get isLoading(): boolean {
+    return this.#unapplied[0] === this.#first;
+  }
+
+  /** Resolves when the follower has disconnected and its timed lease has ended. */
   async run(resumes: boolean): Promise<void> {
     const stream = this.#stream;
     try {
       const version = resumes ? await stream.read() : undefined;
-      this.#unapplied.push({ done: deferred(), isOpen: false });
       this.#writing = this.#writing.then(() => this.#copy(version)).catch(() => stream.abort());
       for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
         if (chunk[0] === Frame.ask) this.#grant();
-        else this.#unapplied.shift()?.done.resolve();
+        else if (chunk[0] === Frame.claim) this.#grantStanding(jsonOf(chunk, 1) as Claim);
+        else this.#applied();
       }
       this.#grantedUntilMs = -Infinity;
     } catch {
@@ -140,17 +168,22 @@ class FollowerConnection {
       yield buckets?.has(bucketOf(fact)) === false ? undefined : fact;
     for (const facts of this.#duringCopy ?? []) yield* facts;
     this.#duringCopy = undefined;
+    this.#first.batch = this.#holders.batch;
   }
 
   publish(facts: readonly Fact[], frames: readonly Uint8Array[]): void {
     if ((this.#duringCopy ?? this.#unapplied).length >= BEHIND_MAX) this.#stream.abort();
     if (this.#duringCopy !== undefined) {
-      // The change need not wait for this follower, whose leases all arrive after the first batch.
+      // This follower's timed leases all arrive after the first batch.
       this.#duringCopy.push(facts);
       return;
     }
     const done: Deferred<void> = deferred();
-    const one = { done, isOpen: this.#parts.monotonicMs() < this.#grantedUntilMs };
+    const one = {
+      batch: this.#holders.batch,
+      done,
+      isOpen: this.#parts.monotonicMs() < this.#grantedUntilMs,
+    };
     this.#unapplied.push(one);
     // Only leases granted so far matter: later ones reach the follower after these frames.
     const cancel = this.#whenGrantIsOver(() => {
@@ -169,12 +202,31 @@ class FollowerConnection {
   async end(): Promise<void> {
     this.#isEnding = true;
     this.#writing = this.#writing.then(() => this.#stream.end());
+    // The holder of a standing lease gets time to acknowledge the last changes.
+    if (this.#unapplied.length > 0 && !this.isLoading)
+      this.#grantedUntilMs = Math.max(this.#grantedUntilMs, this.#parts.monotonicMs() + LAST_ACKS_MS);
     const cancel = this.#whenGrantIsOver(() => {
       this.#stream.abort();
       this.#gone.resolve();
     });
     await this.#gone.promise;
     cancel();
+  }
+
+  #applied(): void {
+    const one = this.#unapplied.shift();
+    if (one === undefined) return;
+    one.done.resolve();
+    this.#holders.applied(this.id, one.batch);
+  }
+
+  /** After a failure, such as a full journal, the follower keeps its timed lease and claims again. */
+  #grantStanding(claim: Claim): void {
+    if (this.#isEnding) return;
+    this.#holders.enrol(claim).then(
+      () => this.#write(frame(Frame.standing, String(claim.serial))),
+      (error: unknown) => this.#parts.log.debug('Failed to store a standing lease', { error: String(error) }),
+    );
   }
 
   #grant(): void {

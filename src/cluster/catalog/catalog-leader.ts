@@ -5,6 +5,7 @@ import { BrokerError } from '../../core/errors.js';
 import { versionConflict } from '../../core/registry/conflicts.js';
 import type { Change } from '../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
+import type { MemberAbout } from '../contract.js';
 import { blockedOf } from '../partitions/reports.js';
 import { untilAdopted } from './adoption.js';
 import type { Catalog } from './catalog.js';
@@ -59,7 +60,7 @@ export class CatalogLeader {
       if (was !== undefined) placing.count(was.partition, -1);
       if (is !== undefined) placing.count(is.partition, 1);
     });
-    this.#followers = new CatalogFollowers(parts);
+    this.#followers = new CatalogFollowers(parts, (change) => this.#write([change]));
     this.#adopting = untilAdopted(this.#catalog.registry, parts.partitions, parts.clock)?.then(() => {
       this.#adopting = undefined;
     });
@@ -81,6 +82,10 @@ export class CatalogLeader {
   /** See `CatalogFollowers.confirmed`. */
   confirmed(): Promise<unknown> | undefined {
     return this.#followers.confirmed();
+  }
+
+  about(): MemberAbout {
+    return this.#followers.holders.about();
   }
 
   /** Call this after the last change, because the followers would miss a later one. */

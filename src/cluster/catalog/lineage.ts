@@ -26,9 +26,13 @@ export function generationOf(registry: Registry): number {
 /** Whether the catalog has had this incarnation of a channel, so that its absence means a deletion. */
 export function wasInCatalog(registry: Registry, incarnation: string): boolean {
   if (registry.get(kind, deletionKey(incarnation)) !== undefined) return true;
-  const [series = '', number] = incarnation.split(':');
   // Imported channels and those of releases before 0.5.0 have no number.
-  if (number === undefined) return generationOf(registry) === 0;
+  return incarnation.includes(':') ? isProvenByCount(registry, incarnation) : generationOf(registry) === 0;
+}
+
+/** Like `wasInCatalog`, but also right for a catalog that lacks the latest changes. */
+export function isProvenByCount(registry: Registry, incarnation: string): boolean {
+  const [series = '', number = Infinity] = incarnation.split(':');
   return Number(number) <= (registry.get<number>(kind, countKey(series))?.value ?? 0);
 }
 

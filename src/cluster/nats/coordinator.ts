@@ -3,7 +3,14 @@ import type { Clock, Timer } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import type { AcquiredLeadership, Coordinator, HeartbeatWatcher, Member, MemberAbout } from '../contract.js';
+import type {
+  AcquiredLeadership,
+  Coordinator,
+  HeartbeatWatcher,
+  LeaseTerm,
+  Member,
+  MemberAbout,
+} from '../contract.js';
 import type { NodeProblems } from '../problems.js';
 import { heartbeatOf, LEADERSHIPS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
 import { BucketDamage } from './bucket-damage.js';
@@ -149,9 +156,22 @@ class NatsCoordinator implements Coordinator {
     return this.#lease.held;
   }
 
+  get leaseTerm(): LeaseTerm {
+    return { id: this.self.id, term: this.#lease.term, revision: this.#lease.revision };
+  }
+
+  hasEnded(term: LeaseTerm): Promise<boolean> {
+    return this.#members.end(term).catch(unavailable);
+  }
+
   watchOwnHeartbeats(seen: HeartbeatWatcher): () => void {
     this.#heartbeatWatchers.add(seen);
     return () => void this.#heartbeatWatchers.delete(seen);
+  }
+
+  watchReports(seen: (member: Member) => void): () => void {
+    this.#members.reportWatchers.add(seen);
+    return () => void this.#members.reportWatchers.delete(seen);
   }
 
   announce(): void {

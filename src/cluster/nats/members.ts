@@ -36,6 +36,7 @@ export interface Holder {
 /** This node's view of the other members and their leases. */
 export class Members {
   readonly watchers = new Set<(members: readonly Member[]) => void>();
+  readonly reportWatchers = new Set<(member: Member) => void>();
   readonly #parts: MembersParts;
   readonly #watch: LeaseWatch;
   readonly #heartbeats = new Map<string, Heartbeat & { readonly revision: number }>();
@@ -73,8 +74,11 @@ export class Members {
       return;
     }
     this.#watch.see(id, entry.revision, this.#parts.monotonicMs());
+    // A restarted watch repeats the last heartbeat, which must not look like a new one.
+    if (this.#heartbeats.get(id)?.revision === entry.revision) return;
     this.#heartbeats.set(id, { ...heartbeat, revision: entry.revision });
     this.#notify();
+    for (const seen of this.reportWatchers) seen({ id, about: heartbeat.about ?? {} });
   }
 
   /** Whether another member's heartbeat is late. */

@@ -118,6 +118,10 @@ export class OwnLease {
     return !this.#isDoubted;
   }
 
+  get revision(): number {
+    return this.#revision;
+  }
+
   get leftMs(): number {
     const { clock, monotonicMs } = this.#parts;
     const sinceMs = Math.max(monotonicMs() - this.#renewed.monotonicMs, clock.now() - this.#renewed.wallMs);

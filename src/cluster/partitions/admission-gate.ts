@@ -1,14 +1,18 @@
 import type { Clock, Timer } from '../../base/clock.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
+import type { Envelope } from '../../core/outbox/outbox-messages.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
 import { HOLD_MS } from '../held-calls.js';
+import { knowsTarget } from './outbox-targets.js';
 import type { Reconciler } from './reconciler.js';
 import { NotHere } from './partition.js';
 
 /** The most calls that can wait at one partition. */
 const WAITING_MAX = 100_000;
+/** How long a call that needs the controller holds up the calls for other channels. */
+const PATIENCE_MS = 100;
 
 /** The channels that a call needs. */
 export interface Need {
@@ -18,6 +22,8 @@ export interface Need {
   readonly anywhere?: boolean;
   /** The call also touches channels that it does not name, as an append does its log's fan-out targets. */
   readonly all?: boolean;
+  /** The call delivers outbox messages with these envelopes. */
+  readonly outboxTargets?: readonly Envelope[];
 }
 
 interface Waiting {
@@ -37,11 +43,18 @@ export interface AdmissionGateParts {
   readonly clock: Clock;
 }
 
-/** The admission gate: admits calls in order, once the catalog is current and their channels match it. */
+/**
+ * The admission gate: admits calls in order, once the catalog is current and their channels match it. While the controller does not
+ * answer, the calls that need it step aside, and the order holds for each channel.
+ */
 export class AdmissionGate {
   readonly #parts: AdmissionGateParts;
-  readonly #waiting = new Set<Waiting>();
-  #isCatchingUp = false;
+  #waiting = new Set<Waiting>();
+  readonly #aside = new Set<Waiting>();
+  /** The channels of the calls that have stepped aside. */
+  readonly #asideChannels = new Set<ChannelName>();
+  #catchingUp: 'no' | 'asked' | 'overdue' = 'no';
+  #timer: Timer | undefined;
   #isClosed = false;
 
   constructor(parts: AdmissionGateParts) {
@@ -51,16 +64,17 @@ export class AdmissionGate {
   /** Whether a call with this need would run without waiting. */
   isOpen(need: Need): boolean {
     if (this.#isClosed || this.#waiting.size > 0 || !this.#parts.access.isCurrent) return false;
-    return this.#knows(need) && this.#isReconciled(need);
+    return this.#knows(need) && this.#isReconciled(need) && !this.#followsAside(need);
   }
 
   pass<T>(need: Need, call: () => Promise<T>): Promise<T> {
     if (this.isOpen(need)) return call();
     if (this.#isClosed) return Promise.reject(new NotHere());
-    if (this.#waiting.size >= WAITING_MAX) return Promise.reject(notNow());
+    if (this.#waiting.size + this.#aside.size >= WAITING_MAX) return Promise.reject(notNow());
     return new Promise((resolve, reject) => {
       const timer = this.#parts.clock.after(HOLD_MS, () => {
         this.#waiting.delete(waiting);
+        this.#aside.delete(waiting);
         reject(notNow());
         this.admitWaiting();
       });
@@ -74,10 +88,11 @@ export class AdmissionGate {
   admitWaiting(): void {
     for (const waiting of this.#waiting) {
       if (!this.#parts.access.isCurrent) return;
-      // The caller's node may have learned of a new channel before this one.
-      if (!waiting.isCaughtUp && !this.#knows(waiting.need)) {
+      if (this.#needsController(waiting) || this.#followsAside(waiting.need)) {
         this.#catchUp();
-        return;
+        if (this.#catchingUp !== 'overdue') return;
+        this.#stepAside(waiting);
+        continue;
       }
       const isReconciled = this.#isReconciled(waiting.need);
       if (!isReconciled && this.#parts.reconciler?.isStuck !== true) return;
@@ -95,6 +110,7 @@ export class AdmissionGate {
 
   close(): void {
     this.#isClosed = true;
+    this.#lineUpAgain();
     for (const { timer, reject } of this.#waiting) {
       timer.cancel();
       reject(new NotHere());
@@ -102,20 +118,59 @@ export class AdmissionGate {
     this.#waiting.clear();
   }
 
+  #needsController({ need, isCaughtUp }: Waiting): boolean {
+    if (isCaughtUp) return false;
+    // The caller's node may have learned of a new channel before this one.
+    return (
+      !this.#knows(need) || (this.#parts.reconciler?.awaitsController === true && !this.#isReconciled(need))
+    );
+  }
+
   #catchUp(): void {
-    if (this.#isCatchingUp) return;
-    this.#isCatchingUp = true;
-    const before = [...this.#waiting];
-    void this.#parts.access.caughtUp().then(() => {
-      this.#isCatchingUp = false;
-      for (const waiting of before) waiting.isCaughtUp = true;
+    if (this.#catchingUp === 'no') {
+      this.#catchingUp = 'asked';
+      const before = [...this.#waiting];
+      void this.#parts.access.caughtUp().then(() => {
+        this.#catchingUp = 'no';
+        for (const waiting of before) waiting.isCaughtUp = true;
+        this.#lineUpAgain();
+        this.admitWaiting();
+      });
+    }
+    // It also frees the calls that stepped aside behind one that has timed out.
+    this.#timer ??= this.#parts.clock.after(PATIENCE_MS, () => {
+      this.#catchingUp = 'overdue';
+      this.#lineUpAgain();
       this.admitWaiting();
     });
   }
 
-  #knows({ kind, of, anywhere = false }: Need): boolean {
+  #stepAside(waiting: Waiting): void {
+    this.#waiting.delete(waiting);
+    this.#aside.add(waiting);
+    for (const { channel } of waiting.need.of)
+      this.#asideChannels.add(this.#parts.access.catalog.resolve(channel));
+  }
+
+  #followsAside({ of }: Need): boolean {
+    const { catalog } = this.#parts.access;
+    return (
+      this.#aside.size > 0 && of.some(({ channel }) => this.#asideChannels.has(catalog.resolve(channel)))
+    );
+  }
+
+  #lineUpAgain(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    if (this.#aside.size > 0) this.#waiting = new Set([...this.#aside, ...this.#waiting]);
+    this.#aside.clear();
+    this.#asideChannels.clear();
+  }
+
+  #knows({ kind, of, anywhere = false, outboxTargets }: Need): boolean {
     const { partition, access } = this.#parts;
     if (access.isController) return true;
+    if (outboxTargets?.every((target) => knowsTarget(access.catalog, target)) === false) return false;
     let last: ChannelName | undefined;
     for (const { channel } of of) {
       if (channel === last) continue;

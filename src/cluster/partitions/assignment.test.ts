@@ -38,6 +38,18 @@ describe('assign', () => {
     expect(moved / runs).toBeLessThan(5.5);
   });
 
+  it('moves only the partitions of a member that leaves, in whatever order the others acquire them', () => {
+    for (let run = 0; run < 100; run++) {
+      const all = takers(3 + (run % 6), 16, run);
+      const left = all.slice(1);
+      const present = new Map([...assign(all)].filter(([, id]) => id !== all[0]?.id));
+      const plan = assign(left, present);
+      for (const [partition, id] of present) expect(plan.get(partition)).toBe(id);
+      for (const [partition, id] of [...plan].reverse())
+        expect(assign(left, present.set(partition, id))).toEqual(plan);
+    }
+  });
+
   it('assigns every partition, each to a member that is configured for it', () => {
     const leaders = assign([...takers(3, 4), { id: 'raised', partitions: 12 }]);
     expect(leaders.size).toBe(11);

@@ -1,5 +1,7 @@
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 
+const ABOVE_ALL_SCORES = 2 ** 32;
+
 /** A member that is willing to lead partitions numbered below its configured partition count. */
 export interface Taker {
   readonly id: string;
@@ -20,14 +22,20 @@ export function scoreOf(name: string, partition: number): number {
 /**
  * Assigns every partition but the controller by rendezvous hashing with bounded loads: in score order, until
  * a member has its share. Shares differ by at most one, and a join or leave moves few other partitions.
+ *
+ * The `present` leaders come first, so that a partition moves only from a member that has more than its share. Carrying out a part of
+ * the result does not change the rest.
  */
-export function assign(takers: readonly Taker[]): ReadonlyMap<number, string> {
+export function assign(
+  takers: readonly Taker[],
+  present?: ReadonlyMap<number, string>,
+): ReadonlyMap<number, string> {
   const pairs = takers
     .flatMap(({ id, partitions }) =>
       Array.from({ length: partitions }, (_, partition) => ({
         id,
         partition,
-        score: scoreOf(id, partition),
+        score: scoreOf(id, partition) + (present?.get(partition) === id ? ABOVE_ALL_SCORES : 0),
       })),
     )
     .filter(({ partition }) => partition !== CONTROLLER)

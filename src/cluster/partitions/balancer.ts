@@ -1,13 +1,15 @@
 import type { Timer } from '../../base/clock.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import type { Member } from '../contract.js';
 import { pause } from '../held-calls.js';
 import { assign, type Taker } from './assignment.js';
+import { ControllerReach } from './controller-reach.js';
 import type { OwnPartition } from './own-partition.js';
 import { PartitionReplica, type ReplicaParts } from './replica.js';
 import { reportOf, type Report } from './reports.js';
 
-/** A node counts as cut off when it has no catalog at this many polls in a row (about one node lease), although there is a controller. */
-const CUT_OFF_POLLS = 20;
+/** A node with nothing to do polls this many times less often. A report that could change its plan wakes it. */
+const SETTLED_SLOWDOWN = 10;
 
 type Replica = PartitionReplica<OwnPartition>;
 
@@ -15,16 +17,17 @@ export interface BalancerParts extends ReplicaParts<OwnPartition> {
   readonly partitions: number;
   /** How often the assignment is checked. */
   readonly pollMs: number;
-  /** Whether this node's catalog is current. Without that, its partitions cannot serve. */
-  readonly hasCatalog: () => boolean;
+  /** A node that cannot reach a living leader of the controller hands over its partitions. */
+  readonly reachesController: () => boolean;
   /** While this is false, the node hands over its partitions and acquires none. */
   readonly mayLead?: () => boolean;
 }
 
-/** Which node should lead which partition, for one list of willing nodes. */
+/** Which node should lead which partition, for one list of willing nodes and present leaders. */
 interface Plan {
   readonly key: string;
   readonly takers: readonly Taker[];
+  readonly present: ReadonlyMap<number, string> | undefined;
   readonly leaders: ReadonlyMap<number, string>;
   /** By member: the leaders if that member were gone. */
   readonly without: Map<string, ReadonlyMap<number, string>>;
@@ -42,7 +45,10 @@ export class Balancer {
   #isWilling = false;
   /** Counts the coordinator's updates about members and leaders. */
   #updates = 0;
-  #pollsWithoutCatalog = 0;
+  readonly #reach = new ControllerReach();
+  /** By member: what its last report said about the assignment. */
+  readonly #gists = new Map<string, string>();
+  #isResting = false;
   #isClosed = false;
   #timer: Timer | undefined;
 
@@ -56,9 +62,12 @@ export class Balancer {
     this.#isWilling = true;
     const updated = (): void => {
       this.#updates++;
-      this.#rebalance();
+      this.#gists.clear();
+      this.#wake();
     };
     this.#unwatch.push(coordinator.watchMembers(updated), coordinator.watchLeaderships(updated));
+    const unwatch = coordinator.watchReports?.((member) => this.#reported(member));
+    if (unwatch !== undefined) this.#unwatch.push(unwatch);
     coordinator.announce();
     this.#poll();
   }
@@ -74,7 +83,7 @@ export class Balancer {
   /** See `Report.takes`. */
   get takes(): number {
     if (this.#parts.mayLead?.() === false) return 0;
-    return this.#isWilling && this.#pollsWithoutCatalog < CUT_OFF_POLLS ? this.#parts.partitions : 0;
+    return this.#isWilling && !this.#reach.isCutOff ? this.#parts.partitions : 0;
   }
 
   /** Hands over all partitions while serving them. Resolves when that is done, no other node wants any, or `graceMs` has passed. */
@@ -101,23 +110,42 @@ export class Balancer {
     await Promise.all(replicas.map(({ done }) => done));
   }
 
+  #reported(member: Member): void {
+    const { takes, owns } = reportOf(member);
+    const gist = JSON.stringify([takes, owns.map(({ partition, isLarge }) => [partition, isLarge])]);
+    if (this.#gists.get(member.id) === gist) return;
+    this.#gists.set(member.id, gist);
+    this.#wake();
+  }
+
+  #wake(): void {
+    if (this.#isResting && !this.#isClosed) this.#poll();
+    else this.#rebalance();
+  }
+
+  /** Whether this node serves exactly the partitions that the plan gives it. */
+  get #isSettled(): boolean {
+    const self = this.#parts.coordinator.self.id;
+    return [...(this.#plan?.leaders ?? [])].every(([partition, id]) =>
+      id === self
+        ? this.serving(partition) !== undefined
+        : this.#replicas.get(partition)?.leadership === undefined,
+    );
+  }
+
   #poll(): void {
-    const { coordinator, hasCatalog, clock, pollMs } = this.#parts;
+    this.#timer?.cancel();
+    const { coordinator, reachesController, clock, pollMs } = this.#parts;
     // Two NATS servers may be unable to reach each other while both reach the one that holds the leases.
-    const isCutOff =
-      !hasCatalog() &&
-      // A node without a node lease cannot tell, because no node has one while NATS elects a leader.
-      !this.replicas.some(({ leadership }) => leadership?.held === false) &&
-      coordinator
-        .members()
-        .some(
-          (one) =>
-            one.id !== coordinator.self.id &&
-            reportOf(one).owns.some((owned) => owned.partition === CONTROLLER),
-        );
-    this.#pollsWithoutCatalog = isCutOff ? this.#pollsWithoutCatalog + 1 : 0;
+    // A node without a node lease cannot tell, because no node has one while NATS elects a leader.
+    const missesLeader =
+      !reachesController() && !this.replicas.some(({ leadership }) => leadership?.held === false);
+    this.#reach.poll(
+      missesLeader ? coordinator.members().filter(({ id }) => id !== coordinator.self.id) : [],
+    );
     this.#rebalance();
-    this.#timer = clock.after(pollMs, () => this.#poll());
+    this.#isResting = !missesLeader && this.takes > 0 && this.#isSettled;
+    this.#timer = clock.after(this.#isResting ? pollMs * SETTLED_SLOWDOWN : pollMs, () => this.#poll());
   }
 
   #rebalance(): void {
@@ -143,8 +171,13 @@ export class Balancer {
 
   #planFor(reports: ReadonlyMap<string, Report>): Plan {
     const takers = [...reports].flatMap(([id, { takes }]) => (takes > 0 ? { id, partitions: takes } : []));
-    const key = takers.map(({ id, partitions }) => `${id} ${partitions}`).join();
-    if (this.#plan?.key !== key) this.#plan = { key, takers, leaders: assign(takers), without: new Map() };
+    const keepsLeaders = takers.every(
+      ({ id, partitions }) => reports.get(id)?.keepsLeaders === true && partitions === takers[0]?.partitions,
+    );
+    const present = keepsLeaders ? presentLeaders(reports) : undefined;
+    const key = JSON.stringify([takers, [...(present ?? [])]]);
+    if (this.#plan?.key !== key)
+      this.#plan = { key, takers, present, leaders: assign(takers, present), without: new Map() };
     return this.#plan;
   }
 
@@ -155,7 +188,12 @@ export class Balancer {
     for (const [id, { owns }] of reports) {
       for (const { partition, isLarge } of owns) {
         if (!isLarge || id === self) continue;
-        const leaders = plan.without.get(id) ?? assign(plan.takers.filter((taker) => taker.id !== id));
+        const leaders =
+          plan.without.get(id) ??
+          assign(
+            plan.takers.filter((taker) => taker.id !== id),
+            plan.present,
+          );
         plan.without.set(id, leaders);
         if (leaders.get(partition) === self) inherited.add(partition);
       }
@@ -173,7 +211,18 @@ export class Balancer {
   #startReplica(partition: number, acquireFirst: boolean): Replica {
     const replica = new PartitionReplica(partition, this.#parts, { acquireFirst });
     this.#replicas.set(partition, replica);
-    void replica.done.then(() => this.#replicas.delete(partition));
+    void replica.done.then(() => {
+      this.#replicas.delete(partition);
+      if (this.#isResting) this.#wake();
+    });
     return replica;
   }
+}
+
+/** A former leader's last heartbeat may still claim a partition, so the highest epoch counts. */
+function presentLeaders(reports: ReadonlyMap<string, Report>): ReadonlyMap<number, string> {
+  const claims = [...reports].flatMap(([id, { owns }]) =>
+    owns.map(({ partition, epoch }) => ({ id, partition, epoch })),
+  );
+  return new Map(claims.sort((a, b) => a.epoch - b.epoch).map(({ partition, id }) => [partition, id]));
 }

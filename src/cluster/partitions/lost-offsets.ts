@@ -26,13 +26,14 @@ export class LostOffsets {
   }
 
   /** Throws if the leadership is lost. */
-  #isRecorded(): boolean {
+  wereSkippedEarlier(): boolean {
     return (this.#broker.registry.get<number>(SKIPPED.kind, SKIPPED.key)?.value ?? 0) >= this.#generation;
   }
 
   /** Call it before the log is served. */
   async skipIn(channel: ChannelName): Promise<void> {
-    if (this.#isRecorded() || this.#broker.logStats(channel)?.settings.batchFormat === undefined) return;
+    if (this.wereSkippedEarlier() || this.#broker.logStats(channel)?.settings.batchFormat === undefined)
+      return;
     await this.#broker.batches.append({
       channel,
       offsetMin: this.#generation * OFFSETS_PER_GENERATION,
@@ -50,7 +51,8 @@ export class LostOffsets {
 
   /** Logs that are created from now on begin at offset 0. */
   async finish(): Promise<void> {
-    if (!this.#isRecorded()) await this.#broker.change([{ do: 'put', ...SKIPPED, value: this.#generation }]);
+    if (!this.wereSkippedEarlier())
+      await this.#broker.change([{ do: 'put', ...SKIPPED, value: this.#generation }]);
     this.areSkipped = true;
   }
 }

@@ -23,7 +23,7 @@ const RETRY_MS = 200;
 export interface ReconcilerParts {
   readonly partition: number;
   readonly broker: OpenBroker;
-  readonly access: Pick<CatalogAccess, 'catalog'> & Partial<Pick<CatalogAccess, 'change'>>;
+  readonly access: Pick<CatalogAccess, 'catalog'> & Partial<Pick<CatalogAccess, 'change' | 'caughtUp'>>;
   /** How often a loss of this partition's data has been accepted. */
   readonly generation?: number | undefined;
   /** Called after a log was reconciled, which may have created it. */
@@ -37,6 +37,9 @@ export interface ReconcilerParts {
 /**
  * The reconciler creates, updates and deletes a partition's channels to match the catalog. It compares state
  * instead of replaying events, so it does not matter how far an earlier leader got.
+ *
+ * That leader may have applied an unconfirmed change that this node lacks. So nothing is changed until the catalog has caught up with
+ * the controller once. The channels that already match are served meanwhile.
  */
 export class Reconciler {
   readonly #parts: ReconcilerParts;
@@ -47,8 +50,8 @@ export class Reconciler {
   #running: Promise<void> | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
+  #isCaughtUp: boolean;
 
-  /** The catalog must have caught up since leadership was acquired: otherwise it looks stale. */
   constructor(parts: ReconcilerParts) {
     this.#parts = parts;
     const { partition, broker, access } = parts;
@@ -64,7 +67,17 @@ export class Reconciler {
       this.#unreconciled[kind].add(name);
       this.#begin();
     });
+    this.#isCaughtUp = access.caughtUp === undefined;
+    void access.caughtUp?.().then(() => {
+      this.#isCaughtUp = true;
+      this.#begin();
+    });
     this.#begin();
+  }
+
+  /** Whether the channels that differ from the catalog have to wait for the controller. */
+  get awaitsController(): boolean {
+    return !this.#isCaughtUp;
   }
 
   get isDone(): boolean {
@@ -92,7 +105,30 @@ export class Reconciler {
     if (this.isDone && this.#lostOffsets.areSkipped && !this.#owesAdoption) return;
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#running = this.#round();
+    this.#running = this.#isCaughtUp ? this.#round() : this.#findMatching();
+  }
+
+  /** A round that changes nothing. Never rejects. */
+  async #findMatching(): Promise<void> {
+    const { clock, onLogReconciled, onRoundEnd } = this.#parts;
+    await Promise.resolve();
+    this.#running = undefined;
+    if (this.#isStopped) return;
+    try {
+      for (const kind of CHANNEL_KINDS) {
+        if (kind === 'log' && !this.#lostOffsets.wereSkippedEarlier()) continue;
+        for (const name of this.#unreconciled[kind]) {
+          if (this.#nextStep(kind, name) !== undefined) continue;
+          this.#unreconciled[kind].delete(name);
+          if (kind === 'log') onLogReconciled(name);
+        }
+      }
+    } catch {
+      // The broker refuses reads while the node lease is in doubt.
+      this.#timer = clock.after(RETRY_MS, () => this.#begin());
+    }
+    if (this.#isCaughtUp) this.#begin();
+    onRoundEnd(undefined);
   }
 
   /** Never rejects. */

@@ -52,8 +52,6 @@ export interface ReplicaParts<S extends Service> {
   readonly openJournal: (request: JournalRequest) => Promise<Journal>;
   /** Replays the journal, and closes it if that fails. */
   readonly openBroker: (request: BrokerRequest) => Promise<OpenBroker>;
-  /** What a new leader waits for before it serves. */
-  readonly beforeServing?: () => Promise<void>;
   readonly serve: (opened: Opened) => S;
   /** Called when the replica catches up or falls behind, starts to serve, or stops. */
   readonly changed: () => void;
@@ -100,14 +98,13 @@ export class PartitionReplica<S extends Service> {
 
   async #run(acquireFirst: boolean): Promise<void> {
     const { partition } = this;
-    const { beforeServing, serve, changed, failedAsLeader, clock, log } = this.#parts;
+    const { serve, changed, failedAsLeader, clock, log } = this.#parts;
     let opened: Pick<Opened, 'broker' | 'journal'> | undefined;
     let hasFailed = false;
     try {
       // 1. Follow the leader's journal. 2. When `acquire` succeeds, the journal fences the old leader and the replay ends.
       await (acquireFirst ? this.acquire() : Promise.resolve());
       opened = await this.#replay();
-      await Promise.race([beforeServing?.(), this.#stopAsked.promise]);
 
       // 3. Lead.
       if (!this.isStopping && this.leadership !== undefined) {

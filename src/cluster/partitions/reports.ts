@@ -39,6 +39,8 @@ export interface Report {
   readonly takes: number;
   readonly owns: readonly LeaderReport[];
   readonly follows: readonly FollowerReport[];
+  /** It can plan from the present leaders. Nodes do so only when all of them can, because they must agree on the plan. */
+  readonly keepsLeaders?: boolean;
 }
 
 export function controllerReportOf({ id, about = {} }: Member): ControllerReport {

@@ -1,7 +1,10 @@
+import { vi } from 'vitest';
 import { nextTurn } from '../../../src/base/turn.js';
 import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
 import { CatalogFollowers } from '../../../src/cluster/catalog/catalog-followers.js';
 import { Catalog } from '../../../src/cluster/catalog/catalog.js';
+import { LeaseHolders } from '../../../src/cluster/catalog/lease-holders.js';
+import { StandingLease } from '../../../src/cluster/catalog/standing-lease.js';
 import { CatalogVersion } from '../../../src/cluster/catalog/version.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { Routes, type Call } from '../../../src/cluster/facade/route.js';
@@ -9,6 +12,7 @@ import { Series } from '../../../src/cluster/catalog/lineage.js';
 import { ClusterNode } from '../../../src/cluster/node.js';
 import { OwnPartition } from '../../../src/cluster/partitions/own-partition.js';
 import { NotHere } from '../../../src/cluster/partitions/partition.js';
+import { aboutOf, reportOf } from '../../../src/cluster/partitions/reports.js';
 import { Addresses } from '../../../src/core/outbox/addresses.js';
 import { RecordType } from '../../../src/core/records/records.js';
 import { ENTRY_HEADER_BYTES } from '../../../src/core/ports/journal.js';
@@ -66,6 +70,11 @@ export const BUGS = {
 
   'a change is confirmed before the catalog followers have it': () =>
     patch(CatalogFollowers, 'confirmed', () => () => undefined),
+
+  'a standing lease holds while the node lease is in doubt': () => {
+    const bug = vi.spyOn(StandingLease.prototype, 'holds', 'get').mockReturnValue(true);
+    return () => bug.mockRestore();
+  },
 
   "the catalog's version covers only its keys": () =>
     patch(
@@ -160,3 +169,36 @@ export const BUGS = {
         },
     ),
 } as const satisfies Record<string, () => Undo>;
+
+/** Bugs that `Outage` must find, each with the violation that it causes. */
+export const OUTAGE_BUGS: readonly (readonly [string, RegExp, () => Undo])[] = [
+  [
+    'no node gets a standing lease',
+    /do not flow/,
+    () => patch(StandingLease, 'granted', () => () => undefined),
+  ],
+  [
+    'a new leader forgets the standing leases',
+    /is current with version/,
+    () => patch(LeaseHolders, 'inherit', () => () => undefined),
+  ],
+  [
+    'a node ignores the revocation of its lease',
+    /does not answer/,
+    () => patch(StandingLease, 'obeyRevocation', () => () => false),
+  ],
+  [
+    'the plan ignores the present leaders',
+    /has left a node/,
+    () =>
+      patch(
+        ClusterNode,
+        'about',
+        (real) =>
+          function (this: ClusterNode) {
+            const about = real.call(this);
+            return { ...about, ...aboutOf({ ...reportOf({ id: '', about }), keepsLeaders: false }) };
+          },
+      ),
+  ],
+];

@@ -1,5 +1,6 @@
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { Change } from '../../../src/core/registry/types.js';
+import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../src/core/ports/store-features.js';
 import { Violation } from '../history.js';
 import { orRefusal, type Calls } from './calls.js';
 import { DEAD } from './channels.js';
@@ -7,6 +8,7 @@ import type { Member } from './member.js';
 import type { Traffic } from './traffic.js';
 import type { PartitionedWorld } from './world.js';
 
+const RETRY_MS = 50;
 const COUNTER = { kind: 'counter', key: 'the one' };
 
 /** Clients that change the catalog from several nodes at once. */
@@ -30,6 +32,18 @@ export class Changes {
     const version = access.catalog.registry.get(COUNTER.kind, COUNTER.key)?.version ?? 0;
     if (version < this.#newest && access.isCurrent)
       throw new Violation(`${name} is current with version ${version}, and ${this.#newest} is confirmed`);
+  }
+
+  /** Finalizes the upgrade. That is refused while a joining node has not announced its features. */
+  async finalize(afterMs: number): Promise<void> {
+    await this.#calls.pause(afterMs);
+    while (!this.#world.isEnding) {
+      const answer = await this.#calls.make(await this.#calls.anyMember(), 'finalize', (broker) =>
+        orRefusal(broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]), 'precondition'),
+      );
+      if (Array.isArray(answer)) return;
+      await this.#calls.pause(RETRY_MS);
+    }
   }
 
   async count(): Promise<void> {
@@ -73,7 +87,7 @@ export class Changes {
       !(await change({
         do: 'create-queue',
         channel,
-        settings: { expiredLeaseTo: 'origin', dueTo: 'origin' },
+        settings: { expiredLeaseTo: 'origin' },
       }))
     )
       return;
@@ -98,19 +112,26 @@ export class Changes {
   }
 
   async #countOnce(): Promise<void> {
-    const member = await this.#calls.anyMember();
-    await this.#calls.make(member, 'count', async (broker) => {
+    await this.countAt(await this.#calls.anyMember());
+  }
+
+  /** Resolves with whether the controller gave an answer. */
+  async countAt(member: Member): Promise<boolean> {
+    const isAnswered = await this.#calls.make(member, 'count', async (broker) => {
       await member.node.placement.current();
       const expected = broker.registry.get(COUNTER.kind, COUNTER.key)?.version ?? 0;
       const change = { do: 'put', ...COUNTER, value: member.name, expected } as const;
       const answer = await orRefusal(broker.change([change]), 'precondition', 'already-exists');
-      if (answer === 'refused') return;
+      // A refusal confirms the write that won, whose own client may have lost its leader.
+      this.#newest = Math.max(this.#newest, expected + 1);
+      if (answer === 'refused') return true;
       const [version = 0] = answer;
       if (version !== expected + 1 || this.#won.has(version))
         throw new Violation(`version ${version} is given to ${member.name}, who expected ${expected}`);
       this.#won.add(version);
-      this.#newest = Math.max(this.#newest, version);
+      return true;
     });
+    return isAnswered === true;
   }
 
   #newName(): ChannelName {

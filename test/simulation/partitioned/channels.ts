@@ -13,6 +13,8 @@ export const SPARE = 'spare' as ChannelName;
 /** The queues of `LockedGroups`, which the ledger does not track. */
 export const LOCKED = 'locked' as ChannelName;
 export const RESULTS = 'results' as ChannelName;
+/** Begins the names of the queues of `Outage`, which the ledger does not track. */
+export const PROBE_PREFIX = 'probe-';
 export const TOPIC = 'topic' as ChannelName;
 /** The queues that get a copy of each event of `TOPIC`, once a registry record of `FAN_OUT_KIND` exists. */
 export const SUBSCRIBED = [PLAIN, WORK, ON_CONTROLLER];
@@ -20,10 +22,10 @@ export const FAN_OUT_KIND = 'fan-out';
 export const GROUP_SEPARATOR = '.g.';
 
 /**
- * A message keeps its sequence when it is requeued, or delayed after a failed read, so two sequences prove a duplicate.
+ * A message keeps its sequence when it is requeued, so two sequences prove a duplicate.
  * The deduplication window outlasts the simulation.
  */
-const COMMON = { expiredLeaseTo: 'origin', dueTo: 'origin', dedupWindowMs: 600_000 } as const;
+const COMMON = { expiredLeaseTo: 'origin', dedupWindowMs: 600_000 } as const;
 const DEAD_LETTER = {
   target: { channel: DEAD },
   maxReceiveCount: 2,

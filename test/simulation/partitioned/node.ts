@@ -88,7 +88,8 @@ export class PartitionedProcess extends BaseProcess {
     const guard = this.#world.wrongClock && new ClockGuard(new MessageClock(clock, clock.monotonicMs));
     this.#guard = guard;
     const restart = deferred<string>();
-    const election = new ControllerElection({ isGateway, mayLead: this.#mayLead });
+    const mayLead = (): boolean => this.#mayLead() && this.#world.outage?.isOn !== true;
+    const election = new ControllerElection({ isGateway, mayLead });
     this.#election = election;
     let [coordinator, bus, node]: [Coordinator?, Bus?, ClusterNode?] = [];
     try {

@@ -1,5 +1,4 @@
 import { silentLog } from '../../../src/base/log.js';
-import { NotHere } from '../../../src/cluster/partitions/partition.js';
 import { openBroker } from '../../../src/core/broker.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { PeerPartitions } from '../../../src/core/ports/peer-partitions.js';
@@ -14,13 +13,14 @@ import { FIFO, PLAIN } from '../queues.js';
 import { Calls } from './calls.js';
 import { Catalogs } from './catalogs.js';
 import { Changes } from './changes.js';
-import { baseOf, ON_CONTROLLER, DEAD, LOCKED, SET_UP, SPARE, TAP, WORK } from './channels.js';
+import { baseOf, ON_CONTROLLER, DEAD, LOCKED, PROBE_PREFIX, SET_UP, SPARE, TAP, WORK } from './channels.js';
 import { Ending } from './ending.js';
 import { Ledger } from './ledger.js';
 import { LockedGroups } from './locked-groups.js';
 import type { Member } from './member.js';
 import { mishapsOf } from './mishaps.js';
 import { PartitionedProcess } from './node.js';
+import { Outage } from './outage.js';
 import { Remakes } from './remakes.js';
 import { Traffic } from './traffic.js';
 import { WrongClock } from './wrong-clock.js';
@@ -30,6 +30,16 @@ const TROUBLE_MS = 3_000;
 const PAUSE_MS_MAX = 70;
 const SET_UP_MS = 5_000;
 const TRIP_MS_MAX = 4;
+
+/** With an outage, there are enough partitions for a new assignment to move those of the survivors. */
+const OUTAGE_PARTITIONS = 7;
+
+interface WorldOptions extends BaseWorldOptions {
+  readonly withLocks?: boolean;
+  readonly withWrongClock?: boolean;
+  /** `Outage` takes the place of the random faults. */
+  readonly withOutage?: boolean;
+}
 
 /** Simulates three nodes with three or four partitions, and clients on all of them. */
 export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
@@ -50,15 +60,15 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   readonly remakes = new Remakes(this);
   readonly lockedGroups: LockedGroups | undefined;
   readonly wrongClock: WrongClock | undefined;
+  readonly outage: Outage | undefined;
   readonly #traffic = new Traffic(this);
   readonly #changes = new Changes(this, this.#traffic);
   /** One bit for each partition that had a leader after the last step. */
   #held = 0;
 
-  constructor(
-    options: BaseWorldOptions & { readonly withLocks?: boolean; readonly withWrongClock?: boolean },
-  ) {
-    super(options, 3 + (options.seed % 2));
+  constructor(options: WorldOptions) {
+    super(options, options.withOutage === true ? OUTAGE_PARTITIONS : 3 + (options.seed % 2));
+    this.outage = options.withOutage === true ? new Outage(this, this.#changes) : undefined;
     this.lockedGroups = options.withLocks === true ? new LockedGroups(this) : undefined;
     this.wrongClock = options.withWrongClock === true ? new WrongClock(this) : undefined;
   }
@@ -78,12 +88,13 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
       const { lockedGroups } = this;
       if (lockedGroups !== undefined) await this.finish(lockedGroups.setUp());
       const disasters = new Disasters(this, mishapsOf(this, this.#changes));
-      disasters.begin();
+      await this.#finalize();
+      if (this.outage === undefined) disasters.begin();
       this.wrongClock?.begin();
-      this.calls.supervise(this.#clients());
-      this.calls.supervise(this.remakes.run());
+      if (this.outage?.isBusy !== false) {this.calls.supervise(this.#clients());
+      this.calls.supervise(this.remakes.run());}
       if (lockedGroups !== undefined) this.calls.supervise(lockedGroups.run());
-      await this.passMs(TROUBLE_MS);
+      await (this.outage?.run() ?? this.passMs(TROUBLE_MS));
       this.isEnding = true;
       this.tell('the faults have ended');
       disasters.end();
@@ -101,7 +112,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   dispatched(deliveries: readonly Delivery[], epoch: number, partition: number): void {
     try {
       if (
-        deliveries.every(({ channel }) => channel !== TAP && channel !== SPARE && baseOf(channel) !== LOCKED)
+        deliveries.every(({ channel }) => isInLedger(channel))
       )
         this.ledger.dispatched(deliveries, epoch, partition);
     } catch (error) {
@@ -137,15 +148,16 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
    */
   async #setUp(): Promise<void> {
     await this.pass(() => this.members.some(({ answers }) => answers) || this.time.now > SET_UP_MS);
-    const create = () =>
-      this.calls.anyMember().then(({ node }) => node.broker.change(this.wrongClock?.setUp ?? SET_UP));
     await this.finish(
-      create().catch((error: unknown) => {
-        // The controller's first leader may be handing over already.
-        if (error instanceof NotHere) return create();
-        throw error;
-      }),
+      this.calls.anyMember().then(({ node }) => node.broker.change(this.wrongClock?.setUp ?? SET_UP)),
     );
+  }
+
+  /** A third of the seeds finalize the upgrade before the faults, a third among them, and a third never. An outage needs it first. */
+  async #finalize(): Promise<void> {
+    if (this.seed % 3 === 1) await this.finish(this.#changes.finalize(0));
+    else if (this.outage !== undefined) this.calls.supervise(this.#changes.finalize(PAUSE_MS_MAX));
+    else if (this.seed % 3 === 2) this.calls.supervise(this.#changes.finalize(this.random.below(TROUBLE_MS)));
   }
 
   /** Jobs do not wait for each other, so a node that hangs delays only its own calls. */
@@ -170,6 +182,10 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
       await this.calls.pause(this.random.below(PAUSE_MS_MAX));
     }
   }
+}
+
+function isInLedger(channel: ChannelName): boolean {
+ return ![TAP, SPARE, LOCKED].includes(baseOf(channel)) && !channel.startsWith(PROBE_PREFIX);
 }
 
 let loading: Promise<void> | undefined;

@@ -1,4 +1,4 @@
-import type { AcquiredLeadership, Coordinator, Member } from '../../../src/cluster/contract.js';
+import type { AcquiredLeadership, Coordinator, LeaseTerm, Member } from '../../../src/cluster/contract.js';
 
 /**
  * The coordinator of a single node, which acquires every leadership that it does not hold already. Epochs start at the
@@ -14,6 +14,14 @@ export class LocalCoordinator implements Coordinator {
   constructor(self: Member, firstEpoch = 1) {
     this.self = self;
     this.#firstEpoch = firstEpoch;
+  }
+
+  get leaseTerm(): LeaseTerm {
+    return { id: this.self.id, term: 1, revision: 1 };
+  }
+
+  async hasEnded({ id }: LeaseTerm): Promise<boolean> {
+    return id !== this.self.id;
   }
 
   members(): readonly Member[] {

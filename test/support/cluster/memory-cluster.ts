@@ -181,8 +181,16 @@ export class MemoryCluster {
     };
     return {
       self: { id },
+      leaseTerm: { id, term: 1, revision: 1 },
+      hasEnded: async (term) => !this.nodes.some((one) => one.id === term.id),
       members,
-      announce: () => undefined,
+      announce: () => this.#notify(),
+      watchReports: (seen) =>
+        watch(() =>
+          members()
+            .filter((one) => one.id !== id)
+            .forEach(seen),
+        ),
       watchMembers: (seen) => watch(() => seen(members())),
       watchLeaderships: watch,
       acquire: async (name) => this.#acquire(name, id),

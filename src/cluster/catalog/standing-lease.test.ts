@@ -1,0 +1,67 @@
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { MemoryCluster, type MemoryNode } from '../../../test/support/cluster/memory-cluster.js';
+import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
+import type { Coordinator } from '../contract.js';
+import { withFeatures } from '../features.js';
+import { NotHere } from '../partitions/partition.js';
+import { Links } from '../remote/links.js';
+import { StandingLease } from './standing-lease.js';
+
+const PATIENTLY = { timeout: 20_000 };
+const PUT = [{ do: 'put', kind: 'k', key: 'x', value: 1 }] as const;
+
+it('a standing lease returns with a node lease that was in doubt, but not in a later term', () => {
+  const coordinator = { hasLease: true, leaseTerm: { id: 'a', term: 1, revision: 1 }, announce: vi.fn() };
+  const lease = new StandingLease(coordinator as unknown as Coordinator);
+  const { serial } = lease.claim()!;
+  lease.granted(serial);
+  coordinator.hasLease = false;
+  expect(lease.holds).toBe(false);
+  coordinator.hasLease = true;
+  expect(lease.holds).toBe(true);
+  coordinator.leaseTerm = { id: 'a', term: 2, revision: 2 };
+  expect(lease.holds).toBe(false);
+  lease.claim();
+  lease.granted(serial);
+  expect(lease.holds).toBe(false);
+});
+
+describe('a change in a finalized cluster', { timeout: 60_000 }, () => {
+  let cluster: MemoryCluster;
+  afterEach(() => cluster.stop());
+
+  async function threeNodes(): Promise<readonly [MemoryNode, MemoryNode, MemoryNode]> {
+    cluster = new MemoryCluster({ partitions: 3 });
+    const nodes = [await cluster.join(), await cluster.join(), await cluster.join('gateway')] as const;
+    await nodes[0].broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
+    await cluster.arrived();
+    return nodes;
+  }
+
+  it('waits for a node whose lease the new leader knows only from the journal', async () => {
+    const [first, next, gateway] = await threeNodes();
+    gateway.bus.isIsolated = true;
+    gateway.announce = () => withFeatures({});
+    await first.stop();
+    await next.leadController();
+    expect(gateway.node.access.isCurrent).toBe(true);
+
+    const confirmed = vi.fn();
+    const changing = next.broker.change(PUT).then(confirmed);
+    await expect.poll(() => gateway.node.access.isCurrent, PATIENTLY).toBe(false);
+    expect(confirmed).not.toHaveBeenCalled();
+    gateway.announce = withFeatures;
+    await changing;
+
+    gateway.bus.isIsolated = false;
+    await expect.poll(() => gateway.node.access.isCurrent, PATIENTLY).toBe(true);
+    expect(gateway.broker.registry.get('k', 'x')?.value).toBe(1);
+  });
+
+  it('is repeated when a former leader refuses it without effect', async () => {
+    const [, , gateway] = await threeNodes();
+    const call = vi.spyOn(Links.prototype, 'call').mockRejectedValueOnce(new NotHere());
+    onTestFinished(() => call.mockRestore());
+    expect(await gateway.broker.change(PUT)).toEqual([1]);
+  });
+});

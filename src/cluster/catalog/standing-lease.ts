@@ -1,0 +1,89 @@
+// A standing lease is a catalog lease that needs no renewal and outlasts the leader that granted it. See docs/adr/0083.
+import type { Coordinator, LeaseTerm, Member, MemberAbout } from '../contract.js';
+
+/** Names a standing lease. A node raises `serial` whenever it gives one up. */
+export interface Claim {
+  readonly serial: number;
+  readonly term: LeaseTerm;
+}
+
+/** In a node's heartbeat. It holds no lease with a lower serial, and none at all without a term. */
+interface LeaseReport {
+  readonly serial: number;
+  readonly term?: LeaseTerm | undefined;
+}
+
+export function leaseReportOf({ about }: Member): LeaseReport {
+  return JSON.parse(String(about?.['standingLease'] ?? '{"serial":0}')) as LeaseReport;
+}
+
+export function leaseName({ term, serial }: Claim): string {
+  return `${term.id}.${serial}`;
+}
+
+/** In the catalog leader's heartbeat, which also reaches the nodes that the bus does not. */
+export function aboutRevoked(claims: readonly Claim[]): MemberAbout {
+  return claims.length === 0 ? {} : { revokedLeases: claims.map(leaseName).join(' ') };
+}
+
+function revokedBy({ about }: Member): readonly string[] {
+  return String(about?.['revokedLeases'] ?? '').split(' ');
+}
+
+/** This node's standing lease. It lasts until the term of the node lease ends, or until this node gives it up. */
+export class StandingLease {
+  readonly #coordinator: Coordinator;
+  #serial = 0;
+  #claim: Claim | undefined;
+  #isGranted = false;
+
+  constructor(coordinator: Coordinator) {
+    this.#coordinator = coordinator;
+  }
+
+  /** It stays true while the node lease is in doubt, because no leader stops waiting for this node until the term has ended. */
+  get isGranted(): boolean {
+    return this.#isGranted && this.#isInTerm;
+  }
+
+  /** Whether every confirmed change has waited for this node. */
+  get holds(): boolean {
+    return this.isGranted && this.#coordinator.hasLease !== false;
+  }
+
+  get #isInTerm(): boolean {
+    return this.#claim?.term.term === this.#coordinator.leaseTerm.term;
+  }
+
+  /** The lease to ask for. Undefined without a node lease, whose term may then not be stored yet. */
+  claim(): Claim | undefined {
+    if (!this.#isInTerm) this.giveUp();
+    if (this.#coordinator.hasLease === false) return undefined;
+    return (this.#claim ??= { serial: this.#serial, term: this.#coordinator.leaseTerm });
+  }
+
+  granted(serial: number): void {
+    if (serial === this.#claim?.serial) this.#isGranted = true;
+  }
+
+  /** Gives the lease up, and returns true, if this member has revoked it. */
+  obeyRevocation(member: Member): boolean {
+    if (this.#claim === undefined) return false;
+    const isRevoked = revokedBy(member).includes(leaseName(this.#claim));
+    if (isRevoked) this.giveUp();
+    return isRevoked;
+  }
+
+  giveUp(): void {
+    if (this.#claim === undefined) return;
+    this.#claim = undefined;
+    this.#isGranted = false;
+    this.#serial++;
+    this.#coordinator.announce();
+  }
+
+  about(): MemberAbout {
+    const report: LeaseReport = this.#claim ?? { serial: this.#serial };
+    return { standingLease: JSON.stringify(report) };
+  }
+}
