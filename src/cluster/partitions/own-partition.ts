@@ -23,6 +23,7 @@ import { Reconciler, type ReconcilerParts } from './reconciler.js';
 import { AdmissionGate, type Need } from './admission-gate.js';
 import type { Extensions } from './extensions.js';
 import { LateConsumer, LateSubscription } from './late-readers.js';
+import { outboxTargetsOf } from './outbox-targets.js';
 import { NotHere, type ChannelStats, type Partition } from './partition.js';
 import type { Opened } from './replica.js';
 import { callBatches, routedBatches } from './routed-batches.js';
@@ -244,10 +245,8 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     return this.#gate.pass({ ...EVERYTHING, all: !isStuck }, read);
   }
 
-  acceptOutboxMessages(batch: Uint8Array): Promise<void> {
-    // Catch up first: the sender may know a newer queue, and a message for an unknown queue is dropped.
-    return this.#parts.access
-      .caughtUp()
-      .then(() => this.#gate.pass(EVERYTHING, () => this.broker.acceptOutboxMessages(batch)));
+  async acceptOutboxMessages(batch: Uint8Array): Promise<void> {
+    const need: Need = { ...EVERYTHING, outboxTargets: outboxTargetsOf(batch) };
+    await this.#gate.pass(need, () => this.broker.acceptOutboxMessages(batch));
   }
 }
