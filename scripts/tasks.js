@@ -13,6 +13,7 @@ const GROUPS = {
   generate: {
     settings: 'scripts/write-configuration-page.ts',
     openapi: 'scripts/write-openapi.ts',
+    limits: 'scripts/write-limits-page.ts',
     kafka: 'scripts/generate-kafka.ts',
     pubsub: 'scripts/generate-pubsub-protos.ts',
     native: 'scripts/write-native-descriptors.ts',
