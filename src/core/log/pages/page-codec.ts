@@ -31,7 +31,7 @@ function readNext(r: ByteReader, previous: number): number {
   return (code & 1) === 0 ? previous - code / 2 : previous + (code - 1) / 2;
 }
 
-/** Leaves out cleared events. A negative position is relative to the page, for a body in the same entry. docs/storage.md has the layout. */
+/** Leaves out cleared events. A negative position is relative to the page, for a body in the same entry. src/journal/README.md has the layout. */
 export function encodePage(w: ByteWriter, { index, aborted }: PageContent): void {
   let end = 0;
   let position = 0;

@@ -23,7 +23,7 @@ export interface LockTime {
 const REAL_TIME: LockTime = { clock: new SystemClock(), pause: setTimeout };
 
 /**
- * Locks a directory (see docs/storage.md). Lock files are numbered, and the highest one counts. Each is
+ * Locks a directory (see src/journal/README.md). Lock files are numbered, and the highest one counts. Each is
  * created atomically, so only one contender gets the next number. SIGKILL leaves nothing to clean up.
  */
 export async function lockDirectory(directory: string, time = REAL_TIME): Promise<DirectoryLock> {
