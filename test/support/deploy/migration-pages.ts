@@ -30,6 +30,7 @@ export function checksOf(page: string): { script: string; verify: (output: strin
   const comments = [...commands.matchAll(/ # (.+)$/gm)].map(
     ([, text]) => expect.stringContaining(text!) as unknown,
   );
+  expect(comments, 'the commands must show their output in comments').not.toHaveLength(0);
   return {
     script: commands.replace(/ # .+$/gm, '\necho END-OF-OUTPUT'),
     verify: (output) => expect(output.split('END-OF-OUTPUT').slice(0, -1)).toEqual(comments),

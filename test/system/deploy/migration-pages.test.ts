@@ -53,7 +53,10 @@ function containerFiles(page: string, { volumes = [] }: Service): Record<string,
 async function follow(name: string, overrides = {}): Promise<DevProcess> {
   const page = read(`docs/migrate/${name}.md`);
   const service = serviceUnder(page, 'Change the image');
-  expect(service.image).toBe('polymq:dev');
+  const { image, ...unchanged } = service;
+  expect(image).toBe('polymq:dev');
+  // The pages promise that changing the image is enough, so nothing else may be specific to Polymq.
+  expect(JSON.stringify(unchanged)).not.toMatch(/polymq|connectors[_-]|8080/i);
 
   const root = folderWith({});
   const rooted = (text: string): string => text.replace(IMAGE_PATHS, `${root}/`);
