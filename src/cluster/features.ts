@@ -21,6 +21,7 @@ const NODE_FEATURES = [
   'ops.backup',
   'ops.connections',
   'ops.history',
+  'ops.routes',
   'ops.storage-quotas',
   'ops.trace',
   'ops.trace-search',

@@ -192,6 +192,11 @@ export interface SendOptions {
    * sender that has asked `StorageQuotas` about each publish, or whose confirmed messages cannot wait.
    */
   readonly quotas?: 'each' | 'pass';
+  /**
+   * For a batch in one entry, whose sender relies on what only the partition's leader knows, such as that its `acks` are valid. In a cluster, it
+   * rejects with `unavailable` instead of being forwarded to another leader.
+   */
+  readonly onlyAsLeader?: boolean;
   /** Makes the send a transfer: its messages take the place of those that `acks` and the positions name, exactly once. */
   readonly transfer?: Transfer | undefined;
 }

@@ -25,7 +25,7 @@ import { Traces } from '../../ops/trace/traces.js';
 import type { Faults } from '../../core/faults/faults.js';
 import { memoryLimits } from '../core-limits.js';
 import { createApiPort, type ApiSources } from './api-port.js';
-import { CHANNELS, enabledConnectors, openResources } from './connectors.js';
+import { CHANNELS, enabledConnectors, openResources, runsOnController } from './connectors.js';
 import { portGuests } from './port-guests.js';
 import { openConnector } from './open-connectors.js';
 import type { InstanceParts } from '../instance.js';
@@ -131,6 +131,7 @@ export class Serving {
     this.#peers = peers;
     void this.traces.join(peers);
     this.backups.join(peers);
+    this.#routes.join(peers);
     this.#storage?.join(peers);
     this.security.audit.join(peers);
   }
@@ -241,7 +242,7 @@ export class Serving {
     if (this.#parts.config.routes.length > 0) this.#routesStarted = started.promise;
     try {
       await start();
-      await this.#startRoutes();
+      await this.#startRoutes(true);
     } finally {
       started.resolve(undefined);
     }
@@ -265,7 +266,7 @@ export class Serving {
         },
       lifetime: this.#lifetime,
       storageQuotas: this.storageQuotas,
-      routesStarted: this.#routesStarted,
+      routesStarted: this.#routesStarted ?? this.#routes.untilDeclared(this.#serves()),
       nodes: this.nodes,
       bridge: this.#bridge,
       identity,
@@ -301,6 +302,7 @@ export class Serving {
       this.bound(bound);
       for (const { name } of bound) this.#doors.set(name, (socket) => connector.admit(name, socket));
     }
+    if (this.#served?.placement !== undefined) await this.#startRoutes(false);
   }
 
   /** See `Connector.lead`. */
@@ -308,11 +310,13 @@ export class Serving {
     for (const connector of this.connectors) await connector.lead?.().catch(cannotStart(connector));
   }
 
-  #startRoutes(): Promise<void> {
+  #startRoutes(leads: boolean): Promise<void> {
     const { config, ids, log } = this.#parts;
     return this.#routes.start({
       ...this.#serves(),
       bodies: this.memory.requests,
+      leads,
+      needsController: (kind) => runsOnController(kind.split('-', 1)[0] ?? kind),
       isPartitioned: this.#served?.placement !== undefined,
       openResources: () => openResources(this.#serves(), config, this.#running),
       events: this.events,

@@ -48,9 +48,12 @@ function amqpQueue(name: string, table: FieldTable = new Map()): Change[] {
 describe('what the connectors say of a stopped store', () => {
   it('is where their channels belong', () =>
     withSubscriptions(({ registry }) => {
-      const queues = ['amqp.default.q', 'sns.t.s.1', 'gcp.sub.some', 'gcp.sub.orphan', 'sqs.q', 'plain'];
+      const queues = ['amqp.default.q', 'sns.handshakes', 'gcp.sub.some', 'gcp.sub.orphan', 'sqs.q', 'plain'];
       const targets = queues.map((name) => targetsBy(registry)('queue', on(name)));
       expect(targets).toEqual(['home', 'home', { log: TOPIC }, undefined, undefined, undefined]);
+      expect(targetsBy(registry)('queue', on('sns.t.s.1'))).toBeUndefined();
+      for (const name of ['sns.t.fifo.archive', 'sns.t.fifo.r.1'])
+        expect(targetsBy(registry)('log', on(name))).toEqual({ queue: 'sns.t.fifo' });
     }));
 
   it('is which subscriptions get an outbox message for their topic', () =>

@@ -3,6 +3,7 @@ import type { AppendResult } from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../../core/queue-types.js';
 import type { Dispatcher, Part, Scope } from './dispatcher.js';
+import { notLeader } from '../../core/ports/leadership.js';
 
 export const QUEUES: Scope = { kind: 'queue', creates: false };
 export const LOGS: Scope = { kind: 'log', creates: false };
@@ -70,7 +71,11 @@ function sendAtomically(
     together: true,
     ...(apart.size > 0 && { acks: acks.filter((ack) => !apart.has(ack)) }),
   };
-  const sent = dispatcher.one(scope, first.channel, (partition) => partition.send(messages, own));
+  const sent = dispatcher.one(scope, first.channel, (partition, leader) =>
+    leader !== undefined && options.onlyAsLeader === true
+      ? Promise.reject(notLeader())
+      : partition.send(messages, own),
+  );
   if (others.length === 0) return sent;
   return sent.then(async (outcomes) => {
     const wasRefused = options.allOrNothing === true && outcomes.some(({ ok }) => !ok);

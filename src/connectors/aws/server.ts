@@ -46,6 +46,7 @@ import { withAwsRouteEnds } from './declared/route-ends.js';
 import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { Http1Server } from '../../transport/http1/server.js';
 import { createGrants } from '../../core/access/own-authority.js';
+import { whenWorkIsSpread } from '../kit/delivery/work-placement.js';
 
 /** SQS and SNS on one port. */
 export class AwsServer implements ProtocolServer<Http1Server> {
@@ -62,6 +63,8 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   readonly #loadOtherServices: (() => Promise<OtherServices>) | undefined;
   #otherServices: OtherServices | undefined;
   #isLeader = false;
+  #isWorking = false;
+  #unwatchSpread: (() => void) | undefined;
   #keyTimer: Timer | undefined;
   #unwatchQueues: (() => void) | undefined;
   #ending = false;
@@ -94,7 +97,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
       queues,
       topics: new TopicRegistry(broker),
       attempts: new ReceiveAttempts(),
-      moveTasks: new MoveTasks({ broker, clients, clock, log, queues }),
+      moveTasks: new MoveTasks({ broker, placement, clients, clock, log, queues }),
       captures: new CaptureStore(),
       signing,
       triggers,
@@ -168,6 +171,19 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     this.#endpoint.routing = new AwsRouting(placement, this.#services, (exchange) =>
       this.#endpoint.handle(exchange),
     );
+    this.#unwatchSpread = whenWorkIsSpread(this.#services, () => this.#work());
+  }
+
+  /** Starts the workers that run where their queue is led. */
+  #work(): void {
+    if (this.#ending || this.#isWorking) return;
+    this.#isWorking = true;
+    const { moveTasks, webhooks, replays, triggers, lazy } = this.#services;
+    moveTasks.start();
+    webhooks.start();
+    replays.start();
+    triggers?.start(this.#services);
+    lazy.work();
   }
 
   /** Creates the declared resources, which must exist before the first request. */
@@ -189,13 +205,10 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   async lead(): Promise<void> {
     if (this.#ending) return;
     this.#isLeader = true;
-    const { moveTasks, webhooks, replays, signing, config } = this.#services;
-    moveTasks.start();
-    webhooks.start();
-    replays.start();
+    const { webhooks, signing, config } = this.#services;
+    webhooks.lead();
+    this.#work();
     this.#tokens.start();
-    this.#services.triggers?.start(this.#services);
-    this.#services.lazy.lead();
     await applyDeclarations(await this.loadResources(), declarationsOf(config).afterListening);
     if (config.signQueueDeliveries) this.#keyTimer = signing.prepare();
   }
@@ -223,6 +236,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     this.#adminPublisher.stop();
     this.#keyTimer?.cancel();
     this.#unwatchQueues?.();
+    this.#unwatchSpread?.();
     await this.#otherServices?.stop();
     const { moveTasks, webhooks, replays, topics } = this.#services;
     await Promise.all([

@@ -1,20 +1,22 @@
 import type { StoredData } from '../kit/descriptor.js';
-import { ON_CONTROLLER } from '../../core/ports/placement.js';
+import { ON_CONTROLLER, type ChannelTarget } from '../../core/ports/placement.js';
 import type { AwsConfig } from './config.js';
-import { ARCHIVE_PREFIX } from './events/names.js';
-import { DELIVERY_QUEUE_KIND } from './events/records.js';
-import { SNS_PREFIX } from './names.js';
+import { HANDSHAKE_CHANNEL, SNS_PREFIX } from './names.js';
 import { awsResources } from './resources.js';
 import { sqsNeutralView } from './sqs/messages/message-tags.js';
+import type { ChannelName } from '../../core/channel-name.js';
 
 export const stored: StoredData<{ readonly connectors: { readonly aws: AwsConfig } }> = {
   translators: { aws: sqsNeutralView },
   resources: ({ registry }, { connectors }) => awsResources(registry, connectors.aws),
-  // The controller's leader consumes the internal queues of SNS and the pending deliveries to targets, and replays the archives.
-  placement: (registry) => (_kind, channel) =>
-    channel.startsWith(SNS_PREFIX) ||
-    channel.startsWith(ARCHIVE_PREFIX) ||
-    registry.get(DELIVERY_QUEUE_KIND, channel) !== undefined
-      ? ON_CONTROLLER
-      : undefined,
+  placement: () => (_kind, channel) => placeOf(channel),
 };
+
+/** Matches a FIFO topic's archive and the progress queues of its replays, and captures its ledger. */
+const BESIDE_LEDGER = /^(.+\.fifo)\.(?:archive$|r\.)/;
+
+function placeOf(channel: ChannelName): ChannelTarget | undefined {
+  if (channel === HANDSHAKE_CHANNEL) return ON_CONTROLLER;
+  const ledger = channel.startsWith(SNS_PREFIX) ? BESIDE_LEDGER.exec(channel)?.[1] : undefined;
+  return ledger === undefined ? undefined : { queue: ledger as ChannelName };
+}

@@ -222,7 +222,7 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
         }
       },
     });
-    const handlers = this.#routed.wrap({ definition, handlers: own, ...gcpRouting(projects) });
+    const handlers = this.#routed.wrap({ definition, handlers: own, ...gcpRouting(catalog) });
     this.#served.push({ service, definition, handlers });
   }
 

@@ -51,6 +51,7 @@ export class Problems {
 
   static async of(view: ResourceView, graph: Graph): Promise<Problems> {
     const problems = new Problems(view);
+    await Promise.all(graph.edges.flatMap(({ route }) => route?.flow?.refresh?.() ?? []));
     const keys: string[] = [];
     const reached = new Map<GraphNode, boolean>();
     await inSlices(graph.edges, ({ to, relation }) => {

@@ -62,6 +62,7 @@ export async function deleteRoute(
   const deleteQueue = { do: 'delete-queue', channel: deadLetterQueueOf(name) } as const;
   await broker.change([{ do: 'remove', kind: ROUTE_KIND, key: name, expected: entry.version }, deleteQueue]);
   await running.sync();
+  await running.peers?.untilReleased([entry.value.id]);
   // Its last batch may have had a dead letter.
   if (broker.queueStats(deleteQueue.channel) !== undefined && running.get(name) === undefined)
     await broker.change([deleteQueue]);
@@ -132,7 +133,8 @@ async function storeRoute(
   }
   // The registry keeps JSON, which has no undefined fields.
   const value: unknown = JSON.parse(JSON.stringify(record));
-  if (isDeepStrictEqual(value, before)) return;
+  const { site, ...ends } = before?.resolved ?? {};
+  if (isDeepStrictEqual(value, site === undefined ? before : { ...before, resolved: ends })) return;
   if (before === undefined) requireRoomFor(parts, name);
   checkEnds(parts, checked, (other) => other === formerName || later?.has(other) === true);
   compileFilter(definition.filter, parts.compilePattern);

@@ -4,9 +4,23 @@ import { BrokerError } from '../../core/errors.js';
 import type { WaitingRoute } from '../trace/route-waits.js';
 import type { RouteDefinition } from './definition.js';
 import type { RouteParts } from './parts.js';
-import { ROUTE, ROUTE_KIND, TAP_KIND } from './records.js';
-import type { RunningRoutes } from './running-routes.js';
+import { ROUTE, ROUTE_KIND, ROUTES_SERVICE, TAP_KIND, type RouteRecord } from './records.js';
+import type { RunningRoutes, Tally } from './running-routes.js';
 import type { BodyBudget } from '../../base/body-budget.js';
+import {
+  isWorkSpread,
+  whenWorkIsSpread,
+  type WorkParts,
+} from '../../connectors/kit/delivery/work-placement.js';
+import type { Peers } from '../peers.js';
+import type { RouteQuestion } from './route-peers.js';
+import { deferred } from '../../base/deferred.js';
+import { ON_CONTROLLER } from '../../core/ports/placement.js';
+
+const DECLARED_SERVICE = 'routes-declared';
+/** Each waits three seconds for the controller's leader to start. */
+const DECLARED_ASKS_MAX = 10;
+const NOTHING = new Uint8Array(0);
 
 interface HostParts extends Omit<RouteParts, 'manager' | 'compilePattern' | 'batchMemory'> {
   /** The memory for requests, from which batches take theirs. */
@@ -20,7 +34,13 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
   /** Set once the code is loaded. */
   running: RunningRoutes | undefined;
   readonly #declared: readonly RouteDefinition[];
-  /** Set while this node is the one that runs routes. */
+  readonly #tallies = new Map<string, Tally>();
+  readonly #hasDeclared = deferred<Uint8Array>();
+  #peers: Peers | undefined;
+  #unwatch: readonly (() => void)[] = [];
+  /** Resolves when the routes of earlier parts have stopped. */
+  #stopped: Promise<unknown> = Promise.resolve();
+  /** Set while this node may run routes. */
   #parts: HostParts | undefined;
   #loading: Promise<RunningRoutes> | undefined;
 
@@ -28,10 +48,46 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     this.#declared = declared;
   }
 
-  /** Call it on a single node or on the controller's leader, when all connectors have started. */
+  join(peers: Peers): void {
+    this.#peers = peers;
+    peers.serve(ROUTES_SERVICE, (question) => this.running?.sharing?.answer(question as RouteQuestion) ?? []);
+  }
+
+  /** Call it when the connectors have started. In a cluster, call it again when more have, or when this node begins to lead. */
   async start(parts: HostParts): Promise<void> {
+    if (this.#parts?.leads === true) return;
+    void this.stop();
+    this.#loading = undefined;
     this.#parts = parts;
-    await this.declare();
+    if (parts.leads) return this.declare().finally(() => this.#hasDeclared.resolve(NOTHING));
+    const { broker, log } = parts;
+    const loadIfUsed = (): void => {
+      if (this.#loading !== undefined || !isWorkSpread(parts) || broker.registry.count(ROUTE_KIND) === 0)
+        return;
+      this.#loadOnce()
+        .then((running) => running.sync())
+        .catch((error: unknown) => log.error('Failed to start the routes', { error }));
+    };
+    this.#unwatch = [broker.registry.watch(ROUTE_KIND, loadIfUsed), whenWorkIsSpread(parts, loadIfUsed)];
+  }
+
+  /**
+   * For the connectors that start on every node of a cluster: resolves when the controller's leader has stored the declared routes, or has not
+   * answered for half a minute. A message that came earlier would miss its route.
+   */
+  untilDeclared(parts: WorkParts): Promise<unknown> | undefined {
+    const { promise } = this.#hasDeclared;
+    parts.placement?.serve(DECLARED_SERVICE, { call: () => promise });
+    if (this.#declared.length === 0 || !isWorkSpread(parts)) return undefined;
+    return this.#askLeader(parts);
+  }
+
+  async #askLeader({ placement }: WorkParts): Promise<void> {
+    for (let asks = 0; asks < DECLARED_ASKS_MAX; asks++) {
+      const answer = await placement?.call(DECLARED_SERVICE, ON_CONTROLLER, NOTHING).catch(() => undefined);
+      if (answer === 'here') await this.#hasDeclared.promise;
+      if (answer !== undefined) return;
+    }
   }
 
   /** Stores the routes of the configuration, and runs all routes. */
@@ -47,7 +103,13 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     await running.resume();
   }
 
-  load(): Promise<RunningRoutes> {
+  /** For a change of the routes. */
+  async load(): Promise<RunningRoutes> {
+    if (this.#parts?.leads === false) throw notStarted();
+    return this.#loadOnce();
+  }
+
+  #loadOnce(): Promise<RunningRoutes> {
     return (this.#loading ??= this.#load().catch((error: unknown) => {
       this.#loading = undefined;
       throw error;
@@ -57,20 +119,29 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
   /** Lets the running batches finish. Idempotent. */
   async stop(): Promise<void> {
     this.#parts = undefined;
-    await Promise.allSettled([this.#loading]);
-    await this.running?.stop();
+    for (const unwatch of this.#unwatch) unwatch();
+    this.#stopped = Promise.allSettled([this.#stopped, this.#loading?.then((running) => running.stop())]);
+    await this.#stopped;
   }
 
   takePublishCounts(): ReturnType<NonNullable<Connector['takePublishCounts']>> {
-    return (this.running?.all ?? []).map((one) => {
+    return Array.from(this.#tallies.values(), (one) => {
       const count = one.counts.results.moved - one.sampled;
       one.sampled = one.counts.results.moved;
-      return { kind: ROUTE, id: one.record.definition.name, count };
+      return { kind: ROUTE, id: one.name, count };
     });
   }
 
-  /** Empty on a node that does not run the routes. */
-  waitingRoutes(): readonly WaitingRoute[] {
+  /** While all routes run on one node, it is empty on the others. */
+  async waitingRoutes(): Promise<readonly WaitingRoute[]> {
+    const { peers, parts } = this.running ?? {};
+    if (peers !== undefined && parts !== undefined) {
+      const all = parts.broker.registry.list<RouteRecord>(ROUTE_KIND).map(async ({ value: record }) => {
+        const status = await peers.statusOf(record.id);
+        return status?.problem === undefined ? [] : [{ ...status, problem: status.problem, record }];
+      });
+      return (await Promise.all(all)).flat();
+    }
     return (this.running?.all ?? []).flatMap(({ record, source, route }) => {
       const { channels, readsLog } = source;
       const { problem } = route;
@@ -85,18 +156,29 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
 
   async #load(): Promise<RunningRoutes> {
     const parts = this.#parts;
-    if (parts === undefined)
-      throw new BrokerError(
-        'unavailable',
-        'Routes cannot be changed while the broker starts or stops. Try again.',
-      );
-    const [{ RunningRoutes }, { BatchMemory }, manager] = await Promise.all([
+    if (parts === undefined) throw notStarted();
+    const [{ RunningRoutes }, { BatchMemory }, manager, shared] = await Promise.all([
       import('./running-routes.js'),
       import('./batch-memory.js'),
       parts.openResources(),
+      parts.placement && import('./route-sharing.js'),
+      this.#stopped,
     ]);
     const compilePattern = await manager.patterns?.();
     const batchMemory = new BatchMemory(parts.bodies);
-    return (this.running = new RunningRoutes({ ...parts, manager, compilePattern, batchMemory }));
+    const all = { ...parts, manager, compilePattern, batchMemory };
+    const peers = this.#peers;
+    return (this.running = new RunningRoutes(
+      all,
+      this.#tallies,
+      shared && peers && ((own) => new shared.RouteSharing(all, peers, own)),
+    ));
   }
+}
+
+function notStarted(): BrokerError {
+  return new BrokerError(
+    'unavailable',
+    'Routes cannot be changed while the broker starts or stops. Try again.',
+  );
 }

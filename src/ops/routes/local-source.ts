@@ -17,6 +17,7 @@ import { realTime, type Timer } from '../../base/clock.js';
 import type { NameWatch } from './name-watch.js';
 import type { Readers } from './readers.js';
 import type { ResolvedEnds } from './resolved-ends.js';
+import { chooseSite } from './site.js';
 
 /** The wait before a route tries a failed change again, or repairs a tap whose deletion may be the first step of its source's. */
 export const RETRY_MS = 500;
@@ -89,6 +90,7 @@ export class LocalSource implements RouteSource {
       try {
         await this.#follow();
         await this.#ends.followTarget(() => this.hasBacklog());
+        this.#ends.moveTo(chooseSite(this.#parts, this.#ends.record, this));
       } catch (error) {
         this.#problem = BrokerError.from(error);
         this.#followLater();

@@ -1,17 +1,18 @@
 import type { MetricFamily } from '../../connectors/kit/connector.js';
 import type { RunningRoutes } from './running-routes.js';
 
-/** Only the node that runs the routes has these. */
-export async function routeMetrics({ all, parts }: RunningRoutes): Promise<readonly MetricFamily[]> {
+/** A node counts what it has done itself, and has the gauges of the routes that it runs. */
+export async function routeMetrics({ all, parts, tallies }: RunningRoutes): Promise<readonly MetricFamily[]> {
   // The last known counts will do while a partition has no leader.
   await parts.broker.refresh(all.flatMap(({ source }) => source.channels))?.catch(() => undefined);
   const routes = all.map((one) => ({ ...one, labels: { route: one.record.definition.name } }));
+  const counted = Array.from(tallies.values(), ({ name, counts }) => ({ counts, labels: { route: name } }));
   return [
     {
       name: 'polymq_route_messages_total',
       help: 'Messages that a route has finished, by outcome: moved to its target, filtered, dead-lettered or dropped.',
       type: 'counter',
-      samples: routes.flatMap(({ labels, counts }) =>
+      samples: counted.flatMap(({ labels, counts }) =>
         Object.entries(counts.results).map(([outcome, value]) => ({ labels: { ...labels, outcome }, value })),
       ),
     },
@@ -19,7 +20,7 @@ export async function routeMetrics({ all, parts }: RunningRoutes): Promise<reado
       name: 'polymq_route_omitted_total',
       help: 'Properties and keys that a route has left out of a message, because its target had no room for them.',
       type: 'counter',
-      samples: routes.flatMap(({ labels, counts }) =>
+      samples: counted.flatMap(({ labels, counts }) =>
         Array.from(counts.omitted, ([field, value]) => ({ labels: { ...labels, field }, value })),
       ),
     },

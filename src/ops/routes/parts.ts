@@ -7,6 +7,7 @@ import type { Broker } from '../../core/broker-api.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { PatternCompiler } from '../../connectors/kit/resources/route-ends.js';
 import type { BatchMemory } from './batch-memory.js';
+import type { Placement } from '../../core/ports/placement.js';
 
 /** What running routes work with. */
 export interface RouteParts {
@@ -19,6 +20,11 @@ export interface RouteParts {
   readonly compilePattern: PatternCompiler | undefined;
   /** Two logs may be in different journals. */
   readonly isPartitioned: boolean;
+  readonly placement?: Placement | undefined;
+  /** This is a single node, or the controller's leader. */
+  readonly leads: boolean;
+  /** Whether a kind's connector runs only on the controller's leader. */
+  readonly needsController: (kind: string) => boolean;
   readonly batchMemory: BatchMemory;
   readonly events: MessageEvents;
   /** Message time. */

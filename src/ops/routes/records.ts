@@ -9,7 +9,15 @@ export { TAP_KIND } from '../../connectors/kit/resources/route-records.js';
 
 export const ROUTE_LABEL_PREFIX = 'route ';
 
+/** The service through which nodes ask each other about their routes. */
+export const ROUTES_SERVICE = 'routes';
+
+/** The channel whose leader runs a route. */
+export type RouteSite = { readonly queue: ChannelName } | { readonly log: ChannelName };
+
 export interface RouteRecord extends StoredRoute {
+  /** Without a `site`, it runs on the controller's leader. An edit removes the site. */
+  readonly resolved?: (NonNullable<StoredRoute['resolved']> & { readonly site?: RouteSite }) | undefined;
   readonly definition: RouteDefinition & { readonly name: string };
   /** It copies the events that its source's logs have stored since this time. A change of its source sets it again. */
   readonly createdAt: number;

@@ -4,7 +4,7 @@ import type { Resource } from '../../connectors/kit/resources/resources.js';
 import { resolvedKind, type ResolvedEnd } from '../../connectors/kit/resources/route-records.js';
 import { findEnd, isReadDirectly, sourceName, targetName, type EndName } from './names.js';
 import type { RouteParts } from './parts.js';
-import { ROUTE_KIND, type RouteRecord } from './records.js';
+import { ROUTE_KIND, type RouteRecord, type RouteSite } from './records.js';
 
 /** The two ends of a running route. Each keeps the kind of the first resource that has had its name. */
 export class ResolvedEnds {
@@ -65,7 +65,12 @@ export class ResolvedEnds {
     if (target !== undefined) this.#set('target', { ...target, awaitsSubscriber });
   }
 
-  /** Stores the kinds, unless the route has been edited or deleted. */
+  moveTo(site: RouteSite | undefined): void {
+    const { site: before, ...ends } = this.record.resolved ?? {};
+    if (site !== before) this.record = { ...this.record, resolved: { ...ends, ...(site && { site }) } };
+  }
+
+  /** Stores the kinds and the site, unless the route has been edited or deleted. */
   async store(): Promise<void> {
     const { broker } = this.#parts;
     const value = this.record;

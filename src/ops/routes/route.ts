@@ -24,6 +24,7 @@ interface Job {
 
 /** Carries messages from a source to a target, one batch at a time. */
 export class Route {
+  hasStarted = false;
   readonly #parts: RouteParts;
   readonly #record: RouteRecord;
   readonly #source: LocalSource;
@@ -69,6 +70,7 @@ export class Route {
   }
 
   start(): void {
+    this.hasStarted = true;
     if (this.#record.definition.paused !== true) this.#loop.start();
   }
 

@@ -11,20 +11,31 @@ import type { TapRecord } from '../../connectors/kit/resources/route-records.js'
 import { NameWatch } from './name-watch.js';
 import { Readers } from './readers.js';
 import { isSameRoute, ResolvedEnds } from './resolved-ends.js';
+import type { OwnRoutes, RouteSharing } from './route-sharing.js';
+import { isWorkSpread } from '../../connectors/kit/delivery/work-placement.js';
+import type { RoutePeers } from './route-peers.js';
 
 export interface RunningRoute {
   readonly record: RouteRecord;
   readonly source: LocalSource;
   readonly route: Route;
-  /** Since this node began to run it. */
+}
+
+/** What a route has done on this node. It stays when the route moves to another, so that the sum over all nodes is right. */
+export interface Tally {
+  name: string;
   readonly counts: RouteCounts;
   /** The moved messages that the history has already been told of. */
   sampled: number;
 }
 
-/** Keeps one `Route` running for each route in the registry. It runs on a single node, or on the controller's leader. */
+/** Keeps one `Route` running for each route in the registry. In a cluster, only for those that belong on this node. */
 export class RunningRoutes {
   readonly parts: RouteParts;
+  /** By the id of the route. */
+  readonly tallies: Map<string, Tally>;
+  /** Only in a cluster with several partitions. */
+  readonly sharing: RouteSharing | undefined;
   readonly #running = new Map<string, RunningRoute>();
   /** The routes that were running at the last `pause`, by name. */
   readonly #paused = new Map<string, RunningRoute>();
@@ -44,15 +55,33 @@ export class RunningRoutes {
   #timer: Timer | undefined;
   #loggedFailure: string | undefined;
 
-  constructor(parts: RouteParts) {
+  constructor(parts: RouteParts, tallies: Map<string, Tally>, share?: (own: OwnRoutes) => RouteSharing) {
+    this.tallies = tallies;
     this.parts = parts;
     this.#watch = new NameWatch(parts);
     this.#readers = new Readers(parts);
     const { registry } = parts.broker;
+    const review = (name: string): void => {
+      this.#changed.add(name);
+      void this.sync();
+    };
+    const release = ({ record, route }: RunningRoute): Promise<void> => {
+      this.#running.delete(record.definition.name);
+      this.#ids.delete(record.id);
+      return route.stop(false);
+    };
+    this.sharing = share?.({
+      running: this.#running,
+      watch: this.#watch,
+      readers: this.#readers,
+      release,
+      review,
+    });
     this.#unwatch = [
-      registry.watch(ROUTE_KIND, (name) => {
-        this.#changed.add(name);
-        void this.sync();
+      registry.watch(ROUTE_KIND, (name, entry) => {
+        // The taps of another node's route are closed here.
+        if (entry === undefined && isWorkSpread(parts)) this.#reviewTaps();
+        review(name);
       }),
       // A topic that is created while its route is deleted may still get a tap.
       registry.watch(TAP_KIND, (_name, entry) => {
@@ -69,6 +98,11 @@ export class RunningRoutes {
 
   get all(): readonly RunningRoute[] {
     return [...this.#running.values()];
+  }
+
+  /** Undefined while all routes run on one node. */
+  get peers(): RoutePeers | undefined {
+    return isWorkSpread(this.parts) ? this.sharing?.peers : undefined;
   }
 
   get(name: string): RunningRoute | undefined {
@@ -111,11 +145,11 @@ export class RunningRoutes {
     return this.sync();
   }
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.#state = 'stopped';
     for (const unwatch of this.#unwatch) unwatch?.();
     this.#watch.stop();
-    return this.pause();
+    await Promise.all([this.pause(), this.sharing?.stop()]);
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {
@@ -133,17 +167,27 @@ export class RunningRoutes {
     const { registry } = this.parts.broker;
     if (this.#isStale) {
       for (const { key } of registry.list(ROUTE_KIND)) this.#changed.add(key);
-      for (const { value } of registry.list<TapRecord>(TAP_KIND)) this.#tapOwners.add(value.route);
+      this.#reviewTaps();
       this.#isStale = false;
     }
     // A route that is stored from here on is not running yet, and its taps must stay.
     const tapOwners = [...this.#tapOwners];
     const removed = await this.#replaceChanged();
     for (const id of removed) this.#tapOwners.add(id);
+    for (const id of this.tallies.keys()) if (!this.#exists(id)) this.tallies.delete(id);
     for (const id of [...removed, ...tapOwners]) {
-      if (!this.#ids.has(id)) await closeTaps(this.parts, id);
+      if (this.parts.leads && !this.#exists(id)) await closeTaps(this.parts, id);
       this.#tapOwners.delete(id);
     }
+  }
+
+  #reviewTaps(): void {
+    for (const { value } of this.parts.broker.registry.list<TapRecord>(TAP_KIND))
+      this.#tapOwners.add(value.route);
+  }
+
+  #exists(id: string): boolean {
+    return this.#ids.has(id) || this.sharing?.recordOf(id) !== undefined;
   }
 
   /** Stops and starts the routes whose records have changed. Returns the ids of those that are gone. */
@@ -163,26 +207,26 @@ export class RunningRoutes {
       this.#ids.delete(id);
     }
     this.#paused.clear();
-    const added = records
-      .filter(({ id }) => !this.#ids.has(id))
-      .map((record) => this.#add(record, earlier.get(record.id)));
+    const wanted = records.filter(({ id }) => !this.#ids.has(id));
+    const mayStart = this.sharing && (await this.sharing.claim(names, wanted));
+    const added = wanted.filter((record) => mayStart?.(record) ?? true).map((record) => this.#add(record));
     await Promise.all(added.map(({ source }) => source.follow()));
     for (const { route } of added) route.start();
     return [...earlier.keys()].filter((id) => !byId.has(id));
   }
 
-  #add(record: RouteRecord, earlier: RunningRoute | undefined): RunningRoute {
+  #add(record: RouteRecord): RunningRoute {
     const { parts } = this;
     const ends = new ResolvedEnds(parts, record);
     const source = new LocalSource(parts, ends, this.#watch, this.#readers);
     const target = new LocalTarget(parts, ends, (resource) => this.#readers.has(resource));
     const results = { moved: 0, filtered: 0, 'dead-lettered': 0, dropped: 0 };
-    const { counts = { results, omitted: new Map<string, number>() }, sampled = 0 } = earlier ?? {};
+    const { counts = { results, omitted: new Map<string, number>() }, sampled = 0 } =
+      this.tallies.get(record.id) ?? {};
+    this.tallies.set(record.id, { name: record.definition.name, counts, sampled });
     const running = {
       record,
       source,
-      counts,
-      sampled,
       route: new Route(parts, record, { source, target, counts }),
     };
     this.#running.set(record.definition.name, running);

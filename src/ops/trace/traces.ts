@@ -42,11 +42,11 @@ export type TraceCursor = Readonly<Record<string, number>>;
 /** Answers questions about traces from the stores of all nodes. */
 export class Traces {
   readonly tracer: Tracer;
-  readonly waitingRoutes: () => readonly WaitingRoute[];
+  readonly waitingRoutes: () => Promise<readonly WaitingRoute[]>;
   #peers: Pick<Peers, 'askAll'> | undefined;
   #loadDecoders: LoadDecoders = async () => [];
 
-  constructor(tracer: Tracer, waitingRoutes: () => readonly WaitingRoute[] = () => []) {
+  constructor(tracer: Tracer, waitingRoutes: Traces['waitingRoutes'] = async () => []) {
     this.tracer = tracer;
     this.waitingRoutes = waitingRoutes;
   }

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Expiration } from '../../../src/connectors/gcp/subscriber/expiration.js';
 import { Subscriptions } from '../../../src/connectors/gcp/subscriber/subscriptions.js';
 import type { Placement } from '../../../src/core/ports/placement.js';
+import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../src/core/ports/store-features.js';
 import { World } from './fixture.js';
 import { Stream, ticks } from './stream.js';
 
@@ -61,6 +62,31 @@ describe('a subscription of a partition that moves', () => {
     world.clock.advance(HOUR_MS);
     await next.sweep();
     expect(exists(world)).toBe(false);
+  });
+
+  it('has its last use in its own partition once the cluster is finalized', async () => {
+    const world = await worldWithSubscription();
+    const { broker } = world.services;
+    const store = (await new World().open()).services.broker;
+    await broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
+    const state = { keyedPartitions: () => [1], storeOf: () => store };
+    const placement = { ...placed(() => true), partitionOf: () => 1, state } as unknown as Placement;
+    const records = () => [broker, store].map(({ registry }) => registry.count('gcp.activity'));
+    new Expiration({ ...world.services, placement });
+    world.clock.advance(DAY_MS - MINUTE_MS);
+    await world.pull('work');
+    await expect.poll(records).toEqual([0, 1]);
+    const next = new Expiration({
+      ...world.services,
+      subscriptions: new Subscriptions(world.services),
+      placement,
+    });
+    for (const isKept of [true, false, false]) {
+      world.clock.advance(DAY_MS - MINUTE_MS);
+      await next.sweep();
+      expect(exists(world)).toBe(isKept);
+    }
+    expect(records()).toEqual([0, 0]);
   });
 
   it('is dropped by the node that it left, and its streams are told to reconnect', async () => {

@@ -191,7 +191,7 @@ it("counts a shovel's own queue for its source exchange", async () => {
   await expect.poll(() => send('', FULL, 'copied')).toBe(false);
 });
 
-it('retries a schedule, and fires the others of its group meanwhile', async () => {
+it('retries a schedule beyond its retry policy, and fires the others of its group meanwhile', async () => {
   const aws = openAws({ port: () => server().address('aws').port });
   onTestFinished(() => aws.cut());
   const { now } = await api().call<{ now: string }>('GET', 'test/clock');
@@ -204,12 +204,12 @@ it('retries a schedule, and fires the others of its group meanwhile', async () =
         Name: name,
         ScheduleExpression: `at(${at})`,
         FlexibleTimeWindow: { Mode: 'OFF' },
-        Target,
+        Target: { ...Target, RetryPolicy: { MaximumRetryAttempts: 1, MaximumEventAgeInSeconds: 60 } },
       }),
     );
   }
   await api().call('POST', 'queues/sqs.timed/messages', { messages: [{ body: FULL }] });
-  await advance(120_000);
+  await advance(300_000);
   await expect.poll(() => readyIn('sqs.punctual')).toBe(1);
   expect(readyIn('sqs.timed')).toBe(1);
   await api().call('POST', 'queues/sqs.timed/purge', {});

@@ -1,10 +1,15 @@
 import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { Service } from '../errors.js';
 import { optionalInteger, optionalText } from '../requests/input.js';
-import { FIFO_SUFFIX } from '../names.js';
+import { FIFO_SUFFIX, ledgerChannel } from '../names.js';
 import type { Call } from '../operation.js';
 import { queueOf } from '../sqs/queues/queue-registry.js';
 import { AwsError } from '../wire/error.js';
+import { isWorkSpread, workTarget } from '../../kit/delivery/work-placement.js';
+import { keyOf } from '../namespaces/namespaces.js';
+import { queueOfArn, readMoveTaskHandle } from '../sqs/redrive/move-task-handle.js';
+import { resourceKeyOf, topicOf } from '../sns/arn.js';
+import type { ChannelName } from '../../../core/channel-name.js';
 
 /** Where a request must run in a cluster. */
 export interface Route {
@@ -25,20 +30,24 @@ const READS = /^(Get|List)/;
 /** Any other operation that is not a read runs on the controller's leader, where its checks and its changes are atomic. */
 const RULES: Readonly<Record<Service, ReadonlyMap<string, Rule>>> = {
   sqs: new Map([
+    ['CancelMessageMoveTask', cancellation],
     ['ChangeMessageVisibility', settlement],
     ['ChangeMessageVisibilityBatch', settlement],
+    ['CreateQueue', creation(hasQueue)],
     ['DeleteMessage', settlement],
     ['DeleteMessageBatch', settlement],
-    // The progress of a running task is kept in memory.
-    ['ListMessageMoveTasks', () => CONTROLLER],
+    ['ListMessageMoveTasks', moveTask],
     ['PurgeQueue', (call) => ({ target: { queue: queueOf(call).channel }, isLongPoll: false })],
     ['ReceiveMessage', receive],
     ['SendMessage', anywhere],
     ['SendMessageBatch', anywhere],
+    ['StartMessageMoveTask', moveTask],
   ]),
   sns: new Map([
+    ['CreateTopic', creation(hasTopic)],
     ['Publish', publication],
     ['PublishBatch', publication],
+    ['Subscribe', creation(hasSubscription)],
   ]),
   sts: new Map(),
 };
@@ -73,11 +82,50 @@ function settlement(call: Call): Route | undefined {
   return fifo ? { target: { queue: channel }, isLongPoll: false } : undefined;
 }
 
-/** A FIFO topic deduplicates and orders messages on the controller, where its ledger is stored. */
-function publication({ input }: Call): Route | undefined {
-  const isFifo = (name: string): boolean => {
-    const arn = input[name];
+/** A FIFO topic deduplicates and orders messages where its ledger is stored. */
+function publication(call: Call): Route | undefined {
+  const field = ['TopicArn', 'TargetArn'].find((name) => {
+    const arn = call.input[name];
     return typeof arn === 'string' && arn.endsWith(FIFO_SUFFIX);
-  };
-  return isFifo('TopicArn') || isFifo('TargetArn') ? CONTROLLER : undefined;
+  });
+  if (field === undefined) return undefined;
+  if (!isWorkSpread(call.services)) return CONTROLLER;
+  return atWorker(call, ledgerChannel(topicOf(call, { TopicArn: call.input[field] }).name));
+}
+
+/** The progress of a running task is kept in memory. */
+function moveTask(call: Call): Route {
+  return atWorker(call, queueOfArn(call, 'SourceArn', optionalText(call.input, 'SourceArn') ?? '').channel);
+}
+
+function cancellation(call: Call): Route | undefined {
+  const { config, queues } = call.services;
+  const queue = queues.find(readMoveTaskHandle(config, optionalText(call.input, 'TaskHandle') ?? '').source);
+  return queue && atWorker(call, queue.channel);
+}
+
+function atWorker({ services }: Call, queue: ChannelName): Route {
+  return { target: workTarget(services, { queue }), isLongPoll: false };
+}
+
+/** Many clients create a resource before each use. If it exists, that is only a read. */
+function creation(exists: (call: Call) => boolean): Rule {
+  return (call) => (isWorkSpread(call.services) && exists(call) ? undefined : CONTROLLER);
+}
+
+function hasQueue({ services: { config, queues }, input }: Call): boolean {
+  return queues.find(keyOf(config, optionalText(input, 'QueueName') ?? '')) !== undefined;
+}
+
+function hasTopic({ services: { config, topics }, input }: Call): boolean {
+  const topic = topics.find(keyOf(config, optionalText(input, 'Name') ?? ''));
+  return topic !== undefined && topic.record.isImplied !== true;
+}
+
+function hasSubscription(call: Call): boolean {
+  const { services, input } = call;
+  for (const { confirmed, record } of services.topics.subscriptionsOf(resourceKeyOf(call, input, 'TopicArn')))
+    if (confirmed && record.protocol === input['Protocol'] && record.endpoint === input['Endpoint'])
+      return true;
+  return false;
 }

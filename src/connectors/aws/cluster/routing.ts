@@ -9,6 +9,7 @@ import type { AwsServices, Call } from '../operation.js';
 import type { Exchange } from '../requests/request-call.js';
 import { routeOf, type Route } from './routes.js';
 import { takingFrom } from '../../../transport/net/consumer-connection.js';
+import { serveFifoPublishes } from '../sns/publishing/fifo-forwarding.js';
 
 /** A request that has been authenticated, parsed and authorized. */
 interface AdmittedRequest {
@@ -21,12 +22,14 @@ interface AdmittedRequest {
 /** Connects the AWS endpoint to the forwarder in a cluster. */
 export class AwsRouting {
   readonly forwarder: Forwarder;
+  readonly #stopServing: (() => void) | undefined;
   readonly #services: AwsServices;
 
   /** `handle` must reply to the exchange, even when the request fails. */
   constructor(placement: Placement, services: AwsServices, handle: (exchange: Exchange) => Promise<void>) {
     const { attempts } = services;
     this.#services = services;
+    this.#stopServing = serveFifoPublishes(services);
     this.forwarder = new Forwarder(placement, 'aws', {
       call: async (request, signal) => {
         const exchange = new ForwardedExchange(request, signal);
@@ -44,6 +47,7 @@ export class AwsRouting {
 
   stop(): void {
     this.forwarder.stop();
+    this.#stopServing?.();
   }
 
   /** Resolves with true when the leader's answer has been sent to the client. On false or undefined, the request runs locally. */

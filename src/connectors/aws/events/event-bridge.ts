@@ -89,7 +89,7 @@ export class EventBridge implements RunningService {
     return { operation, input };
   };
 
-  lead(): void {
+  work(): void {
     this.#replays.start();
   }
 

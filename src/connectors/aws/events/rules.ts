@@ -13,6 +13,7 @@ import { partsOfRuleKey, ruleArn, ruleKey } from './names.js';
 import { ownedRule, ruleMandate } from './owners.js';
 import { RULE_KIND, type RuleRecord, type RuleTarget } from './records.js';
 import { hasNewDestination } from './targets/access.js';
+import { isWorkSpread } from '../../kit/delivery/work-placement.js';
 
 /** The most to which AWS raises its quota. */
 const RULES_PER_BUS_MAX = 2_000;
@@ -53,13 +54,14 @@ export function ruleToChange(call: Call, key: string): RuleEntry {
 }
 
 export async function updateRule(
-  { broker }: AwsServices,
+  services: AwsServices,
   { key, version, value }: RuleEntry,
   fields: Partial<RuleRecord>,
 ): Promise<void> {
-  await broker.change([
-    { do: 'put', kind: RULE_KIND, key, value: { ...value, ...fields }, expected: version },
-  ]);
+  const updated = { ...value, ...fields };
+  // Applications repeat PutRule and PutTargets when they start, which must not need the controller.
+  if (isWorkSpread(services) && JSON.stringify(updated) === JSON.stringify(value)) return;
+  await services.broker.change([{ do: 'put', kind: RULE_KIND, key, value: updated, expected: version }]);
 }
 
 /** Whoever gives a rule a new destination becomes its owner. So does whoever empties it, who can then delete it. */

@@ -2,7 +2,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Copies, PortableWriter, ReachedQueue, WriterRequest } from '../../kit/portable/writer.js';
 import type { AwsServices, Call } from '../operation.js';
 import { inProcessCall, servicesOfKey } from '../requests/in-process-call.js';
-import { copiesOf, deliver, plannedFor } from '../sns/publishing/fan-out.js';
+import { copiesOf, plannedFor } from '../sns/publishing/fan-out.js';
 import { isSubject, readPublication, type Publication } from '../sns/publishing/publication.js';
 import type { Topic } from '../sns/topics/topic-registry.js';
 import { attributesInput, decodeBody, groupIdOf, requireBody, RULES } from './input.js';
@@ -11,11 +11,12 @@ import { isTapName } from '../../../core/channel-name.js';
 import { MessageEvents } from '../../../core/ports/observer.js';
 import { queueChannel } from '../names.js';
 import { sequenceNumber } from '../sqs/messages/sequence-number.js';
+import { deliverAtLeader } from '../sns/publishing/fifo-forwarding.js';
 
 /** The most copies that one publish to a FIFO topic stores. */
 const FIFO_COPIES_MAX = 1_000;
 
-/** Makes the checks and the fan-out of Publish. It runs on the controller's leader. */
+/** Makes the checks and the fan-out of Publish. */
 export async function topicWriter(
   services: AwsServices,
   { resource, senderId }: WriterRequest,
@@ -73,7 +74,7 @@ function queueFinder(
     );
 }
 
-/** A FIFO topic numbers its messages in the controller partition, so it stores them itself. Its deduplication drops a repeat. */
+/** A FIFO topic numbers its messages in its ledger's partition, so it stores them itself. Its deduplication drops a repeat. */
 function inOrder(call: Call, topic: Topic): (publication: Publication) => Copies {
   const subscriptions = [...call.services.topics.subscriptionsOf(topic.name)].length;
   const step = Math.ceil(FIFO_COPIES_MAX / (subscriptions + 1));
@@ -81,7 +82,7 @@ function inOrder(call: Call, topic: Topic): (publication: Publication) => Copies
   let ready: Promise<void> | undefined;
   const flush = async (): Promise<void> => {
     ready = undefined;
-    while (waiting.length > 0) await deliver(call, topic, waiting.splice(0, step));
+    while (waiting.length > 0) await deliverAtLeader(call, topic, waiting.splice(0, step));
   };
   return (publication) => {
     waiting.push(publication);

@@ -22,7 +22,7 @@ export class LazyServices {
   readonly #loading = new Map<Name, Promise<RunningService>>();
   readonly #loaded: RunningService[] = [];
   readonly #unwatch: (() => void)[] = [];
-  #isLeading = false;
+  #isWorking = false;
   #isStopped = false;
 
   constructor(entries: Entries, services: () => AwsServices) {
@@ -69,10 +69,9 @@ export class LazyServices {
     await Promise.all([...used].map((name) => this.get(name)));
   }
 
-  lead(): void {
-    if (this.#isLeading) return;
-    this.#isLeading = true;
-    for (const service of this.#loaded) service.lead?.();
+  work(): void {
+    this.#isWorking = true;
+    for (const service of this.#loaded) service.work?.();
   }
 
   async beforeReset(): Promise<void> {
@@ -84,12 +83,12 @@ export class LazyServices {
   }
 
   async drain(graceMs: number): Promise<void> {
-    this.#isLeading = false;
+    this.#isWorking = false;
     await Promise.all(this.#loaded.map(async (service) => service.drain?.(graceMs)));
   }
 
   async stop(): Promise<void> {
-    this.#isLeading = false;
+    this.#isWorking = false;
     this.#isStopped = true;
     for (const unwatch of this.#unwatch.splice(0)) unwatch();
     await Promise.allSettled(this.#loading.values());
@@ -110,7 +109,7 @@ export class LazyServices {
       throw new BrokerError('draining', 'The broker is shutting down');
     const service = await entry.load(this.#services());
     this.#loaded.push(service);
-    if (this.#isLeading) service.lead?.();
+    if (this.#isWorking) service.work?.();
     return service;
   }
 }

@@ -52,8 +52,8 @@ export interface RunningService {
     readonly operation: ServiceOperation;
     readonly input: Input;
   };
-  /** Begins the work that one node does for all. It is called once: on a single node, and on the controller's leader. */
-  lead?(): void;
+  /** Starts the workers that run where their queue is led. */
+  work?(): void;
   /** Called before a reset restores the registry. `clear` follows. */
   beforeReset?(): Promise<void>;
   /** Called after a reset has restored the registry and emptied the queues. */

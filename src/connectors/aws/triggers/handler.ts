@@ -7,6 +7,8 @@ import type { PostResult } from '../../../transport/outgoing/post-events.js';
 import { pause } from '../../kit/delivery/pause.js';
 import { Slots } from '../../kit/delivery/slots.js';
 import { CONCURRENCY_MAX } from './schema.js';
+import { ClusterSlots } from '../../kit/delivery/cluster-slots.js';
+import type { Placement } from '../../../core/ports/placement.js';
 
 /** Lambda's limit on the event and on the response of a synchronous invocation. */
 export const PAYLOAD_BYTES_MAX = 6 * 1024 * 1024;
@@ -42,6 +44,7 @@ export interface TriggerCounters {
 export interface HandlerContext {
   readonly clock: Clock;
   readonly log: Log;
+  readonly placement?: Placement | undefined;
   readonly http: OutgoingHttp;
   readonly counters: TriggerCounters;
 }
@@ -55,7 +58,7 @@ export class Handler {
   readonly timeout: number | undefined;
   readonly concurrency: number;
   /** Callers hold a slot during each invocation. */
-  readonly slots: Slots;
+  readonly slots: Slots | ClusterSlots;
   readonly #context: HandlerContext;
   readonly #isInvokeApi: boolean;
   /** Set while the handler is unavailable. `since` is in Unix ms. */
@@ -65,7 +68,11 @@ export class Handler {
   constructor(
     context: HandlerContext,
     url: URL,
-    limits: { readonly timeout?: number | undefined; readonly concurrency?: number | undefined } = {},
+    limits: {
+      readonly name?: string;
+      readonly timeout?: number | undefined;
+      readonly concurrency?: number | undefined;
+    } = {},
   ) {
     const invoked = INVOKE_PATH.exec(url.pathname)?.[1];
     this.#context = context;
@@ -74,7 +81,12 @@ export class Handler {
     this.label = url.origin + url.pathname;
     this.timeout = limits.timeout;
     this.concurrency = limits.concurrency ?? (invoked === EMULATOR_FUNCTION ? 1 : CONCURRENCY_MAX);
-    this.slots = new Slots(this.concurrency);
+    const { placement, clock } = context;
+    // The default limit protects only this node, so it is not worth a call to another.
+    this.slots =
+      placement === undefined || this.concurrency === CONCURRENCY_MAX
+        ? new Slots(this.concurrency)
+        : new ClusterSlots(placement, clock, limits.name ?? this.label, this.concurrency);
   }
 
   /** Why the handler is unavailable. Undefined while it is available. */

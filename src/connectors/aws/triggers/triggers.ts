@@ -3,7 +3,7 @@ import type { ConnectorContext } from '../../kit/connector.js';
 import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../../transport/outgoing/http-client.js';
 import { shownUrl, type Endpoint } from '../../kit/resources/resources.js';
-import { queueKeyOfArn } from '../names.js';
+import { queueKeyOfArn, SQS_PREFIX } from '../names.js';
 import type { AwsServices } from '../operation.js';
 import type { PostTarget } from '../webhooks/webhook-sender.js';
 import { recordFilter } from './filter-criteria.js';
@@ -13,20 +13,25 @@ import { Handler, type HandlerContext } from './handler.js';
 import { QueueTrigger } from './queue-trigger.js';
 import type { FunctionSettings, TriggerLists } from './schema.js';
 import { snsTarget } from './sns-target.js';
+import { watchWork, worksHere } from '../../kit/delivery/work-placement.js';
+import type { ChannelName } from '../../../core/channel-name.js';
 
 const ALLOW_SETTING = 'CONNECTORS_AWS_WEBHOOK_ALLOW';
 
-/** The configured functions, and the triggers that call them. In a cluster, only the controller's leader starts the triggers. */
+/** The configured functions, and the triggers that call them. In a cluster, a trigger runs on the leader of its queue. */
 export class Triggers {
   readonly #context: HandlerContext;
   readonly #functions = new Map<string, Handler>();
   /** The handlers of triggers with a URL. Triggers with the same URL share one, and with it its concurrency limit. */
   readonly #unnamed = new Map<string, Handler>();
   readonly #plans: TriggerPlan[] = [];
-  #running: readonly QueueTrigger[] = [];
+  readonly #running = new Map<TriggerPlan, QueueTrigger>();
+  /** The triggers whose queue has moved to another node, and whose invocations may still finish. */
+  readonly #leaving = new Set<QueueTrigger>();
+  #unwatch: (() => void) | undefined;
 
   /** `lists` must have passed `triggerProblems`. Throws if a filter pattern is invalid. */
-  constructor({ clock, log }: ConnectorContext, lists: TriggerLists, allowList: string) {
+  constructor({ clock, log, placement }: ConnectorContext, lists: TriggerLists, allowList: string) {
     const allow = parseAllowList(allowList);
     if (allow === undefined) throw new TypeError(`${ALLOW_SETTING} is not a valid allow-list`);
     // The concurrency limits bound the connections. A lower limit here would make invocations wait while their time runs.
@@ -44,9 +49,13 @@ export class Triggers {
       messagesFailed: 0,
       messagesFiltered: 0,
     };
-    this.#context = { clock, log, http, counters };
+    this.#context = { clock, log, placement, http, counters };
     for (const entry of lists.functions) {
-      const limits = { timeout: entry.timeout, concurrency: entry.reservedConcurrentExecutions };
+      const limits = {
+        name: entry.name,
+        timeout: entry.timeout,
+        concurrency: entry.reservedConcurrentExecutions,
+      };
       this.#functions.set(entry.name, new Handler(this.#context, urlOf(entry), limits));
     }
     for (const [i, settings] of lists.triggers.entries()) {
@@ -80,18 +89,24 @@ export class Triggers {
   }
 
   start(services: AwsServices): void {
-    this.#running = this.#plans.map((plan) => new QueueTrigger(services, plan));
+    const placeAll = (): void => this.#plans.forEach((plan) => this.#place(services, plan));
+    this.#unwatch = watchWork(services, () => true, placeAll);
+    placeAll();
     for (const handler of [...this.#functions.values(), ...this.#unnamed.values()])
       void this.#checkHost(handler);
   }
 
   /** Starts no more invocations, and waits up to `graceMs` for those that run. */
   drain(graceMs: number): Promise<void> {
-    return within(this.#context.clock, graceMs, Promise.all(this.#running.map((trigger) => trigger.drain())));
+    this.#unwatch?.();
+    return within(this.#context.clock, graceMs, Promise.all(this.#all().map((trigger) => trigger.drain())));
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.#running.map((trigger) => trigger.stop()));
+    this.#unwatch?.();
+    await Promise.all(this.#all().map((trigger) => trigger.stop()));
+    for (const { slots } of [...this.#functions.values(), ...this.#unnamed.values()])
+      if ('close' in slots) slots.close();
     this.#context.http.close();
   }
 
@@ -106,6 +121,21 @@ export class Triggers {
       trigger_messages_failed: counters.messagesFailed,
       trigger_messages_filtered: counters.messagesFiltered,
     };
+  }
+
+  #all(): readonly QueueTrigger[] {
+    return [...this.#running.values(), ...this.#leaving];
+  }
+
+  #place(services: AwsServices, plan: TriggerPlan): void {
+    const key = queueKeyOfArn(services.config, plan.settings.queue) ?? plan.settings.queue;
+    const isHere = worksHere(services, { queue: (SQS_PREFIX + key) as ChannelName });
+    const trigger = this.#running.get(plan);
+    if (isHere && trigger === undefined) this.#running.set(plan, new QueueTrigger(services, plan));
+    if (isHere || trigger === undefined) return;
+    this.#running.delete(plan);
+    this.#leaving.add(trigger);
+    void trigger.drain().then(() => this.#leaving.delete(trigger));
   }
 
   #handlerAt(text: string): Handler {

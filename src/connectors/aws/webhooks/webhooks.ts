@@ -4,7 +4,6 @@ import type { Log } from '../../../base/log.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { Delivery } from '../../../core/queue-types.js';
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
 import type { AllowList } from '../../../transport/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../../transport/outgoing/http-client.js';
@@ -29,6 +28,7 @@ import { Slots } from '../../kit/delivery/slots.js';
 import { contentOf } from './webhook-copy.js';
 import { endpointName } from '../../../transport/outgoing/post-events.js';
 import { SNS_POINTS } from '../sns/strict-points.js';
+import { placeOfWorkQueue, watchWork, worksHere } from '../../kit/delivery/work-placement.js';
 
 /** The limits on requests in flight: to all endpoints together, and to one host. */
 const POSTS_MAX = 256;
@@ -41,10 +41,15 @@ export class Webhooks {
   readonly #http: OutgoingHttp;
   readonly #context: SenderContext;
   readonly #senders = new Map<string, SubscriptionSender>();
+  /** The subscriptions that need a sender on some node. */
+  readonly #posted = new Map<string, Subscription>();
+  /** The senders whose queue has moved to another node, and whose requests may still finish. */
+  readonly #leaving = new Set<SubscriptionSender>();
   /** The senders of deleted subscriptions that are still stopping. */
   readonly #ending = new Set<Promise<void>>();
   #handshakes: HandshakeSender | undefined;
-  #started = false;
+  #leads = false;
+  #unwatch: (() => void) | undefined;
   readonly counters: WebhookCounters = { posts: 0, retries: 0, deadLettered: 0, dropped: 0 };
 
   constructor(services: WebhookServices) {
@@ -77,10 +82,20 @@ export class Webhooks {
   /** Resumes the pending deliveries, and watches the subscriptions for changes. */
   start(): void {
     const { topics } = this.#services;
-    if (this.#started) return;
-    this.#started = true;
-    if (mayHaveHandshakes(this.#services)) this.#openHandshakes();
     topics.follow((key, subscription) => this.#seen(key, subscription));
+    this.#unwatch = watchWork(
+      this.#services,
+      (channel) => channel.startsWith(SNS_PREFIX),
+      () => {
+        for (const subscription of this.#posted.values()) this.#place(subscription);
+      },
+    );
+  }
+
+  /** Resumes the confirmations. They belong to changes of subscriptions, which the controller's leader makes. */
+  lead(): void {
+    this.#leads = true;
+    if (mayHaveHandshakes(this.#services)) this.#openHandshakes();
   }
 
   /**
@@ -104,11 +119,12 @@ export class Webhooks {
   }
 
   #openHandshakes(): void {
-    if (this.#started) this.#handshakes ??= new HandshakeSender(this.#services, this.#context);
+    if (this.#leads) this.#handshakes ??= new HandshakeSender(this.#services, this.#context);
   }
 
   /** Starts no more requests, and waits up to `graceMs` for those in flight. */
   async drain(graceMs: number): Promise<void> {
+    this.#unwatch?.();
     const drained = Promise.all([...this.#all().map((sender) => sender.drain()), ...this.#ending]);
     await within(this.#services.clock, graceMs, drained);
   }
@@ -133,15 +149,15 @@ export class Webhooks {
     const ended = this.#all().map((sender) => sender.stop());
     this.#senders.clear();
     this.#handshakes = undefined;
-    this.#started = false;
+    this.#leads = false;
+    this.#unwatch?.();
     await Promise.all([...ended, ...this.#ending]);
     this.#http.close();
   }
 
   #all(): readonly { drain(): Promise<void>; stop(): Promise<void> }[] {
-    return this.#handshakes === undefined
-      ? [...this.#senders.values()]
-      : [...this.#senders.values(), this.#handshakes];
+    const senders = [...this.#senders.values(), ...this.#leaving];
+    return this.#handshakes === undefined ? senders : [...senders, this.#handshakes];
   }
 
   #open(subscription: Subscription): void {
@@ -152,6 +168,7 @@ export class Webhooks {
         'The function of an SNS subscription is not configured. Its messages wait until it is in the list `functions`',
         { subscription: subscription.key, function: endpoint },
       );
+      this.#posted.delete(subscription.key);
       return;
     }
     this.#senders.set(
@@ -160,13 +177,26 @@ export class Webhooks {
     );
   }
 
+  #place(subscription: Subscription): void {
+    const { key } = subscription;
+    const sender = this.#senders.get(key);
+    const isHere = worksHere(this.#services, { queue: deliveryChannel(key) });
+    if (isHere && sender === undefined) this.#open(subscription);
+    if (isHere || sender === undefined) return;
+    this.#senders.delete(key);
+    this.#leaving.add(sender);
+    void sender.drain().then(() => this.#leaving.delete(sender));
+  }
+
   #seen(key: string, subscription: Subscription | undefined): void {
     const sender = this.#senders.get(key);
     if (subscription?.confirmed === true && subscription.queueName === undefined && !subscription.captured) {
-      if (sender === undefined) this.#open(subscription);
-      else sender.update(subscription);
+      this.#posted.set(key, subscription);
+      sender?.update(subscription);
+      this.#place(subscription);
       return;
     }
+    this.#posted.delete(key);
     if (sender === undefined) return;
     this.#senders.delete(key);
     const ending = sender.stop().finally(() => this.#ending.delete(ending));
@@ -230,7 +260,7 @@ class SubscriptionSender implements WebhookQueue {
           channel: this.channel,
           settings: DELIVERY_QUEUE,
           ifMissing: true,
-          at: ON_CONTROLLER,
+          ...placeOfWorkQueue(broker),
         },
       ]);
     }

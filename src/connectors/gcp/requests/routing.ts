@@ -1,7 +1,8 @@
 import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { RoutedService, TargetOf } from '../../kit/forwarding/grpc/methods.js';
-import type { Projects } from '../names/projects.js';
 import { subscriptionChannel } from '../names/resource-names.js';
+import { isFinalized } from '../../kit/delivery/work-placement.js';
+import type { Catalog } from '../registry/catalog.js';
 
 /** The partition that stores a subscription's messages. Its leader holds the subscription's in-memory state. */
 export function subscriptionTarget(id: string): RoutingTarget {
@@ -23,8 +24,6 @@ const AT_SUBSCRIPTION = [
 const AT_CONTROLLER = [
   'commitSchema',
   'createSchema',
-  'createSubscription',
-  'createTopic',
   'deleteSchema',
   'deleteSchemaRevision',
   'deleteSnapshot',
@@ -39,12 +38,22 @@ const AT_CONTROLLER = [
 ];
 
 /** Where each method runs in a cluster. Reads and Publish run on the node that receives them. */
-export function gcpRouting(projects: Projects): Omit<RoutedService, 'definition' | 'handlers'> {
+export function gcpRouting(catalog: Catalog): Omit<RoutedService, 'definition' | 'handlers'> {
+  const { projects, broker } = catalog;
   const atSubscription = ({ subscription }: { readonly subscription: string }): RoutingTarget =>
     subscriptionTarget(projects.keyOf(subscription, 'subscriptions'));
   const targets: Record<string, TargetOf> = {};
   for (const method of AT_SUBSCRIPTION) targets[method] = atSubscription;
   for (const method of AT_CONTROLLER) targets[method] = () => ON_CONTROLLER;
+  // Many clients create a resource before each use, and go on at ALREADY_EXISTS. Any node can say that.
+  const creation =
+    (find: (name: string) => unknown) =>
+    ({ name }: { readonly name: string }): RoutingTarget | undefined =>
+      isFinalized(broker.registry) && name !== '' && find(name) !== undefined ? undefined : ON_CONTROLLER;
+  targets['createTopic'] = creation((name) => catalog.topic(projects.keyOf(name, 'topics')));
+  targets['createSubscription'] = creation((name) =>
+    catalog.subscription(projects.keyOf(name, 'subscriptions')),
+  );
   // As on a single node, a drain answers a waiting Pull with no messages.
   return { targets, waiting: new Set(['pull']), emptyAnswers: { pull: Buffer.alloc(0) } };
 }

@@ -1,5 +1,4 @@
 import { expiryTime } from '../../../base/expiry.js';
-import type { Change } from '../../../core/registry/types.js';
 import { GCP_LIMITS } from '../config.js';
 import { durationMs } from '../requests/durations.js';
 import { ACTIVITY_KIND, type SubscriptionInfo } from '../registry/records.js';
@@ -10,6 +9,8 @@ import { removalOf } from './subscription-changes.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { lastUsedAt } from '../../../core/queue-state.js';
 import { subscriptionChannel } from '../names/resource-names.js';
+import { isFinalized, progressStore } from '../../kit/delivery/work-placement.js';
+import type { PartitionStore, RecordChange } from '../../../core/ports/partition-state.js';
 
 /**
  * The last use of a subscription is stored at most this often, so a restart can forget this much.
@@ -21,6 +22,7 @@ interface ActivityRecord {
   readonly usedAt: number;
 }
 
+type Store = Pick<PartitionStore, 'registry' | 'change'>;
 type Services = Pick<GcpServices, 'catalog' | 'clock' | 'log' | 'placement' | 'subscriptions'>;
 
 /**
@@ -66,7 +68,7 @@ export class Expiration {
     const { catalog, clock, log, placement, subscriptions } = this.#services;
     const broker = ownBrokerOf(catalog);
     const now = clock.now();
-    const notes: Change[] = [];
+    const notes = this.#leftOvers();
     for (const info of [...catalog.subscriptions()]) {
       const ttl = info.resource.expirationPolicy?.ttl;
       if (ttl === undefined || placement?.isHere(subscriptionTarget(info.id)) === false) continue;
@@ -82,14 +84,42 @@ export class Expiration {
       ) {
         await broker.change(removalOf(broker, info));
         log.info('Deleted a Pub/Sub subscription that expired through inactivity', { subscription: info.id });
-      } else if (used - noted >= NOTE_EVERY_MS) notes.push(note(info, used));
+      } else if (used - noted >= NOTE_EVERY_MS) {
+        const store = this.#storeOf(info);
+        const changes = notes.get(store) ?? [];
+        changes.push(note(info, used));
+        notes.set(store, changes);
+      }
     }
-    if (notes.length > 0) await broker.change(notes);
+    for (const [store, changes] of notes) if (changes.length > 0) await store.change(changes);
+  }
+
+  #storeOf({ id }: SubscriptionInfo): Store {
+    const { catalog, placement } = this.#services;
+    return (
+      progressStore({ broker: catalog.broker, placement }, subscriptionTarget(id)) ?? ownBrokerOf(catalog)
+    );
+  }
+
+  /** The removals of the records that deleted subscriptions have left in this node's partitions. */
+  #leftOvers(): Map<Store, RecordChange[]> {
+    const { catalog, placement } = this.#services;
+    if (!isFinalized(catalog.broker.registry)) return new Map();
+    const stores =
+      placement?.state.keyedPartitions().flatMap((one) => placement.state.storeOf(one) ?? []) ?? [];
+    const removalsIn = ({ registry }: Store): RecordChange[] =>
+      registry
+        .list(ACTIVITY_KIND)
+        .filter(({ key }) => catalog.subscription(key) === undefined)
+        .map(({ kind, key }) => ({ do: 'remove', kind, key }));
+    return new Map(stores.map((store) => [store, removalsIn(store)]));
   }
 
   #noted(info: SubscriptionInfo): number {
     const { broker, creationTimes } = this.#services.catalog;
-    const entry = broker.registry.get<ActivityRecord>(ACTIVITY_KIND, info.id);
+    const entry =
+      this.#storeOf(info).registry.get<ActivityRecord>(ACTIVITY_KIND, info.id) ??
+      broker.registry.get<ActivityRecord>(ACTIVITY_KIND, info.id);
     return Math.max(creationTimes.startOf(info), entry?.value.usedAt ?? 0);
   }
 
@@ -112,7 +142,7 @@ export class Expiration {
     const { catalog, log } = this.#services;
     if (catalog.subscription(id) === undefined) return;
     this.#noting.add(id);
-    ownBrokerOf(catalog)
+    this.#storeOf(info)
       .change([note(info, now)])
       // The next use tries again, and so does the sweep.
       .catch((caught: unknown) =>
@@ -122,7 +152,7 @@ export class Expiration {
   }
 }
 
-function note({ id }: SubscriptionInfo, usedAt: number): Change {
+function note({ id }: SubscriptionInfo, usedAt: number): RecordChange {
   const value: ActivityRecord = { usedAt };
   return { do: 'put', kind: ACTIVITY_KIND, key: id, value };
 }

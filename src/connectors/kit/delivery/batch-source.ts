@@ -27,7 +27,7 @@ export interface BatchSourceOptions<Batch> {
   /** How many batches may be taken and not yet settled. */
   readonly concurrency: number;
   /** The destination's limit on attempts, which other sources may share. An attempt holds one slot. */
-  readonly destinationSlots: Slots;
+  readonly destinationSlots: Pick<Slots, 'take' | 'release'>;
   /** Waits until the destination is available, and returns an empty batch. Undefined: the queue does not exist. */
   nextBatch(signal: AbortSignal): Promise<Batch | undefined>;
   /** Reports that the broker refused a call. The source tries again. */

@@ -11,7 +11,12 @@ export type Outcome =
   /** The destination has the messages, or they are not meant for it, as `report` then says. They are removed. */
   | { readonly kind: 'done'; readonly report?: SettleReport }
   /** The attempt has no result. The messages are requeued, and the attempt counts if the destination may have seen them. */
-  | { readonly kind: 'interrupted'; readonly isCounted: boolean }
+  | {
+      readonly kind: 'interrupted';
+      readonly isCounted: boolean;
+      readonly delayMs?: number;
+      readonly report?: SettleReport;
+    }
   /** The attempt failed, and counts. Without a policy, the queue's own back-off and delivery limit apply. */
   | { readonly kind: 'failed'; readonly report?: SettleReport | undefined; readonly policy?: RetryPolicy }
   /** The destination has settled the messages itself, or leaves them until their leases expire. */
@@ -51,7 +56,8 @@ export async function applyOutcome(
     return;
   }
   if (outcome.kind === 'interrupted') {
-    await broker.settle({ tokens: deliveries, settlement: requeue(outcome.isCounted) });
+    const { isCounted, delayMs, report } = outcome;
+    await broker.settle({ tokens: deliveries, settlement: requeue(isCounted, delayMs), report });
     return;
   }
   const { policy, report } = outcome;
@@ -84,7 +90,7 @@ async function deadLetter(
 ): Promise<void> {
   try {
     const letter = { ...decision.message, provenance: keptBySender(asSideCopy(decision.message.provenance)) };
-    const [sent] = await broker.send([letter], { acks: [delivery], allOrNothing: true });
+    const [sent] = await broker.send([letter], { acks: [delivery], allOrNothing: true, onlyAsLeader: true });
     if (sent?.ok === false) throw sent.error;
   } catch (error) {
     decision.onRefused(error);

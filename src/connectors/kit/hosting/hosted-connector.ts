@@ -162,7 +162,9 @@ export class HostedConnector implements Connector {
       // Only a client that has logged in can store messages, and nobody else may cause a write to the store.
       const logIn: SessionContext['logIn'] = async (credentials) => {
         const client = await context.logIn(credentials);
-        await this.#recordUse();
+        const recorded = this.#recordUse();
+        // In a cluster, the record waits for the controller. Until then, the protocol's resources show that it is used.
+        if (this.#context.placement === undefined || !this.#use.isUsed) await recorded;
         return client;
       };
       return open({ ...context, logIn });

@@ -5,7 +5,12 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { Change } from '../../../core/registry/types.js';
 import type { Resource } from './resources.js';
 import { routesFrom } from '../../../core/queue-state.js';
-import { newTap, sourceKindOf, TAP_KIND, type StoredRoute } from './route-records.js';
+import { newTap, sourceKindOf, TAP_KIND, tapsOfRoute, type StoredRoute } from './route-records.js';
+import type { Clock } from '../../../base/clock.js';
+import { realSleep } from '../../../base/within.js';
+
+/** How often, and how many times, the creator of a topic looks for a missing tap. */
+const POLL = { ms: 20, max: 500 } as const;
 
 interface NewSource extends Pick<Resource, 'kind' | 'id' | 'channel'> {
   /** Another resource has its name already, and is meant by a route that names no kind. */
@@ -27,12 +32,30 @@ export function attachTaps(
   source: NewSource,
   create: (name: string) => TapCreation,
 ): readonly Change[] {
-  return routesFrom<StoredRoute>(parts.broker, source.channel).flatMap((route) => {
-    const kind = sourceKindOf(parts.broker, route);
-    if (kind === undefined ? source.isShadowed === true : kind !== source.kind) return [];
+  return routesOf(parts.broker, source).flatMap((route) => {
     const tap = newTap(parts, route, source);
     const { queue, changes } = create(tap.name);
     const put: Change = { do: 'put', kind: TAP_KIND, key: tap.name, value: { ...tap, queue } };
     return [...changes, put].map(asOwnChange);
+  });
+}
+
+/**
+ * Call it after creating a topic on any node of a cluster, before answering. A route that was stored while the change was on its way got no
+ * tap from it, and opens one now.
+ */
+export async function untilTapped(
+  { broker, clock }: { readonly broker: BrokerView; readonly clock: Clock },
+  source: NewSource,
+): Promise<void> {
+  const isTapped = ({ id }: StoredRoute): boolean => tapsOfRoute(broker, id).at(-1)?.queue !== undefined;
+  for (let polls = 0; polls < POLL.max && !routesOf(broker, source).every(isTapped); polls++)
+    await realSleep(clock, POLL.ms);
+}
+
+function routesOf(broker: BrokerView, source: NewSource): readonly StoredRoute[] {
+  return routesFrom<StoredRoute>(broker, source.channel).filter((route) => {
+    const kind = sourceKindOf(broker, route);
+    return kind === undefined ? source.isShadowed !== true : kind === source.kind;
   });
 }

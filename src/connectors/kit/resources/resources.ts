@@ -111,6 +111,8 @@ export interface Resource {
   /** Of a running route: the queues or logs that it reads, the messages that it has yet to finish, and why it waits. */
   readonly flow?: {
     readonly channels: readonly ChannelName[];
+    /** In a cluster, fetches what `backlog` and `problem` return. */
+    refresh?(): Promise<void>;
     backlog(): number;
     problem(): string | undefined;
     readonly isPaused?: boolean;

@@ -41,7 +41,7 @@ export interface RouteEnd {
 }
 
 /**
- * Copies the messages of a topic, exchange or filter into a durable queue. It is used on the controller's leader. The route checks the access.
+ * Copies the messages of a topic, exchange or filter into a durable queue. It is used on the controller's leader and on the node that runs its route. The route checks the access.
  * The code that creates a source must also call `attachTaps`.
  */
 export interface Tap {

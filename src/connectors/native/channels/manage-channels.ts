@@ -9,6 +9,7 @@ import { CHANNEL_KIND, channelKey, KIND_OF, isChannelType, type ChannelType } fr
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { CHANNEL_RIGHTS } from '../rights.js';
+import { isFinalized } from '../../kit/delivery/work-placement.js';
 
 /** Queries to this channel are answered by the broker itself. */
 export const MANAGEMENT_CHANNEL = 'kubemq.cluster.internal.requests';
@@ -83,11 +84,15 @@ export async function createChannel(
   const channel = check(type, name);
   // Checked even if the channel exists, or any client could find out whether it does.
   requireNeeds(client, CHANNEL_RIGHTS['create-channel'].needs, { kind: KIND_OF[type], channel });
+  // Repeating a creation must not need the controller.
+  const isSpread = isFinalized(broker.registry);
   switch (type) {
     case 'queues':
+      if (isSpread && broker.queueStats(channel) !== undefined) return;
       await broker.change([{ do: 'create-queue', channel, ifMissing: true }]);
       return;
     case 'events_store':
+      if (isSpread && broker.logStats(channel) !== undefined) return;
       await broker.change([{ do: 'create-log', channel, ifMissing: true }]);
       return;
     default: {

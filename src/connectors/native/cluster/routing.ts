@@ -12,20 +12,25 @@ import type { SubscribeToStore } from '../service.js';
 import { Sessions } from '../sessions.js';
 import type { Request, Subscribe } from '../wire/messages.js';
 import { FollowingSubscriber, type ReadAtLeader } from './following-subscriber.js';
+import { isFinalized } from '../../kit/delivery/work-placement.js';
+import type { RegistryView } from '../../../core/registry/types.js';
 
 /** The method that nodes use to read an Events Store channel on its leader. */
 const READ_PATH = '/polymq/ReadEventsStore';
 
 /**
  * Routes the native API in a cluster. A call runs on the node that receives it, unless it needs another node's in-memory state:
- * Events Store subscribers run on the channel's leader, and cached queries and channel management on the controller's leader.
+ * Events Store subscribers run on the channel's leader, cached queries on the leader of their key, and the listing and deletion of
+ * channels on the controller's leader.
  */
 export class NativeRouting {
   readonly calls: RoutedCalls;
+  readonly #registry: RegistryView;
   readonly #read: ReadAtLeader;
 
   /** `here` reads a channel that this node leads. */
   constructor(context: ConnectorContext, service: NativeService, here: SubscribeToStore) {
+    this.#registry = context.ownBroker.registry;
     this.calls = new RoutedCalls({ context, name: 'native', refusal: nativeStatus });
     // The node that a subscriber is connected to counts it and notifies it of a shutdown.
     const leader = nativeApi({ ...service, sessions: new Sessions(), counters: newCounters() }, here);
@@ -41,7 +46,7 @@ export class NativeRouting {
     const api = nativeApi(service, (own, call) => new FollowingSubscriber(own, call, this.#read).start());
     const handlers = this.calls.wrap({
       ...api,
-      targets: { SendRequest: targetOfRequest },
+      targets: { SendRequest: (request: Request) => targetOfRequest(request, isFinalized(this.#registry)) },
       waiting: new Set(['SendRequest']),
       open: OPEN_METHODS,
     });
@@ -49,7 +54,12 @@ export class NativeRouting {
   }
 }
 
-function targetOfRequest({ channel, requestType, cacheKey }: Request): RoutingTarget | undefined {
-  const isCached = requestType === RequestType.query && cacheKey !== '';
-  return isCached || channel === MANAGEMENT_CHANNEL ? ON_CONTROLLER : undefined;
+function targetOfRequest(
+  { channel, requestType, cacheKey, metadata }: Request,
+  isSpread: boolean,
+): RoutingTarget | undefined {
+  if (channel === MANAGEMENT_CHANNEL)
+    return isSpread && metadata === 'create-channel' ? undefined : ON_CONTROLLER;
+  if (requestType !== RequestType.query || cacheKey === '') return undefined;
+  return isSpread ? { key: cacheKey } : ON_CONTROLLER;
 }

@@ -31,6 +31,7 @@ import { DEAD_LETTER_QUEUE_SETTINGS, queueSettingsOf } from './queue-settings.js
 import { topicTaps } from './topic-taps.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { ENTITY_CHANGE } from '../access/rights.js';
+import { untilTapped } from '../../kit/resources/attach-taps.js';
 
 const SUBSCRIPTIONS_PER_TOPIC_MAX = 2_000;
 /** How many subscriptions of a topic are deleted in one change. */
@@ -105,6 +106,11 @@ export class Entities {
       this.#check(client, entity);
       const taps = kind === 'topic' ? topicTaps(this.#context, entity) : [];
       await ownBroker.change([...creationOf(entity, record, topic), ...taps]);
+      if (kind === 'topic' && this.#context.placement !== undefined)
+        await untilTapped(
+          { broker: ownBroker, clock },
+          { kind: 'servicebus-topic', id: entity.key, channel: entity.channel },
+        );
       client?.noteChange(`create-${kind}`, entity.channel);
       return entity;
     });

@@ -16,10 +16,12 @@ import {
 } from './entity.js';
 import { ENTITY_KIND } from './names.js';
 import { isInUse, lastUsedAt } from '../../../core/queue-state.js';
+import { UseReports } from './use-reports.js';
+import { isFinalized } from '../../kit/delivery/work-placement.js';
 
 /** How often idle entities are looked for. */
 export const SWEEP_MS = 10_000;
-/** In a cluster, a use that only another node has seen is stored at most this often. */
+/** In a cluster, a use that only another node has seen is stored or reported at most this often. */
 const STORE_EVERY_MS = 60_000;
 
 const idleMsOf = ({ settings }: EntityRecord): number => millisecondsOf(settings.autoDeleteOnIdle);
@@ -43,6 +45,7 @@ export class Usage {
   readonly startedAt: number;
   readonly #context: ServerContext;
   readonly #entities: Entities;
+  readonly #reports: UseReports;
   readonly #touchedAt = new Map<string, number>();
   /** The keys of the entities whose use is being stored. */
   readonly #storing = new Set<string>();
@@ -57,9 +60,12 @@ export class Usage {
   constructor(context: ServerContext, entities: Entities) {
     this.#context = context;
     this.#entities = entities;
+    this.#reports = new UseReports(context);
     this.startedAt = context.clock.now();
     this.#unwatch = context.ownBroker.registry.watch(ENTITY_KIND, (key, entry) => {
-      if (entry === undefined) this.#touchedAt.delete(key);
+      if (entry !== undefined) return;
+      this.#touchedAt.delete(key);
+      this.#reports.times.delete(key);
     });
     context.clock.onRewind?.(() => {
       const now = context.clock.now();
@@ -71,11 +77,18 @@ export class Usage {
 
   /** Reports a use that may not reach the entity's queue, such as a send to a topic or a peek. */
   touch(entity: Entity): void {
-    const { clock, placement } = this.#context;
+    const { clock, placement, ownBroker } = this.#context;
     const now = clock.now();
     this.#touchedAt.set(entity.key, now);
-    if (placement !== undefined && now - (entity.usedAt ?? 0) >= STORE_EVERY_MS && idleMsOf(entity) > 0)
-      this.#store(entity.key, now);
+    if (placement === undefined || now - this.#sharedAt(entity) < STORE_EVERY_MS || idleMsOf(entity) === 0)
+      return;
+    if (isFinalized(ownBroker.registry)) this.#reports.send(entity);
+    else this.#store(entity.key, now);
+  }
+
+  /** The last use that was stored or reported. 0 = none. */
+  #sharedAt({ key, usedAt = 0 }: Entity): number {
+    return Math.max(usedAt, this.#reports.times.get(key) ?? 0);
   }
 
   /** Counts the entity as used until `work` ends, such as a wait for a session, which the queue's stats do not show. */
@@ -90,13 +103,14 @@ export class Usage {
     const receives = this.#receivedChannels(entity).map((channel) =>
       lastUsedAt(ownBroker, channel, clock.now()),
     );
-    return Math.max(this.#touchedAt.get(entity.key) ?? 0, entity.usedAt ?? 0, ...receives);
+    return Math.max(this.#touchedAt.get(entity.key) ?? 0, this.#sharedAt(entity), ...receives);
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#unwatch();
+    this.#reports.stop?.();
     await this.#sweeping;
   }
 
@@ -189,7 +203,7 @@ export class Usage {
       Math.max(
         one.updatedAt,
         this.accessedAt(one),
-        one.usedAt === undefined ? 0 : one.usedAt + STORE_EVERY_MS,
+        this.#sharedAt(one) === 0 ? 0 : this.#sharedAt(one) + STORE_EVERY_MS,
       ) > since;
     if (idleMsOf(entity) === 0 || this.#observe(entity).usedAt > since || wasUsed(entity)) return false;
     if (entity.kind !== 'topic') return true;

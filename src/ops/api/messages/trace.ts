@@ -138,7 +138,7 @@ async function allWaitingOf(
   { tracer, waitingRoutes }: Traces,
 ): Promise<Json<'Waiting'>[]> {
   const waiting = [...(await waitingOf(events, client)), ...(await waitingInLogs(events, client, tracer))];
-  return withRouteWaits(waiting, events, waitingRoutes(), client);
+  return withRouteWaits(waiting, events, await waitingRoutes(), client);
 }
 
 export async function journeyJson(messageId: string, client: Client, traces: Traces): Promise<Json<'Trace'>> {

@@ -1,5 +1,4 @@
 import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
-import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import type { Change, RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.js';
 import { keyOf, namespaceOf } from '../../namespaces/namespaces.js';
@@ -129,7 +128,7 @@ export const createArchive = changing('CreateArchive', TO_CREATE_ARCHIVE, async 
       do: 'create-log',
       channel: archiveChannel(key),
       settings: { retentionMs: value.retentionDays * DAY_MS },
-      at: ON_CONTROLLER,
+      at: { queue: busChannel(bus.key) },
     },
   ]);
   return {

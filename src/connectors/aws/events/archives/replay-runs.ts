@@ -9,27 +9,29 @@ import { PausedMandates } from '../../../kit/delivery/mandate.js';
 import { pause } from '../../../kit/delivery/pause.js';
 import type { AwsServices } from '../../operation.js';
 import { findBus } from '../buses.js';
-import { archiveChannel } from '../names.js';
+import { ARCHIVE_PREFIX, archiveChannel } from '../names.js';
 import { replayMandate } from '../owners.js';
 import { REPLAY_KIND, type ReplayRecord } from '../records.js';
 import { holdFields, readEvent, withId, type BusEvent } from '../routing/event.js';
 import type { Router } from '../routing/router.js';
 import { isPassing } from '../targets/hand-over.js';
 import { isActive } from './replays.js';
+import { forgetProgress, saveProgress, serveProgress, withProgress } from './replay-progress.js';
+import { watchWork, worksHere } from '../../../kit/delivery/work-placement.js';
 
 /** The progress is stored after each page, so a crash repeats at most this many events. */
 const PAGE = { max: 100, maxBytes: 1024 * 1024 } as const;
 
 type Replay = RegistryEntry<ReplayRecord>;
 
-/** Runs the active replays, on the node that leads. A replay selects by event time, so it reads the whole archive. */
+/** Runs the active replays, each on its archive's leader. A replay selects by event time, so it reads the whole archive. */
 export class ReplayRuns {
   readonly #services: AwsServices;
   readonly #router: Router;
   readonly #running = new Map<string, Promise<void>>();
   readonly #paused: PausedMandates;
   readonly #stopping = new AbortController();
-  #unwatch: (() => void) | undefined;
+  #stops: readonly ((() => void) | undefined)[] = [];
 
   constructor(services: AwsServices, router: Router) {
     this.#services = services;
@@ -39,15 +41,21 @@ export class ReplayRuns {
 
   start(): void {
     const { registry } = this.#services.broker;
-    this.#unwatch = registry.watch(REPLAY_KIND, (key) => {
+    const beginAll = (): void => registry.list(REPLAY_KIND).forEach(({ key }) => this.#begin(key));
+    const unwatch = registry.watch(REPLAY_KIND, (key) => {
       this.#paused.get(key)?.check();
       this.#begin(key);
     });
-    for (const { key } of registry.list(REPLAY_KIND)) this.#begin(key);
+    this.#stops = [
+      unwatch,
+      serveProgress(this.#services),
+      watchWork(this.#services, (channel) => channel.startsWith(ARCHIVE_PREFIX), beginAll),
+    ];
+    beginAll();
   }
 
   async stop(): Promise<void> {
-    this.#unwatch?.();
+    for (const stop of this.#stops) stop?.();
     this.#stopping.abort();
     this.#paused.clear();
     await Promise.all(this.#running.values());
@@ -55,9 +63,9 @@ export class ReplayRuns {
 
   #active(key: string): Replay | undefined {
     const replay = this.#services.broker.registry.get<ReplayRecord>(REPLAY_KIND, key);
-    return replay !== undefined && isActive(replay.value) && !this.#stopping.signal.aborted
-      ? replay
-      : undefined;
+    if (replay === undefined || !isActive(replay.value) || this.#stopping.signal.aborted) return undefined;
+    const isHere = worksHere(this.#services, { log: archiveChannel(replay.value.archive) });
+    return isHere ? withProgress(this.#services, replay) : undefined;
   }
 
   #begin(key: string): void {
@@ -76,8 +84,7 @@ export class ReplayRuns {
       try {
         const value = { ...replay.value, ...(await this.#step(replay)) };
         // It may have been cancelled meanwhile.
-        if (this.#active(key)?.version === replay.version)
-          await broker.change([{ do: 'put', kind: REPLAY_KIND, key, value, expected: replay.version }]);
+        if (this.#active(key)?.version === replay.version) await saveProgress(this.#services, replay, value);
       } catch (error) {
         if (!isPassing(error) && this.#active(key)?.version !== replay.version) continue;
         log.warn('An EventBridge replay is interrupted; retrying', {
@@ -88,6 +95,8 @@ export class ReplayRuns {
       }
     }
     this.#running.delete(key);
+    const last = broker.registry.get<ReplayRecord>(REPLAY_KIND, key);
+    if (last !== undefined && !isActive(last.value)) await forgetProgress(this.#services, last);
   }
 
   #isPaused(key: string): boolean {
@@ -106,6 +115,7 @@ export class ReplayRuns {
     const { broker, clock } = this.#services;
     const { archive, bus, cursor } = replay.value;
     const channel = archiveChannel(archive);
+    if (cursor === undefined) await broker.refresh([channel]);
     const stats = broker.logStats(channel);
     const failed = (stateReason: string): Partial<ReplayRecord> => ({
       state: 'FAILED',

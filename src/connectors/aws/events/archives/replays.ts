@@ -18,6 +18,7 @@ import { replayMandate } from '../owners.js';
 import { ARCHIVE_KIND, REPLAY_KIND, type ArchiveRecord, type ReplayRecord } from '../records.js';
 import { ruleWithKey } from '../rules.js';
 import { ruleKeyOfArn } from '../tags.js';
+import { fetchProgress } from './replay-progress.js';
 
 const ACTIVE_REPLAYS_MAX = 10;
 /** No operation deletes a replay, so the oldest that has ended makes room beyond this number. */
@@ -142,7 +143,7 @@ const startReplay = changing('StartReplay', TO_START_REPLAY, async (call) => {
 
 const cancelReplay = changing('CancelReplay', onReplay('write'), async (call) => {
   const { broker, config, clock } = call.services;
-  const { key, value, version } = namedReplay(call);
+  const { key, value, version } = await fetchProgress(call.services, namedReplay(call));
   if (!isActive(value))
     throw new AwsError(
       EVENTS_ERRORS.illegalStatus,
@@ -156,9 +157,9 @@ const cancelReplay = changing('CancelReplay', onReplay('write'), async (call) =>
 const describeReplay: ServiceOperation = {
   name: 'DescribeReplay',
   access: onReplay('any'),
-  run(call) {
+  async run(call) {
     const { config } = call.services;
-    const replay = namedReplay(call);
+    const replay = await fetchProgress(call.services, namedReplay(call));
     const { description, bus, ruleArns } = replay.value;
     return {
       ...summaryOf(call.services, replay),
@@ -172,7 +173,7 @@ const describeReplay: ServiceOperation = {
 const listReplays: ServiceOperation = {
   name: 'ListReplays',
   access: FILTERED_LIST,
-  run(call) {
+  async run(call) {
     const { config } = call.services;
     const [source, state] = [optionalText(call.input, 'EventSourceArn'), optionalText(call.input, 'State')];
     const { items, nextToken } = ownEntries<ReplayRecord>(
@@ -183,7 +184,8 @@ const listReplays: ServiceOperation = {
         (source === undefined || archiveKeyOf(config, source) === value.archive) &&
         (state === undefined || state === value.state),
     );
-    return { Replays: items.map((replay) => summaryOf(call.services, replay)), NextToken: nextToken };
+    const replays = await Promise.all(items.map((replay) => fetchProgress(call.services, replay)));
+    return { Replays: replays.map((replay) => summaryOf(call.services, replay)), NextToken: nextToken };
   },
 };
 

@@ -11,8 +11,11 @@ import { mayDeliver } from '../targets/mandates.js';
 import { permanentFailure, type Attempt, type Failure } from '../targets/target.js';
 import { connectionOf } from './api-destinations.js';
 import { deliveryRequest, tokenRequest, type HttpRequest } from './http-request.js';
+import { isWorkSpread } from '../../../kit/delivery/work-placement.js';
 
 const ALLOW_SETTING = 'CONNECTORS_AWS_WEBHOOK_ALLOW';
+/** Nodes ask the leader of a destination's key for their turn, so that its rate holds for the whole cluster. */
+const TURN_SERVICE = 'aws-destination-turn';
 /** AWS waits this long for a response. */
 const TIMEOUT_MS = 5_000;
 const RESPONSE_BYTES_MAX = 1024 * 1024;
@@ -34,11 +37,15 @@ export class DestinationCalls {
   readonly #tokens = new WeakMap<OAuthParameters, Promise<Token | Attempt>>();
   /** The real time before which a destination gets no request. */
   readonly #nextCallAt = new WeakMap<DestinationRecord, number>();
+  readonly #stopServing: (() => void) | undefined;
 
   constructor(services: AwsServices) {
     const allow = parseAllowList(services.config.webhookAllow);
     if (allow === undefined) throw new TypeError(`${ALLOW_SETTING} is not a valid allow-list`);
     this.#services = services;
+    this.#stopServing = services.placement?.serve(TURN_SERVICE, {
+      call: async (key) => Buffer.from(String(this.#takeTurn(Buffer.from(key).toString()))),
+    });
     // The delivery loops bound the connections. A limit here would make requests wait while their time runs.
     this.#http = new OutgoingHttp({
       clock: services.clock,
@@ -49,6 +56,7 @@ export class DestinationCalls {
   }
 
   close(): void {
+    this.#stopServing?.();
     this.#http.close();
   }
 
@@ -62,7 +70,7 @@ export class DestinationCalls {
         'NO_RESOURCE',
         `the connection '${nameOfKey(destination.connection)}' is deleted or deauthorized`,
       );
-    await this.#throttle(destination, job.signals.closing);
+    await this.#throttle(key, job.signals.closing);
     if (job.signals.closing.aborted || !mayDeliver(this.#services, job.handOver))
       return { kind: 'interrupted', isCounted: false };
     const { OAuthParameters: oauth } = auth;
@@ -90,13 +98,25 @@ export class DestinationCalls {
   }
 
   /** The limit protects a real server, so it is kept in real time. A jump of the test clock is not slowed by it. */
-  async #throttle(destination: DestinationRecord, closing: AbortSignal): Promise<void> {
-    if (this.#services.clock.jumpEnd !== undefined) return;
-    const clock = realTime(this.#services.clock);
-    const now = clock.now();
+  async #throttle(key: string, closing: AbortSignal): Promise<void> {
+    const { clock, placement } = this.#services;
+    if (clock.jumpEnd !== undefined) return;
+    const answer =
+      placement !== undefined && isWorkSpread(this.#services)
+        ? await placement.call(TURN_SERVICE, { key }, Buffer.from(key))
+        : 'here';
+    const waitMs = answer === 'here' ? this.#takeTurn(key) : Number(Buffer.from(answer).toString());
+    if (waitMs > 0) await pause(realTime(clock), waitMs, closing);
+  }
+
+  /** Returns the milliseconds until the caller may make its request. */
+  #takeTurn(key: string): number {
+    const destination = this.#services.broker.registry.get<DestinationRecord>(DESTINATION_KIND, key)?.value;
+    if (destination === undefined) return 0;
+    const now = realTime(this.#services.clock).now();
     const at = Math.max(now, this.#nextCallAt.get(destination) ?? 0);
     this.#nextCallAt.set(destination, at + 1000 / destination.ratePerSecond);
-    if (at > now) await pause(clock, at - now, closing);
+    return at - now;
   }
 
   /** The attempts that need a token at the same time share one request for it. */

@@ -4,7 +4,6 @@ import { postDetails, type PostResult } from '../../../../transport/outgoing/pos
 import { topicResource } from '../../access/requirements.js';
 import type { AwsServices } from '../../operation.js';
 import { servicesOfKey } from '../../requests/in-process-call.js';
-import { deliver } from '../../sns/publishing/fan-out.js';
 import { readPublication } from '../../sns/publishing/publication.js';
 import { TIMEOUT_SECONDS_MAX } from '../../triggers/schema.js';
 import { AwsError } from '../../wire/error.js';
@@ -20,6 +19,7 @@ import {
 } from '../../triggers/async-invocation.js';
 import { pendingMessage } from './delivery-queue.js';
 import { publishedOnTime } from './late-sends.js';
+import { deliverAtLeader } from '../../sns/publishing/fifo-forwarding.js';
 
 /** AWS's defaults and maximums of a retry policy. */
 export const RETRIES_MAX = 185;
@@ -47,7 +47,11 @@ export async function attempt(job: Job): Promise<Attempt> {
 async function sendToQueue({ services, delivery, handOver }: Job, key: string): Promise<Attempt> {
   const message = queueMessage(services, handOver, key);
   if ('kind' in message) return message;
-  const [sent] = await services.broker.send([message], { acks: [delivery], allOrNothing: true });
+  const [sent] = await services.broker.send([message], {
+    acks: [delivery],
+    allOrNothing: true,
+    onlyAsLeader: true,
+  });
   if (sent?.ok !== false) return { kind: 'settled' };
   if (isPassing(sent.error)) throw sent.error;
   return permanentFailure(
@@ -65,7 +69,7 @@ async function publishToTopic({ services, delivery, handOver }: Job, key: string
   try {
     const read = { ...readPublication(call, topic, input), note: handOver.note };
     const publication = publishedOnTime(services, handOver, topic, read);
-    const [published] = await deliver(call, topic, [publication]);
+    const [published] = await deliverAtLeader(call, topic, [publication]);
     const copyIds = { [delivery.sequence]: published?.MessageId ?? '' };
     return {
       kind: 'done',
@@ -110,7 +114,12 @@ async function retryAsLambda(job: Job, result: PostResult): Promise<Attempt> {
   const delayMs = ASYNC_RETRY_DELAYS_MS[functionErrors - 1];
   if (delayMs === undefined) return permanentFailure('ERROR_FROM_TARGET', `${ASYNC_DROP_REASON}: ${reason}`);
   const again = { ...pendingMessage({ ...handOver, functionErrors }), policy: { delayMs } };
-  const [sent] = await services.broker.send([again], { acks: [delivery], allOrNothing: true, isMove: true });
+  const [sent] = await services.broker.send([again], {
+    acks: [delivery],
+    allOrNothing: true,
+    isMove: true,
+    onlyAsLeader: true,
+  });
   if (sent?.ok === false) throw sent.error;
   return { kind: 'settled' };
 }

@@ -1,6 +1,5 @@
 import { within } from '../../../../base/within.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
-import { BrokerError } from '../../../../core/errors.js';
 import type { Delivery } from '../../../../core/queue-types.js';
 import { ConsumerSource, fixedWindow } from '../../../kit/delivery/consumer-source.js';
 import { DeliveryLoop, type LoopSignals } from '../../../kit/delivery/delivery-loop.js';
@@ -13,8 +12,9 @@ import { attempt } from './attempts.js';
 import { ensureDeliveryQueue, hasDeliveryQueue, pendingOf } from './delivery-queue.js';
 import { HeldDeliveries } from './held-deliveries.js';
 import { isAbandoned } from './mandates.js';
-import { decide, type TargetCounters } from './retries.js';
+import { afterQuotaRefusal, decide, type TargetCounters } from './retries.js';
 import type { Failure } from './target.js';
+import { watchWork, worksHere } from '../../../kit/delivery/work-placement.js';
 
 /** The limits on the attempts that run at once for one queue, and on their payloads. */
 const ATTEMPTS_MAX = 128;
@@ -28,43 +28,43 @@ const ABANDONED: Failure = {
   isTemporary: true,
 };
 
-/** A full storage quota throttles one target, and must not pause the others of its queue. Any other error is thrown again. */
-function failureForQuota(caught: unknown): Failure {
-  const { errorCode, message } = BrokerError.from(caught);
-  if (errorCode !== 'storage-quota') throw caught;
-  return { kind: 'failure', code: 'THROTTLING', reason: message, isTemporary: true };
-}
-
-/** Runs one delivery loop for each queue of pending deliveries, on the node that leads. */
+/** Runs one delivery loop for each queue of pending deliveries, on the node that leads the queue. */
 export class Deliveries implements RunningService {
   readonly #services: AwsServices;
   readonly #loops = new Map<
     string,
     { readonly loop: DeliveryLoop<Delivery>; readonly held: HeldDeliveries }
   >();
-  /** The loops of deleted queues that are still stopping. */
-  readonly #ending = new Set<Promise<void>>();
+  /** The loops of deleted and moved queues that are still stopping. */
+  readonly #ending = new Map<DeliveryLoop<Delivery>, Promise<void>>();
   readonly #counters: TargetCounters = { attempts: 0, retries: 0, deadLettered: 0, dropped: 0 };
-  /** Defined while this node leads. */
+  /** Defined while this node runs workers. */
   #unwatch: (() => void) | undefined;
 
   constructor(services: AwsServices) {
     this.#services = services;
   }
 
-  lead(): void {
+  work(): void {
     const { registry } = this.#services.broker;
-    this.#unwatch = registry.watch(DELIVERY_QUEUE_KIND, (key, entry) =>
-      entry === undefined ? this.#close(key) : this.#open(key as ChannelName),
-    );
-    for (const { key } of registry.list(DELIVERY_QUEUE_KIND)) this.#open(key as ChannelName);
+    const exists = (key: string): boolean => registry.get(DELIVERY_QUEUE_KIND, key) !== undefined;
+    const place = (key: string): void => {
+      const queue = key as ChannelName;
+      if (!exists(key)) this.#close(key, 'stop');
+      else if (worksHere(this.#services, { queue })) this.#open(queue);
+      else this.#close(key, 'drain');
+    };
+    const placeAll = (): void => registry.list(DELIVERY_QUEUE_KIND).forEach(({ key }) => place(key));
+    const stops = [registry.watch(DELIVERY_QUEUE_KIND, place), watchWork(this.#services, exists, placeAll)];
+    this.#unwatch = () => stops.forEach((stop) => stop());
+    placeAll();
   }
 
   /** Aborts the attempts in flight and starts new loops, because their queues may have been deleted. */
   async clear(): Promise<void> {
     if (this.#unwatch === undefined) return;
     const stopped = this.stop();
-    this.lead();
+    this.work();
     await stopped;
   }
 
@@ -73,13 +73,13 @@ export class Deliveries implements RunningService {
     const drained = Promise.all(
       [...this.#loops.values()].map(({ loop, held }) => loop.drain().then(() => held.close())),
     );
-    await within(this.#services.clock, graceMs, drained);
+    await within(this.#services.clock, graceMs, Promise.all([drained, ...this.#ending.values()]));
   }
 
   async stop(): Promise<void> {
     this.#stopWatching();
-    for (const key of [...this.#loops.keys()]) this.#close(key);
-    await Promise.all(this.#ending);
+    for (const key of [...this.#loops.keys()]) this.#close(key, 'stop');
+    await Promise.all(Array.from(this.#ending, ([loop, ended]) => loop.stop().then(() => ended)));
   }
 
   counters(): Readonly<Record<string, number>> {
@@ -135,15 +135,14 @@ export class Deliveries implements RunningService {
     loop.start();
   }
 
-  #close(key: string): void {
+  #close(key: string, how: 'stop' | 'drain'): void {
     const { loop, held } = this.#loops.get(key) ?? {};
     if (loop === undefined) return;
     this.#loops.delete(key);
-    const ending = loop
-      .stop()
+    const ending = loop[how]()
       .then(() => held?.close())
-      .finally(() => this.#ending.delete(ending));
-    this.#ending.add(ending);
+      .finally(() => this.#ending.delete(loop));
+    this.#ending.set(loop, ending);
   }
 
   async #deliver(
@@ -168,7 +167,9 @@ export class Deliveries implements RunningService {
     // The dead-letter queue was chosen by the same owner.
     if (isRefused) handOver.target = { ...handOver.target, DeadLetterConfig: undefined };
     const job = { services, delivery, handOver, signals };
-    const result = isRefused ? ABANDONED : await attempt(job).catch(failureForQuota);
+    const result = isRefused
+      ? ABANDONED
+      : await attempt(job).catch((error: unknown) => afterQuotaRefusal(job, error));
     if (result.kind !== 'failure') return result;
     return {
       kind: 'failed',

@@ -2,13 +2,13 @@ import { hash } from 'node:crypto';
 import type { Broker } from '../../../../core/broker-api.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import type { OutgoingMessage, StoredMessage } from '../../../../core/message.js';
-import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import type { QueueSettings } from '../../../../core/queue-types.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import type { Change } from '../../../../core/registry/types.js';
 import { SEPARATOR } from '../names.js';
 import { DELIVERY_QUEUE_KIND } from '../records.js';
 import type { HandOver, Pending } from './target.js';
+import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 
 /** The target is stored as the message's origin, which no client can set. */
 const ORIGIN_PROTOCOL = 'aws-target';
@@ -26,7 +26,13 @@ const SETTINGS: Partial<QueueSettings> = {
 /** The changes that create a queue of pending deliveries. They fail if a native channel has the name. */
 export function deliveryQueueCreation(broker: Broker, channel: ChannelName): readonly Change[] {
   const ifMissing = broker.registry.get(DELIVERY_QUEUE_KIND, channel) !== undefined;
-  const creation: Change = { do: 'create-queue', channel, settings: SETTINGS, ifMissing, at: ON_CONTROLLER };
+  const creation: Change = {
+    do: 'create-queue',
+    channel,
+    settings: SETTINGS,
+    ifMissing,
+    ...placeOfWorkQueue(broker),
+  };
   return ifMissing
     ? [creation]
     : [{ do: 'put', kind: DELIVERY_QUEUE_KIND, key: channel, value: {}, expected: 0 }, creation];

@@ -125,7 +125,8 @@ async function store(
     return;
   }
   const batch = [...messages, ...planned.map(({ message }) => message)];
-  const outcomes = await broker.send(batch, { acks, append, together: true });
+  const options = { acks, append, together: true, onlyAsLeader: acks.length > 0 };
+  const outcomes = await broker.send(batch, options);
   if (outcomes.every(({ ok }) => ok)) return;
   // A queue that refuses its message, for example because it has just been deleted, is treated like any failing target.
   const refused: OutgoingMessage[] = [];
@@ -137,7 +138,7 @@ async function store(
     refused.push(queued(services, direct));
   }
   const isStored = outcomes.some(({ ok }) => ok);
-  requireStored(await broker.send(refused, isStored ? {} : { acks, append, together: true }));
+  requireStored(await broker.send(refused, isStored ? {} : options));
 }
 
 function requireStored(outcomes: readonly SendOutcome[]): void {

@@ -5,7 +5,7 @@ import type { RetryDecision } from '../../../kit/delivery/outcome.js';
 import { FIFO_SUFFIX, queueKeyOfArn } from '../../names.js';
 import { EVENT_AGE_SECONDS_MAX, RETRIES_MAX, type Job } from './attempts.js';
 import { queueMessage } from './queue-message.js';
-import type { Failure } from './target.js';
+import type { Attempt, Failure } from './target.js';
 
 /** The delay doubles from one second up to this, so that AWS's 185 retries take about its 24 hours. */
 const DELAY_MS_MAX = 480_000;
@@ -16,6 +16,25 @@ export interface TargetCounters {
   retries: number;
   deadLettered: number;
   dropped: number;
+}
+
+/**
+ * A full storage quota throttles one target, and must not pause the others of its queue. The target is not at fault, so a message that
+ * could not be dead-lettered waits without using up its retry policy. Any other error is thrown again.
+ */
+export function afterQuotaRefusal(job: Job, caught: unknown): Attempt {
+  const { errorCode, message: reason } = BrokerError.from(caught);
+  if (errorCode !== 'storage-quota') throw caught;
+  const failure: Failure = { kind: 'failure', code: 'THROTTLING', reason, isTemporary: true };
+  const letter = deadLetterOf(job, failure, undefined);
+  if (letter !== undefined && !('kind' in letter)) return failure;
+  const ageMs = job.services.clock.now() - job.delivery.enqueuedAt;
+  return {
+    kind: 'interrupted',
+    isCounted: false,
+    delayMs: Math.min(Math.max(ageMs, 1000), DELAY_MS_MAX),
+    report: { reason },
+  };
 }
 
 /** Applies a target's retry policy to a failed attempt. */

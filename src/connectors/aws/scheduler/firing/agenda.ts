@@ -2,6 +2,7 @@ import { DeadlineHeap } from '../../../../base/deadline-heap.js';
 import type { RegistryEntry } from '../../../../core/registry/types.js';
 import type { Mandate } from '../../../kit/delivery/mandate.js';
 import type { Timetable } from '../timing/timetable.js';
+import type { ChannelName } from '../../../../core/channel-name.js';
 
 /** A kind of registry entry that the engine fires: schedules, or scheduled rules. */
 export interface Source {
@@ -11,8 +12,8 @@ export interface Source {
   mandateOf(entry: RegistryEntry): Mandate;
   /** Whether the engine must delete the entry. `isFinished`: it has fired for the last time. */
   isObsolete(entry: RegistryEntry, isFinished: boolean): boolean;
-  /** Occurrences that follow each other in one lane are given to `fire` together. */
-  laneOf(key: string): string;
+  /** The queue of its deliveries. Occurrences that follow each other in one queue are given to `fire` together. */
+  queueOf(key: string): ChannelName;
   /** Hands the occurrences to their targets, in order and durably. Repeating it for an occurrence must have no effect. */
   fire(occurrences: readonly Occurrence[]): Promise<void>;
 }

@@ -7,6 +7,7 @@ import { nextTurn } from '../../../../base/turn.js';
 import { openBroker } from '../../../../core/broker.js';
 import { MemoryJournal } from '../../../../journal/memory/memory-journal.js';
 import { PROGRESS_KIND } from '../records.js';
+import type { ChannelName } from '../../../../core/channel-name.js';
 import type { Source } from './agenda.js';
 import { Engine } from './engine.js';
 import { JUMP_OCCURRENCES_MAX } from './jumps.js';
@@ -34,7 +35,7 @@ async function rig(periods: readonly number[]) {
     },
     mandateOf: () => ({ owner: undefined, needs: [] }),
     isObsolete: () => false,
-    laneOf: (key) => key,
+    queueOf: (key) => key as ChannelName,
     async fire(occurrences) {
       if (occurrences[0]?.entry.key === seen.failing) throw new Error('refused');
       seen.fired.push(...occurrences.map(({ entry, time }) => `${entry.key}@${time}`));

@@ -2,14 +2,15 @@ import { afterJump, realTime, type Timer } from '../../../../base/clock.js';
 import { inSlices } from '../../../../base/slices.js';
 import { nextTurn } from '../../../../base/turn.js';
 import { BrokerError } from '../../../../core/errors.js';
-import type { Change } from '../../../../core/registry/types.js';
 import { PausedMandates } from '../../../kit/delivery/mandate.js';
 import type { AwsServices } from '../../operation.js';
-import { PROGRESS_KIND, type ProgressRecord } from '../records.js';
 import { firingTimeOf, lastTimeUpTo, type Timetable } from '../timing/timetable.js';
 import { Agenda, idOf, type Item, type Occurrence, type Source } from './agenda.js';
 import { Jumps } from './jumps.js';
 import { SCHEDULER_POINTS } from '../strict-points.js';
+import type { ChannelName } from '../../../../core/channel-name.js';
+import type { PartitionStore } from '../../../../core/ports/partition-state.js';
+import { Progress } from './progress.js';
 
 /** The occurrences that are handed over, and the entries that are stored or removed, before other work gets a turn. */
 const BATCH_MAX = 500;
@@ -26,14 +27,24 @@ interface Taken extends Occurrence {
   readonly before: number;
 }
 
+/** One engine's part of a node's work. */
+interface Share {
+  /** Where it stores progress. Undefined: in the registry. */
+  readonly store?: PartitionStore | undefined;
+  readonly includes: (queue: ChannelName) => boolean;
+  readonly counters: { fired: number; late: number; errors: number };
+}
+
 /**
- * Fires schedules and scheduled rules, on one node. One timer waits for the earliest, so idle schedules cost no work.
+ * Fires the schedules and scheduled rules of one partition. One timer waits for the earliest, so idle schedules cost no work.
  *
  * An occurrence is handed over first, and then its progress is stored. A node that takes over in between hands it over again, which
  * the delivery queue recognizes as a repeat.
  */
 export class Engine {
-  readonly counters = { fired: 0, late: 0, errors: 0 };
+  readonly counters: Share['counters'];
+  readonly #includes: Share['includes'];
+  readonly #progress: Progress;
   readonly #services: Pick<AwsServices, 'broker' | 'clients' | 'clock' | 'log' | 'strict'>;
   readonly #sources: readonly Source[];
   readonly #agenda = new Agenda();
@@ -45,13 +56,18 @@ export class Engine {
   #state: 'waiting' | 'running' | 'paused' | 'stopped' = 'waiting';
   #working: Promise<void> | undefined;
   #timers: readonly Timer[] = [];
+  #mustScan = false;
   #wakeAt = Infinity;
   #saveAt = -Infinity;
 
   constructor(
     services: Pick<AwsServices, 'broker' | 'clients' | 'clock' | 'log' | 'strict'>,
     sources: readonly Source[],
+    share: Share = { includes: () => true, counters: { fired: 0, late: 0, errors: 0 } },
   ) {
+    this.counters = share.counters;
+    this.#includes = share.includes;
+    this.#progress = new Progress(services.broker, this.#agenda, share.store);
     this.#services = services;
     this.#sources = sources;
     this.#paused = new PausedMandates(services);
@@ -80,16 +96,19 @@ export class Engine {
           this.#arm();
         }),
       );
-    this.#work(async () => {
-      for (const source of this.#sources) {
-        const prefix = idOf(source, '');
-        const fired = Array.from(registry.scan(PROGRESS_KIND, '', prefix), ({ key }) =>
-          key.slice(prefix.length),
-        );
-        const keys = new Set([...registry.list(source.kind).map(({ key }) => key), ...fired]);
-        await inSlices(keys, (key) => this.#refresh(source, key));
-      }
-    });
+    this.rescan();
+  }
+
+  /** Looks at every entry again. */
+  rescan(): void {
+    this.#mustScan = true;
+    this.#arm();
+  }
+
+  async #scan(): Promise<void> {
+    this.#mustScan = false;
+    for (const source of this.#sources)
+      await inSlices(this.#progress.keysOf(source), (key) => this.#refresh(source, key));
   }
 
   async pause(): Promise<void> {
@@ -125,8 +144,8 @@ export class Engine {
     const { registry } = this.#services.broker;
     const id = idOf(source, key);
     const entry = registry.get(source.kind, key);
-    const timetable = entry && source.timetableOf(entry);
-    const progress = registry.get<ProgressRecord>(PROGRESS_KIND, id)?.value;
+    const timetable = entry && this.#includes(source.queueOf(key)) ? source.timetableOf(entry) : undefined;
+    const progress = this.#progress.get(id);
     if (timetable === undefined) this.#agenda.remove(id);
     else {
       const { revision } = timetable;
@@ -139,7 +158,8 @@ export class Engine {
           : this.#agenda.add({ id, source, key, revision, doneUntil, knownSince });
       this.#plan(item, timetable);
     }
-    if (this.#changesFor(source, key).length > 0) this.#unsaved.set(id, [source, key]);
+    const { own, shared } = this.#changesFor(source, key);
+    if (own.length + shared.length > 0) this.#unsaved.set(id, [source, key]);
   }
 
   #plan(item: Item, timetable: Timetable): void {
@@ -153,6 +173,10 @@ export class Engine {
 
   #arm(): void {
     if (this.#state !== 'running' || this.#working !== undefined) return;
+    if (this.#mustScan) {
+      this.#work(() => this.#scan());
+      return;
+    }
     const { clock } = this.#services;
     const at = Math.min(this.#nextFiringAt(), this.#unsaved.size > 0 ? this.#saveAt : Infinity);
     if (at === this.#wakeAt) return;
@@ -270,45 +294,32 @@ export class Engine {
   }
 
   async #save(): Promise<void> {
-    const { broker, clock, log } = this.#services;
     const saving: Promise<unknown>[] = [];
     for (const [id, [source, key]] of this.#unsaved) {
       if (saving.length === BATCH_MAX) break;
       this.#unsaved.delete(id);
-      const changes = this.#changesFor(source, key);
-      if (changes.length === 0) continue;
-      const save = async (): Promise<unknown> => broker.change(changes);
       saving.push(
-        save().catch((error: unknown) => {
-          this.#unsaved.set(id, [source, key]);
-          // One warning is enough for a whole batch.
-          if (this.#saveAt <= clock.now())
-            log.warn("Failed to store a schedule's progress; retrying", {
-              schedule: key,
-              message: BrokerError.from(error).message,
-            });
-          this.#saveAt = clock.now() + RETRY_MS;
-        }),
+        this.#progress.save(this.#changesFor(source, key), (error) => this.#saveFailed(source, key, error)),
       );
     }
     await Promise.all(saving);
   }
 
-  /** What the registry lacks about one entry. Apply it only while none of the entry's occurrences is being handed over. */
-  #changesFor(source: Source, key: string): readonly Change[] {
-    const { registry } = this.#services.broker;
-    const id = idOf(source, key);
-    const entry = registry.get(source.kind, key);
-    const stored = registry.get<ProgressRecord>(PROGRESS_KIND, id)?.value;
-    const forget: Change[] = stored === undefined ? [] : [{ do: 'remove', kind: PROGRESS_KIND, key: id }];
-    if (entry === undefined) return forget;
-    const item = this.#agenda.get(id);
-    const hasFired = item !== undefined && item.doneUntil > -Infinity;
-    if (source.isObsolete(entry, hasFired && !this.#agenda.isPlanned(item)))
-      return [{ do: 'remove', kind: source.kind, key, expected: entry.version }, ...forget];
-    if (!hasFired || (stored?.revision === item.revision && stored.time === item.doneUntil)) return [];
-    const value: ProgressRecord = { revision: item.revision, time: item.doneUntil };
-    return [{ do: 'put', kind: PROGRESS_KIND, key: id, value }];
+  #saveFailed(source: Source, key: string, error: unknown): void {
+    const { clock, log } = this.#services;
+    this.#unsaved.set(idOf(source, key), [source, key]);
+    // One warning is enough for a whole batch.
+    if (this.#saveAt <= clock.now())
+      log.warn("Failed to store a schedule's progress; retrying", {
+        schedule: key,
+        message: BrokerError.from(error).message,
+      });
+    this.#saveAt = clock.now() + RETRY_MS;
+    this.#arm();
+  }
+
+  #changesFor(source: Source, key: string): ReturnType<Progress['changesFor']> {
+    return this.#progress.changesFor(source, key, this.#includes(source.queueOf(key)));
   }
 }
 
@@ -318,7 +329,7 @@ function lanesOf(batch: readonly Taken[]): readonly (readonly Taken[])[] {
   let current: string | undefined;
   for (const taken of batch) {
     const { source, key } = taken.item;
-    const lane = idOf(source, source.laneOf(key));
+    const lane = idOf(source, source.queueOf(key));
     if (lane !== current) lanes.push([]);
     current = lane;
     lanes.at(-1)?.push(taken);

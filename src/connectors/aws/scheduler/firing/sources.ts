@@ -13,6 +13,7 @@ import { findGroup, SCHEDULE_KIND, type ScheduleRecord } from '../records.js';
 import { sendingsOf } from '../targets.js';
 import { timetableOfRule, timetableOfSchedule } from '../timing/timetable.js';
 import type { Occurrence, Source } from './agenda.js';
+import { busChannel, partsOfRuleKey } from '../../events/names.js';
 
 const PLACEHOLDER = /<aws\.scheduler\.([a-z-]+)>/g;
 
@@ -22,7 +23,7 @@ export function ruleSource({ lazy, config }: AwsServices): Source {
     timetableOf: ({ value }) => timetableOfRule(value as RuleRecord),
     mandateOf: ({ key, value }) => ruleMandate(config, key, value as RuleRecord),
     isObsolete: () => false,
-    laneOf: () => '',
+    queueOf: (key) => busChannel(partsOfRuleKey(key).bus),
     async fire(occurrences) {
       const events = await lazy.get('events');
       for (const { entry, time, scheduledAt } of occurrences)
@@ -42,7 +43,7 @@ export function scheduleSource(services: AwsServices): Source {
     isObsolete: ({ key, value }, isFinished) =>
       (isFinished && (value as ScheduleRecord).settings.ActionAfterCompletion === 'DELETE') ||
       findGroup(services.broker.registry, partsOfScheduleKey(key).group) === undefined,
-    laneOf: (key) => partsOfScheduleKey(key).group,
+    queueOf: (key) => groupChannel(partsOfScheduleKey(key).group),
     async fire(occurrences) {
       const handOvers = occurrences.flatMap((occurrence) => handOversOf(services, occurrence, salt));
       const { events, clock } = services;

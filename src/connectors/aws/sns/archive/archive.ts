@@ -2,9 +2,8 @@ import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import type { LogSettings } from '../../../../core/log-types.js';
 import type { OutgoingMessage, StoredMessage } from '../../../../core/message.js';
 import type { Change } from '../../../../core/registry/types.js';
-import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import type { AwsConfig } from '../../config.js';
-import { archiveChannel } from '../../names.js';
+import { archiveChannel, ledgerChannel } from '../../names.js';
 import { contentOf, webhookCopy } from '../../webhooks/webhook-copy.js';
 import { AttributeError } from '../attribute-error.js';
 import type { Content } from '../publishing/publication.js';
@@ -55,7 +54,7 @@ export function archiveChanges(
   if (is === undefined) return [{ do: 'delete-log', channel }];
   const settings: Partial<LogSettings> = { retentionMs: is };
   return was === undefined
-    ? [{ do: 'create-log', channel, settings, at: ON_CONTROLLER }]
+    ? [{ do: 'create-log', channel, settings, at: { queue: ledgerChannel(topic) } }]
     : [{ do: 'update-log', channel, settings }];
 }
 

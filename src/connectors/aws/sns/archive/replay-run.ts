@@ -71,6 +71,10 @@ export class ReplayRun {
     this.finished = this.#run().finally(this.#mandate.close);
   }
 
+  get isInterrupted(): boolean {
+    return this.#interrupted;
+  }
+
   /** Ends the current pause, because a message was published or the topic changed. */
   wake(): void {
     this.#wake?.();
@@ -166,7 +170,10 @@ export class ReplayRun {
       return true;
     }
     // The cursor goes first, so a cluster writes the entry on its partition and routes the copies as usual.
-    await broker.send([this.#cursorMessage(last.sequence), ...copies], { together: true });
+    await broker.send([this.#cursorMessage(last.sequence), ...copies], {
+      together: true,
+      onlyAsLeader: true,
+    });
     this.#position = last.sequence;
     return true;
   }

@@ -5,6 +5,8 @@ import { isUnderWay } from './replay-policy.js';
 import { ReplayRun } from './replay-run.js';
 import type { SubscriptionRecord } from '../subscriptions/subscription.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../topics/topic-registry.js';
+import { watchWork, worksHere } from '../../../kit/delivery/work-placement.js';
+import { ledgerChannel, SNS_PREFIX } from '../../names.js';
 
 /** The limit on concurrent replays. */
 const REPLAYS_MAX = 100;
@@ -25,6 +27,8 @@ export class Replays {
   readonly #services: ReplayServices;
   /** By subscription. */
   readonly #runs = new Map<string, ReplayRun>();
+  /** The subscriptions whose replay is under way on any node. */
+  readonly #underWay = new Map<string, SubscriptionRecord>();
   readonly #gates = new Map<string, Gate>();
   #unwatch: (() => void) | undefined;
   #stopped = true;
@@ -44,6 +48,13 @@ export class Replays {
       ),
       // The topic's archive may have been deleted.
       registry.watch(TOPIC_KIND, (topic) => this.#wake(topic)),
+      watchWork(
+        this.#services,
+        (channel) => channel.startsWith(SNS_PREFIX),
+        () => {
+          for (const [key, record] of this.#underWay) this.#seen(key, record);
+        },
+      ),
     ];
     this.#unwatch = () => unwatch.forEach((stop) => stop());
     for (const { key, value } of registry.list<SubscriptionRecord>(SUBSCRIPTION_KIND)) this.#seen(key, value);
@@ -59,7 +70,7 @@ export class Replays {
 
   /** Throws ReplayLimitExceeded if no more replays may start. */
   checkRoom(): void {
-    if (this.#runs.size < REPLAYS_MAX) return;
+    if (this.#underWay.size < REPLAYS_MAX) return;
     throw new AwsError(
       SNS_ERRORS.replayLimitExceeded,
       `At most ${REPLAYS_MAX} replays can run at the same time.`,
@@ -113,8 +124,14 @@ export class Replays {
 
   #seen(key: string, record: SubscriptionRecord | undefined): void {
     const running = this.#runs.get(key);
-    const replay = isUnderWay(record?.replay) ? record?.replay : undefined;
-    if (this.#stopped || (running !== undefined && running.id === replay?.id)) return;
+    const isWanted = record !== undefined && isUnderWay(record.replay);
+    if (isWanted) this.#underWay.set(key, record);
+    else this.#underWay.delete(key);
+    const replay =
+      isWanted && worksHere(this.#services, { queue: ledgerChannel(record.topic) })
+        ? record.replay
+        : undefined;
+    if (this.#stopped || (running?.isInterrupted === false && running.id === replay?.id)) return;
     void running?.interrupt();
     if (replay === undefined || record === undefined) return;
     const run = new ReplayRun(this.#services, {

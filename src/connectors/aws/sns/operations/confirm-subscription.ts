@@ -1,5 +1,4 @@
 import type { Change } from '../../../../core/registry/types.js';
-import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import { nothing } from '../../../kit/access/declarations.js';
 import { invalidSnsParameter, SNS_ERRORS } from '../../errors.js';
 import { optionalText } from '../../requests/input.js';
@@ -16,6 +15,7 @@ import type { SubscriptionRecord } from '../subscriptions/subscription.js';
 import { findToken, isTokenForm } from '../subscriptions/tokens.js';
 import type { TokenRecord } from '../subscriptions/tokens.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
+import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 
 /**
  * ConfirmSubscription: anyone with the token may confirm, signed or not, and repeating it succeeds. The token
@@ -76,7 +76,7 @@ function changesOf(call: Call, found: TokenRecord, authenticate: boolean): reado
       channel: deliveryChannel(key),
       settings: DELIVERY_QUEUE,
       ifMissing: true,
-      at: ON_CONTROLLER,
+      ...placeOfWorkQueue(call.services.broker),
     },
   ];
 }

@@ -1,5 +1,4 @@
 import type { Change } from '../../../../core/registry/types.js';
-import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/mandate.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { optionalText, textMapOf } from '../../requests/input.js';
@@ -37,6 +36,7 @@ import {
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../topics/topic-registry.js';
 import type { Topic } from '../topics/topic-registry.js';
 import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.js';
+import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 
 const ENDPOINT_CHARS_MAX = 2_048;
 const PENDING = 'pending confirmation';
@@ -143,7 +143,7 @@ async function subscribeOnce(call: Call, asked: Asked): Promise<Pick<Subscriptio
       do: 'create-queue',
       channel: deliveryChannel(key),
       settings: DELIVERY_QUEUE,
-      at: ON_CONTROLLER,
+      ...placeOfWorkQueue(broker),
     });
   if (pendingToken !== undefined)
     changes.push(tokenChange(pendingToken, { subscription: key, createdAt: now }));

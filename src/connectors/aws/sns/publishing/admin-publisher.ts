@@ -1,17 +1,17 @@
 import { BrokerError } from '../../../../core/errors.js';
-import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import { requireNeeds } from '../../../kit/access/declarations.js';
 import type { PublishRequest, PublishResult } from '../../../kit/resources/resources.js';
 import { BATCH_ENTRIES_MAX } from '../../requests/batch.js';
 import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../requests/in-process-call.js';
 import type { Input } from '../../requests/input.js';
-import { topicArn } from '../../names.js';
+import { ledgerChannel, topicArn } from '../../names.js';
 import type { AwsServices } from '../../operation.js';
 import { TO_PUBLISH } from '../access.js';
 import { deliver } from './fan-out.js';
 import { readPublication, type Publication } from './publication.js';
 import { publishInput } from './publish-input.js';
 import type { Topic } from '../topics/topic-registry.js';
+import { workTarget } from '../../../kit/delivery/work-placement.js';
 
 /** The name under which nodes forward batches to each other. */
 const SERVICE = 'aws-admin-publish';
@@ -78,11 +78,12 @@ export class AdminPublisher {
     return invalid === undefined ? { ids } : { ids, error: invalid };
   }
 
-  /** The controller's leader decides a FIFO topic's order and detects its duplicates. */
+  /** The leader of its ledger decides a FIFO topic's order and detects its duplicates. */
   async #route({ fifo }: Topic, batch: Batch): Promise<readonly string[]> {
     const { placement } = this.#services;
     if (!fifo || placement === undefined) return this.#deliver(batch);
-    const answer = await placement.call(SERVICE, ON_CONTROLLER, encode(batch));
+    const target = workTarget(this.#services, { queue: ledgerChannel(batch.topic) });
+    const answer = await placement.call(SERVICE, target, encode(batch));
     return answer === 'here' ? this.#deliver(batch) : (decode(answer) as readonly string[]);
   }
 

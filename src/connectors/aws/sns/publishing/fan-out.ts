@@ -135,6 +135,8 @@ async function deliverInOrder(
   const ledger = ledgerChannel(topic.name);
   const { createdAt } = topic.record;
   if (grant.queueStats(ledger) === undefined) await services.topics.restoreLedger(topic.name);
+  const { heldPublishes } = services.topics;
+  while (heldPublishes.has(topic.name)) await heldPublishes.get(topic.name);
   const planned: Planned[] = [];
   const notes: OutgoingMessage[] = [];
   const archives = grant.logStats(archiveChannel(topic.name)) !== undefined;
@@ -156,11 +158,19 @@ async function deliverInOrder(
     }
   }
   const copies = runAtOnce(written(services, planned));
-  const outcomes = await grant.send([...notes, ...copies.map(({ message }) => message)], {
+  const sending = grant.send([...notes, ...copies.map(({ message }) => message)], {
     append,
     together: true,
     isMove: publications.every(({ isMove }) => isMove === true),
+    onlyAsLeader: true,
   });
+  // A partition holds sends while it applies a change of the catalog. The ledger does not show their ids and numbers until then.
+  if (services.placement !== undefined && (grant.queueStats(ledger)?.lastSequence ?? 0) < next - 1)
+    heldPublishes.set(
+      topic.name,
+      Promise.allSettled([sending]).then(() => heldPublishes.delete(topic.name)),
+    );
+  const outcomes = await sending;
   await handleRefused(services, grant, copies, outcomes.slice(notes.length));
   return notes.map((_, i) => {
     const outcome = outcomes[i];

@@ -1,5 +1,4 @@
 import { MessageEvents } from '../../../../core/ports/observer.js';
-import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import { endpointName } from '../../../../transport/outgoing/post-events.js';
 import { requireNeeds } from '../../../kit/access/declarations.js';
 import type { Destination, Preview } from '../../../kit/resources/resources.js';
@@ -64,12 +63,13 @@ function destinationsOf(
   return [...reached, ...missed];
 }
 
-/** In a cluster, only the controller's leader knows the deduplication ids. */
+/** In a cluster, only the ledger's leader knows the deduplication ids. */
 function isDuplicate(
   { broker, placement }: AwsServices,
   topic: Topic,
   { dedupId, groupId = '' }: Publication,
 ): boolean {
-  if (dedupId === undefined || placement?.isHere(ON_CONTROLLER) === false) return false;
+  if (dedupId === undefined || placement?.isHere({ queue: ledgerChannel(topic.name) }) === false)
+    return false;
   return broker.remembers(ledgerChannel(topic.name), topic.dedupPerGroup ? `${groupId} ${dedupId}` : dedupId);
 }

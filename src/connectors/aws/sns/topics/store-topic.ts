@@ -1,4 +1,3 @@
-import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import type { Change } from '../../../../core/registry/types.js';
 import { FIFO_SUFFIX, ledgerChannel } from '../../names.js';
 import type { AwsServices } from '../../operation.js';
@@ -6,6 +5,7 @@ import { archiveChanges } from '../archive/archive.js';
 import { LEDGER_SETTINGS } from '../publishing/deduplication-queue.js';
 import { TOPIC_KIND, type Topic, type TopicRecord } from './topic-registry.js';
 import { topicTaps } from './topic-taps.js';
+import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 
 /** Creates a topic with its internal channels, or defines an `implied` one. Throws `precondition` on a concurrent change. */
 export async function storeTopic(
@@ -36,7 +36,7 @@ export async function storeTopic(
       channel,
       settings: LEDGER_SETTINGS,
       ifMissing: true,
-      at: ON_CONTROLLER,
+      ...placeOfWorkQueue(broker),
     });
     changes.push(...archiveChanges(name, before?.attributes ?? {}, attributes));
   }

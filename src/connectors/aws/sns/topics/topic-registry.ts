@@ -1,12 +1,11 @@
 import type { Broker } from '../../../../core/broker-api.js';
 import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.js';
-import { FIFO_SUFFIX, queueNameOfArn, ledgerChannel } from '../../names.js';
+import { FIFO_SUFFIX, queueNameOfArn, archiveChannel, ledgerChannel } from '../../names.js';
 import { archivedMs } from '../archive/archive.js';
 import { readSubscription } from '../subscriptions/subscription.js';
 import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
 import { messageBytesMax } from './topic-limits.js';
 import { LEDGER_SETTINGS } from '../publishing/deduplication-queue.js';
-import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 
 export const TOPIC_KIND = 'aws.topic';
 export const SUBSCRIPTION_KIND = 'aws.subscription';
@@ -68,6 +67,8 @@ export class TopicRegistry {
   readonly #byTopic = new Map<string, Map<string, Subscription>>();
   /** Cache of parsed topics by name. An entry is valid while the registry holds the same record. */
   readonly #read = new Map<string, Topic>();
+  /** By FIFO topic: a publish that has taken its numbers and is still waiting for its partition. It never rejects. */
+  readonly heldPublishes = new Map<string, Promise<unknown>>();
   /** The number of subscriptions with a filter policy. */
   filterCount = 0;
   /** Topic names by topic type. */
@@ -85,7 +86,13 @@ export class TopicRegistry {
   async restoreLedger(topic: string): Promise<void> {
     const channel = ledgerChannel(topic);
     await this.#broker.change([
-      { do: 'create-queue', channel, settings: LEDGER_SETTINGS, ifMissing: true, at: ON_CONTROLLER },
+      {
+        do: 'create-queue',
+        channel,
+        settings: LEDGER_SETTINGS,
+        ifMissing: true,
+        at: { log: archiveChannel(topic) },
+      },
     ]);
   }
 

@@ -78,6 +78,10 @@ export class MoveRun {
     return this.#moved;
   }
 
+  get isInterrupted(): boolean {
+    return this.#interrupted;
+  }
+
   /** Cancels the task permanently. Returns false if it had already ended. */
   async cancel(): Promise<boolean> {
     this.#cancelled = true;

@@ -8,8 +8,12 @@ import type { Mandate } from '../../../kit/delivery/mandate.js';
 import { moveMandate } from './move-mandate.js';
 import { MoveRun } from './move-run.js';
 import type { QueueRegistry } from '../queues/queue-registry.js';
+import { progressStore, watchWork, worksHere, type WorkParts } from '../../../kit/delivery/work-placement.js';
+import { queueChannel } from '../../names.js';
 
 export const MOVE_TASKS_KIND = 'aws.move-tasks';
+/** The running task with its count, in the partition of its source queue. */
+const PROGRESS_KIND = 'aws.move-progress';
 /** Tasks kept for each queue, which is the most that ListMessageMoveTasks can return. */
 export const MOVE_TASKS_MAX = 10;
 
@@ -38,7 +42,7 @@ interface MoveTasksRecord {
   readonly tasks: readonly MoveTask[];
 }
 
-export interface MoveTasksOptions {
+export interface MoveTasksOptions extends WorkParts {
   readonly broker: Broker;
   readonly clients: Clients;
   readonly clock: Clock;
@@ -59,21 +63,27 @@ export class MoveTasks {
   readonly #options: MoveTasksOptions;
   /** By source queue. */
   readonly #runs = new Map<string, MoveRun>();
+  #unwatch: readonly (() => void)[] = [];
 
   constructor(options: MoveTasksOptions) {
     this.#options = options;
   }
 
-  /** Resumes tasks that a stop or a crash interrupted. */
+  /** Resumes tasks that a stop, a crash or another node's hand-over interrupted. */
   start(): void {
-    for (const { key, value } of this.#options.broker.registry.list<MoveTasksRecord>(MOVE_TASKS_KIND)) {
-      const running = value.tasks.find(({ status }) => status === 'RUNNING');
-      if (running !== undefined) this.#run(key, running);
-    }
+    const { broker, placement } = this.#options;
+    const placeAll = (): void => broker.registry.list(MOVE_TASKS_KIND).forEach(({ key }) => this.#place(key));
+    if (placement !== undefined)
+      this.#unwatch = [
+        watchWork(this.#options, () => this.#runs.size > 0, placeAll),
+        broker.registry.watch(MOVE_TASKS_KIND, (source) => this.#place(source)),
+      ];
+    placeAll();
   }
 
   /** Interrupts all tasks after their current batch. They stay RUNNING in the registry. */
   async stop(): Promise<void> {
+    for (const unwatch of this.#unwatch) unwatch();
     await Promise.all([...this.#runs.values()].map((run) => run.interrupt()));
   }
 
@@ -94,7 +104,7 @@ export class MoveTasks {
         ? undefined
         : [task, ...tasks].slice(0, MOVE_TASKS_MAX),
     );
-    if (begun) this.#run(source, task);
+    if (begun) this.#place(source);
     return begun;
   }
 
@@ -105,15 +115,31 @@ export class MoveTasks {
     return (await run.cancel()) ? run.moved : undefined;
   }
 
+  #place(source: string): void {
+    const task = this.#stored(source).tasks.find(({ status }) => status === 'RUNNING');
+    const run = this.#runs.get(source);
+    if (!worksHere(this.#options, { queue: queueChannel(source) })) void run?.interrupt();
+    else if (task !== undefined && (run?.id !== task.id || run.isInterrupted)) this.#run(source, task);
+  }
+
   #run(source: string, task: MoveTask): void {
-    // A cluster serves requests before `start`, which may then find a task that `begin` is starting.
-    if (this.#runs.get(source)?.id === task.id) return;
-    const run = new MoveRun(this.#options, source, task, async (now) => {
+    const store = progressStore(this.#options, { queue: queueChannel(source) });
+    const place = { kind: PROGRESS_KIND, key: source };
+    // An import puts the records of all partitions into the registry.
+    const saved = [store, this.#options.broker]
+      .map((one) => one?.registry.get<MoveTask>(PROGRESS_KIND, source)?.value)
+      .find((one) => one?.id === task.id && one.moved > task.moved);
+    const run = new MoveRun(this.#options, source, saved ?? task, async (now) => {
+      if (store !== undefined && now.status === 'RUNNING') {
+        await store.change([{ do: 'put', ...place, value: now }]);
+        return;
+      }
       await this.#change(source, (tasks) =>
         tasks.some(({ id }) => id === now.id)
           ? tasks.map((one) => (one.id === now.id ? now : one))
           : undefined,
       );
+      await store?.change([{ do: 'remove', ...place }]);
     });
     this.#runs.set(source, run);
     void run.finished.then(() => {

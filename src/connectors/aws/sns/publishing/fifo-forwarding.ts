@@ -1,0 +1,75 @@
+// Only the leader of a FIFO topic's ledger can number its messages. Routes and targets that run elsewhere send theirs to it.
+import { BrokerError } from '../../../../core/errors.js';
+import { invalidSnsParameter } from '../../errors.js';
+import { ledgerChannel } from '../../names.js';
+import type { AwsServices, Call } from '../../operation.js';
+import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../requests/in-process-call.js';
+import { isWorkSpread } from '../../../kit/delivery/work-placement.js';
+import { FilterValues } from '../filters/filter-values.js';
+import type { Topic } from '../topics/topic-registry.js';
+import { deliver, type Published } from './fan-out.js';
+import type { Publication } from './publication.js';
+
+const SERVICE = 'aws-fifo-publish';
+
+interface SentPublication extends Omit<Publication, 'values' | 'attributes'> {
+  readonly attributes: readonly { name: string; dataType: string; value: string | { base64: string } }[];
+}
+
+/** `deliver` for the broker's own publishes, on any node. */
+export async function deliverAtLeader(
+  call: Call,
+  topic: Topic,
+  publications: readonly Publication[],
+): Promise<readonly Published[]> {
+  const { placement } = call.services;
+  if (!topic.fifo || placement === undefined || !isWorkSpread(call.services))
+    return deliver(call, topic, publications);
+  const ledger = { queue: ledgerChannel(topic.name) };
+  if (placement.isHere(ledger)) return deliver(call, topic, publications);
+  const body = Buffer.from(JSON.stringify([topic.name, call.senderId, publications.map(toSent)]));
+  const answer = await placement.call(SERVICE, ledger, body).catch((caught: unknown) => {
+    const { kind, message } = BrokerError.from(caught);
+    throw kind === 'invalid-argument' ? invalidSnsParameter(message) : caught;
+  });
+  if (answer === 'here') return deliver(call, topic, publications);
+  return JSON.parse(Buffer.from(answer).toString()) as Published[];
+}
+
+/** Returns the function that stops serving. */
+export function serveFifoPublishes(services: AwsServices): (() => void) | undefined {
+  return services.placement?.serve(SERVICE, {
+    async call(body) {
+      const [name, senderId, sent] = JSON.parse(Buffer.from(body).toString()) as [
+        string,
+        string,
+        SentPublication[],
+      ];
+      const topic = services.topics.find(name);
+      if (topic === undefined) throw new BrokerError('not-found', `SNS topic '${name}' does not exist.`);
+      const call = inProcessCall(servicesOfKey(services, name), senderId, {});
+      try {
+        return Buffer.from(JSON.stringify(await deliver(call, topic, sent.map(fromSent))));
+      } catch (caught) {
+        throw brokerErrorOf(caught);
+      }
+    },
+  });
+}
+
+function toSent({ values: _values, ...publication }: Publication): SentPublication {
+  const attributes = publication.attributes.map(({ name, dataType, value }) => ({
+    name,
+    dataType,
+    value: typeof value === 'string' ? value : { base64: Buffer.from(value).toString('base64') },
+  }));
+  return { ...publication, attributes };
+}
+
+function fromSent(sent: SentPublication): Publication {
+  const attributes = sent.attributes.map(({ value, ...rest }) => ({
+    ...rest,
+    value: typeof value === 'string' ? value : Buffer.from(value.base64, 'base64'),
+  }));
+  return { ...sent, attributes, values: new FilterValues(attributes) };
+}

@@ -1,0 +1,32 @@
+// Where a route runs in a cluster. See docs/adr/0085-work-runs-at-its-source.md.
+import { isWorkSpread } from '../../connectors/kit/delivery/work-placement.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { hasLengthLimit } from '../../core/queue-state.js';
+import { findEnd, sourceName, targetName } from './names.js';
+import type { RouteParts } from './parts.js';
+import type { RouteRecord, RouteSite } from './records.js';
+
+export function runsHere(parts: RouteParts, { resolved }: RouteRecord): boolean {
+  const site = isWorkSpread(parts) ? resolved?.site : undefined;
+  return site === undefined ? parts.leads : parts.placement?.owns(site) === true;
+}
+
+/** Undefined: on the controller's leader. */
+export function chooseSite(
+  parts: RouteParts,
+  record: RouteRecord,
+  source: { readonly channels: readonly ChannelName[]; readonly readsLog: boolean },
+): RouteSite | undefined {
+  if (!isWorkSpread(parts) || record.definition.paused === true) return undefined;
+  const to = targetName(parts, record);
+  // An end that has never existed may turn out to be one that only the controller knows.
+  if ([sourceName(parts, record), to].some(({ kind }) => kind === undefined || parts.needsController(kind)))
+    return undefined;
+  const [first] = source.channels;
+  if (first === undefined) return record.resolved?.site;
+  const target = findEnd(parts, to);
+  // The routes to a queue can share its room only if they run on one node.
+  if (target?.role === 'queue' && hasLengthLimit(parts.broker, target.channel))
+    return { queue: target.channel };
+  return source.readsLog ? { log: first } : { queue: first };
+}
