@@ -4,10 +4,8 @@ import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosti
 import { applyDeclarations, declarationsIn, type Declaration } from '../kit/resources/declarations.js';
 import { Compactor } from './compaction/compactor.js';
 import type { KafkaConfig } from './config.js';
-import { GroupCoordinator } from './groups/coordinator.js';
-import { groupOperations } from './groups/operations.js';
+import { Coordination } from './coordination.js';
 import { Brokers } from './network/brokers.js';
-import { onController } from './network/on-controller.js';
 import { admittingTranslator } from './records/admission.js';
 import { FORMAT } from './records/translator.js';
 import { HANDLERS } from './requests/index.js';
@@ -22,8 +20,6 @@ import { InjectedFaults, TOPIC_FAULT_KINDS } from './testing/injected-faults.js'
 import { Resets } from './testing/resets.js';
 import { channelOf, INTERNAL_TOPICS, PREFIX, TOPIC_KIND } from './topics/names.js';
 import { findTopic, Topics } from './topics/topics.js';
-import { TransactionCoordinator } from './transactions/coordinator.js';
-import { transactionOperations } from './transactions/operations.js';
 import { TRANSACTION_KIND } from './transactions/transaction.js';
 import { RecordTraces } from './tracing/record-traces.js';
 import { Logins } from '../kit/access/logins.js';
@@ -62,20 +58,10 @@ function declaredTopics({ topics }: KafkaConfig, { ownBroker, log }: ServerConte
   );
 }
 
-function createServer(config: KafkaConfig, context: ServerContext): ProtocolServer<Shared> {
-  const groups = new GroupCoordinator(config, context);
-  const groupService = onController(context, 'kafka.groups', groupOperations(groups));
-  const transactions = new TransactionCoordinator(config, context, groups);
-  const transactionService = onController(context, 'kafka.transactions', transactionOperations(transactions));
-  const compactor = new Compactor(config, context);
-  const traces = new RecordTraces(context, groups, transactions);
-  const topicHooks: ChannelHooks = {
-    view: traces.view,
-    guaranteesOf: () => FIRST_IN_FIRST_OUT,
-    logFaultKinds: TOPIC_FAULT_KINDS,
-    findConsumers: (query) => shared.faults.fetchers.findConsumers(groups, query),
-  };
-  const shared: Shared = {
+function createShared(config: KafkaConfig, context: ServerContext, coordination: Coordination): Shared {
+  const { groups, transactions, groupService, transactionService, partitioned } = coordination;
+  const traces = new RecordTraces(context, groups, transactions, partitioned);
+  return {
     config,
     counters: newCounters(),
     users: new Logins(context.identity, config.users),
@@ -85,12 +71,27 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     topics: new Topics(config, context),
     groups: groupService.operations,
     transactions: transactionService.operations,
+    partitioned,
     traces,
     faults: new InjectedFaults(context, groupService.operations, traces.reports),
     resets: new Resets(context, groups),
     schemaRegistry: new RegistryService(config, context),
     current: () => context.placement?.current(),
     forwardsRequests: context.placement !== undefined,
+  };
+}
+
+function createServer(config: KafkaConfig, context: ServerContext): ProtocolServer<Shared> {
+  const coordination = new Coordination(config, context);
+  const { groups, transactions } = coordination;
+  const compactor = new Compactor(config, context);
+  const shared = createShared(config, context, coordination);
+  const { traces } = shared;
+  const topicHooks: ChannelHooks = {
+    view: traces.view,
+    guaranteesOf: () => FIRST_IN_FIRST_OUT,
+    logFaultKinds: TOPIC_FAULT_KINDS,
+    findConsumers: (query) => shared.faults.fetchers.findConsumers(groups, query),
   };
   const resources = runningResources(context, shared);
   return {
@@ -100,7 +101,19 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
       translators: { [FORMAT]: admittingTranslator(context.ownBroker.registry, config) },
     },
     loadResources: async () => resources,
-    slowMetrics: async () => [...(await lagMetrics(context)), ...shared.schemaRegistry.metrics()],
+    slowMetrics: async () => [
+      ...(await lagMetrics({ ...context, coordinated: shared.partitioned()?.registries })),
+      ...shared.schemaRegistry.metrics(),
+    ],
+    async start() {
+      const { placement } = context;
+      if (placement === undefined) return;
+      const { PartitionedCoordinators } = await import('./partitioned/coordinators.js');
+      coordination.startInPartitions(PartitionedCoordinators, {
+        placement,
+        observe: traces.observe.bind(traces),
+      });
+    },
     async declare() {
       await applyDeclarations(resources, declaredTopics(config, context));
       await shared.schemaRegistry.declare();
@@ -108,8 +121,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     shared,
     status: () => ({ counters: { ...shared.counters } }),
     async lead() {
-      groups.lead();
-      transactions.lead();
+      coordination.lead();
       await shared.topics.applyDefaults();
     },
     saveResources: () => keepingSchemas(context.ownBroker, shared.resets.saveResources(shared.topics)),
@@ -122,11 +134,8 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     },
     async stop() {
       shared.topics.stop();
-      groupService.stop();
-      transactionService.stop();
-      await Promise.all([compactor.stop(), transactions.stop()]);
       shared.faults.stop();
-      await groups.stop();
+      await Promise.all([compactor.stop(), coordination.stop()]);
       await traces.stop();
     },
   };

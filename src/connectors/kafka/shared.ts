@@ -10,6 +10,7 @@ import type { RegistryService } from './schema-registry/service.js';
 import type { Logins } from '../kit/access/logins.js';
 import type { Quotas } from '../kit/quotas/quota.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
+import type { PartitionedCoordinators } from './partitioned/coordinators.js';
 
 /** What all sessions have in common. Nothing here checks access rules, so a request's handler does that first. */
 export interface Shared {
@@ -22,6 +23,8 @@ export interface Shared {
   readonly strict: StrictMode;
   readonly groups: GroupOperations;
   readonly transactions: TransactionOperations;
+  /** Undefined while this node's registry has all groups and transactions, which is everywhere but in a finalized cluster. */
+  readonly partitioned: () => PartitionedCoordinators | undefined;
   readonly traces: RecordTraces;
   readonly faults: InjectedFaults;
   readonly resets: Resets;

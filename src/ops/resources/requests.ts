@@ -9,6 +9,7 @@ import { listResources } from './list.js';
 import { topologyOf } from './topology.js';
 import type { Caller, ResourceKey, ResourceRequest, ResourceServiceParts } from './types.js';
 import { protocolOf, ResourceView } from './view.js';
+import { wantedReaders } from './wanted-readers.js';
 
 /** Runs a request on this node, and returns the JSON of its response. */
 export async function runRequest(
@@ -16,7 +17,9 @@ export async function runRequest(
   caller: Caller,
   request: ResourceRequest,
 ): Promise<unknown> {
-  const view = await ResourceView.open(parts, caller);
+  const open: typeof parts.open = async () =>
+    (await parts.open()).withReaders((one) => wantedReaders(request, one));
+  const view = await ResourceView.open({ ...parts, open }, caller);
   const { manager, client } = view;
   const actor = { client, senderId: caller.senderId };
   switch (request.do) {

@@ -1,6 +1,6 @@
 import { expiryTime } from '../../../base/expiry.js';
 import { periodOf, realTime, type Timer } from '../../../base/clock.js';
-import type { Broker } from '../../../core/broker-api.js';
+import type { PartitionStore } from '../../../core/ports/partition-state.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
@@ -16,7 +16,7 @@ import {
   isOfCurrentTopic,
   keyPrefixOf,
   committedOffset,
-  offsetChanges,
+  putOffsets,
   OFFSETS_KIND,
   staleOffsetKeys,
   type CommittedOffset,
@@ -40,7 +40,9 @@ import { ActiveGroups } from './active-groups.js';
 const EXPIRY_PERIOD_MS = 10 * 60_000;
 
 export type CoordinatorContext = Pick<ServerContext, 'clock' | 'ids' | 'log' | 'faults'> & {
-  readonly ownBroker: Pick<Broker, 'registry' | 'change'>;
+  readonly ownBroker: Pick<PartitionStore, 'registry' | 'change'>;
+  /** Present if it holds only the groups of one of a cluster's partitions. */
+  readonly cluster?: { otherGroups(): number; caughtUp(): Promise<void> };
 };
 
 /** Commits that share a write are reported as one. */
@@ -49,10 +51,10 @@ export interface CommitEvent extends CommittedOffset {
   readonly previous: number | undefined;
 }
 
-/** Holds all groups, on the controller's leader. Requests from any node reach it through `groupOperations`. */
+/** Holds the groups of one registry, on the node that writes it. Requests from any node reach it through `groupOperations`. */
 export class GroupCoordinator {
   readonly context: GroupContext;
-  /** The transaction coordinator sets this. It returns the offsets that open transactions are about to commit for a group. */
+  /** Returns the offsets that open transactions are about to commit for a group. */
   pendingOffsets: (groupId: string) => readonly Pick<NewOffset, 'topicId' | 'partition' | 'order'>[] =
     () => [];
   /** Called for each partition once its commit is durable. It must not throw. */
@@ -62,6 +64,7 @@ export class GroupCoordinator {
   readonly absent: AbsentMembers;
   readonly #registry: RegistryView;
   readonly #log: CoordinatorContext['log'];
+  readonly #cluster: CoordinatorContext['cluster'];
   readonly #writer: RegistryWriter;
   readonly #groups = new Map<string, Group>();
   /** The groups with a commit that waits for its batch, which keeps them from expiring. */
@@ -73,11 +76,12 @@ export class GroupCoordinator {
   #topicsVersion = 0;
   #lastOrder = 0;
 
-  constructor(config: KafkaConfig, { ownBroker, clock, ids, log, faults }: CoordinatorContext) {
+  constructor(config: KafkaConfig, { ownBroker, clock, ids, log, faults, cluster }: CoordinatorContext) {
     this.active = faults && new ActiveGroups(config.maxGroups);
     this.absent = new AbsentMembers(realTime(clock));
     this.#registry = ownBroker.registry;
     this.#log = log;
+    this.#cluster = cluster;
     this.#writer = new RegistryWriter(ownBroker, (changes) => this.#reportCommits(changes));
     this.context = {
       config,
@@ -90,6 +94,10 @@ export class GroupCoordinator {
     };
   }
 
+  get count(): number {
+    return this.#groups.size;
+  }
+
   /** Takes over the stored groups. Their members have one session time-out in which to send a heartbeat. */
   lead(): void {
     if (this.#state !== 'following') return;
@@ -98,12 +106,9 @@ export class GroupCoordinator {
     for (const id of storedGroupIds(registry)) this.#install(id, storedGroup(registry, id));
     this.#unwatch = registry.watch(TOPIC_KIND, (topic) => {
       this.#topicsVersion++;
-      void this.#supervised((batch) => batch.remove(OFFSETS_KIND, staleOffsetKeys(registry, topic)));
+      this.#removeStale(topic);
     });
-    void this.#supervised((batch) => {
-      for (const { key, value } of registry.scan<CommittedOffset>(OFFSETS_KIND, ''))
-        if (!isOfCurrentTopic(registry, value)) batch.remove(OFFSETS_KIND, [key]);
-    });
+    this.#removeStale();
   }
 
   async stop(): Promise<void> {
@@ -157,7 +162,7 @@ export class GroupCoordinator {
   /** Creates a group, or replaces an empty one. Throws POLICY_VIOLATION at the limit. */
   create(groupId: string, stored: StoredGroup = NEW_GROUP): Group {
     const { maxGroups } = this.context.config;
-    if (this.find(groupId) === undefined && this.#groups.size >= maxGroups) {
+    if (this.find(groupId) === undefined && this.count + (this.#cluster?.otherGroups() ?? 0) >= maxGroups) {
       const message = `Cannot create group '${groupId}': the limit is ${maxGroups} groups. Delete one, or raise CONNECTORS_KAFKA_MAX_GROUPS.`;
       // Most responses about groups have no room for a message.
       if (!this.#hasWarnedOfLimit) this.#log.warn(message);
@@ -199,6 +204,8 @@ export class GroupCoordinator {
 
   /** Commits offsets after all earlier commits, and atomically with `alsoChanges`, such as the end of a transaction. */
   async commit(commits: readonly GroupCommit[], alsoChanges: readonly EntryChange[] = []): Promise<void> {
+    const isPartition = this.#cluster !== undefined;
+    const isCurrent = (offset: NewOffset): boolean => isOfCurrentTopic(this.#registry, offset);
     // The limit has been checked, and a transaction that has been decided must not fail on it.
     for (const commit of commits) {
       if (this.find(commit.groupId) === undefined) this.#install(commit.groupId, NEW_GROUP);
@@ -208,25 +215,43 @@ export class GroupCoordinator {
       for (const commit of commits) {
         if (this.#committing.get(commit.groupId) === commit) this.#committing.delete(commit.groupId);
         const hasMembers = (this.#groups.get(commit.groupId)?.summary.memberCount ?? 0) > 0;
-        for (const change of offsetChanges(this.#registry, commit, this.context.clock.now())) {
-          const old = batch.get(change.kind, change.key) as CommittedOffset | undefined;
-          // As in Kafka, the offset that was sent last wins, whenever its transaction commits.
-          if ((old?.order ?? 0) > (change.value.order ?? Infinity)) continue;
-          // Idle consumers repeat their commits. The time of a commit matters only in an empty group, so this saves the write.
-          const value =
-            hasMembers && old?.offset === change.value.offset
-              ? { ...change.value, committedAt: old.committedAt }
-              : change.value;
-          batch.add({ do: 'put', kind: change.kind, key: change.key, value });
-        }
+        // A partition may hear of a new topic after the node that has checked the commit.
+        const offsets = isPartition ? commit.offsets : commit.offsets.filter(isCurrent);
+        putOffsets(
+          batch,
+          { ...commit, offsets },
+          {
+            now: this.context.clock.now(),
+            hasMembers,
+            endsTransaction: alsoChanges.length > 0,
+            keepsOrder: isPartition,
+          },
+        );
       }
       for (const change of alsoChanges) batch.add(change);
     });
+    if (!isPartition) return;
+    const unknown = commits.flatMap(({ offsets }) => offsets.filter((one) => !isCurrent(one)));
+    for (const topic of new Set(unknown.map((one) => one.topic))) this.#removeStale(topic);
   }
 
   /** Changes the registry in order with the commits. */
   write(fill: (batch: Batch) => void): Promise<void> {
-    return this.#writer.write(fill);
+    return this.#state === 'stopped' ? Promise.reject(notCoordinator()) : this.#writer.write(fill);
+  }
+
+  #removeStale(topic?: string): void {
+    const find = (): string[] => staleOffsetKeys(this.#registry, topic);
+    const remove = (keys: () => string[]): void =>
+      void this.#supervised((batch) => batch.remove(OFFSETS_KIND, keys()));
+    if (this.#cluster === undefined) {
+      remove(find);
+      return;
+    }
+    // A topic that this node's catalog lacks may be new. Only one that it still lacks after catching up has been deleted.
+    const suspects = new Set(find());
+    if (suspects.size > 0)
+      void this.#cluster.caughtUp().then(() => remove(() => find().filter((key) => suspects.has(key))));
   }
 
   #requireLeading(): void {

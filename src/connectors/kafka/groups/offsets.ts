@@ -1,7 +1,7 @@
-// Committed offsets are registry entries, one for each group and partition, so any node can read them and a commit never has to merge.
+// Committed offsets are registry entries, one for each group and partition, so a commit never has to merge.
 import type { RegistryIndex, RegistryView } from '../../../core/registry/types.js';
 import { findTopic } from '../topics/topics.js';
-import type { EntryChange } from './writer.js';
+import type { Batch } from './writer.js';
 
 export const OFFSETS_KIND = 'kafka.offsets';
 
@@ -75,36 +75,49 @@ export function offsetsOfGroup(registry: RegistryView, groupId: string): Committ
     .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
 }
 
-/** The keys of the offsets that deleted topics of this name have left. */
-export function staleOffsetKeys(registry: RegistryView, topic: string): string[] {
-  return [...registry.scanGroup<CommittedOffset>(BY_TOPIC, topic)]
-    .filter(({ value }) => !isOfCurrentTopic(registry, value))
-    .map(({ key }) => key);
+/** The keys of the offsets that deleted topics have left: those of this name, or all. */
+export function staleOffsetKeys(registry: RegistryView, topic?: string): string[] {
+  const entries =
+    topic === undefined
+      ? registry.scan<CommittedOffset>(OFFSETS_KIND, '')
+      : registry.scanGroup<CommittedOffset>(BY_TOPIC, topic);
+  return [...entries].filter(({ value }) => !isOfCurrentTopic(registry, value)).map(({ key }) => key);
 }
 
-/** The registry changes that commit offsets, without those of deleted topics. `GroupCoordinator.commit` applies them in order. */
-export function offsetChanges(
-  registry: RegistryView,
+interface CommitCircumstances {
+  readonly now: number;
+  readonly hasMembers: boolean;
+  readonly endsTransaction: boolean;
+  /** An offset without an order keeps its predecessor's, because the end of that one's transaction may be repeated. */
+  readonly keepsOrder: boolean;
+}
+
+export function putOffsets(
+  batch: Batch,
   { groupId, clientId, offsets }: GroupCommit,
-  committedAt: number,
-): (EntryChange & { readonly value: CommittedOffset })[] {
-  return offsets
-    .filter((one) => isOfCurrentTopic(registry, one))
-    .map(({ topic, topicId, partition, offset, leaderEpoch, metadata, order }) => ({
-      do: 'put',
-      kind: OFFSETS_KIND,
-      key: offsetKeyOf(groupId, { topicId, partition }),
-      value: {
-        groupId,
-        topic,
-        topicId,
-        partition,
-        offset,
-        leaderEpoch,
-        metadata,
-        clientId,
-        committedAt,
-        ...(order !== undefined && { order }),
-      },
-    }));
+  { now, hasMembers, endsTransaction, keepsOrder }: CommitCircumstances,
+): void {
+  for (const { topic, topicId, partition, offset, leaderEpoch, metadata, order: sent } of offsets) {
+    const key = offsetKeyOf(groupId, { topicId, partition });
+    const old = batch.get(OFFSETS_KIND, key) as CommittedOffset | undefined;
+    // As in Kafka, the offset that was sent last wins, whenever its transaction commits.
+    const lead = (sent ?? Infinity) - (old?.order ?? 0);
+    if (lead < 0 || (lead === 0 && endsTransaction)) continue;
+    const order = sent ?? (keepsOrder ? old?.order : undefined);
+    // Idle consumers repeat their commits. The time of a commit matters only in an empty group, so this saves the write.
+    const committedAt = hasMembers && old?.offset === offset ? old.committedAt : now;
+    const value: CommittedOffset = {
+      groupId,
+      topic,
+      topicId,
+      partition,
+      offset,
+      leaderEpoch,
+      metadata,
+      clientId,
+      committedAt,
+      ...(order !== undefined && { order }),
+    };
+    batch.add({ do: 'put', kind: OFFSETS_KIND, key, value });
+  }
 }

@@ -22,6 +22,7 @@ import {
   type NewOffset,
   type TopicPartition,
 } from './offsets.js';
+import { isReset } from './offset-resets.js';
 
 /** What an offset's entry holds besides the texts that clients choose. */
 const OFFSET_ENTRY_CHARS = 256;
@@ -54,7 +55,10 @@ export interface ActiveGroup extends GroupSummary {
 
 /** What any node can ask of the coordinator. Nothing here checks access rules. Refusals are KafkaErrors. */
 export interface GroupOperations extends MemberOperations {
-  readonly commitOffsets: (request: Membership & GroupCommit & { readonly version: number }) => Promise<void>;
+  /** With `findsReset`, it returns whether the commit counts as a reset. */
+  readonly commitOffsets: (
+    request: Membership & GroupCommit & { readonly version: number; readonly findsReset?: boolean },
+  ) => Promise<boolean | undefined>;
   /** A partition without an offset has -1. */
   readonly fetchOffsets: (request: FetchOffsetsRequest) => Promise<FetchedOffset[]>;
   /** Sets offsets of a group without members, and creates the group if it is missing. */
@@ -89,27 +93,34 @@ export function groupOperations(coordinator: GroupCoordinator): GroupOperations 
 /** A commit outside a transaction is stored in parts of this size, because each is one step of the event loop. */
 const COMMIT_PART_OFFSETS = 2000;
 
+async function commitOffsets(
+  coordinator: GroupCoordinator,
+  request: Parameters<GroupOperations['commitOffsets']>[0],
+): Promise<boolean | undefined> {
+  const { groupId, generation, version } = request;
+  const { registry, clock } = coordinator.context;
+  requireCommitSize(request);
+  if (version >= MEMBER_EPOCH_FROM && generation >= 0) requireGroup(coordinator, groupId);
+  coordinator.validateCommit(request, { isTransactional: false });
+  const result = request.findsReset === true ? isReset(registry, request, clock.now()) : undefined;
+  const hasRivals = coordinator.pendingOffsets(groupId).length > 0;
+  const commit = hasRivals ? coordinator.ordered(request) : request;
+  const parts: Promise<void>[] = [];
+  for (let at = 0; at === 0 || at < commit.offsets.length; at += COMMIT_PART_OFFSETS)
+    parts.push(
+      coordinator.commit([{ ...commit, offsets: commit.offsets.slice(at, at + COMMIT_PART_OFFSETS) }]),
+    );
+  await Promise.all(parts);
+  return result;
+}
+
 function offsetOperations(
   coordinator: GroupCoordinator,
 ): Pick<GroupOperations, 'commitOffsets' | 'fetchOffsets' | 'setOffsets' | 'deleteOffsets'> {
   const { registry } = coordinator.context;
   const idOf = (topic: string): string => findTopic(registry, topic)?.id ?? '';
-  const commitOffsets: GroupOperations['commitOffsets'] = async (request) => {
-    const { groupId, generation, version } = request;
-    requireCommitSize(request);
-    if (version >= MEMBER_EPOCH_FROM && generation >= 0) requireGroup(coordinator, groupId);
-    coordinator.validateCommit(request, { isTransactional: false });
-    const hasRivals = coordinator.pendingOffsets(groupId).length > 0;
-    const commit = hasRivals ? coordinator.ordered(request) : request;
-    const parts: Promise<void>[] = [];
-    for (let at = 0; at === 0 || at < commit.offsets.length; at += COMMIT_PART_OFFSETS)
-      parts.push(
-        coordinator.commit([{ ...commit, offsets: commit.offsets.slice(at, at + COMMIT_PART_OFFSETS) }]),
-      );
-    await Promise.all(parts);
-  };
   return {
-    commitOffsets,
+    commitOffsets: (request) => commitOffsets(coordinator, request),
     async fetchOffsets({ groupId, memberId, memberEpoch, partitions, requireStable }) {
       const group = coordinator.find(groupId);
       if (group instanceof ConsumerGroup && (memberEpoch >= 0 || (memberId ?? '') !== ''))
@@ -133,7 +144,7 @@ function offsetOperations(
         partitionLog(topic, partition);
         return { topic: name, topicId: topic.id, partition, offset, leaderEpoch: -1, metadata: '' };
       });
-      await commitOffsets({
+      await commitOffsets(coordinator, {
         groupId,
         memberId: '',
         instanceId: null,

@@ -35,8 +35,13 @@ export const NEW_GROUP: StoredGroup<never> = {
 /** The groups that have been joined or have offsets, sorted. */
 export function storedGroupIds(registry: RegistryView): string[] {
   const ids = new Set(registry.list(GROUP_KIND).map(({ key }) => key));
-  for (const { value } of registry.scan<CommittedOffset>(OFFSETS_KIND, '')) ids.add(value.groupId);
-  return [...ids].sort();
+  for (let from = ''; ;) {
+    const [first] = registry.scan<CommittedOffset>(OFFSETS_KIND, from);
+    if (first === undefined) return [...ids].sort();
+    ids.add(first.value.groupId);
+    // `0` is the character after `/`, so this skips the group's other offsets.
+    from = first.key.replace(/\/.*|$/s, '0');
+  }
 }
 
 /** A group as it was when it last became stable or empty. */

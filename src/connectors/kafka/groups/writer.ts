@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { deferred, type Deferred } from '../../../base/deferred.js';
 import { nextTurn } from '../../../base/turn.js';
-import type { Broker } from '../../../core/broker-api.js';
+import type { PartitionStore } from '../../../core/ports/partition-state.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 
 /** A batch takes no further write once it has this many changes. */
@@ -53,12 +53,12 @@ type Observer = (changes: readonly EntryChange[]) => (() => void) | undefined;
 
 /** Writes to the registry in the order of the calls. The writes that arrive during one batch share the next. */
 export class RegistryWriter {
-  readonly #broker: Pick<Broker, 'registry' | 'change'>;
+  readonly #broker: Pick<PartitionStore, 'registry' | 'change'>;
   readonly #observe: Observer;
   readonly #waiting: { readonly fill: (batch: Batch) => void; readonly done: Deferred<undefined> }[] = [];
   #running: Promise<void> | undefined;
 
-  constructor(broker: Pick<Broker, 'registry' | 'change'>, observe: Observer) {
+  constructor(broker: Pick<PartitionStore, 'registry' | 'change'>, observe: Observer) {
     this.#broker = broker;
     this.#observe = observe;
   }

@@ -14,8 +14,9 @@ interface KafkaBroker extends Endpoint {
 export interface ClusterView {
   readonly clusterId: string;
   readonly brokers: readonly KafkaBroker[];
-  /** The controller, and the coordinator of all groups and transactions. */
   readonly controller: KafkaBroker;
+  /** For a group id or a transactional id. Any other broker would forward its requests. */
+  coordinatorOf(key: string): KafkaBroker;
   /** The id of the broker that the client should use for a partition. Any other would serve it too. */
   leaderOf(log: ChannelName): number;
 }
@@ -41,7 +42,13 @@ export class Brokers {
     if (this.#nodes !== undefined && listener !== undefined && listener.advertisedHost !== '')
       return { clusterId, ...viewOfCluster(this.#nodes.layoutOf(listener.name), own) };
     const self = { nodeId, ...own };
-    return { clusterId, brokers: [self], controller: self, leaderOf: () => nodeId };
+    return {
+      clusterId,
+      brokers: [self],
+      controller: self,
+      coordinatorOf: () => self,
+      leaderOf: () => nodeId,
+    };
   }
 }
 
@@ -57,6 +64,7 @@ function viewOfCluster(layout: ClusterLayout, own: Endpoint): Omit<ClusterView, 
   return {
     brokers,
     controller: byNode.get(layout.leaderOf(ON_CONTROLLER)) ?? substituteFor(''),
+    coordinatorOf: (key) => byNode.get(layout.leaderOf({ key })) ?? substituteFor(key),
     leaderOf: (log) => (byNode.get(layout.leaderOf({ log })) ?? substituteFor(log)).nodeId,
   };
 }

@@ -30,7 +30,7 @@ function coordinatorOf(key: string, keyType: number, call: Call): FindCoordinato
     };
   try {
     requireRight(call, type.item, key);
-    return { key, ...call.shared.brokers.viewOf(call.connection).controller, errorMessage: null };
+    return { key, ...call.shared.brokers.viewOf(call.connection).coordinatorOf(key), errorMessage: null };
   } catch (caught) {
     const codes = { denied: type.denied, unavailable: ErrorCode.COORDINATOR_NOT_AVAILABLE };
     return { key, ...NOBODY, ...failureOf(caught, call, codes) };

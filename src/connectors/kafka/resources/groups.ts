@@ -4,14 +4,12 @@ import type { RegistryView } from '../../../core/registry/types.js';
 import * as v from 'valibot';
 import type { ReaderOperations } from '../../kit/resources/partitions.js';
 import type { Resource, ResourceCollection, ResourceOperations } from '../../kit/resources/resources.js';
-import { CONSUMER, type StoredMember } from '../groups/classic/member.js';
-import { keyPrefixOf, OFFSETS_KIND, offsetsOfGroup } from '../groups/offsets.js';
-import type { GroupOperations } from '../groups/operations.js';
-import { GROUP_KIND, storedGroup, storedGroupIds, type StoredGroup } from '../groups/stored-groups.js';
+import { storedGroupIds } from '../groups/stored-groups.js';
+import type { Shared } from '../shared.js';
 import { groupChannelOf, requireRight } from '../session/rights.js';
 import { channelOf } from '../topics/names.js';
 import { findTopic } from '../topics/topics.js';
-import { decodeAssignment } from '../wire/consumer-protocol.js';
+import { figuresOf, isStored, type GroupFigures } from './group-figures.js';
 import { brokerErrorOf } from './errors.js';
 import { KAFKA_RIGHTS } from '../session/declarations.js';
 
@@ -20,23 +18,38 @@ const TYPE = 'Kafka consumer group';
 const SOURCE = 'kafka-topic';
 
 export function groupCollection(registry: RegistryView): ResourceCollection {
-  const exists = (id: string): boolean => {
-    const [offset] = registry.scan(OFFSETS_KIND, '', keyPrefixOf(id));
-    return offset !== undefined || registry.get(GROUP_KIND, id) !== undefined;
-  };
   return {
     kind: KIND,
     description: { protocolName: 'Apache Kafka', type: TYPE, role: 'reader', linksTo: [SOURCE], fields: [] },
-    // The group with the empty id cannot be named in a path.
-    list: (from) =>
-      storedGroupIds(registry)
-        .filter((id) => id !== '' && id >= from)
-        .map((id) => resourceOf(registry, id)),
-    get: (id) => (id !== '' && exists(id) ? resourceOf(registry, id) : undefined),
+    ...reading(
+      registry,
+      () => storedGroupIds(registry),
+      (id) => (isStored(registry, id) ? figuresOf(registry, id) : undefined),
+    ),
   };
 }
 
-function resourceOf(registry: RegistryView, id: string): Resource {
+function reading(
+  registry: RegistryView,
+  sortedIds: () => readonly string[],
+  find: (id: string) => GroupFigures | undefined,
+): Pick<ResourceCollection, 'list' | 'get'> {
+  const get = (id: string): Resource | undefined => {
+    // The group with the empty id cannot be named in a path.
+    const group = id === '' ? undefined : find(id);
+    return group && resourceOf(registry, group);
+  };
+  return {
+    get,
+    list: (from) =>
+      sortedIds()
+        .filter((id) => id >= from)
+        .flatMap((id) => get(id) ?? []),
+  };
+}
+
+function resourceOf(registry: RegistryView, group: GroupFigures): Resource {
+  const { id } = group;
   const channel = groupChannelOf(id);
   return {
     kind: KIND,
@@ -49,18 +62,18 @@ function resourceOf(registry: RegistryView, id: string): Resource {
     isVisibleTo: (client) => client.sees('log', channel),
     // The links are not part of the details, which would name topics that the client may not see.
     describe() {
-      const { type, protocolType, protocol } = storedGroup(registry, id).record;
+      const { type, protocolType, protocol } = group.record;
       return { definition: { name: id, type, protocolType, assignor: protocol }, links: [] };
     },
     routing() {
-      const committed = offsetsOfGroup(registry, id).map(({ topic }) => topic);
-      const topics = [...new Set([...committed, ...assignedTopics(storedGroup(registry, id))])];
+      const committed = group.offsets.map(({ topic }) => topic);
+      const topics = [...new Set([...committed, ...group.assignedTopics])];
       const existing = topics.filter((topic) => findTopic(registry, topic) !== undefined).sort();
       return { links: existing.map((topic) => ({ relation: 'source', kind: SOURCE, id: topic })) };
     },
     progress: () => ({
-      memberCount: storedGroup(registry, id).members.length,
-      offsets: offsetsOfGroup(registry, id).map(({ topic, partition, offset, committedAt }) => ({
+      memberCount: group.memberCount,
+      offsets: group.offsets.map(({ topic, partition, offset, committedAt }) => ({
         kind: SOURCE,
         id: topic,
         partition,
@@ -72,21 +85,11 @@ function resourceOf(registry: RegistryView, id: string): Resource {
   };
 }
 
-/** The topics of a classic group that has not committed yet. */
-function assignedTopics({ record, members }: StoredGroup): string[] {
-  if (record.type !== 'classic' || record.protocolType !== CONSUMER) return [];
-  return (members as readonly StoredMember[]).flatMap(({ assignment }) => {
-    try {
-      return decodeAssignment(Buffer.from(assignment, 'base64')).assignedPartitions.map(({ topic }) => topic);
-    } catch {
-      // Clients may put any bytes there.
-      return [];
-    }
-  });
-}
-
 /** As for Kafka's own requests, changing a group needs Read for the group, and for each topic whose offsets change. */
-export function groupActions(groups: GroupOperations): {
+export function groupActions(
+  { groups, partitioned }: Shared,
+  registry: RegistryView,
+): {
   operations: ResourceOperations;
   readers: ReaderOperations;
 } {
@@ -126,6 +129,18 @@ export function groupActions(groups: GroupOperations): {
     },
     readers: {
       inspect,
+      async fetch(query) {
+        const found = await partitioned()?.storedGroups(query).catch(converted);
+        const byId = new Map(found?.map((group) => [group.id, group]));
+        return (
+          found &&
+          reading(
+            registry,
+            () => [...byId.keys()].sort(),
+            (id) => byId.get(id),
+          )
+        );
+      },
       async setOffsets({ client }, group, { offsets, dryRun }) {
         requireRight({ client, rights: KAFKA_RIGHTS.OffsetCommit }, 'group', group.id);
         for (const { id } of offsets)

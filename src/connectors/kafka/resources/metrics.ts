@@ -9,43 +9,63 @@ import { offsetsOfGroup } from '../groups/offsets.js';
 import { storedGroup, storedGroupIds } from '../groups/stored-groups.js';
 import { channelOf } from '../topics/names.js';
 import { allTopics } from '../topics/topics.js';
+import type { RegistryView } from '../../../core/registry/types.js';
+import type { ChannelName } from '../../../core/channel-name.js';
 
 /** Each metric has at most this many series: those with the highest values. */
 const SERIES_MAX = 1_000;
 
-/** In a cluster, only the controller's leader reports them, so that a sum over the nodes is right. */
-export async function lagMetrics(
-  { ownBroker: broker, placement }: Pick<ServerContext, 'ownBroker' | 'placement'>,
-  seriesMax = SERIES_MAX,
-): Promise<readonly MetricFamily[]> {
-  if (placement?.isHere(ON_CONTROLLER) === false) return [];
-  const { registry } = broker;
-  const topics = allTopics(registry).map(({ name, partitions }) => ({
-    topic: name,
-    logs: Array.from({ length: partitions }, (_, partition) => channelOf(name, partition)),
-  }));
-  // While a partition has no leader, its last known figures are better than a failed scrape.
-  if (placement !== undefined)
-    await Promise.resolve(broker.refresh(topics.flatMap(({ logs }) => logs))).catch((error: unknown) => {
+interface Sources extends Pick<ServerContext, 'ownBroker' | 'placement'> {
+  /** In a finalized cluster: the registries of the groups that this node coordinates. */
+  readonly coordinated?: readonly RegistryView[] | undefined;
+}
+
+type Samples = Record<'records' | 'bytes' | 'partitionLag' | 'groupLag' | 'members', MetricSample[]>;
+
+/** The controller's leader reports the topics, and each coordinator its groups, so that a sum over the nodes is right. */
+async function readSamples({ ownBroker: broker, placement, coordinated }: Sources): Promise<Samples> {
+  const topics = (placement?.isHere(ON_CONTROLLER) === false ? [] : allTopics(broker.registry)).map(
+    ({ name, partitions }) => ({
+      topic: name,
+      logs: Array.from({ length: partitions }, (_, partition) => channelOf(name, partition)),
+    }),
+  );
+  const groups = (coordinated ?? [broker.registry]).flatMap((registry) =>
+    storedGroupIds(registry).map((group) => ({ group, registry })),
+  );
+  if (placement !== undefined) {
+    const read = new Set<ChannelName>(topics.flatMap(({ logs }) => logs));
+    await inSlices(topics.length > 0 ? [] : groups, ({ group, registry }) => {
+      for (const { topic, partition } of offsetsOfGroup(registry, group))
+        read.add(channelOf(topic, partition));
+    });
+    // While a partition has no leader, its last known figures are better than a failed scrape.
+    await Promise.resolve(broker.refresh([...read])).catch((error: unknown) => {
       if (!(error instanceof BrokerError)) throw error;
     });
-  const samples = { records: [], bytes: [], partitionLag: [], groupLag: [] } as Record<
-    'records' | 'bytes' | 'partitionLag' | 'groupLag',
-    MetricSample[]
-  >;
+  }
+  const samples: Samples = { records: [], bytes: [], partitionLag: [], groupLag: [], members: [] };
   await inSlices(topics, ({ topic, logs }) => {
     const stats = logs.map((log) => broker.logStats(log));
     samples.records.push({ labels: { topic }, value: sum(stats.map((one) => one?.events ?? 0)) });
     samples.bytes.push({ labels: { topic }, value: sum(stats.map((one) => one?.bytes ?? 0)) });
   });
-  await inSlices(storedGroupIds(registry), (group) => {
+  await inSlices(groups, ({ group, registry }) => {
     const lags = offsetsOfGroup(registry, group).map(({ topic, partition, offset }) => ({
       labels: { group, topic, partition: String(partition) },
       value: lagOf(offset, broker.logStats(channelOf(topic, partition))),
     }));
     for (const lag of lags) samples.partitionLag.push(lag);
     samples.groupLag.push({ labels: { group }, value: sum(lags.map(({ value }) => value)) });
+    samples.members.push({ labels: { group }, value: storedGroup(registry, group).members.length });
   });
+  return samples;
+}
+
+export async function lagMetrics(sources: Sources, seriesMax = SERIES_MAX): Promise<readonly MetricFamily[]> {
+  if (sources.placement?.isHere(ON_CONTROLLER) === false && (sources.coordinated ?? []).length === 0)
+    return [];
+  const samples = await readSamples(sources);
   const gauge = (name: string, help: string, all: readonly MetricSample[]): MetricFamily => ({
     name: `polymq_kafka_${name}`,
     help,
@@ -57,10 +77,8 @@ export async function lagMetrics(
     `Lag of a consumer group over all its partitions, for the ${seriesMax} groups with the most.`,
     samples.groupLag,
   );
-  const members = groupLag.samples.map(({ labels = {} }) => ({
-    labels,
-    value: storedGroup(registry, String(labels['group'])).members.length,
-  }));
+  const shown = new Set(groupLag.samples.map(({ labels }) => labels?.['group']));
+  const members = samples.members.filter(({ labels }) => shown.has(labels?.['group']));
   return [
     gauge(
       'partition_lag',

@@ -23,7 +23,7 @@ export function runningResources(
   { ownBroker: own, clock, ids }: ServerContext,
   shared: Shared,
 ): ConnectorResources {
-  const { topics, groups, config } = shared;
+  const { topics, config } = shared;
   const operations: ResourceOperations<TopicDefinition> = {
     schema: topicDefinition,
     idOf: ({ name }) => name,
@@ -73,7 +73,7 @@ export function runningResources(
         writer: async (request) => portableWriter(shared, { clock, ids }, request, turn++),
       },
     },
-    'kafka-group': groupActions(groups),
+    'kafka-group': groupActions(shared, own.registry),
   });
 }
 

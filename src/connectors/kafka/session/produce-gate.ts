@@ -3,7 +3,7 @@ import type { Slice } from '../../../base/slices.js';
 
 /**
  * Starts the Produce requests of one connection in order, and holds them back in three cases:
- * - An earlier request takes several turns of the event loop.
+ * - An earlier request takes several turns of the event loop, or waits for its transaction's coordinator.
  * - This node's registry may lack a new topic or transaction.
  * - A producer's first batch for a partition is not stored yet. A log lets an unknown producer start at any sequence, so if the first
  *   batch failed and the second were stored, the first could never be stored before it.

@@ -5,7 +5,7 @@ import { STUCK_AFTER_MS } from '../../../core/waiting-types.js';
 import { closestName } from '../../../input/files/suggest.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { GroupCoordinator } from '../groups/coordinator.js';
-import { topicsOf, type GroupDescription } from '../groups/group.js';
+import { topicsOf, type GroupSummary } from '../groups/group.js';
 import { committedOffset } from '../groups/offsets.js';
 import { channelOf, topicOfChannel } from '../topics/names.js';
 import { findTopic, type Topic } from '../topics/topics.js';
@@ -39,15 +39,31 @@ interface Circumstances {
 
 /** A group that subscribes to a partition or has an offset in it. */
 interface Position {
-  readonly group: GroupDescription;
+  readonly group: GroupSummary;
   readonly isSubscribed: boolean;
   readonly committed: number | undefined;
   /** See `GroupStarts.startOf`. */
   readonly start: number | undefined;
 }
 
+interface TopicReaders {
+  /** All topics that any group reads. */
+  readonly consumed: readonly string[];
+  /** By partition. */
+  readonly positions: ReadonlyMap<number, readonly Position[]>;
+}
+
+/** What an explanation needs of one coordinator, or of all. */
+export interface ProgressSources {
+  readersOf(request: {
+    readonly topic: Topic;
+    readonly partitions: readonly number[];
+  }): Promise<TopicReaders>;
+  idOfProducer(producerId: number): Promise<string | undefined>;
+}
+
 /** Compares the positions of the groups with the logs. It lives beside the coordinator. */
-export class GroupProgress implements LogReaders {
+export class GroupProgress implements LogReaders, ProgressSources {
   readonly #broker: Broker;
   readonly #clock: ServerContext['clock'];
   readonly #faults: ServerContext['faults'];
@@ -55,7 +71,7 @@ export class GroupProgress implements LogReaders {
   readonly #starts: GroupStarts;
 
   constructor(
-    { ownBroker, clock, faults }: ServerContext,
+    { ownBroker, clock, faults }: Pick<ServerContext, 'ownBroker' | 'clock' | 'faults'>,
     coordinator: GroupCoordinator,
     starts: GroupStarts,
   ) {
@@ -66,18 +82,21 @@ export class GroupProgress implements LogReaders {
     this.#starts = starts;
   }
 
-  async explain({ resource, ids, deliveries }: Parameters<LogReaders['explain']>[0]): Promise<LogWait[]> {
+  async explain(
+    { resource, ids, deliveries }: Parameters<LogReaders['explain']>[0],
+    sources: ProgressSources = this,
+  ): Promise<LogWait[]> {
     const topic = findTopic(this.#broker.registry, topicOfChannel(resource).topic);
     if (topic === undefined) return [];
     const places = new RecordPlaces(this.#broker.batches, topic);
     await places.find(ids);
-    const groups = this.#coordinator.all().map((group) => group.describe());
+    const partitions = [...new Set(Array.from(places.found.values(), ({ partition }) => partition))];
+    const { consumed, positions } = await sources.readersOf({ topic, partitions });
     const fault = this.#faults?.refusalOfReceives(resource);
-    const positions: Position[][] = [];
-    const similar = this.#similarConsumed(topic, groups);
-    const transactions = await this.#blockingTransactions(topic, places.found.values());
+    const similar = this.#similarConsumed(topic, consumed);
+    const transactions = await this.#blockingTransactions(topic, places.found.values(), sources);
     const waits: LogWait[] = [...places.found].flatMap(([messageId, place]) => {
-      const all = (positions[place.partition] ??= this.#positions(groups, topic, place.partition));
+      const all = positions.get(place.partition) ?? [];
       const reasons = reasonsOf(place, all, {
         fault,
         fetches: deliveries?.get(messageId) ?? new Map(),
@@ -134,39 +153,48 @@ export class GroupProgress implements LogReaders {
   async #blockingTransactions(
     { name: topic }: Topic,
     places: Iterable<RecordPlace>,
+    sources: ProgressSources,
   ): Promise<Map<number, string | undefined>> {
     const ids = new Map<number, string | undefined>();
     for (const { partition, offset, stable } of places) {
       if (offset < stable || ids.has(partition)) continue;
       const producers = await producersOf(this.#broker, { topic, partition });
       const producer = producers?.find(({ transactionStart }) => transactionStart === stable);
-      ids.set(partition, producer && transactionalIdOf(this.#broker.registry, producer.id));
+      ids.set(partition, producer && (await sources.idOfProducer(producer.id)));
     }
     return ids;
   }
 
   /** A producer creates the topic whose name it mistypes, so no error points at its mistake. */
-  #similarConsumed({ name }: Topic, groups: readonly GroupDescription[]): ChannelName | undefined {
-    const consumed = new Set(groups.flatMap((group) => [...topicsOf(group)]));
-    if (consumed.has(name)) return undefined;
-    const candidates = [...consumed]
+  #similarConsumed({ name }: Topic, consumed: readonly string[]): ChannelName | undefined {
+    if (consumed.includes(name)) return undefined;
+    const candidates = consumed
       .slice(0, SIMILAR_NAMES_MAX)
       .filter((other) => findTopic(this.#broker.registry, other) !== undefined);
     const similar = closestName(name, candidates);
     return similar === undefined ? undefined : channelOf(similar);
   }
 
-  #positions(groups: readonly GroupDescription[], topic: Topic, partition: number): Position[] {
-    return groups.flatMap((group) => {
-      const { groupId } = group;
-      const isSubscribed = topicsOf(group).has(topic.name);
-      const committed = committedOffset(this.#broker.registry, groupId, {
-        topic: topic.name,
-        partition,
-      })?.offset;
-      const start = this.#starts.startOf(groupId, { topicId: topic.id, partition });
-      return isSubscribed || committed !== undefined ? { group, isSubscribed, committed, start } : [];
-    });
+  async readersOf({ topic, partitions }: Parameters<ProgressSources['readersOf']>[0]): Promise<TopicReaders> {
+    const { registry } = this.#coordinator.context;
+    const groups = this.#coordinator
+      .all()
+      .map((one) => ({ group: one.summary, topics: topicsOf(one.describe()) }));
+    const positionsIn = (partition: number): Position[] =>
+      groups.flatMap(({ group, topics }) => {
+        const isSubscribed = topics.has(topic.name);
+        const committed = committedOffset(registry, group.groupId, { topic: topic.name, partition })?.offset;
+        const start = this.#starts.startOf(group.groupId, { topicId: topic.id, partition });
+        return isSubscribed || committed !== undefined ? { group, isSubscribed, committed, start } : [];
+      });
+    return {
+      consumed: [...new Set(groups.flatMap(({ topics }) => [...topics]))],
+      positions: new Map(partitions.map((one) => [one, positionsIn(one)])),
+    };
+  }
+
+  async idOfProducer(producerId: number): Promise<string | undefined> {
+    return transactionalIdOf(this.#coordinator.context.registry, producerId);
   }
 
   /** The offsets from the first record that a consumer would get up to the last stable one. Nobody has to commit past a marker. */

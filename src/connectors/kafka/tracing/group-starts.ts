@@ -12,6 +12,14 @@ export interface FirstFetch {
   readonly clientId: string;
   readonly host: string;
   readonly partitions: readonly PartitionOffset[];
+  /** For each of them, the sums over all coordinators. Absent if there is only one. */
+  readonly totals?: readonly CandidateCounts[];
+}
+
+/** The members that a connection may fetch a partition for: those that it has fetched for before, and those without a connection. */
+export interface CandidateCounts {
+  readonly own: number;
+  readonly free: number;
 }
 
 interface Reader {
@@ -41,6 +49,20 @@ export class GroupStarts {
 
   /** Returns the group of each partition, or undefined unless exactly one fits. `signal` tells later calls that the connection has closed. */
   identify(fetch: FirstFetch, signal: AbortSignal | undefined): (string | undefined)[] {
+    return this.#candidatesOf(fetch).map(({ place, own, free }, i) => {
+      const total = fetch.totals?.[i] ?? { own: own.length, free: free.length };
+      const candidates = total.own > 0 ? own : free;
+      const connection = (total.own || total.free) === 1 ? { id: fetch.connectionId, signal } : undefined;
+      for (const candidate of candidates) this.#note(candidate, place, connection);
+      return connection && candidates[0]?.groupId;
+    });
+  }
+
+  countCandidates(fetch: FirstFetch): CandidateCounts[] {
+    return this.#candidatesOf(fetch).map(({ own, free }) => ({ own: own.length, free: free.length }));
+  }
+
+  #candidatesOf(fetch: FirstFetch): { place: PartitionOffset; own: Candidate[]; free: Candidate[] }[] {
     const assigned = this.#assignedTo(fetch);
     return fetch.partitions.map((place) => {
       const all = assigned.get(`${place.topic} ${place.partition}`) ?? [];
@@ -52,10 +74,7 @@ export class GroupStarts {
       const free = all.filter(
         (one) => readerOf(one) === undefined || readerOf(one)?.signal?.aborted === true,
       );
-      const candidates = own.length > 0 ? own : free;
-      const connection = candidates.length === 1 ? { id: fetch.connectionId, signal } : undefined;
-      for (const candidate of candidates) this.#note(candidate, place, connection);
-      return connection && candidates[0]?.groupId;
+      return { place, own, free };
     });
   }
 

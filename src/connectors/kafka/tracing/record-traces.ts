@@ -18,6 +18,7 @@ import { GroupProgress } from './group-progress.js';
 import { GroupStarts, type FirstFetch } from './group-starts.js';
 import { groupNameOf, RecordEvents, resourceOf } from './record-events.js';
 import { contentOfMessage } from './traced-records.js';
+import type { Shared } from '../shared.js';
 
 /** The partitions that are remembered for one connection. */
 const PARTITIONS_MAX = 10_000;
@@ -47,24 +48,37 @@ export class RecordTraces {
   readonly view: ProtocolView;
   readonly reports: RecordEvents;
   readonly #events: MessageEvents;
-  readonly #starts: GroupStarts;
   readonly #service: ControllerService<Operations>;
   readonly #fetchers = new WeakMap<Connection, Map<ChannelName, Fetcher>>();
 
-  constructor(context: ServerContext, coordinator: GroupCoordinator, transactions: TransactionCoordinator) {
+  constructor(
+    context: ServerContext,
+    coordinator: GroupCoordinator,
+    transactions: TransactionCoordinator,
+    partitioned: Shared['partitioned'],
+  ) {
     const starts = new GroupStarts(coordinator);
     const progress = new GroupProgress(context, coordinator, starts);
     this.reports = new RecordEvents(context);
     this.#events = context.events;
-    this.#starts = starts;
-    this.#service = onController<Operations>(context, 'kafka.traces', {
-      identify: async (fetch, signal) => starts.identify(fetch, signal),
-      explain: (request) => progress.explain(request),
-    });
-    coordinator.onCommit = (commit) => this.#committed(commit);
-    transactions.onEnd = (end) => {
-      if (this.#events.isObserved) this.reports.transactionEnded(end);
-    };
+    this.#service = onController<Operations>(
+      context,
+      'kafka.traces',
+      {
+        identify: async (fetch, signal) => starts.identify(fetch, signal),
+        explain: (request) => progress.explain(request),
+      },
+      () => {
+        const all = partitioned();
+        return (
+          all && {
+            identify: (fetch, signal) => all.identify(fetch, signal),
+            explain: (request) => progress.explain(request, all.progress),
+          }
+        );
+      },
+    );
+    this.observe(coordinator, transactions, starts);
     this.view = {
       ...PLAIN_VIEW,
       resourceOf,
@@ -72,6 +86,13 @@ export class RecordTraces {
       unsearchedProperties: ['clientId', 'partition', 'offset', 'timestamp', 'tombstone'],
       // The test API, which alone asks for lags, runs only on a single node.
       readers: { explain: this.#service.operations.explain, lags: (isResource) => progress.lags(isResource) },
+    };
+  }
+
+  observe(groups: GroupCoordinator, transactions: TransactionCoordinator, starts: GroupStarts): void {
+    groups.onCommit = (commit) => this.#committed(commit, starts);
+    transactions.onEnd = (end) => {
+      if (this.#events.isObserved) this.reports.transactionEnded(end);
     };
   }
 
@@ -131,10 +152,10 @@ export class RecordTraces {
   }
 
   /** A group's first commit does not acknowledge the records before its start. */
-  #committed(commit: CommitEvent): void {
+  #committed(commit: CommitEvent, starts: GroupStarts): void {
     if (!this.#events.isObserved) return;
     const { groupId, topic, partition, offset: to } = commit;
-    const from = Math.max(commit.previous ?? this.#starts.startOf(groupId, commit) ?? 0, 0);
+    const from = Math.max(commit.previous ?? starts.startOf(groupId, commit) ?? 0, 0);
     if (from < to) this.reports.committed({ log: channelOf(topic, partition), from, to }, groupId);
   }
 }

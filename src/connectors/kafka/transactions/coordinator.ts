@@ -20,6 +20,7 @@ import {
   type Transaction,
   type TransactionEnd,
 } from './transaction.js';
+import type { OtherPartitions } from './other-partitions.js';
 
 /** Between attempts to finish a transaction that has been decided or has timed out. */
 const RETRY_MS = 1_000;
@@ -29,11 +30,13 @@ const SWEEP_RETRY_MS = 10_000;
 
 export type TransactionContext = Pick<ServerContext, 'clock' | 'ids' | 'log'> & {
   readonly ownBroker: PartitionLogs & Pick<Broker, 'registry'>;
+  /** Present if it holds only the transactions of one of a cluster's partitions. */
+  readonly others?: OtherPartitions;
 };
 
 /**
- * Ends transactions, on the controller's leader. The registry has all of its state, so another leader can go on after any step: the
- * decision is stored, then the markers are written, and then the offsets are stored together with the completion.
+ * Ends the transactions of one registry. That has all of its state, so another leader can go on after any step: the
+ * decision is stored, then the markers are written, and then the offsets are stored with the completion or, in a partition, before it.
  */
 export class TransactionCoordinator {
   readonly config: KafkaConfig;
@@ -62,7 +65,7 @@ export class TransactionCoordinator {
     this.groups = groups;
     this.clock = realTime(context.clock);
     this.#registry = context.ownBroker.registry;
-    groups.pendingOffsets = (groupId) => this.#pendingOffsets(groupId);
+    if (context.others === undefined) groups.pendingOffsets = (groupId) => this.#pendingOffsets(groupId);
   }
 
   /** Call it after the group coordinator's `lead`. It does not wait for the transactions that it finishes. */
@@ -178,8 +181,8 @@ export class TransactionCoordinator {
   async #finish(id: string): Promise<void> {
     const transaction = findTransaction(this.#registry, id);
     if (transaction === undefined || !isPrepared(transaction)) return;
-    const { ownBroker } = this.context;
-    const { producerId, producerEpoch, reason, topics, groups } = transaction;
+    const { ownBroker, others } = this.context;
+    const { producerId, producerEpoch, serial, reason, topics, groups } = transaction;
     const outcome = transaction.state === 'PrepareCommit' ? 'commit' : 'abort';
     const places = topics.flatMap(({ topic, partitions }) =>
       partitions.map((partition) => ({ topic, partition })),
@@ -192,7 +195,12 @@ export class TransactionCoordinator {
     this.onEnd?.({ transactionalId: id, producerId, producerEpoch, outcome, reason, partitions });
     const state = outcome === 'commit' ? 'CompleteCommit' : 'CompleteAbort';
     const value: Transaction = { ...transaction, state, topics: [], groups: [], updatedAt: this.clock.now() };
-    const commits = outcome === 'commit' ? groups.filter(({ offsets }) => offsets.length > 0) : [];
+    const decided = outcome === 'commit' ? groups : groups.map((one) => ({ ...one, offsets: [] }));
+    if (others !== undefined)
+      await Promise.all(
+        decided.map((one) => others.settleOffsets({ ...one, transactionalId: id, producerId, serial })),
+      );
+    const commits = others === undefined ? decided.filter(({ offsets }) => offsets.length > 0) : [];
     await this.groups.commit(commits, [{ do: 'put', kind: TRANSACTION_KIND, key: id, value }]);
     this.#isFailing = false;
   }
@@ -252,7 +260,8 @@ export class TransactionCoordinator {
       this.#sweepTimer?.cancel();
       this.#sweepTimer = undefined;
       if (failure !== undefined) this.#logFailure(failure.reason);
-      if (failure !== undefined || this.#registry.count(TRANSACTION_KIND) > 0)
+      const mayHaveIds = this.context.others !== undefined || this.#registry.count(TRANSACTION_KIND) > 0;
+      if (failure !== undefined || mayHaveIds)
         this.#scheduleSweep(failure === undefined ? SWEEP_PERIOD_MS : SWEEP_RETRY_MS);
     }));
   }

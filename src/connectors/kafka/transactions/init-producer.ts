@@ -68,7 +68,7 @@ function successorOf({ context }: TransactionCoordinator, old: Transaction | und
 
 function requireRoom({ context }: TransactionCoordinator, id: string): void {
   const { idsMax } = TRANSACTION_LIMITS;
-  if (context.ownBroker.registry.count(TRANSACTION_KIND) < idsMax) return;
+  if (context.ownBroker.registry.count(TRANSACTION_KIND) + (context.others?.idCount() ?? 0) < idsMax) return;
   throw new KafkaError(
     ErrorCode.POLICY_VIOLATION,
     `Cannot create the transactional id '${id}': the limit is ${idsMax} ids. Reuse ids, or lower CONNECTORS_KAFKA_TRANSACTIONAL_ID_EXPIRATION_MS.`,

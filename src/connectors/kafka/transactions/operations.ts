@@ -26,8 +26,8 @@ export interface TransactionOperations {
   /** The offsets take effect when the transaction commits. */
   readonly addOffsets: (request: TransactionalProducer & Membership & GroupCommit) => Promise<void>;
   readonly end: (request: TransactionalProducer & { readonly commits: boolean }) => Promise<void>;
-  /** Returns whether the batch had missed its transaction, and has been aborted. */
-  readonly abortIfLate: (request: Required<OpenRecords>) => Promise<boolean>;
+  /** Returns whether the batch had missed its transaction, and has been aborted. The id saves a search for its coordinator. */
+  readonly abortIfLate: (request: OpenRecords & { readonly transactionalId?: string }) => Promise<boolean>;
 }
 
 export function transactionOperations(coordinator: TransactionCoordinator): TransactionOperations {
@@ -70,14 +70,7 @@ export function transactionOperations(coordinator: TransactionCoordinator): Tran
         await coordinator.save(producer.transactionalId, withinLimit(next, ErrorCode.POLICY_VIOLATION));
       }),
     addOffsets: (request) =>
-      asHolder(request, async (transaction) => {
-        const next = withinLimit(
-          withOffsets(transaction, coordinator.groups.ordered(request)),
-          ErrorCode.INVALID_COMMIT_OFFSET_SIZE,
-        );
-        coordinator.groups.validateCommit(request, { isTransactional: true });
-        await coordinator.save(request.transactionalId, next);
-      }),
+      asHolder(request, (transaction) => addOffsets(coordinator, transaction, request)),
     end: ({ commits, ...producer }) =>
       asHolder(producer, async (transaction) => {
         const { state } = transaction;
@@ -93,6 +86,25 @@ export function transactionOperations(coordinator: TransactionCoordinator): Tran
       return abortIfOrphaned(coordinator, request);
     },
   };
+}
+
+async function addOffsets(
+  coordinator: TransactionCoordinator,
+  transaction: Transaction,
+  request: TransactionalProducer & Membership & GroupCommit,
+): Promise<void> {
+  const { groups, context } = coordinator;
+  const including = (commit: GroupCommit): Transaction =>
+    withinLimit(withOffsets(transaction, commit), ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
+  if (context.others === undefined) {
+    const next = including(groups.ordered(request));
+    groups.validateCommit(request, { isTransactional: true });
+    return coordinator.save(request.transactionalId, next);
+  }
+  // The group must not hear of offsets that the transaction refuses.
+  including(request);
+  const ordered = await context.others.announceOffsets({ ...request, serial: transaction.serial });
+  return coordinator.save(request.transactionalId, including(ordered));
 }
 
 function mergedTopics(topics: readonly TopicPartitions[]): TopicPartitions[] {

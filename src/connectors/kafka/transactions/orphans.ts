@@ -17,13 +17,17 @@ export interface OpenRecords extends TopicPartition {
 
 /** Searches all partitions. One that fails does not keep the others from being searched. */
 export async function abortOrphans(coordinator: TransactionCoordinator): Promise<void> {
-  const { ownBroker } = coordinator.context;
-  const places = allTopics(ownBroker.registry).flatMap(({ name: topic, partitions }) =>
+  const { ownBroker, others } = coordinator.context;
+  const topics = allTopics(ownBroker.registry).filter(({ name }) => others?.searches(name) !== false);
+  const places = topics.flatMap(({ name: topic, partitions }) =>
     Array.from({ length: partitions }, (_, partition) => ({ topic, partition })),
   );
   const search = async (place: TopicPartition): Promise<void> => {
-    for (const { id, transactionStart } of (await producersOf(ownBroker, place)) ?? [])
-      if (transactionStart >= 0) await abortIfOrphaned(coordinator, { ...place, producerId: id });
+    for (const { id, transactionStart } of (await producersOf(ownBroker, place)) ?? []) {
+      const records = { ...place, producerId: id };
+      if (transactionStart < 0 || (others !== undefined && (await others.referToOwner(records)))) continue;
+      await abortIfOrphaned(coordinator, records);
+    }
   };
   let failure: PromiseRejectedResult | undefined;
   for (let first = 0; first < places.length; first += PARTITIONS_PER_TURN) {

@@ -1,8 +1,9 @@
-// Each transactional id is one registry entry, so any node can check a batch against it.
+// Each transactional id is one registry entry.
 import type { IdSource } from '../../../base/ids.js';
 import type { RegistryIndex, RegistryView } from '../../../core/registry/types.js';
 import type { GroupCommit, TopicPartition } from '../groups/offsets.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
+import type { TransactionName } from './other-partitions.js';
 
 export const TRANSACTION_KIND = 'kafka.transaction';
 
@@ -93,6 +94,21 @@ export function newProducerId(ids: IdSource): number {
 
 export function findTransaction(registry: RegistryView, transactionalId: string): Transaction | undefined {
   return registry.get<Transaction>(TRANSACTION_KIND, transactionalId)?.value;
+}
+
+export type TransactionSummary = Pick<Transaction, 'producerId' | 'state' | 'startedAt'> & {
+  readonly id: string;
+};
+
+export function summariesIn(registry: RegistryView): TransactionSummary[] {
+  return registry
+    .list<Transaction>(TRANSACTION_KIND)
+    .map(({ key: id, value: { producerId, state, startedAt } }) => ({ id, producerId, state, startedAt }));
+}
+
+export function isOngoing(registry: RegistryView, { transactionalId, serial }: TransactionName): boolean {
+  const transaction = findTransaction(registry, transactionalId);
+  return transaction?.state === 'Ongoing' && transaction.serial === serial;
 }
 
 export function transactionalIdOf(registry: RegistryView, producerId: number): string | undefined {

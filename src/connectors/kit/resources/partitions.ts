@@ -3,7 +3,7 @@ import type { BatchLogs } from '../../../core/batch-types.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LogEvent, LogStats } from '../../../core/log-types.js';
 import type { Tags } from '../../../core/message.js';
-import type { Actor, Resource, ResourceLink } from './resources.js';
+import type { Actor, Resource, ResourceCollection, ResourceLink } from './resources.js';
 
 /** How the records of a kind with `Resource.partitions` are shown. */
 export interface RecordFormat {
@@ -62,8 +62,19 @@ export interface ReaderState {
   readonly members: readonly ReaderMember[];
 }
 
+/** Selects readers. Without any field, it selects all. */
+export interface ReaderQuery {
+  readonly id?: string;
+  /** The id of a topic that they read. */
+  readonly source?: string;
+  /** They are only counted beside a list of something else. So they need no offsets, and those that cannot be reached are left out. */
+  readonly isForCount?: boolean;
+}
+
 /** What a running connector can do with its readers, on any node. The methods reject with BrokerError. */
 export interface ReaderOperations {
+  /** Gets readers that a cluster stores in its partitions. Undefined if the collection has them all. Checks no permissions. */
+  fetch(query: ReaderQuery): Promise<Pick<ResourceCollection, 'list' | 'get'> | undefined>;
   /** Checks no permissions. */
   inspect(reader: Resource): Promise<ReaderState>;
   /** Rejects with `precondition` while the reader has members. A dry run makes the same checks and changes nothing. */

@@ -21,6 +21,7 @@ import type { ChannelAddress } from './addresses.js';
 import { requireNeeds } from '../access/declarations.js';
 import { toPublish } from '../access/resource-needs.js';
 import { ANY_ACCESS } from '../../../core/access/resource.js';
+import type { ReaderQuery } from './partitions.js';
 
 /** Says which resource is meant. */
 type ResourceKey = Pick<Resource, 'kind' | 'id'>;
@@ -68,6 +69,24 @@ export class ResourceManager {
   /** A manager that has these resources too. */
   with(more: ConnectorResources): ResourceManager {
     return new ResourceManager([...this.#connectors, more], this, this.#placement);
+  }
+
+  /** A manager that has the selected readers. In a cluster, no other manager is sure to have any. */
+  async withReaders(
+    select: (collection: ResourceCollection) => ReaderQuery | undefined,
+  ): Promise<ResourceManager> {
+    if (this.#placement === undefined) return this;
+    const complete = async (collection: ResourceCollection): Promise<ResourceCollection> => {
+      const query = collection.readers && select(collection);
+      return query === undefined
+        ? collection
+        : { ...collection, ...(await collection.readers?.fetch(query)) };
+    };
+    const connectors = this.#connectors.map(async (one) => ({
+      ...one,
+      collections: await Promise.all(one.collections.map(complete)),
+    }));
+    return new ResourceManager(await Promise.all(connectors), this, this.#placement);
   }
 
   /** The decoders of all connectors. Without a client, they may use every schema. */

@@ -43,7 +43,9 @@ export const resetBody = structure({
 export function partitionRoutes(app: Routes, clients: ApiClients, source: ResourceSource | undefined): void {
   const open = async (request: FastifyRequest<{ Params: ResourceKey }>) => {
     const client = clients.clientOf(request);
-    const { manager } = await Resources.open(source, client);
+    const { kind, id } = request.params;
+    const resources = await Resources.open(source, client);
+    const manager = await resources.manager.withReaders((one) => (one.kind === kind ? { id } : undefined));
     return { client, manager, resource: manager.get(client, request.params) };
   };
 

@@ -90,7 +90,9 @@ export function resourceRoutes(
     }
     const page = readBody(cursorQuery, query);
     const client = clients.clientOf(request);
-    const { resources, next } = (await Resources.open(source, client)).manager.list(client, page);
+    const { manager } = await Resources.open(source, client);
+    const complete = await manager.withReaders(({ kind }) => ((page.kind ?? kind) === kind ? {} : undefined));
+    const { resources, next } = complete.list(client, page);
     return {
       resources: resources.map((resource) => {
         const { kind, id, type, name, channel } = resource;

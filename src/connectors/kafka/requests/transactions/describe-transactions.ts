@@ -3,7 +3,7 @@ import type { Call, Handler } from '../../session/handler.js';
 import { mapInSlices } from '../../session/lists.js';
 import { requireRight } from '../../session/rights.js';
 import { channelOf } from '../../topics/names.js';
-import { findTransaction, requireTransactionalId } from '../../transactions/transaction.js';
+import { findTransaction, requireTransactionalId, type Transaction } from '../../transactions/transaction.js';
 import { ErrorCode } from '../../wire/errors.js';
 import type { DescribeTransactionsResponseTransactionState as State } from '../../wire/gen/messages.js';
 import { TRANSACTION_CODES } from './transaction-call.js';
@@ -11,22 +11,24 @@ import { TRANSACTION_CODES } from './transaction-call.js';
 export const describeTransactions: Handler<'DescribeTransactions'> = {
   versions: [0, 0],
   handle: async ({ transactionalIds }, call) => ({
-    transactionStates: await mapInSlices([...new Set(transactionalIds)], (id) => ({
+    transactionStates: await mapInSlices([...new Set(transactionalIds)], async (id) => ({
       transactionalId: id,
-      ...stateOf(id, call),
+      ...(await stateOf(id, call)),
     })),
   }),
 };
 
-function stateOf(id: string, call: Call): State {
-  const { client } = call;
+async function stateOf(id: string, call: Call): Promise<State> {
+  const { client, shared } = call;
+  let transaction: Transaction | undefined;
   try {
     requireRight(call, 'transaction', id);
     requireTransactionalId(id);
+    transaction = await (shared.partitioned()?.calls.byKey(id, 'findTransaction', id) ??
+      findTransaction(client.broker.registry, id));
   } catch (caught) {
     return { errorCode: failureOf(caught, call, TRANSACTION_CODES).errorCode };
   }
-  const transaction = findTransaction(client.broker.registry, id);
   if (transaction === undefined) return { errorCode: ErrorCode.TRANSACTIONAL_ID_NOT_FOUND };
   return {
     transactionState: transaction.state,

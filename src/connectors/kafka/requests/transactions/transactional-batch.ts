@@ -6,22 +6,24 @@ import type { Call } from '../../session/handler.js';
 import { requireRight } from '../../session/rights.js';
 import {
   findTransaction,
+  isOngoing,
   isWritingTo,
   requireHolder,
   requireTransactionalId,
   type Transaction,
-  type TransactionalProducer,
 } from '../../transactions/transaction.js';
 import { ErrorCode, KafkaError } from '../../wire/errors.js';
 
 /** The first version of Produce whose clients know TRANSACTION_ABORTABLE, after which they can abort and go on. */
 const ABORTABLE_FROM = 11;
 
+const lookUps = new WeakMap<Call, Promise<Transaction | undefined>>();
+
 interface Destination extends TopicPartition {
   readonly transactionalId: string | null;
 }
 
-/** Appends a batch, in its first tick, if its partition belongs to its producer's ongoing transaction. */
+/** Appends a batch, before any later one of its connection, if its partition belongs to its producer's ongoing transaction. */
 export async function appendInTransaction(
   batch: NewBatch,
   { transactionalId, ...place }: Destination,
@@ -34,7 +36,11 @@ export async function appendInTransaction(
     );
   const { broker } = call.client;
   const { producerId, producerEpoch } = batch;
-  const before = requireProducer({ transactionalId, producerId, producerEpoch }, call);
+  const found = withProduceCodes(() => lookUp(transactionalId, call));
+  const stored = found instanceof Promise ? await found : found;
+  const before = withProduceCodes(() =>
+    requireHolder(stored, { transactionalId, producerId, producerEpoch }),
+  );
   if (!isWritingTo(before, place))
     throw new KafkaError(
       call.version >= ABORTABLE_FROM ? ErrorCode.TRANSACTION_ABORTABLE : ErrorCode.INVALID_TXN_STATE,
@@ -42,10 +48,14 @@ export async function appendInTransaction(
     );
   const result = await broker.batches.append(batch);
   if (!('offset' in result)) return result;
-  const after = findTransaction(broker.registry, transactionalId);
-  if (after?.state === 'Ongoing' && after.serial === before.serial) return result;
+  const name = { transactionalId, producerId, serial: before.serial };
+  if (
+    await (call.shared.partitioned()?.calls.byKey(transactionalId, 'isOngoing', name) ??
+      isOngoing(broker.registry, name))
+  )
+    return result;
   const isAborted = await call.shared.transactions
-    .abortIfLate({ ...place, producerId, lateOffset: result.offset })
+    .abortIfLate({ ...place, transactionalId, producerId, lateOffset: result.offset })
     .catch((cause: unknown) => {
       throw new BrokerError('unavailable', 'The transaction coordinator is not available. Try again', {
         cause,
@@ -56,18 +66,30 @@ export async function appendInTransaction(
   return result;
 }
 
-function requireProducer(producer: TransactionalProducer, call: Call): Transaction {
-  const { client, shared } = call;
-  const { transactionalId } = producer;
+/** The state that the batches of a request are checked against. If its coordinator has to be asked, later requests wait meanwhile. */
+function lookUp(id: string, call: Call): Transaction | undefined | Promise<Transaction | undefined> {
+  const { client, shared, connection } = call;
+  requireRight(call, 'transaction', id);
+  requireTransactionalId(id);
+  if (shared.current() !== undefined)
+    throw new BrokerError(
+      'unavailable',
+      'This node may not know the latest state of the transaction. Try again',
+    );
+  const partitioned = shared.partitioned();
+  if (partitioned === undefined) return findTransaction(client.broker.registry, id);
+  let found = lookUps.get(call);
+  if (found === undefined) {
+    found = partitioned.calls.byKey(id, 'findTransaction', id);
+    lookUps.set(call, found);
+    connection.produceGate.holdFor(found);
+  }
+  return found;
+}
+
+function withProduceCodes<T>(check: () => T): T {
   try {
-    requireRight(call, 'transaction', transactionalId);
-    requireTransactionalId(transactionalId);
-    if (shared.current() !== undefined)
-      throw new BrokerError(
-        'unavailable',
-        'This node may not know the latest state of the transaction. Try again',
-      );
-    return requireHolder(findTransaction(client.broker.registry, transactionalId), producer);
+    return check();
   } catch (caught) {
     if (caught instanceof AccessDenied)
       throw new KafkaError(

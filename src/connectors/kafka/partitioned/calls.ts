@@ -1,0 +1,94 @@
+import { realTime, type Clock } from '../../../base/clock.js';
+import { within } from '../../../base/within.js';
+import type { Placement } from '../../../core/ports/placement.js';
+import type { ReaderQuery } from '../../kit/resources/partitions.js';
+import type { GroupOperations } from '../groups/operations.js';
+import type { ForwardedCalls } from '../network/forwarded-calls.js';
+import type { ProgressSources } from '../tracing/group-progress.js';
+import type { CandidateCounts, FirstFetch } from '../tracing/group-starts.js';
+import type { TransactionOperations } from '../transactions/operations.js';
+import type { OtherPartitions, TransactionName } from '../transactions/other-partitions.js';
+import type { Transaction, TransactionSummary } from '../transactions/transaction.js';
+import type { Counts } from './census.js';
+import type { PackedGroup } from './packed-groups.js';
+
+/** How long a caller waits for a partition that it can do without. */
+const OPTIONAL_ANSWER_MS = 1_000;
+
+/** What any node can ask of one partition's coordinators. Nodes send these names to each other, so they cannot change. */
+export interface PartitionOperations
+  extends
+    GroupOperations,
+    TransactionOperations,
+    ProgressSources,
+    Pick<OtherPartitions, 'announceOffsets' | 'settleOffsets'> {
+  /** Without its offsets. */
+  readonly findTransaction: (transactionalId: string) => Promise<Transaction | undefined>;
+  readonly isOngoing: (name: TransactionName) => Promise<boolean>;
+  readonly listTransactions: (request: undefined) => Promise<TransactionSummary[]>;
+  readonly storedGroups: (query: ReaderQuery) => Promise<PackedGroup[]>;
+  readonly counts: (request: undefined) => Promise<Counts>;
+  readonly countCandidates: (
+    fetch: FirstFetch,
+  ) => Promise<{ readonly partition: number; readonly counts: readonly CandidateCounts[] }>;
+  readonly identify: (fetch: FirstFetch, signal?: AbortSignal) => Promise<(string | undefined)[]>;
+}
+
+export type OperationName = keyof PartitionOperations;
+export type RequestOf<Name extends OperationName> = Parameters<PartitionOperations[Name]>[0];
+export type ResultOf<Name extends OperationName> = Awaited<ReturnType<PartitionOperations[Name]>>;
+export type PartitionCall = readonly [partition: number, name: OperationName, request: unknown];
+
+/** Calls the coordinators of one partition or of all, wherever they run. */
+export class PartitionCalls {
+  readonly #placement: Placement;
+  readonly #forward: ForwardedCalls<PartitionCall>['call'];
+  readonly #clock: Clock;
+
+  constructor(placement: Placement, forward: ForwardedCalls<PartitionCall>['call'], clock: Clock) {
+    this.#placement = placement;
+    this.#forward = forward;
+    this.#clock = realTime(clock);
+  }
+
+  at<Name extends OperationName>(
+    partition: number,
+    name: Name,
+    request: RequestOf<Name>,
+    signal?: AbortSignal,
+  ): Promise<ResultOf<Name>> {
+    return this.#forward({ partition }, [partition, name, request], signal) as Promise<ResultOf<Name>>;
+  }
+
+  /** `key` is a group id or a transactional id. */
+  byKey<Name extends OperationName>(
+    key: string,
+    name: Name,
+    request: RequestOf<Name>,
+    signal?: AbortSignal,
+  ): Promise<ResultOf<Name>> {
+    return this.at(this.#placement.partitionOf({ key }), name, request, signal);
+  }
+
+  /** Rejects unless every partition answers. */
+  all<Name extends OperationName>(name: Name, request: RequestOf<Name>): Promise<ResultOf<Name>[]> {
+    return Promise.all(this.#placement.state.keyedPartitions().map((one) => this.at(one, name, request)));
+  }
+
+  /** The answers that arrive soon, in any order. Never rejects. */
+  async reachable<Name extends OperationName>(
+    name: Name,
+    request: RequestOf<Name>,
+  ): Promise<ResultOf<Name>[]> {
+    const results: ResultOf<Name>[] = [];
+    const calls = this.#placement.state
+      .keyedPartitions()
+      .map(async (one) => results.push(await this.at(one, name, request)));
+    await within(this.#clock, OPTIONAL_ANSWER_MS, Promise.allSettled(calls));
+    return [...results];
+  }
+
+  async idOfProducer(producerId: number): Promise<string | undefined> {
+    return (await this.all('idOfProducer', producerId)).find((id) => id !== undefined);
+  }
+}

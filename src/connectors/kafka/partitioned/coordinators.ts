@@ -1,0 +1,138 @@
+import { realTime } from '../../../base/clock.js';
+import { deferred, type Deferred } from '../../../base/deferred.js';
+import { within } from '../../../base/within.js';
+import { BrokerError } from '../../../core/errors.js';
+import { notLeader } from '../../../core/ports/leadership.js';
+import type { PartitionStore } from '../../../core/ports/partition-state.js';
+import type { RegistryView } from '../../../core/registry/types.js';
+import { USED_KIND } from '../../kit/hosting/protocol-use.js';
+import type { ReaderQuery } from '../../kit/resources/partitions.js';
+import type { GroupOperations } from '../groups/operations.js';
+import { forwardCalls } from '../network/forwarded-calls.js';
+import type { GroupFigures } from '../resources/group-figures.js';
+import { TOPIC_KIND } from '../topics/names.js';
+import type { ProgressSources } from '../tracing/group-progress.js';
+import type { FirstFetch } from '../tracing/group-starts.js';
+import type { TransactionOperations } from '../transactions/operations.js';
+import { PartitionCalls, type PartitionCall } from './calls.js';
+import { Census } from './census.js';
+import { LedPartition, type LedPartitionParts } from './led-partition.js';
+import { unpackGroup } from './packed-groups.js';
+import { pendingRecordsIn } from './pending-offsets.js';
+import { KEYED_KINDS } from './records.js';
+import { identifyGroups, routedGroups, routedProgress, routedTransactions } from './routing.js';
+
+const NAME = 'kafka';
+const SERVICE = 'kafka.coordinators';
+/** How long a call waits for its partition to copy the records from the catalog. */
+const OPEN_WAIT_MS = 3_000;
+
+interface Parts extends Omit<LedPartitionParts, 'calls' | 'census'> {
+  /** Stops the coordinators that work on the catalog's records. */
+  readonly stopOnController: () => Promise<void>;
+}
+
+/** One node's part in a finalized cluster: it coordinates for the partitions that it leads, and reaches the others. See docs/adr/0084. */
+export class PartitionedCoordinators {
+  readonly calls: PartitionCalls;
+  readonly groups: GroupOperations;
+  readonly transactions: TransactionOperations;
+  readonly progress: ProgressSources;
+  readonly #parts: LedPartitionParts;
+  readonly #led = new Map<number, LedPartition>();
+  readonly #opening = new Map<number, Deferred<undefined>>();
+  readonly #stopping = new Set<Promise<void>>();
+  readonly #stops: readonly (() => void)[];
+
+  constructor(parts: Parts) {
+    const { placement, context } = parts;
+    const service = forwardCalls<PartitionCall>(placement, SERVICE, (call, signal) =>
+      this.#run(call, signal),
+    );
+    const calls = new PartitionCalls(placement, service.call, context.clock);
+    const census = new Census(() => calls.reachable('counts', undefined), realTime(context.clock));
+    this.#parts = { ...parts, calls, census };
+    this.calls = calls;
+    this.groups = routedGroups(calls);
+    this.transactions = routedTransactions(calls);
+    this.progress = routedProgress(calls);
+    const close = placement.state.keep({
+      name: NAME,
+      kinds: KEYED_KINDS,
+      async release() {
+        await parts.stopOnController();
+        return pendingRecordsIn(context.ownBroker.registry);
+      },
+      open: (store) => this.#open(store),
+    });
+    this.#stops = [service.stop, close];
+  }
+
+  /** False until the cluster is finalized. */
+  get isInUse(): boolean {
+    return this.#parts.placement.state.keyedPartitions().length > 0;
+  }
+
+  /** One for each partition that this node coordinates now. */
+  get registries(): readonly RegistryView[] {
+    return [...this.#led.values()].filter(({ store }) => store.isHeld).map(({ registry }) => registry);
+  }
+
+  identify(fetch: FirstFetch, signal?: AbortSignal): Promise<(string | undefined)[]> {
+    return identifyGroups(this.calls, fetch, signal);
+  }
+
+  async storedGroups(query: ReaderQuery): Promise<GroupFigures[]> {
+    const { registry } = this.#parts.context.ownBroker;
+    // Until Kafka is used, there are no groups, and the other nodes have not loaded the code that would say so.
+    if (registry.get(USED_KIND, NAME) === undefined && registry.count(TOPIC_KIND) === 0) return [];
+    if (query.id !== undefined)
+      return (await this.calls.byKey(query.id, 'storedGroups', query)).map(unpackGroup);
+    const all = await this.calls[query.isForCount === true ? 'reachable' : 'all']('storedGroups', query);
+    return all.flat().map(unpackGroup);
+  }
+
+  async stop(): Promise<void> {
+    for (const stop of this.#stops) stop();
+    for (const opening of this.#opening.values()) opening.resolve(undefined);
+    await Promise.all(this.#stopping);
+  }
+
+  #open(store: PartitionStore): () => void {
+    const { partition } = store;
+    const led = new LedPartition(store, this.#parts);
+    this.#led.set(partition, led);
+    this.#opening.get(partition)?.resolve(undefined);
+    this.#opening.delete(partition);
+    return () => {
+      this.#led.delete(partition);
+      const stopped: Promise<void> = led.stop().finally(() => this.#stopping.delete(stopped));
+      this.#stopping.add(stopped);
+    };
+  }
+
+  async #run([partition, name, request]: PartitionCall, signal?: AbortSignal): Promise<unknown> {
+    const { operations, store } = this.#led.get(partition) ?? (await this.#opened(partition));
+    if (!Object.hasOwn(operations, name))
+      throw new BrokerError(
+        'unavailable',
+        `The leader of partition ${partition} does not know ${SERVICE}.${name}`,
+      );
+    // Many answers and refusals come from memory alone, so nothing else would notice that another leader has taken over meanwhile.
+    return operations[name](request as never, signal).finally(() => {
+      if (!store.isHeld) throw notLeader();
+    });
+  }
+
+  async #opened(partition: number): Promise<LedPartition> {
+    const opening = this.#opening.get(partition) ?? deferred<undefined>();
+    this.#opening.set(partition, opening);
+    await within(this.#parts.context.clock, OPEN_WAIT_MS, opening.promise);
+    const led = this.#led.get(partition);
+    if (led !== undefined) return led;
+    throw new BrokerError(
+      'unavailable',
+      `Partition ${partition} is still loading Kafka's groups and transactions. Try again`,
+    );
+  }
+}
