@@ -6,12 +6,12 @@ import { scoreOf } from '../partitions/assignment.js';
 /** The number of partitions at the time when the cluster was finalized. Those that are added later get no keys. */
 export const KEY_SPACE = { kind: 'cluster.keys', key: 'partitions' } as const;
 
-/** By the name of a `KeyedState`. The catalog has a `Move` once it has released the state, and a partition once it has copied its share. */
+/** By the name of a `KeyedState`. A partition gets the catalog's `Move` once it has copied its share. */
 export const MOVE_KIND = 'cluster.move';
 
 export interface Move {
-  /** Tells it from a move that a lost catalog has made. */
-  readonly id: string;
+  /** Tells it from a move that a lost catalog has made. Absent until the catalog's records have stopped changing. */
+  readonly id?: string;
   readonly kinds: readonly KeyedKind[];
 }
 
@@ -33,6 +33,8 @@ export function routingKeyOf({ routedBy }: KeyedKind, recordKey: string): string
   return (recordKey.split('/', 1)[0] ?? '').replace(/%25|%2F/g, decodeURIComponent);
 }
 
+/** Undefined while the move has no id. */
 export function moveIn(registry: Registry, name: string): Move | undefined {
-  return registry.get<Move>(MOVE_KIND, name)?.value;
+  const move = registry.get<Move>(MOVE_KIND, name)?.value;
+  return move?.id === undefined ? undefined : move;
 }

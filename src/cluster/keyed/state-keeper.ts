@@ -13,7 +13,7 @@ import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { RegistryEntry, RegistryView } from '../../core/registry/types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import { pause } from '../held-calls.js';
-import { KEY_SPACE, keySpaceOf, MOVE_KIND, moveIn, partitionOfKey, type Move } from './keys.js';
+import { MOVE_KIND, moveIn, partitionOfKey, type Move } from './keys.js';
 import { recordSlices, type Selection } from './record-slices.js';
 
 const RETRY_MS = 200;
@@ -114,13 +114,15 @@ export class StateKeeper {
 
   async #release(task: Task): Promise<void> {
     const { name, kinds } = this.#state;
+    const put = { do: 'put', kind: MOVE_KIND, key: name } as const;
+    const version = this.#catalog.get(MOVE_KIND, name)?.version ?? 0;
     // Once this is confirmed, every node knows that the cluster is finalized, and none answers from the catalog's records.
-    await this.#write(task, [{ do: 'put', ...KEY_SPACE, value: keySpaceOf(this.#catalog) }]);
+    await this.#write(task, [{ ...put, value: { kinds } satisfies Move, expected: version }]);
     const changes = await this.#state.release();
     for (let at = 0; at < changes.length; at += RELEASE_CHANGES_MAX)
       await this.#write(task, changes.slice(at, at + RELEASE_CHANGES_MAX));
     const value: Move = { id: this.#parts.ids.uuid(), kinds };
-    await this.#write(task, [{ do: 'put', kind: MOVE_KIND, key: name, value, expected: 0 }]);
+    await this.#write(task, [{ ...put, value, expected: version + 1 }]);
   }
 
   async #takeOver(task: Task, move: Move): Promise<void> {
@@ -144,7 +146,7 @@ export class StateKeeper {
     const { registry } = task.store;
     const place = { kind: MOVE_KIND, key: this.#state.name };
     if (moveIn(registry, place.key) !== undefined) {
-      // The operator has accepted the loss of the catalog that these records belong to, and keys may select other partitions now.
+      // The operator has accepted the loss of the catalog that these records belong to.
       for await (const entries of recordSlices(registry, { ...share, hasKey: () => true }))
         await this.#write(task, entries.map(removal));
     }

@@ -71,12 +71,13 @@ describe.skipIf(natsMissing !== undefined)('Kafka in a cluster', () => {
       portOf(first.placement!.owns({ log: channelOf('orders', index) }) ? first : second),
     );
     expect(new Set(leaders).size).toBe(2);
+    const coordinator = portOf(first.placement!.owns({ key: 'billing' }) ? first : second);
     const ports = ascending([first, second, gateway].map(portOf));
     for (const node of [gateway, first, second]) {
       const own = await wireOf(node);
       await expect
         .poll(() => toldBy(own))
-        .toEqual({ ports, coordinators: Array(3).fill(portOf(first)), leaders });
+        .toEqual({ ports, coordinators: [portOf(first), coordinator, coordinator], leaders });
     }
 
     // These clients know only the node that will stop.

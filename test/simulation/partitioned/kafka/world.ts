@@ -1,0 +1,172 @@
+import * as v from 'valibot';
+import { SeededIds } from '../../../../src/base/ids.js';
+import { mergedRecords } from '../../../../src/cluster/transfer/merge-records.js';
+import { settings } from '../../../../src/connectors/kafka/config.js';
+import { Coordination } from '../../../../src/connectors/kafka/coordination.js';
+import { PartitionedCoordinators } from '../../../../src/connectors/kafka/partitioned/coordinators.js';
+import { KEYED_KINDS } from '../../../../src/connectors/kafka/partitioned/records.js';
+import { Topics } from '../../../../src/connectors/kafka/topics/topics.js';
+import { KafkaError } from '../../../../src/connectors/kafka/wire/errors.js';
+import type { Broker } from '../../../../src/core/broker-api.js';
+import { BrokerError } from '../../../../src/core/errors.js';
+import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.js';
+import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../../src/core/ports/store-features.js';
+import type { RegistryStore } from '../../../../src/core/registry/registry-store.js';
+import { Disasters, type Disaster } from '../../disasters.js';
+import { Violation } from '../../history.js';
+import type { Member } from '../member.js';
+import { PartitionedWorld } from '../world.js';
+import { Clients, PARTITIONS, TOPIC, type Cluster, type Node } from './clients.js';
+
+const CONFIG = v.parse(settings, { connectors: { kafka: { externalSchemaRegistry: {} } } }).connectors.kafka;
+const TROUBLE_MS = 5_000;
+const FINALIZE_WITHIN_MS = 1_500;
+/** A node is removed this soon after finalizing, so that it stops at any point of the move. */
+const MOVE_MS = 250;
+const CALM_MS = 60_000;
+const POLL_MS = 25;
+
+/** Runs Kafka's coordinators on every node, and finalizes the cluster while clients commit and everything goes wrong. */
+export class KafkaWorld extends PartitionedWorld implements Cluster {
+  readonly clients = new Clients(this);
+  readonly #running = new Map<Member, Coordination>();
+
+  override async run(): Promise<this> {
+    const unhandled = (error: unknown): void => this.fail(new Error('unhandled rejection', { cause: error }));
+    process.on('unhandledRejection', unhandled);
+    try {
+      this.machines.forEach((_, i) => this.start(i));
+      await this.#until(() =>
+        this.members.filter(({ answers }) => answers).length < 3 ? 'a node does not serve' : undefined,
+      );
+      await this.#complete(this.#setUp());
+      const removal: Disaster = (all) => all.remove(this.random.below(this.machines.length));
+      const disasters = new Disasters(this, [removal, removal]);
+      disasters.begin();
+      this.calls.supervise(this.#finalize(() => removal(disasters)));
+      this.calls.supervise(this.clients.run());
+      for (let ms = 0; ms < TROUBLE_MS; ms += POLL_MS) await this.#step();
+      this.isEnding = true;
+      disasters.end();
+      await this.passMs(this.network.lastArrivalAt - this.time.now);
+      await this.#until(() => this.calls.waiting ?? this.#leftInCatalog());
+      await this.#complete(this.clients.check());
+      return this;
+    } finally {
+      for (const machine of this.machines) machine.process?.kill();
+      process.off('unhandledRejection', unhandled);
+    }
+  }
+
+  async ask<T>(what: string, call: (node: Node) => Promise<T>): Promise<{ value: T } | undefined> {
+    await this.calls.pause(1 + this.random.below(POLL_MS));
+    const member = await this.calls.anyMember();
+    const { groupService, transactionService } = this.#running.get(member) ?? this.#startOn(member);
+    return this.calls.make(member, what, async (broker: Broker) => {
+      try {
+        return {
+          value: await call({
+            broker,
+            groups: groupService.operations,
+            transactions: transactionService.operations,
+          }),
+        };
+      } catch (error) {
+        // A refusal that does not pass shows as a client that is never done.
+        throw error instanceof KafkaError ? new BrokerError('unavailable', error.message) : error;
+      }
+    });
+  }
+
+  async insist<T>(what: string, call: (node: Node) => Promise<T>): Promise<T> {
+    for (;;) {
+      const answer = await this.ask(what, call);
+      if (answer !== undefined) return answer.value;
+    }
+  }
+
+  /** Does for the coordinators what their connector's host does. */
+  protected override check(): void {
+    for (const member of this.members.filter(({ answers }) => answers)) {
+      const coordination = this.#running.get(member) ?? this.#startOn(member);
+      if (member.node.placement.leads) coordination.lead();
+    }
+    for (const [member, coordination] of this.#running) {
+      if (member.isServing) continue;
+      this.#running.delete(member);
+      void coordination.stop();
+    }
+  }
+
+  #startOn(member: Member): Coordination {
+    const { broker: ownBroker, placement, own } = member.node;
+    const coordination = new Coordination(CONFIG, {
+      ownBroker,
+      placement,
+      nodes: {
+        layoutOf: () => ({ endpoints: new Map(), leaderOf: () => undefined }),
+        get leadsController() {
+          return own.get(CONTROLLER)?.leadership.held === true;
+        },
+      },
+      clock: member.process.clock,
+      ids: new SeededIds(this.random.below(2 ** 32)),
+      log: this.logOf(member.name),
+    });
+    coordination.startInPartitions(PartitionedCoordinators, { placement, observe: () => undefined });
+    this.#running.set(member, coordination);
+    return coordination;
+  }
+
+  async #setUp(): Promise<void> {
+    const topic = await this.insist('create the topic', ({ broker }) =>
+      new Topics(CONFIG, { ownBroker: broker, ids: new SeededIds(1), log: this.logOf('topics') }).create(
+        broker,
+        { name: TOPIC, partitions: PARTITIONS },
+      ),
+    );
+    await this.clients.setUp(topic.id);
+  }
+
+  async #finalize(removeNode: () => void): Promise<void> {
+    await this.calls.pause(this.random.below(FINALIZE_WITHIN_MS));
+    await this.insist('finalize', ({ broker }) => broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]));
+    this.calls.supervise(this.clients.deleteGroup());
+    await this.calls.pause(this.random.below(MOVE_MS));
+    if (!this.isEnding) removeNode();
+  }
+
+  /** Lets time pass, and checks what a backup of this moment would hold. */
+  async #step(): Promise<void> {
+    await this.passMs(POLL_MS);
+    const registries = this.journals.flatMap((_, partition) => {
+      const stores = this.members
+        .filter(({ answers }) => answers)
+        .map(({ node }) => node.placement.state.storeOf(partition));
+      return stores.find((store) => store?.isHeld)?.registry ?? [];
+    });
+    // This also ends the calls to nodes that have died.
+    if (this.calls.waiting !== undefined && registries.length === this.journals.length)
+      this.clients.checkExport([...mergedRecords(registries as RegistryStore[])]);
+  }
+
+  #leftInCatalog(): string | undefined {
+    const left = KEYED_KINDS.find(({ kind }) =>
+      this.members.some(({ node }) => node.broker.registry.count(kind) > 0),
+    );
+    return left && `the catalog still has ${left.kind}`;
+  }
+
+  #complete(work: Promise<void>): Promise<void> {
+    this.calls.supervise(work);
+    return this.#until(() => this.calls.waiting);
+  }
+
+  async #until(wrong: () => string | undefined): Promise<void> {
+    const endsAt = this.time.now + CALM_MS;
+    for (let what = wrong(); what !== undefined; what = wrong()) {
+      if (this.time.now > endsAt) throw new Violation(`${what} although there are no faults`);
+      await this.#step();
+    }
+  }
+}
