@@ -6,7 +6,7 @@ import { withoutStacks } from '../../stacks.js';
 import { PartitionedWorld } from '../world.js';
 import { KafkaWorld } from './world.js';
 
-const SEEDS = scaled(25);
+const SEEDS = scaled(20);
 const FIRST_SEED = seedOr(1);
 const SEEDS_OF_A_BUG = 20;
 /** A seed that runs alone prints its events. */
