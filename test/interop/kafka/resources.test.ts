@@ -259,6 +259,17 @@ describe('the records of a topic', () => {
 });
 
 describe('a consumer group as a resource', () => {
+  it('has a limited number of series in each metric', async () => {
+    const own = await startServer({ connectors: ['kafka'], alone: true });
+    onTestFinished(() => own.stop(0));
+    for (const name of ['a', 'b']) {
+      await filled(name, own);
+      await commit(await wireOf(own), name, name, [1, 2]);
+    }
+    for (const { samples } of await lagMetrics({ ownBroker: own.broker, placement: undefined }, 1))
+      expect(samples).toHaveLength(1);
+  });
+
   it('has its lag in the list, the topic, the topology, the command line and the metrics', async () => {
     await filled('lagged');
     await commit(await wireOf(server()), 'slow/team 1', 'lagged', [1, 4, 2]);
@@ -286,8 +297,6 @@ describe('a consumer group as a resource', () => {
       'polymq_kafka_partition_lag{group="slow/team 1",topic="lagged",partition="2"} 2\n',
     );
     expect(metrics).toContain('polymq_kafka_group_lag{group="slow/team 1"} 5\n');
-    for (const { samples } of await lagMetrics({ ownBroker: server().broker, placement: undefined }, 1))
-      expect(samples).toHaveLength(1);
 
     await api.call('DELETE', 'resources/kafka-group/slow%2Fteam%201');
     expect(await api.names('search=slow')).toEqual([]);
