@@ -1,3 +1,4 @@
+import { CLUSTER_MEASURES } from './cluster/measures.js';
 import { CORE_MEASURES, measureCore } from './harness/core.js';
 import { HEADLINE_ROWS, headlineTable } from './harness/headline.js';
 import { IDLE_MEASURES, measureIdle } from './harness/idle-connections.js';
@@ -50,6 +51,7 @@ const MAIN = [
 ];
 const OTHERS = [
   ...steps(CORE_MEASURES, measureCore),
+  ...steps(CLUSTER_MEASURES, measureReal),
   ...steps(WIRE_MEASURES, measureWire),
   ...steps(MEMORY_MEASURES, measureMemory),
   ...steps(IDLE_MEASURES, measureIdle),

@@ -1,18 +1,28 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { sum } from './stats.js';
 
 // The kernel reports times in this many ticks a second on every Linux in use.
 const TICKS_PER_SECOND = 100;
 
 /** Seconds of processor time the process and its descendants have used; 0 for one that is gone. */
 export function processSeconds(pid: number): number {
-  return processTree(pid).reduce((sum, one) => sum + ownSeconds(one), 0);
+  return processTree(pid).reduce((total, one) => total + ownSeconds(one), 0);
+}
+
+/** Like `processSeconds`, but exact enough for an idle process. It leaves out descendants, and threads that have ended. */
+export function threadSeconds(pid: number): number {
+  const tasks = `/proc/${String(pid)}/task`;
+  const nanoseconds = readdirSync(tasks).map((id) =>
+    Number(readProc(`${tasks}/${id}/schedstat`).split(' ')[0]),
+  );
+  return sum(nanoseconds) / 1e9;
 }
 
 /** Resident memory (RSS) of the process and its descendants, in MiB. */
 export function residentMiB(pid: number): number {
-  return processTree(pid).reduce((sum, one) => {
+  return processTree(pid).reduce((total, one) => {
     const found = /VmRSS:\s+(\d+) kB/.exec(readProc(`/proc/${String(one)}/status`));
-    return sum + Number(found?.[1] ?? 0) / 1024;
+    return total + Number(found?.[1] ?? 0) / 1024;
   }, 0);
 }
 

@@ -72,7 +72,6 @@ function jobOf(request: MeasureRequest, server: AcquiredServer): LoadJob {
   return {
     load,
     port,
-    ports: server.nodes?.flatMap((node) => node[request.wire] ?? []),
     serverPid: server.pid,
     seconds: options.seconds,
     warmUpSeconds: (contender.warmUpSeconds ?? WARM_UP_SECONDS) * (server.isWarm ? SECOND_WARM_UP_SHARE : 1),
@@ -99,6 +98,11 @@ export async function runJson<T>(args: readonly string[], core: number | undefin
 export function rate(measured: Measured, phase: number): number | undefined {
   const phases = phasesOf(measured, phase);
   return phases.length === 0 ? undefined : median(phases.map((one) => one.perSecond));
+}
+
+/** The server's median CPU time for each message. Unlike the rate, it hardly depends on what else runs on the machine. */
+export function serverMicros(measured: Measured, phase: number): number {
+  return median(phasesOf(measured, phase).map((one) => (one.serverCores / one.perSecond) * 1_000_000));
 }
 
 /** Median of a latency of a phase over all runs. */
@@ -130,8 +134,6 @@ export function noteOf(measured: Measured, phase: number): string {
   notes.push(
     `cores: server ${cores((one) => one.serverCores)} generator ${cores((one) => one.generatorCores)} other ${cores((one) => one.otherCores)}`,
   );
-  // Unlike the rate, this cost does not depend on what else runs on the machine.
-  const cost = median(phases.map((one) => (one.serverCores / one.perSecond) * 1_000_000));
-  notes.push(`server ${cost.toFixed(1)} µs a message`);
+  notes.push(`server ${serverMicros(measured, phase).toFixed(1)} µs a message`);
   return `${measured.contender}: ${notes.join(', ')}`;
 }

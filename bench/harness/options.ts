@@ -13,7 +13,7 @@ export interface BenchOptions {
   readonly baseline: string | undefined;
   readonly seconds: number;
   readonly runs: number;
-  /** A factor for the number of records in the Kafka rows. */
+  /** A factor for the number of records in the Kafka rows, and of a cluster's definitions. */
   readonly scale: number;
   readonly quick: boolean;
   /** Measure only the rows that open the performance page. */
@@ -39,8 +39,7 @@ const OTHER_SETUPS = [
   'nats-r3',
   'nats-r3-raw',
   'cluster-owner',
-  'one-node',
-  'one-partition',
+  'release',
   'untraced',
   'own-amqp',
   'own-sns',
@@ -61,7 +60,7 @@ export const HELP = `npm run bench -- [options]
   --baseline DIR       also measure the build in DIR/dist; targets: 90 % of its throughput, half its start time
   --seconds N          length of a timed phase (default ${DEFAULT_SECONDS.full}; ${DEFAULT_SECONDS.quick} with --quick, ${DEFAULT_SECONDS.headline} with --headline)
   --runs N             timed runs, of which the median counts (default 3)
-  --scale N            multiplies the number of records in the Kafka rows (default 1)
+  --scale N            multiplies the number of records in the Kafka rows, and of a cluster's definitions (default 1)
   --publish            write the results into the manual; with --headline, also the chart and the README
   --publish-from LIST  do that with these files from bench/results, without measuring
 `;

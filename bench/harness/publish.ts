@@ -4,7 +4,16 @@ import { format, resolveConfig } from 'prettier';
 import { describeChart, drawChart, type Bar } from './chart.js';
 import { headlineRowOf, headlineTable } from './headline.js';
 import { REPOSITORY } from './paths.js';
-import { advantage, BASELINE, formatNumber, markdownTable, ratio, type Results, type Row } from './report.js';
+import {
+  advantage,
+  BASELINE,
+  formatCpu,
+  formatNumber,
+  markdownTable,
+  ratio,
+  type Results,
+  type Row,
+} from './report.js';
 
 /** The runs that the page shows, kept so that a later run can replace some of their rows. */
 const PUBLISHED = join(REPOSITORY, 'bench', 'published.json');
@@ -19,6 +28,8 @@ const PEER_TITLES: Readonly<Record<string, string>> = {
   'kafka-sync': 'Kafka with sync',
   'own-amqp': 'Polymq’s AMQP 0-9-1',
   'own-sns': 'Polymq’s SNS',
+  'one-node': 'One node',
+  release: 'The last release',
   mosquitto: 'Mosquitto',
   nats: 'NATS',
   'nats-sync': 'NATS with sync',
@@ -80,7 +91,12 @@ function readmeTable(rows: readonly Row[]): string {
     const measure = headlineRowOf(row)?.readme;
     return measure === undefined ? [] : [shown(cellsOf({ ...row, measure }))];
   });
-  return markdownTable(shown(HEAD), lines);
+  return [markdownTable(shown(HEAD), lines), ...legendOf(rows)].join('\n\n');
+}
+
+function legendOf(rows: readonly Row[]): string[] {
+  const showsCpu = rows.some((row) => formatCpu(row, 'ours') !== '');
+  return showsCpu ? ['In brackets is the server’s CPU time for each message.'] : [];
 }
 
 function headlineSection(rows: readonly Row[], runs: readonly Results[]): string {
@@ -93,6 +109,7 @@ function headlineSection(rows: readonly Row[], runs: readonly Results[]): string
         ]
       : []),
     markdownTable(HEAD, rows.map(cellsOf)),
+    ...legendOf(rows),
     `![${describeChart(barsOf(rows))} The table above has the figures.](${CHART})`,
     runs.map((run) => describeRun(run, runs.length > 1)).join('\n'),
   ].join('\n\n');
@@ -101,7 +118,11 @@ function headlineSection(rows: readonly Row[], runs: readonly Results[]): string
 /** The tables of all other rows. */
 export function section(runs: readonly Results[]): string {
   return [
-    ...groupsOf(runs).flatMap(({ title, rows }) => [`### ${title}`, markdownTable(HEAD, rows.map(cellsOf))]),
+    ...groupsOf(runs).flatMap(({ title, rows }) => [
+      `### ${title}`,
+      markdownTable(HEAD, rows.map(cellsOf)),
+      ...legendOf(rows),
+    ]),
     '### Commands, hardware and versions',
     runs.map((run) => describeRun(run, runs.length > 1)).join('\n'),
   ].join('\n\n');
@@ -121,9 +142,11 @@ function withoutBaseline(run: Results): Results {
 function groupsOf(runs: readonly Results[]): { title: string; rows: Row[] }[] {
   const rows = runs.flatMap(({ table }) => table);
   const isReal = ({ id }: Row): boolean => /^(real|kafka)-/.test(id);
+  const isCluster = ({ id }: Row): boolean => id.startsWith('cluster-');
   return [
     { title: 'With real clients', rows: rows.filter(isReal) },
-    { title: 'With minimal clients', rows: rows.filter((row) => !isReal(row)) },
+    { title: 'With minimal clients', rows: rows.filter((row) => !isReal(row) && !isCluster(row)) },
+    { title: 'In a cluster', rows: rows.filter(isCluster) },
   ].filter((group) => group.rows.length > 0);
 }
 
@@ -142,14 +165,14 @@ function cellsOf(row: Row): string[] {
     Number.isFinite(value) ? `${formatNumber(value)} ${row.unit}` : 'not measured';
   const comparison = [
     peerOf(row),
-    figure(row.other),
+    figure(row.other) + formatCpu(row, 'other'),
     ratio(row) === undefined ? '–' : formatNumber(ratio(row)),
   ];
   const lead = advantage(row);
   const ahead = lead === undefined ? '–' : lead >= 1 ? 'Polymq' : `**${peerOf(row)}**`;
   return [
     row.measure,
-    figure(row.ours),
+    figure(row.ours) + formatCpu(row, 'ours'),
     ...(row.against === '' ? ['–', '–', '–'] : comparison),
     ahead,
     `\`${row.id}\``,

@@ -17,6 +17,8 @@ export interface Row {
   /** The contender that `other` belongs to. Empty if there is no comparison. */
   readonly against: string;
   readonly other: number | undefined;
+  /** Each server's CPU time for one message. It tells them apart when the client limits both rates. */
+  readonly cpuMicros?: Readonly<Record<'ours' | 'other', number | undefined>> | undefined;
   /** The target for `ours / other`, or for `ours` itself if there is no comparison. */
   readonly target?: { readonly kind: 'at-least' | 'at-most'; readonly value: number } | undefined;
   /** Needed only if neither the unit nor the target shows that a smaller figure is better. */
@@ -68,8 +70,10 @@ export function table(rows: readonly Row[]): string {
   const lines = rows.map((row) => [
     row.measure,
     row.unit,
-    formatNumber(row.ours),
-    ...(row.against === '' ? ['–', '–', '–'] : [row.against, ...[row.other, ratio(row)].map(formatNumber)]),
+    formatNumber(row.ours) + formatCpu(row, 'ours'),
+    ...(row.against === ''
+      ? ['–', '–', '–']
+      : [row.against, formatNumber(row.other) + formatCpu(row, 'other'), formatNumber(ratio(row))]),
     formatTarget(row),
     verdict(row),
   ]);
@@ -110,6 +114,12 @@ export function writeResults(
   const path = join(RESULTS, `${results.at.replaceAll(/[:.]/g, '-')}.json`);
   writeFileSync(path, `${JSON.stringify({ ...results, options, details }, undefined, 2)}\n`);
   return path;
+}
+
+/** What follows a rate in its cell. It is empty if the CPU time was not measured. */
+export function formatCpu({ cpuMicros }: Row, side: 'ours' | 'other'): string {
+  const micros = cpuMicros?.[side];
+  return Number.isFinite(micros) ? ` (${formatNumber(micros)} µs)` : '';
 }
 
 function formatTarget({ target }: Row): string {

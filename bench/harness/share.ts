@@ -1,15 +1,16 @@
 import { accessSync, constants, existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { readProc } from './cpu.js';
 
 /** Linux's control groups: version 1 has a tree for each controller, version 2 one for all. */
 const [V1, V2] = ['/sys/fs/cgroup/cpu', '/sys/fs/cgroup'];
 const PERIOD_MICROSECONDS = 20_000;
-/** Two nodes, three NATS servers and the generator. */
-const PROCESSES = 6;
+/** Three nodes get a quarter of the machine, so that NATS and the load generator never limit them. */
+const SHARES = 12;
 
-/** The processor time that a node has for itself, in cores: a whole one where the machine has one for every process. */
-export const NODE_SHARE = Math.min(1, availableParallelism() / PROCESSES);
+/** The processor time that a node has for itself, in cores. */
+export const NODE_SHARE = Math.min(1, availableParallelism() / SHARES);
 
 const isV1 = (): boolean => existsSync(join(V1, 'cpu.cfs_quota_us'));
 
@@ -24,9 +25,28 @@ export function shareAbsent(): string | undefined {
   }
 }
 
-/** Lets a process have `NODE_SHARE` and no more. Returns how to clear up once it has ended. */
-export function limitToShare(pid: number): () => void {
-  const group = join(isV1() ? V1 : V2, `polymq-bench-${String(pid)}`);
+/** Limits each process to `NODE_SHARE` during `work`. */
+export async function withShares<T>(pids: readonly number[], work: () => Promise<T>): Promise<T> {
+  const releases: (() => void)[] = [];
+  const releaseAll = (): void => {
+    for (const release of releases) release();
+  };
+  process.prependOnceListener('exit', releaseAll);
+  try {
+    for (const pid of pids) releases.push(limitToShare(pid));
+    return await work();
+  } finally {
+    process.off('exit', releaseAll);
+    releaseAll();
+  }
+}
+
+/** Returns a function that puts the process back into its own group. */
+function limitToShare(pid: number): () => void {
+  const root = isV1() ? V1 : V2;
+  const line = isV1() ? /^\d+:(?:\w+,)*cpu(?:,\w+)*:(.*)$/m : /^0::(.*)$/m;
+  const former = join(root, line.exec(readProc(`/proc/${String(pid)}/cgroup`))?.[1] ?? '');
+  const group = join(root, `polymq-bench-${String(pid)}`);
   const quota = String(Math.round(PERIOD_MICROSECONDS * NODE_SHARE));
   mkdirSync(group);
   if (isV1()) {
@@ -34,5 +54,9 @@ export function limitToShare(pid: number): () => void {
     writeFileSync(join(group, 'cpu.cfs_quota_us'), quota);
   } else writeFileSync(join(group, 'cpu.max'), `${quota} ${String(PERIOD_MICROSECONDS)}`);
   writeFileSync(join(group, 'cgroup.procs'), String(pid));
-  return () => rmdirSync(group);
+  return () => {
+    if (readProc(join(group, 'cgroup.procs')) !== '')
+      writeFileSync(join(former, 'cgroup.procs'), String(pid));
+    rmdirSync(group);
+  };
 }

@@ -5,10 +5,7 @@ import {
   gatewayApart,
   ownerApart,
   natsCluster,
-  oneNode,
-  onePartition,
   soleOwner,
-  twoNodes,
 } from '../server/cluster.js';
 import { elasticmq } from '../server/elasticmq.js';
 import { emulator } from '../server/emulator.js';
@@ -26,7 +23,6 @@ import {
 } from '../server/polymq.js';
 import { rabbitmq, rabbitmqStomp } from '../server/rabbitmq.js';
 import type { Contender } from '../server/server.js';
-import { NODE_SHARE } from './share.js';
 
 /** One comparison with a peer. */
 export interface Against {
@@ -424,19 +420,6 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
     against: [
       { contender: soleOwner, phase: 0 },
       { contender: natsCluster, load: 'jetstream-client-both', phase: 0 },
-    ],
-  },
-  {
-    id: 'cluster-scale',
-    load: 'sqs-spread',
-    wire: 'aws',
-    ours: twoNodes,
-    phases: [
-      `cluster, two nodes of ${NODE_SHARE.toFixed(2)} core each: SQS in tens on 30 queues, through both`,
-    ],
-    against: [
-      { contender: oneNode, phase: 0 },
-      { contender: onePartition, phase: 0 },
     ],
   },
 ];

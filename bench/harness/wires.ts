@@ -1,6 +1,6 @@
 import { polymq } from '../server/polymq.js';
 import type { Contender } from '../server/server.js';
-import { measure, noteOf, rate, type Measured, type MeasureRequest } from './measure.js';
+import { measure, noteOf, rate, serverMicros, type Measured, type MeasureRequest } from './measure.js';
 import type { BenchOptions } from './options.js';
 import { productMain } from './paths.js';
 import { BASELINE, type Row } from './report.js';
@@ -41,6 +41,10 @@ export async function measureWire(wire: WireMeasure, options: BenchOptions): Pro
       ...base,
       against: contender.name,
       other: rate(resultOf(contender), phase),
+      // Only one of a cluster's processes is measured.
+      cpuMicros: ours.isCluster
+        ? undefined
+        : { ours: serverMicros(own, phase), other: serverMicros(resultOf(contender), phase) },
       target: atLeast === undefined ? undefined : { kind: 'at-least', value: atLeast },
       note: `${noteOf(own, phase)}; ${noteOf(resultOf(contender), phase)}`,
     }));

@@ -118,6 +118,7 @@ function rowsOf(id: string, workload: Workload, [ours, ...others]: readonly Side
       ours: figure(ours, 'perSecond'),
       against: theirs?.name ?? '',
       other: figure(theirs, 'perSecond'),
+      cpuMicros: { ours: figure(ours, 'serverMicros'), other: figure(theirs, 'serverMicros') },
       target: theirs && { kind: 'at-least', value: atLeast },
       note: notes.join('; '),
     };

@@ -6,8 +6,6 @@ export interface LoadJob {
   /** A key of `LOADS` in `load/worker.ts`. */
   readonly load: string;
   readonly port: number;
-  /** For a cluster: the port of each node. */
-  readonly ports?: readonly number[] | undefined;
   /** The server's process, to read its processor time. */
   readonly serverPid: number;
   /** Length of a timed phase. */

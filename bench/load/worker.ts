@@ -14,7 +14,6 @@ import { amqp10Both } from './amqp10.js';
 import { serviceBusBoth } from './service-bus.js';
 import { eventBridgePut10 } from './eventbridge.js';
 import { snsPublish10, snsRaw10 } from './sns.js';
-import { sqsSpread } from './spread.js';
 import { sqsDeep, sqsShallow } from './sqs-backlog.js';
 import { BATCH_MAX, httpEcho, sqsLatency, sqsSend1, sqsSend10, sqsSendOnly } from './sqs.js';
 import { stompBoth } from './stomp.js';
@@ -67,7 +66,6 @@ const LOADS: Readonly<Record<string, Load>> = {
   'sqs-send10': sqsSend10,
   'sqs-shallow': sqsShallow,
   'sqs-single': (context) => sqsSendOnly(context, 1),
-  'sqs-spread': sqsSpread,
 };
 
 /** A run is repeated if other processes used more cores than this. The least disturbed runs count. */

@@ -8,8 +8,8 @@ import { wanted } from '../harness/wires.js';
 import { polymq } from '../server/polymq.js';
 import { rabbitmq } from '../server/rabbitmq.js';
 import type { Contender, Server } from '../server/server.js';
-import { reasonOf, usageNote } from './notes.js';
-import { figuresOf, perfTestClassPath, runPerfTest, type PerfTestFigures } from './perftest.js';
+import { microsPerMessage, reasonOf, usageNote } from './notes.js';
+import { figuresOf, perfTestClassPath, runPerfTest, type Nodes, type PerfTestFigures } from './perftest.js';
 
 const EQUAL_RATE = 5000;
 /** A server has kept up if it delivered this share of the equal rate. */
@@ -95,6 +95,8 @@ export async function measurePerfTest(id: string, options: BenchOptions) {
       ours: medianOf(ours, figure),
       against: theirs?.server ?? '',
       other: medianOf(theirs, figure),
+      cpuMicros:
+        figure === 'perSecond' ? { ours: medianMicros(ours), other: medianMicros(theirs) } : undefined,
       target: theirs && target,
       note: outcomes.map(noteOf).join('; '),
     }));
@@ -135,7 +137,7 @@ async function runOnce(
 ): Promise<PerfTestFigures> {
   const warmUp = options.quick ? WARM_UP_SECONDS.quick : WARM_UP_SECONDS.full;
   const timed = options.quick ? QUICK_TIMED_SECONDS : Math.max(2, Math.ceil(options.seconds * 2));
-  const figures = figuresOf(await runPerfTest(server, flags, warmUp + timed), warmUp);
+  const figures = figuresOf(await runPerfTest(nodeOf(server), flags, warmUp + timed), warmUp);
   if (flags.includes(QUEUE)) await deleteQueue(server);
   if (rate !== undefined && figures.perSecond < rate * SUSTAINED_SHARE_MIN)
     throw new Error(`it delivered only ${figures.perSecond.toFixed(0)} messages a second`);
@@ -150,6 +152,14 @@ async function deleteQueue({ ports }: Server): Promise<void> {
 function medianOf(outcome: Outcome | undefined, figure: keyof PerfTestFigures): number | undefined {
   if (outcome === undefined || outcome.failure !== undefined) return undefined;
   return median(outcome.runs.map((run) => run[figure]));
+}
+
+function medianMicros(outcome: Outcome | undefined): number | undefined {
+  return outcome && median(outcome.runs.map(microsPerMessage));
+}
+
+function nodeOf({ ports, pid }: Server): Nodes {
+  return { ports: [ports['amqp'] ?? 0], pids: [pid] };
 }
 
 function noteOf({ server, scenario, runs, failure }: Outcome): string {
@@ -168,7 +178,10 @@ export async function measureDrainedMemory(id: string) {
       const fill = ['--consumers', '0', '--pmessages', String(BACKLOG_MESSAGES)];
       const drain = ['--producers', '0', '--cmessages', String(BACKLOG_MESSAGES)];
       for (const step of [fill, drain])
-        peakMiB = Math.max(peakMiB, (await runPerfTest(server, [...kind, ...NAMED_QUEUE, ...step])).peakMiB);
+        peakMiB = Math.max(
+          peakMiB,
+          (await runPerfTest(nodeOf(server), [...kind, ...NAMED_QUEUE, ...step])).peakMiB,
+        );
       // The next run declares the queue with another durability.
       if (kind !== DURABLE) await deleteQueue(server);
     }

@@ -13,7 +13,7 @@ import { emulator } from '../server/emulator.js';
 import { fauxqs } from '../server/fauxqs.js';
 import { polymq } from '../server/polymq.js';
 import type { Contender } from '../server/server.js';
-import { usageNote, type Usage } from './notes.js';
+import { microsPerMessage, usageNote, type Usage } from './notes.js';
 import type { LibraryJob, LibraryResult, Target } from './worker.js';
 
 /** For a server that needs no longer, or that an earlier measurement has warmed up. */
@@ -82,6 +82,10 @@ export async function measureLibrary(id: string, library: Library, options: Benc
         ...base,
         against: peer.name,
         other: theirs.usage?.perSecond,
+        cpuMicros: {
+          ours: ours.usage && microsPerMessage(ours.usage),
+          other: theirs.usage && microsPerMessage(theirs.usage),
+        },
         note: `${ours.note}; ${theirs.note}`,
       };
     });

@@ -8,10 +8,16 @@ export interface Usage {
   readonly clientCores: number;
 }
 
+/** The server's CPU time for each message. */
+export function microsPerMessage({ serverCores, perSecond }: Usage): number {
+  return (serverCores / perSecond) * 1e6;
+}
+
 /** Says where the CPU time went. When the client is the bottleneck, the server's time per message still tells servers apart. */
-export function usageNote({ perSecond, serverCores, clientCores }: Usage): string {
+export function usageNote(usage: Usage): string {
+  const { serverCores, clientCores } = usage;
   const cores = `cores: server ${serverCores.toFixed(2)} client ${clientCores.toFixed(2)}`;
-  const cost = `server ${((serverCores / perSecond) * 1e6).toFixed(1)} µs a message`;
+  const cost = `server ${microsPerMessage(usage).toFixed(1)} µs a message`;
   return [cores, cost, ...(clientCores >= SATURATED_CORES ? ['the client was the bottleneck'] : [])].join(
     ', ',
   );

@@ -5,8 +5,8 @@ import { BODY_BYTES } from '../client/body.js';
 import { processSeconds, residentMiB } from '../harness/cpu.js';
 import { mavenClassPath } from '../harness/install.js';
 import { Child, GENERATOR_CORE } from '../harness/process.js';
+import { sum } from '../harness/stats.js';
 import { recordVersion } from '../harness/versions.js';
-import type { Server } from '../server/server.js';
 import type { Usage } from './notes.js';
 import { latencyPercentile, parseInterval, type Interval } from './perftest-output.js';
 
@@ -19,6 +19,12 @@ const OVERRUN_SECONDS_MAX = 180;
 interface Sampled extends Interval {
   readonly serverSeconds: number;
   readonly clientSeconds: number;
+}
+
+/** The AMQP port of each node, and all processes that serve them. */
+export interface Nodes {
+  readonly ports: readonly number[];
+  readonly pids: readonly number[];
 }
 
 export interface PerfTestRun {
@@ -38,14 +44,16 @@ export function perfTestClassPath(): string {
   return mavenClassPath(`com.rabbitmq:perf-test:${VERSION}`);
 }
 
-/** Runs PerfTest for `seconds`, or until the limits in `flags` are reached. Bodies are 1 KiB unless `flags` has a size. */
+/** Runs PerfTest for `seconds`, or until the limits in `flags` are reached. Bodies are 1 KiB unless `flags` sets them. */
 export async function runPerfTest(
-  server: Server,
+  { ports, pids }: Nodes,
   flags: readonly string[],
   seconds?: number,
+  cwd?: string,
 ): Promise<PerfTestRun> {
   const child = new Child({
     command: 'java',
+    cwd,
     // The output is parsed, so it must not depend on the locale.
     args: [
       '-Duser.language=en',
@@ -54,12 +62,13 @@ export async function runPerfTest(
       perfTestClassPath(),
       'com.rabbitmq.perf.PerfTest',
     ].concat(
-      ['--uri', `amqp://guest:guest@127.0.0.1:${String(server.ports['amqp'])}`],
-      flags.includes('--size') ? [] : ['--size', String(BODY_BYTES)],
+      ['--uris', ports.map((port) => `amqp://guest:guest@127.0.0.1:${String(port)}`).join()],
+      flags.includes('--size') || flags.includes('--body') ? [] : ['--size', String(BODY_BYTES)],
       seconds === undefined ? [] : ['--time', String(seconds)],
       flags,
     ),
-    core: GENERATOR_CORE,
+    // A cluster shares all cores with its client.
+    core: ports.length === 1 ? GENERATOR_CORE : undefined,
   });
   const intervals: Sampled[] = [];
   createInterface(child.process.stdout as Readable).on('line', (line) => {
@@ -67,12 +76,15 @@ export async function runPerfTest(
     if (interval === undefined) return;
     intervals.push({
       ...interval,
-      serverSeconds: processSeconds(server.pid),
+      serverSeconds: sum(pids.map(processSeconds)),
       clientSeconds: processSeconds(child.pid),
     });
   });
   let peakMiB = 0;
-  const sampler = setInterval(() => (peakMiB = Math.max(peakMiB, residentMiB(server.pid))), MEMORY_SAMPLE_MS);
+  const sampler = setInterval(
+    () => (peakMiB = Math.max(peakMiB, sum(pids.map(residentMiB)))),
+    MEMORY_SAMPLE_MS,
+  );
   const limit = setTimeout(() => child.kill(), ((seconds ?? 0) + OVERRUN_SECONDS_MAX) * 1000);
   try {
     const [code, signal] = (await once(child.process, 'close')) as [number | null, string | null];
@@ -94,7 +106,7 @@ export function figuresOf({ intervals, peakMiB }: PerfTestRun, warmUpSeconds: nu
     throw new Error('PerfTest printed no figures after the warm-up');
   const seconds = end.time - start.time;
   const received = timed.reduce(
-    (sum, one, at) => sum + one.receivedPerSecond * (one.time - (timed[at - 1] ?? start).time),
+    (total, one, at) => total + one.receivedPerSecond * (one.time - (timed[at - 1] ?? start).time),
     0,
   );
   return {

@@ -1,20 +1,30 @@
-import { writeFileSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { existsSync, readdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { AmqpConnection } from '../client/amqp.js';
 import { ensureInstalled, folderOf, runInstaller, type Package } from '../harness/install.js';
-import { workFolder } from '../harness/paths.js';
+import { REPOSITORY, workFolder } from '../harness/paths.js';
 import { freePort, listening, SERVER_CORE } from '../harness/process.js';
 import { recordVersion } from '../harness/versions.js';
+import type { Nodes } from '../real/perftest.js';
 import { launch, type Contender, type Server } from './server.js';
 
 const VERSION = '4.2.5';
 const ERLANG_VERSION = '27.3.4';
+
+/** `npm run test:setup` installs RabbitMQ here. */
+const TEST_PREFIX = join(REPOSITORY, '.cache', 'rabbitmq');
 
 const PACKAGE: Package = {
   id: `rabbitmq-${VERSION}`,
   needs: 'micromamba',
   install: (folder) => {
     const packages = [`rabbitmq-server==${VERSION}`, `erlang==${ERLANG_VERSION}`];
-    runInstaller(folder, ['micromamba', 'create', '-y', '-p', PREFIX, '-c', 'conda-forge', ...packages]);
+    const present = existsSync(TEST_PREFIX) ? readdirSync(join(TEST_PREFIX, 'conda-meta')) : [];
+    const isPresent = (one: string): boolean =>
+      present.some((name) => name.startsWith(`${one.replace('==', '-')}-`));
+    if (packages.every(isPresent)) symlinkSync(realpathSync(TEST_PREFIX), PREFIX);
+    else runInstaller(folder, ['micromamba', 'create', '-y', '-p', PREFIX, '-c', 'conda-forge', ...packages]);
   },
 };
 const PREFIX = join(folderOf(PACKAGE), 'env');
@@ -52,19 +62,22 @@ const SHOVELS: Plugins = {
   config: (port) => `management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = ${port}\n`,
 };
 
-async function start(plugins?: Plugins): Promise<Server> {
-  recordVersion('RabbitMQ', `${VERSION} on Erlang ${ERLANG_VERSION}`);
-  // Otherwise the node would start Erlang's port mapper as a daemon, which outlives it and escapes the loopback check.
-  const epmdPort = await freePort();
-  const epmd = await launch({
+/** Without this, a node would start Erlang's port mapper as a daemon, which outlives it and escapes the loopback check. */
+async function startPortMapper(): Promise<Server> {
+  const port = await freePort();
+  return launch({
     name: 'epmd',
     command: join(PREFIX, 'bin', 'epmd'),
-    args: ['-address', '127.0.0.1', '-port', String(epmdPort)],
+    args: ['-address', '127.0.0.1', '-port', String(port)],
     cwd: workFolder('epmd'),
-    ready: (child) => listening(epmdPort, child).then(() => ({})),
+    ready: (child) => listening(port, child).then(() => ({ epmd: port })),
   });
+}
+
+async function start(plugins?: Plugins): Promise<Server> {
+  const epmd = await startPortMapper();
   try {
-    const node = await startNode(epmdPort, plugins);
+    const node = await startNode(epmd, plugins);
     return { ...node, stop: () => node.stop().finally(() => epmd.stop()) };
   } catch (error) {
     await epmd.stop();
@@ -72,20 +85,66 @@ async function start(plugins?: Plugins): Promise<Server> {
   }
 }
 
-async function startNode(epmdPort: number, plugins: Plugins | undefined): Promise<Server> {
+/** A node's place in a cluster. */
+interface Membership {
+  readonly name: string;
+  /** The nodes that have started so far, and this one. */
+  readonly names: readonly string[];
+  readonly cookie: string;
+}
+
+/** Runs a cluster during `work`. Its nodes are not pinned to a core. */
+export async function withRabbitmqCluster<T>(size: number, work: (nodes: Nodes) => Promise<T>): Promise<T> {
+  const absent = rabbitmq.absent();
+  if (absent !== undefined) throw new Error(absent);
+  const epmd = await startPortMapper();
+  const cookie = randomUUID();
+  const names: string[] = [];
+  const nodes: Server[] = [];
+  try {
+    while (nodes.length < size) {
+      const name = `bench${nodes.length}@localhost`;
+      names.push(name);
+      nodes.push(await startNode(epmd, undefined, { name, names, cookie }));
+    }
+    const ports = nodes.map((node) => node.ports['amqp'] ?? 0);
+    // A node that found no peer would run alone, and fail to see the first node's queue.
+    for (const [at, port] of ports.entries()) {
+      const connection = await AmqpConnection.open({ port });
+      await connection.declareQueue('clustered', at > 0).finally(() => connection.close());
+    }
+    return await work({ ports, pids: nodes.map(({ pid }) => pid) });
+  } finally {
+    await Promise.all(nodes.map((node) => node.stop()));
+    await epmd.stop();
+  }
+}
+
+async function startNode(epmd: Server, plugins: Plugins | undefined, member?: Membership): Promise<Server> {
+  recordVersion('RabbitMQ', `${VERSION} on Erlang ${ERLANG_VERSION}`);
   const [port, distributionPort] = [await freePort(), await freePort()];
   const cwd = workFolder('rabbitmq');
   const further = await freePort();
   writeFileSync(join(cwd, 'plugins'), `[${plugins?.names ?? ''}].\n`);
   if (plugins) writeFileSync(join(cwd, 'rabbitmq.conf'), plugins.config(further));
+  if (member) {
+    const peers = member.names.map(
+      (name, at) => `cluster_formation.classic_config.nodes.${at + 1} = ${name}\n`,
+    );
+    writeFileSync(
+      join(cwd, 'rabbitmq.conf'),
+      `cluster_formation.peer_discovery_backend = classic_config\n${peers.join('')}`,
+    );
+    writeFileSync(join(cwd, '.erlang.cookie'), member.cookie, { mode: 0o400 });
+  }
   const env = {
     PATH: [join(PREFIX, 'bin'), process.env['PATH']].join(delimiter),
     HOME: cwd,
-    ERL_EPMD_PORT: String(epmdPort),
+    ERL_EPMD_PORT: String(epmd.ports['epmd']),
     ERL_EPMD_ADDRESS: '127.0.0.1',
     // This variable also reaches the short-lived Erlang nodes that RabbitMQ runs while it boots.
     ERL_AFLAGS: '-kernel inet_dist_use_interface {127,0,0,1}',
-    RABBITMQ_NODENAME: `bench${String(port)}@localhost`,
+    RABBITMQ_NODENAME: member?.name ?? `bench${String(port)}@localhost`,
     RABBITMQ_NODE_IP_ADDRESS: '127.0.0.1',
     RABBITMQ_NODE_PORT: String(port),
     RABBITMQ_DIST_PORT: String(distributionPort),
@@ -93,7 +152,7 @@ async function startNode(epmdPort: number, plugins: Plugins | undefined): Promis
     RABBITMQ_LOG_BASE: join(cwd, 'log'),
     RABBITMQ_PID_FILE: join(cwd, 'pid'),
     RABBITMQ_ENABLED_PLUGINS_FILE: join(cwd, 'plugins'),
-    RABBITMQ_CONFIG_FILE: join(cwd, plugins ? 'rabbitmq' : 'none'),
+    RABBITMQ_CONFIG_FILE: join(cwd, (plugins ?? member) ? 'rabbitmq' : 'none'),
     RABBITMQ_CONF_ENV_FILE: join(cwd, 'none'),
   };
   return launch({
@@ -101,7 +160,7 @@ async function startNode(epmdPort: number, plugins: Plugins | undefined): Promis
     // The wrapper in bin/ would switch to another user when it is run by root.
     command: join(PREFIX, 'lib', 'rabbitmq', 'sbin', 'rabbitmq-server'),
     args: [],
-    core: SERVER_CORE,
+    core: member ? undefined : SERVER_CORE,
     cwd,
     env,
     ready: async (child) => {

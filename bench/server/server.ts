@@ -9,8 +9,6 @@ export type Ports = Readonly<Record<string, number>>;
 export interface Server {
   readonly pid: number;
   readonly ports: Ports;
-  /** For a cluster: the nodes that clients connect to. */
-  readonly nodes?: readonly Ports[];
   /** Stops the server and deletes its data. */
   stop(): Promise<void>;
   /** Ends the process with this signal, and starts another on the same data. */

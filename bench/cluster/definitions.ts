@@ -1,0 +1,47 @@
+import { KafkaWireClient } from '../../test/support/clients/kafka-wire.js';
+import { SqsConnection } from '../client/sqs.js';
+import { createTopic } from '../kafka/light-client.js';
+import { expect } from '../load/job.js';
+import type { ClusterNode } from './nodes.js';
+
+const QUEUE_CREATORS = 64;
+const COMMITTERS = 4;
+const TOPIC = { name: 'events', partitions: 300 };
+
+export async function createQueues({ ports }: ClusterNode, count: number): Promise<void> {
+  let next = 0;
+  const create = async (): Promise<void> => {
+    const connection = await SqsConnection.open(ports['aws'] ?? 0);
+    while (next < count) await connection.createQueue(`defined-${next++}`);
+    connection.close();
+  };
+  await Promise.all(Array.from({ length: QUEUE_CREATORS }, create));
+}
+
+/** Each group commits an offset for every partition of one topic. */
+export async function commitOffsets({ ports }: ClusterNode, count: number): Promise<void> {
+  const port = ports['kafka'] ?? 0;
+  await createTopic(port, TOPIC.name, TOPIC.partitions);
+  const partitions = Array.from({ length: TOPIC.partitions }, (_, partitionIndex) => ({
+    partitionIndex,
+    committedOffset: 0,
+  }));
+  let groups = 0;
+  const commit = async (): Promise<void> => {
+    const client = await KafkaWireClient.connect(port);
+    while (groups * TOPIC.partitions < count) {
+      const { topics } = await client.call('OffsetCommit', 7, {
+        groupId: `group-${groups++}`,
+        generationIdOrMemberEpoch: -1,
+        topics: [{ name: TOPIC.name, partitions }],
+      });
+      expect(
+        topics[0]?.partitions.every(({ errorCode }) => errorCode === 0) === true,
+        'A commit was refused',
+        topics,
+      );
+    }
+    await client.close();
+  };
+  await Promise.all(Array.from({ length: COMMITTERS }, commit));
+}

@@ -1,0 +1,23 @@
+import type { RealMeasure } from '../real/measures.js';
+import { measureCosts } from './costs.js';
+import { measureFailover } from './failover.js';
+import { measureIdleCluster } from './idle.js';
+import { kafkaTraffic } from './kafka-traffic.js';
+import { measureClusterPerfTest } from './perftest.js';
+import { amqpTraffic, sqsTraffic } from './queue-traffic.js';
+import { measureScaling, type Scaling } from './scale.js';
+
+function scaling(name: string, load: Scaling): RealMeasure {
+  return { id: `cluster-scale-${name}`, run: (id, options) => measureScaling(id, load, options) };
+}
+
+/** Three nodes on three NATS servers that sync every write. */
+export const CLUSTER_MEASURES: readonly RealMeasure[] = [
+  { id: 'cluster-failover', run: measureFailover },
+  scaling('sqs', { title: 'SQS in tens', protocol: sqsTraffic }),
+  scaling('kafka', { title: 'Kafka with committing groups', protocol: kafkaTraffic }),
+  scaling('amqp', { title: 'AMQP with confirms', protocol: amqpTraffic, alsoAtLeaders: true }),
+  { id: 'cluster-perftest', run: measureClusterPerfTest },
+  { id: 'cluster-idle', run: measureIdleCluster },
+  { id: 'cluster-costs', run: measureCosts },
+];

@@ -1,0 +1,52 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { machineSeconds, threadSeconds } from '../harness/cpu.js';
+import { sum } from '../harness/stats.js';
+import type { Cluster } from './nodes.js';
+
+/** What a cluster used in each second. */
+export interface Usage {
+  readonly seconds: number;
+  readonly nodeCores: number;
+  readonly natsCores: number;
+  /** All processes of the machine. */
+  readonly machineCores: number;
+  readonly natsMessages: number;
+  readonly messages: number;
+}
+
+export async function usageDuring(
+  cluster: Cluster,
+  work: () => Promise<unknown>,
+  messages = (): number => 0,
+): Promise<Usage> {
+  const totals = async (): Promise<Usage> => ({
+    natsMessages: await cluster.nats.clientMessages(),
+    seconds: performance.now() / 1000,
+    nodeCores: sum(cluster.nodePids.map(threadSeconds)),
+    natsCores: sum(cluster.nats.pids.map(threadSeconds)),
+    machineCores: machineSeconds(),
+    messages: messages(),
+  });
+  const before = await totals();
+  await work();
+  const after = await totals();
+  const seconds = after.seconds - before.seconds;
+  const rate = (name: keyof Usage): number => (after[name] - before[name]) / seconds;
+  return {
+    seconds,
+    nodeCores: rate('nodeCores'),
+    natsCores: rate('natsCores'),
+    machineCores: rate('machineCores'),
+    natsMessages: rate('natsMessages'),
+    messages: rate('messages'),
+  };
+}
+
+export function usageFor(cluster: Cluster, seconds: number, messages?: () => number): Promise<Usage> {
+  return usageDuring(cluster, () => sleep(seconds * 1000), messages);
+}
+
+export function describeUsage({ nodeCores, natsCores, machineCores, natsMessages }: Usage): string {
+  const cores = `nodes ${nodeCores.toFixed(3)} NATS ${natsCores.toFixed(3)} machine ${machineCores.toFixed(2)}`;
+  return `cores: ${cores}, ${natsMessages.toFixed(0)} NATS messages a second`;
+}
