@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { finish, turn } from '../../../test/support/harness/finish.js';
 import { sampleBy } from '../../../test/support/simulated/stream.js';
+import { ProcessClock, SimulatedTime } from '../../../test/support/simulated/time.js';
 import { ManualClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
@@ -95,5 +96,41 @@ describe('a replay that reads one wrong message from a replica', () => {
         follows: true,
       }),
     ).rejects.toMatchObject(mustStartAgain);
+  });
+});
+
+describe('a follower of an idle journal', () => {
+  it('polls 40 times a minute, and quickly again once a message has arrived', async () => {
+    const time = new SimulatedTime();
+    const pass = async (ms: number): Promise<void> => {
+      const until = time.now + ms;
+      do await new Promise((resolve) => setImmediate(resolve));
+      while (time.step(until));
+    };
+    const stored = [fencingRecord(0)];
+    const stream = {
+      get: async (seq: number) => ({ seq, subject: '', payload: stored[seq - 1] }),
+      lastSeq: vi.fn(async () => stored.length),
+    };
+    const reader = new LogReader(undefined, () => undefined);
+    const parts = {
+      stream: stream as unknown as FencedStream,
+      takenOver: deferred<FencingRecord>().promise,
+      oldestCheckpoint: () => Promise.resolve({ position: 0, seq: 0 }),
+      clock: new ProcessClock(time, { wallOffsetMs: 0, rate: 1 }),
+      log: silentLog,
+      onFollow: undefined,
+    };
+    void new Replay(parts, reader, 1).run();
+    await pass(60_050);
+    stream.lastSeq.mockClear();
+    await pass(60_000);
+    expect(stream.lastSeq).toHaveBeenCalledTimes(40);
+    stored.push(entries(0));
+    await pass(1_500);
+    expect(reader.end).toBe(100);
+    stored.push(entries(100));
+    await pass(100);
+    expect(reader.end).toBe(200);
   });
 });

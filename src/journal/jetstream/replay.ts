@@ -11,10 +11,10 @@ import { byVote, isOutvoted } from './vote.js';
 /** How often a follower polls the stream for new messages. */
 const FOLLOW_MS = 100;
 /**
- * The longest poll interval for an idle log. A takeover quickly reads what arrives in this time, and each poll is
- * expensive for the servers.
+ * The longest poll interval, which is reached after ten idle seconds. Each poll is expensive for the servers. This is
+ * shorter than the default node lease, so a follower finds a crashed leader's last entries before it may take over.
  */
-const FOLLOW_IDLE_MS = 500;
+const FOLLOW_IDLE_MS = 1_500;
 /**
  * How often the checkpoint head is read when the log is inconsistent. The server that answers may not have the newest
  * head yet.
