@@ -1,5 +1,5 @@
 import { jetstream, JetStreamApiError, jetstreamManager } from '@nats-io/jetstream';
-import { Kvm, type KV } from '@nats-io/kv';
+import { Kvm, type Bucket, type KV } from '@nats-io/kv';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
@@ -22,13 +22,15 @@ export interface BucketOptions {
 
 export async function openBucket({ nc, bucket, replicas, bytesMax }: BucketOptions): Promise<KV> {
   try {
-    return await new Kvm(jetstream(nc, { timeout: REQUEST_TIMEOUT_MS })).create(bucket, {
+    const kv = await new Kvm(jetstream(nc, { timeout: REQUEST_TIMEOUT_MS })).create(bucket, {
       replicas,
       history: 1,
       // Read from the stream's leader, because a replica may not have the latest leadership record yet.
       allow_direct: false,
       ...(bytesMax !== undefined && { max_bytes: bytesMax }),
     });
+    keepConsumersInMemory(kv as Bucket);
+    return kv;
   } catch (error) {
     if (!(error instanceof JetStreamApiError)) throw error;
     const why = `Cannot open the NATS stream KV_${bucket} with ${replicas} replicas: ${error.message}. Check NATS_REPLICAS and the JetStream limits`;
@@ -36,6 +38,15 @@ export async function openBucket({ nc, bucket, replicas, bytesMax }: BucketOptio
       cause: error,
     });
   }
+}
+
+/**
+ * NATS would otherwise sync a watch's position to disk after every heartbeat of every node. A watch that loses its position
+ * starts again. The pinned client has no option for this, so its function that configures consumers is wrapped.
+ */
+function keepConsumersInMemory(bucket: Bucket): void {
+  const configure = bucket._buildCC.bind(bucket);
+  bucket._buildCC = (...args) => ({ ...configure(...args), mem_storage: true });
 }
 
 /**

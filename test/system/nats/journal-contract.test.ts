@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { SystemClock } from '../../../src/base/clock.js';
 import { silentLog } from '../../../src/base/log.js';
@@ -61,6 +62,14 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
     join: (first) => member(clusterOf.get(first) ?? ''),
     cutOff: async (one) => connections.get(one)?.close(),
     takeoverMs: 2000,
+  });
+
+  it('watches the bucket with a consumer that writes nothing to disk', async () => {
+    const one = await member('watched');
+    const { consumers } = await jetstreamManager(connections.get(one)!);
+    const listed = await consumers.list('KV_watched').next();
+    await one.close();
+    expect(new Set(listed.map(({ config }) => config.mem_storage))).toEqual(new Set([true]));
   });
 
   journalContract('NATS', async () => {
