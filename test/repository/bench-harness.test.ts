@@ -76,6 +76,12 @@ describe('the published results', () => {
     );
   });
 
+  it("show each server's CPU time for a message beside its rate", () => {
+    const text = section([run('bench', { ...rate, cpuMicros: { ours: 12.34, other: 250 } })]);
+    expect(text).toContain('| 500 msg/s (12.3 µs) | fauxqs | 2,000 msg/s (250 µs) |');
+    expect(text).toContain('CPU time for each message');
+  });
+
   it('take the headline rows only from one complete headline run', () => {
     const rows = HEADLINE_ROWS.map((row) => ({ ...rate, ...row }));
     const headline = run('bench --headline', ...rows);
