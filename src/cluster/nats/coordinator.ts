@@ -198,6 +198,10 @@ class NatsCoordinator implements Coordinator {
     return id === undefined ? undefined : { id };
   }
 
+  ledForMs(name: string): number {
+    return this.#isWatchSilent ? 0 : this.#leaderships.ledForMs(name);
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;

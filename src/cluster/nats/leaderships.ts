@@ -77,6 +77,12 @@ export class Leaderships {
     return (await members.seemsValid(holderOf(owner, term, revision))) ? owner : undefined;
   }
 
+  /** See `Coordinator.ledForMs`. */
+  ledForMs(name: string): number {
+    const { owner, term = 0 } = this.#seen.get(name) ?? {};
+    return owner === undefined ? 0 : this.#parts.members.leaseLeftMs(owner, term);
+  }
+
   /** Handles a watch update for a leadership's key. */
   onUpdate(entry: KvEntry): void {
     const name = nameInLeadershipKey(entry.key);

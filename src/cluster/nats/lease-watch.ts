@@ -57,6 +57,11 @@ export class LeaseWatch {
     return now - (this.#seen.get(name)?.seenAt ?? -Infinity) < ms;
   }
 
+  /** The time until the lease of `name` expires, unless it is renewed. */
+  leftMs(name: string, now: number): number {
+    return Math.max(0, Math.ceil((this.#seen.get(name)?.seenAt ?? -Infinity) + this.#leaseMs - now));
+  }
+
   /** Whether the lease that `name` had at `revision` has expired. */
   ended(name: string, revision: number, now: number): boolean {
     const known = [this.#seen.get(name), this.#older.get(name)].find((one) => one?.revision === revision);

@@ -86,6 +86,11 @@ export class Members {
     return [...this.#heartbeats].some(([id, { term }]) => !this.#isFresh({ id, term }));
   }
 
+  /** The time until another member's lease expires, or 0 if its last heartbeat is not of this term. */
+  leaseLeftMs(id: string, term: number): number {
+    return this.#heartbeats.get(id)?.term === term ? this.#watch.leftMs(id, this.#parts.monotonicMs()) : 0;
+  }
+
   /** Reads the known members' keys, in place of a watch that delivers nothing. Never rejects. */
   async refresh(): Promise<void> {
     const refreshOne = async (id: string): Promise<void> => {

@@ -15,7 +15,7 @@ import {
 } from './replica.js';
 import { controllerReportOf, type ControllerReport } from './reports.js';
 
-/** How often a follower asks for the leadership when it hears of no change. */
+/** How often a follower asks for the leadership while it knows of no leader with a valid node lease. */
 const POLL_MS = 150;
 /** The head start of each follower that is ahead in line. */
 const HEAD_START_MS = 2 * POLL_MS;
@@ -147,7 +147,9 @@ export class ControllerElection {
   }
 
   async #run(parts: ElectionParts): Promise<void> {
-    const unwatch = parts.coordinator.watchLeaderships(() => this.#wake.resolve());
+    const { coordinator, clock } = parts;
+    const wake = (): void => this.#wake.resolve();
+    const watches = [coordinator.watchLeaderships(wake), coordinator.watchMembers(wake)];
     let standingBy: Promise<void> | undefined;
     try {
       while (!this.#isCancelled && !this.#hasLed) {
@@ -155,10 +157,11 @@ export class ControllerElection {
         if (!this.#isGateway) await this.#campaign(parts);
         if (this.leadership === undefined && !(this.#isCancelled as boolean))
           await (standingBy ??= parts.startStandby?.());
-        await within(parts.clock, POLL_MS, this.#wake.promise);
+        const ledForMs = coordinator.ledForMs?.(leadershipNameOf(CONTROLLER)) ?? 0;
+        await within(clock, ledForMs > 0 ? ledForMs : POLL_MS, this.#wake.promise);
       }
     } finally {
-      unwatch();
+      for (const unwatch of watches) unwatch();
     }
   }
 
@@ -201,7 +204,10 @@ export class ControllerElection {
       },
       { acquireFirst },
     );
-    void replica.done.then(() => (this.#replica = undefined));
+    void replica.done.then(() => {
+      this.#replica = undefined;
+      this.#wake.resolve();
+    });
     return replica;
   }
 
