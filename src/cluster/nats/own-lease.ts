@@ -159,9 +159,10 @@ export class OwnLease {
     const now = this.#parts.monotonicMs();
     const wallMs = this.#parts.clock.now();
     const wasMs = this.#offsetMs;
-    this.#offsetMs = wallMs - now;
+    // The process may have been descheduled since `now`. That would raise the offset, and the next check would see a set-back.
+    this.#offsetMs = wallMs - this.#parts.monotonicMs();
     const sinceMs = Math.max(now - this.#renewed.monotonicMs, wallMs - this.#renewed.wallMs);
-    const isSetBack = this.#offsetMs < wasMs - JUMP_MS;
+    const isSetBack = wallMs - now < wasMs - JUMP_MS;
     if (isSetBack) this.#setBacks += 1;
     if (isSetBack || sinceMs >= this.#usedMs) this.#isDoubted = true;
   }
