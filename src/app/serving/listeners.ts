@@ -53,10 +53,16 @@ export function portSettings(config: Config): readonly PortSetting[] {
   ];
 }
 
+/** A node asks for its endpoints several times a second, and describing all listeners is slow. */
+const described = new WeakMap<Config, readonly ListenerDescription[]>();
+
 /** Where clients reach the bound listeners that have an advertised address, by name. Of two with one name, the later counts. */
 export function advertisedEndpoints(config: Config, bound: readonly Address[]): Record<string, Endpoint> {
   const endpoints: Record<string, Endpoint> = {};
-  for (const { name, advertised } of enabledConnectors(config).flatMap((one) => one.listeners(config))) {
+  const listeners =
+    described.get(config) ?? enabledConnectors(config).flatMap((one) => one.listeners(config));
+  described.set(config, listeners);
+  for (const { name, advertised } of listeners) {
     const address = bound.findLast((one) => one.name === name);
     if (advertised !== undefined && address !== undefined)
       endpoints[name] = { host: advertised.host, port: advertised.port || address.port };
