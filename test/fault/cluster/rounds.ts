@@ -1,12 +1,15 @@
 import { appendFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
+import type { Protocol } from '../../rig/clients/client.js';
 import { PROTOCOLS } from '../../rig/clients/index.js';
 import type { Deployment } from '../../rig/deployments/deployment.js';
 import { StallWatch } from '../../rig/stall-watch.js';
 import { Workload } from '../../rig/workload/workload.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
+import { startOffsets } from './offsets.js';
 import { formatPauses, formatSeconds, type Pauses } from './pauses.js';
+import type { SideLoad } from './side-load.js';
 
 /** The shortest that Pub/Sub allows. */
 const LEASE_MS = 10_000;
@@ -32,6 +35,13 @@ export interface LoadOptions {
   readonly log: (line: string) => void;
 }
 
+interface Additions {
+  /** Runs before the workload creates its queues. */
+  readonly prepare?: () => Promise<void>;
+  readonly protocols?: readonly Protocol[];
+  readonly loads?: readonly ((cluster: Deployment, pauseMs: number) => Promise<SideLoad>)[];
+}
+
 /**
  * Starts the cluster, and plays the rounds while clients of every protocol send and consume through all nodes. Logs each
  * round's pauses, the final counts and a table of the pauses. Throws at the first violated guarantee, and keeps the logs.
@@ -40,15 +50,16 @@ export async function playRounds(
   cluster: Deployment,
   rounds: Iterable<Round>,
   { betweenSendsMs, log }: LoadOptions,
-  prepare?: () => Promise<void>,
+  { prepare, protocols = [], loads = [] }: Additions,
 ): Promise<void> {
-  const flows = PROTOCOLS.map((protocol) => ({
+  const flows = [...PROTOCOLS, ...protocols].map((protocol) => ({
     protocol,
     batches: [1, 2],
     pauseMs: betweenSendsMs,
     leaseMs: LEASE_MS,
   }));
   const workload = new Workload(cluster, flows);
+  const sides: SideLoad[] = [];
   const stalls = new StallWatch();
   const notedAt = new Map<string, number>();
   const trials = new Map<string, Pauses[]>();
@@ -71,6 +82,7 @@ export async function playRounds(
     await cluster.start();
     await prepare?.();
     await workload.create();
+    for (const start of [startOffsets, ...loads]) sides.push(await start(cluster, betweenSendsMs));
     for (const { name, play } of rounds) {
       if (count++ % DRAIN_EVERY === 0) await workload.start();
       where = `round ${count}, ${name}`;
@@ -79,7 +91,7 @@ export async function playRounds(
       notedAt.clear();
       workload.takePauses();
       const queues = await play(note);
-      await workload.progress();
+      await Promise.all([workload.progress(), ...sides.map((side) => side.check())]);
       note('over');
       const { pauses, text } = takePauses(workload, queues);
       trials.set(name, [...(trials.get(name) ?? []), pauses]);
@@ -88,7 +100,8 @@ export async function playRounds(
       if (count % DRAIN_EVERY === 0) await workload.drain();
     }
     if (count % DRAIN_EVERY !== 0) await workload.drain();
-    log(`nothing lost:\n${workload.summary}`);
+    const summaries = await Promise.all(sides.map((side) => side.finish()));
+    log(['nothing lost:', workload.summary, ...summaries].join('\n'));
   } catch (error) {
     await workload.stop();
     const explained = await workload.explain(where, error);
@@ -98,7 +111,7 @@ export async function playRounds(
   } finally {
     log(formatPauses(trials));
     stalls.stop();
-    await workload.stop();
+    await Promise.all([workload, ...sides].map((one) => one.stop()));
     await cluster.close();
   }
   logs.remove();

@@ -44,7 +44,9 @@ interface ClusterFaultOptions extends LoadOptions, HostsOptions {
 export function runClusterFaults(options: ClusterFaultOptions): Promise<void> {
   const cluster = new Hosts(options);
   const canaries = new Canaries(cluster);
-  return playRounds(cluster, schedule(cluster, canaries, options), options, () => canaries.create());
+  return playRounds(cluster, schedule(cluster, canaries, options), options, {
+    prepare: () => canaries.create(),
+  });
 }
 
 function* schedule(cluster: Hosts, canaries: Canaries, options: ClusterFaultOptions): Generator<Round> {

@@ -1,14 +1,19 @@
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../rig/deployments/cluster.js';
 import { serveCommand, type BrokerNode } from '../../rig/deployments/deployment.js';
+import { until } from '../../rig/patience.js';
+import { polymq } from '../ledgers/copies.js';
 import { playRounds, type Round } from './rounds.js';
+import { routed, startKafkaLedger, startPushes } from './upgrade-loads.js';
 
 /** How long a node stays stopped. */
 const DOWN_MS = 1_000;
 
 /**
  * Upgrades a cluster one node at a time, under load, from the release whose main file is `release` to this checkout.
- * Then it goes back to the release. Throws if a confirmed message is lost.
+ * Then it goes back to the release. With several partitions, it upgrades again, finalizes, and kills a node.
+ * Throws if a confirmed message or offset is lost.
  */
 export function upgrade(release: string, partitions: number, betweenSendsMs: number): Promise<void> {
   const cluster = new Cluster({ partitions, program: [release] });
@@ -50,15 +55,65 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
       const leader = await cluster.leader();
       await replace(old.has(leader) ? leader : [...old][0]!);
     }),
-    round('upgrade the last node', () => replace([...old][0]!)),
-    round('take a follower back to the release', async () => goBack(await cluster.follower())),
-    // The old node must then lead every partition, from what the new ones have written.
-    round('take the others back', async () => {
+    round('upgrade the last node', async () => {
+      const last = [...old][0]!;
+      const upgraded = cluster.nodes.find((node) => node !== last)!;
+      for (const node of partitions > 1 ? [last, upgraded] : [])
+        assert.match(await finalize(cluster, node), /runs an older version of Polymq/);
+      await replace(last);
+    }),
+    round('go back to the release', async () => {
+      await goBack(await cluster.follower());
+      await cluster.start();
+      // The old node must then lead every partition, from what the new ones have written.
       for (const node of cluster.nodes) if (!old.has(node)) await goBack(node);
     }),
   ];
-  return playRounds(cluster, rounds, {
-    betweenSendsMs,
-    log: (line) => console.log(`${partitions} partition(s): ${line}`),
+  const finalRounds = [
+    round('upgrade all again and finalize', async () => {
+      for (const node of cluster.nodes) {
+        await replace(node);
+        node.start();
+        await cluster.until(`${node.name} to be ready`, () => node.get('/ready'));
+      }
+      assert.match(await finalize(cluster, await cluster.follower()), /(is|was already) finalized/);
+    }),
+    round('kill the leader and start the release in its place', async () => {
+      const node = await cluster.leader();
+      await node.end();
+      await cluster.leader();
+      await expectRefusal(node, release);
+      await replace(node);
+    }),
+  ];
+  return playRounds(
+    cluster,
+    partitions > 1 ? [...rounds, ...finalRounds] : rounds,
+    {
+      betweenSendsMs,
+      log: (line) => console.log(`${partitions} partition(s): ${line}`),
+    },
+    { protocols: [routed], loads: [startPushes, startKafkaLedger] },
+  );
+}
+
+/** Returns what the command prints. As an operator would, it runs it again while the outcome is unknown. */
+function finalize(cluster: Cluster, node: BrokerNode): Promise<string> {
+  return cluster.until('an answer to cluster finalize', async () => {
+    const args = ['cluster', 'finalize', '--api', node.apiUrl];
+    const text = await polymq(args).then(({ stdout }) => stdout, String);
+    return /Run this command again|No response|has not joined/.test(text) ? undefined : text;
   });
+}
+
+async function expectRefusal(node: BrokerNode, release: string): Promise<void> {
+  node.command = serveCommand([release]);
+  node.start();
+  await until('the release to refuse the store', () =>
+    node.output.some((line) => /(format|version) 13/.test(line)),
+  );
+  assert.equal(await node.get('/ready'), undefined);
+  await node.end();
+  // It exits by itself if it has acquired the controller.
+  node.crashed = undefined;
 }

@@ -1,5 +1,6 @@
 /* What the clients of the Kafka ledger have seen, and the rules for offsets. */
 import { isDeepStrictEqual } from 'node:util';
+import { Violation } from '../../rig/history/violation.js';
 import { Sends } from '../ledgers/sends.js';
 
 export interface Entry {
@@ -81,6 +82,9 @@ export class Register {
     this.#reading.add(allowed);
     const offset = await read().finally(() => this.#reading.delete(allowed));
     if (allowed.includes(offset)) return offset;
-    throw new Error(`committed offset lost: ${this.#name} is ${offset}, not ${allowed.join(' or ')}`);
+    throw new Violation(
+      'lost',
+      `committed offset lost: ${this.#name} is ${offset}, not ${allowed.join(' or ')}`,
+    );
   }
 }

@@ -18,6 +18,7 @@ export function groupConsumer(
   registers: readonly Register[],
 ): () => Promise<void> {
   const member = { groupId: 'readers', groupInstanceId: name, memberId: '', generationId: -1 };
+  const coordinator = { group: member.groupId };
   let assigned: number[] | undefined;
 
   const join = async (send: Send): Promise<number[]> => {
@@ -41,7 +42,7 @@ export function groupConsumer(
     const offset = await register.observe(() => topic.fetchOffset(member.groupId, partition));
     const read = await topic.read(partition, Math.max(offset, 0));
     books.reads.push(read);
-    await topic.at('coordinator', async (send) => {
+    await topic.at(coordinator, async (send) => {
       const confirm = register.committing(read.to);
       const topics = [{ name: TOPIC, partitions: [{ partitionIndex: partition, committedOffset: read.to }] }];
       await send('OffsetCommit', 8, { ...member, generationIdOrMemberEpoch: member.generationId, topics });
@@ -51,8 +52,8 @@ export function groupConsumer(
 
   return async () => {
     try {
-      assigned ??= await topic.at('coordinator', join);
-      await topic.at('coordinator', (send) => send('Heartbeat', 3, member));
+      assigned ??= await topic.at(coordinator, join);
+      await topic.at(coordinator, (send) => send('Heartbeat', 3, member));
       for (const partition of assigned) await consume(partition);
     } catch (error) {
       if (!(error instanceof Refusal && REJOIN.has(error.code))) throw error;

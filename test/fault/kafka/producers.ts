@@ -103,7 +103,7 @@ export function transactionalProducer(parts: ActorParts): () => Promise<void> {
     const partitions = [first, (first + 1) % PARTITIONS.length];
     const { producerId, producerEpoch } = current.producer;
     const ids = { transactionalId: name, producerId, producerEpoch };
-    await topic.at('coordinator', async (send) => {
+    await topic.at({ transaction: name }, async (send) => {
       await send('AddPartitionsToTxn', 3, {
         v3AndBelowTransactionalId: name,
         v3AndBelowProducerId: producerId,
@@ -122,7 +122,7 @@ export function transactionalProducer(parts: ActorParts): () => Promise<void> {
     const committed = random.chance(0.7);
     if (committed) transaction.set('unknown');
     const confirm = committed ? register.committing(count) : undefined;
-    await topic.at('coordinator', (send) => send('EndTxn', 3, { ...ids, committed }));
+    await topic.at({ transaction: name }, (send) => send('EndTxn', 3, { ...ids, committed }));
     if (committed) transaction.set('confirmed');
     confirm?.();
   };

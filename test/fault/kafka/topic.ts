@@ -1,3 +1,4 @@
+import type { KafkaTarget } from '../../rig/clients/kafka-cluster.js';
 import { requestsTo, type Send } from '../../rig/clients/kafka-requests.js';
 import { kafka, type KafkaClient } from '../../rig/clients/kafka.js';
 import { Reconnecting, type Actors } from '../ledgers/actors.js';
@@ -22,12 +23,12 @@ export class Topic extends Reconnecting<KafkaClient> {
     );
   }
 
-  at<T>(target: number | 'coordinator', attempt: (send: Send) => Promise<T>): Promise<T> {
+  at<T>(target: KafkaTarget, attempt: (send: Send) => Promise<T>): Promise<T> {
     return this.run(async (client) => attempt(await requestsTo(client, TOPIC, target)));
   }
 
   initProducer(transactionalId: string | null) {
-    return this.at('coordinator', (send) =>
+    return this.at(transactionalId === null ? 'coordinator' : { transaction: transactionalId }, (send) =>
       send('InitProducerId', 4, { transactionalId, transactionTimeoutMs: 600_000 }),
     );
   }
@@ -38,7 +39,7 @@ export class Topic extends Reconnecting<KafkaClient> {
       topics: [{ name: TOPIC, partitionIndexes: [partition] }],
       requireStable: true,
     };
-    const { topics } = await this.at('coordinator', (send) => send('OffsetFetch', 7, request));
+    const { topics } = await this.at({ group: groupId }, (send) => send('OffsetFetch', 7, request));
     return topics[0]!.partitions[0]!.committedOffset;
   }
 

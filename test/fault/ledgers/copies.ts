@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import type { Deployment } from '../../rig/deployments/deployment.js';
 import { programArguments } from '../../support/broker/process.js';
 
-const polymq = (args: readonly string[], env = {}) =>
+export const polymq = (args: readonly string[], env = {}) =>
   promisify(execFile)(process.execPath, [...programArguments(), ...args], { env });
 
 /** Returns the time at which the backup began. It fails if a partition moves meanwhile, so there are several attempts. */

@@ -30,6 +30,10 @@ export interface KafkaEndpoint extends Endpoint {
   readonly isPinned?: boolean;
 }
 
+/** The leader of a partition, or a coordinator. `coordinator` is the controller, which forwards the requests of any group. */
+export type KafkaTarget =
+  number | 'coordinator' | { readonly group: string } | { readonly transaction: string };
+
 export interface KafkaDelivery extends Delivery {
   readonly partition: number;
   readonly position: number;
@@ -60,6 +64,7 @@ export class KafkaCluster {
   readonly lifetime: Lifetime;
   readonly #endpoint: KafkaEndpoint;
   readonly #connections = new Set<Lifetime>();
+  readonly #coordinators = new Map<string, Broker>();
   #hasEnded = false;
 
   constructor(endpoint: KafkaEndpoint, lifetime: Lifetime) {
@@ -118,14 +123,25 @@ export class KafkaCluster {
     });
   }
 
-  /** The leader of one of the topic's partitions, or the coordinator of all groups and transactions. */
-  findNode(topic: string, target: number | 'coordinator'): Promise<Broker> {
+  findNode(topic: string, target: KafkaTarget): Promise<Broker> {
     return this.lifetime.run(async () => {
       await this.brokers.addTargetTopic(topic);
       if (target === 'coordinator') return this.brokers.findControllerBroker();
+      if (typeof target === 'object') return this.#findCoordinator(target);
       const [nodeId = ''] = Object.keys(this.brokers.findLeaderForPartitions(topic, [target]));
       return this.brokers.findBroker({ nodeId });
     });
+  }
+
+  async #findCoordinator(target: Extract<KafkaTarget, object>): Promise<Broker> {
+    const request =
+      'group' in target
+        ? { groupId: target.group, coordinatorType: 0 }
+        : { groupId: target.transaction, coordinatorType: 1 };
+    const key = JSON.stringify(target);
+    const found = this.#coordinators.get(key) ?? (await this.brokers.findGroupCoordinator(request));
+    this.#coordinators.set(key, found);
+    return found;
   }
 
   /** One `read_committed` Fetch. */

@@ -3,6 +3,7 @@ import type { ApiName, Requests, Responses } from '../../../src/connectors/kafka
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import type { Complete, Sparse } from '../../../src/connectors/kafka/wire/schema.js';
 import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import type { KafkaTarget } from './kafka-cluster.js';
 import type { KafkaClient } from './kafka.js';
 
 /** An error code in a response. */
@@ -29,7 +30,7 @@ const wires = new WeakMap<object, KafkaWireClient>();
 export async function requestsTo(
   { cluster }: KafkaClient,
   topic: string,
-  target: number | 'coordinator',
+  target: KafkaTarget,
 ): Promise<Send> {
   const node = await cluster.findNode(topic, target);
   const { connectionPool } = node as unknown as { connectionPool: { host: string; port: number } };

@@ -101,11 +101,9 @@ export class Canaries {
     );
     let count = 0;
     await deployment.until('a canary in every partition', async () => {
-      // AMQP's queues are on the controller, and a native one goes to the partition with the fewest.
-      const protocol = count === 0 ? amqp : native;
-      const name = `canary-${count++}`;
-      await runWorker<Client>(deployment, protocol, ({ client }) => client.create(name));
-      const channel = protocol.channelOf(name);
+      // A queue goes to the partition with the fewest, or with AMQP's prefix, to the controller. Only AMQP itself spreads those.
+      const channel = (count === 0 ? amqp : native).channelOf(`canary-${count++}`);
+      await runWorker<Client>(deployment, native, ({ client }) => client.create(channel));
       this.#backlogs.set(await deployment.partitionOf(channel), new Backlog(channel));
       return this.#backlogs.size >= (status.partitions?.length ?? 1);
     });

@@ -3,8 +3,8 @@
  * journal, so a confirmed send to it makes everything before it durable too, unless its leader crashed in between.
  */
 import { randomUUID } from 'node:crypto';
-import { amqp } from '../clients/amqp.js';
 import type { Protocol } from '../clients/client.js';
+import { mqtt } from '../clients/mqtt.js';
 import { sqsFifo } from '../clients/sqs.js';
 import type { Deployment } from '../deployments/deployment.js';
 import type { Connection } from './worker.js';
@@ -12,6 +12,8 @@ import type { Connection } from './worker.js';
 /** More than a run sends, and less than the jump in a queue's sequence numbers after a crash. */
 const GAP_MAX = 1_000_000_000n;
 const CONTROLLER = 0;
+/** Keeps the session's queue below its limit, at which a send would store nothing. */
+const SEAL_TTL_MS = 30_000;
 
 /** Resolves if the acknowledgements since the last seal are durable, and rejects if they may have been lost. */
 type Seal = () => Promise<void>;
@@ -31,7 +33,7 @@ export class Seals {
     channels: readonly string[],
     createQueue: (protocol: Protocol, name: string) => Promise<void>,
   ): Promise<void> {
-    await createQueue(amqp, 'seals');
+    await createQueue(mqtt, 'seals');
     for (const channel of channels)
       this.#partitions.set(channel, await this.#deployment.partitionOf(channel));
     let count = 0;
@@ -53,10 +55,10 @@ export class Seals {
   }
 }
 
-/** An AMQP connection ends with the controller's leader. */
+/** An MQTT connection ends with the controller's leader. */
 async function openOnController(queue: string, { node, signal }: Connection): Promise<Seal> {
-  const client = await amqp.connect(node, signal);
-  return () => client.send(queue, [{ body: 'seal' }]);
+  const client = await mqtt.connect(node, signal);
+  return () => client.send(queue, [{ body: 'seal', ttlMs: SEAL_TTL_MS }]);
 }
 
 /** A crash shows as a jump in the sequence numbers of a FIFO queue. */
