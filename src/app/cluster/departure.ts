@@ -4,7 +4,7 @@ import type { Log } from '../../base/log.js';
 import { within } from '../../base/within.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
-import { runsOnController } from '../serving/connectors.js';
+import { runsOnController, DESCRIPTORS } from '../serving/connectors.js';
 import type { Serving } from '../serving/serving.js';
 import type { Membership } from './membership.js';
 
@@ -32,9 +32,8 @@ export async function handOverController(
   if (node === undefined || !election.hasSuccessor) return;
   // The new leaders of the other partitions need the catalog to begin, or their pause would add to the controller's.
   await within(clock, graceMs, Promise.allSettled([node.reachAll()]));
-  const drained = serving.drainConnectors(
-    clientGraceMs(election, graceMs),
-    (name) => !runsOnController(name),
+  const drained = serving.drainConnectors(clientGraceMs(election, graceMs), (name) =>
+    DESCRIPTORS.some((one) => one.name === name && one.runsOn === 'every-node'),
   );
   await within(clock, graceMs, drained).catch((error: unknown) =>
     log.warn('Failed to drain client connections before handing over the controller partition', {

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import { deferred } from '../../base/deferred.js';
 import type { Member, MemberAbout } from '../../cluster/contract.js';
 import { leadershipNameOf } from '../../cluster/partitions/leadership-name.js';
@@ -12,7 +13,7 @@ import type { Journal } from '../../core/ports/journal.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { openJetStreamJournal, type JetStreamJournalOptions } from '../../journal/jetstream/index.js';
 import type { ClusterSource, ClusterStatus } from '../../ops/cluster-status.js';
-import type { InstanceParts } from '../instance.js';
+import { type InstanceParts, started } from '../instance.js';
 import type { Stage } from '../serving/lifecycle.js';
 import type { Serving } from '../serving/serving.js';
 import type { Config } from '../settings.js';
@@ -118,10 +119,25 @@ export class Membership {
 
   /** Opens the ports of what runs only on the controller's leader, and forwards their connections there. */
   async startStandby(): Promise<void> {
-    const { config, serving, election, onStandby, clock, log } = this.#parts;
+    const { onStandby, log } = this.#parts;
+    this.standbyAddresses = await (await this.prepareForwarding()).start();
+    onStandby?.();
+    const addresses = this.standbyAddresses.map(({ name, host, port }) => [name, `${host}:${port}`] as const);
+    log.info('standby', { node: this.#id, addresses: Object.fromEntries(addresses) });
+  }
+
+  /** See `ConnectorPeers.forward`. It needs `prepareForwarding`. */
+  forward(listener: string, socket: Socket): boolean {
+    if (this.#unserve !== undefined) return false;
+    started(this.#standby).take(listener, socket);
+    return true;
+  }
+
+  async prepareForwarding(): Promise<StandbyListeners> {
+    const { config, serving, election, clock, log } = this.#parts;
     const { coordinator, connections } = this.cluster;
     const { StandbyListeners } = await import('./standby/listeners.js');
-    this.#standby = new StandbyListeners({
+    this.#standby ??= new StandbyListeners({
       config,
       tls: serving.security.tls,
       certificates: serving.certificates,
@@ -135,10 +151,7 @@ export class Membership {
       clock,
       log,
     });
-    this.standbyAddresses = await this.#standby.start();
-    onStandby?.();
-    const addresses = this.standbyAddresses.map(({ name, host, port }) => [name, `${host}:${port}`] as const);
-    log.info('standby', { node: this.#id, addresses: Object.fromEntries(addresses) });
+    return this.#standby;
   }
 
   /** Frees the standby's ports for this node's own connectors. */

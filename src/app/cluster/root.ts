@@ -269,6 +269,7 @@ export class ClusterRoot implements Instance, RunningBroker {
       return (this.#takingOver = this.#takeOver());
     }
     await this.#until(() => node.access.isCurrent);
+    await this.#membership.prepareForwarding();
     await registerControllerTranslators(node.broker, this.config);
     await this.#serving.startConnectors((name) => !runsOnController(name));
   }
@@ -290,13 +291,16 @@ export class ClusterRoot implements Instance, RunningBroker {
     }
     await serving.setAliases();
     await this.#membership.releasePorts();
+    // The clients that have waited for this node must not publish before the declared routes exist.
+    const hasRoutes = this.config.routes.length > 0;
     await serving.startWithRoutes(async () => {
       await serving.startConnectors((name) => node === undefined || runsOnController(name));
       if (node === undefined) return;
       node.lead();
       await serving.lead();
-      this.#membership.acceptForwarded();
+      if (!hasRoutes) this.#membership.acceptForwarded();
     });
+    if (node !== undefined && hasRoutes) this.#membership.acceptForwarded();
   }
 
   /** Starts last, because the partitions, calls and connections that other nodes hand to this one need every connector. */

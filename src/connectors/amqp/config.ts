@@ -144,6 +144,11 @@ export const amqpConfigSchema = v.object({
   ),
   // A shovel in a copy of production's definitions would move production's messages into a developer's memory store.
   shovelAllow: inDev(allowListSetting('shovels', 'connect to'), 'loopback'),
+  spreadVhosts: commaListSetting(
+    v.string(),
+    '',
+    'Comma-separated virtual hosts whose new queues are spread over the partitions of a finalized [cluster](cluster.md). `*` means all, and `-NAME` leaves one out. There, a transaction is refused if it acknowledges messages of several partitions.',
+  ),
   webSocketEnable: switchSetting('Serve AMQP over WebSocket, for browsers.'),
   webSocketPort: portSetting(15_678, 'Port for AMQP over WebSocket (subprotocol `amqp`).'),
   serverProduct: setting(
@@ -251,4 +256,9 @@ export const DELAYS_SUFFIX = '.exchanges:delays';
 export function announcesRabbitMq43({ serverVersion }: AmqpConfig): boolean {
   const [major = 0, minor = 0] = serverVersion.split('.').map(Number);
   return major > 4 || (major === 4 && minor >= 3);
+}
+
+export function spreadsVhost({ spreadVhosts }: AmqpConfig, name: string): boolean {
+  const entries = spreadVhosts.split(',').map((entry) => entry.trim());
+  return !entries.includes(`-${name}`) && (entries.includes('*') || entries.includes(name));
 }

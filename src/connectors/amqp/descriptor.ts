@@ -154,6 +154,7 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
     };
   },
   recommended: { 'connectors.amqp.strictNames': false },
+  recommendedInCluster: { 'connectors.amqp.spreadVhosts': '*' },
   login: {
     listed: ({ connectors }) => connectors.amqp.users,
     channels: ['amqp', 'amqp.*'],
@@ -204,9 +205,8 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
       ownedWith: 'always',
     },
   ],
-  // A connection can affect every queue and connection of its virtual host, and a policy can give any queue a dead-letter route
-  // that only this connector resolves.
-  runsOn: 'controller',
+  // A connection can affect every queue of its virtual host, so other nodes serve it only once they know them all. See ADR-0086.
+  runsOn: 'shared',
   code: {
     unrecordedKinds: 'amqp.',
     hasDeclarations: ({ connectors: { amqp } }) =>

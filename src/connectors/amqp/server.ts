@@ -10,11 +10,13 @@ import { DirectReplies } from './channel/direct-replies.js';
 import type { AmqpConfig } from './config.js';
 import type { AmqpCounters, ConnectionContext } from './connection/context.js';
 import { PublishScheduler } from './connection/publish-scheduler.js';
+import type { Api } from './management/api.js';
 import { QueueChannelMapping } from './mapping/queue-channel.js';
 import { clientConnections } from './connection/client-connections.js';
 import { RunningShovels } from './shovels/running.js';
 import { resourceKey } from './topology/records.js';
 import { saveTopology } from './topology/saved-topology.js';
+import { TRANSIENT } from './topology/sharing.js';
 import { Topology } from './topology/topology.js';
 import { DelayQueues } from './delays/delay-queues.js';
 import { amqpHooks } from './hooks.js';
@@ -44,6 +46,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   readonly shared: AmqpShared;
   #stopSampling: (() => void) | undefined;
   #management: ApiConnections | undefined;
+  #api: Api | undefined;
   readonly #counters: AmqpCounters = {
     published_messages_total: 0,
     returned_messages_total: 0,
@@ -113,17 +116,38 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     this.shared = { amqp: this.#shared, loadManagement: () => this.#loadManagement() };
   }
 
+  async #loadApi(): Promise<Api> {
+    const loaded = await import('./management/api.js');
+    return (this.#api ??= new loaded.Api(
+      this.#shared,
+      this.#local,
+      () => this.#context.ports.addresses,
+      this.#context,
+    ));
+  }
+
   async #loadManagement(): Promise<ApiConnections> {
-    const { host, ports, consolePort, relaxed } = this.#context;
+    const { host, consolePort, relaxed } = this.#context;
     relaxed.warn('CONNECTORS_AMQP_MANAGEMENT_ENABLE', true, "A client uses RabbitMQ's management API.");
-    const { Api } = await import('./management/api.js');
+
     const { managementConnections } = await import('./management/server.js');
-    const api = new Api(this.#shared, this.#local, () => ports.addresses, this.#context);
+    const api = await this.#loadApi();
     this.#stopSampling = api.startSampling();
     return (this.#management = managementConnections(api, host, consolePort));
   }
 
+  servesHere(): boolean {
+    return this.#shared.cluster?.servesHere ?? true;
+  }
+
   async declare(): Promise<void> {
+    const { broker, cluster } = this.#shared;
+    if (cluster !== undefined) await cluster.takeOver();
+    else if (broker.registry.hasKinds(TRANSIENT)) {
+      // The store comes from a cluster's backup or export.
+      const { dropTransient } = await import('./cluster/transient.js');
+      await dropTransient(this.#shared);
+    }
     const { exchanges, queues, bindings, definitionsFile, inlineDefinitions, initialVhost } =
       this.#shared.config;
     if (initialVhost !== '') await this.#shared.topology.createVhost(initialVhost);
@@ -139,10 +163,26 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   async restore(): Promise<void> {
     const { topology, limits, config, log } = this.#shared;
     await this.#joinBridge();
+    await this.#joinCluster();
     this.#local.start(log);
     limits.start();
     topology.start(config.quorumDeliveryLimit, log);
     // The dead-letter router is not installed yet, so messages that expired while the broker was down stay in their queues until then.
+    if (this.#shared.cluster === undefined) await this.#completeStrategies();
+  }
+
+  async #joinCluster(): Promise<void> {
+    const { placement, nodes } = this.#context;
+    const peers = nodes?.peers;
+    if (placement === undefined || peers === undefined) return;
+    const { AmqpCluster } = await import('./cluster/amqp-cluster.js');
+    this.#shared.cluster = new AmqpCluster({ context: this.#shared, placement, peers }, () =>
+      this.#loadApi(),
+    );
+  }
+
+  async #completeStrategies(): Promise<void> {
+    const { topology, log } = this.#shared;
     await topology
       .completeStrategies()
       .catch((error: unknown) =>
@@ -161,6 +201,11 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async start(): Promise<void> {
+    if (this.#shared.cluster === undefined) await this.#completeStreams();
+    else this.#shared.cluster.start();
+  }
+
+  async #completeStreams(): Promise<void> {
     const { topology, log } = this.#shared;
     // The connector must start even if the store is too full for this change.
     await topology
@@ -174,7 +219,10 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async lead(): Promise<void> {
+    const { cluster } = this.#shared;
+    if (cluster !== undefined) await Promise.all([this.#completeStrategies(), this.#completeStreams()]);
     await this.#delays.start();
+    await cluster?.lead();
     this.#shared.shovels.start();
   }
 
@@ -183,6 +231,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async stop(): Promise<void> {
+    this.#shared.cluster?.stop();
     this.#management?.stop();
     this.#stopSampling?.();
     await Promise.all([this.#shared.shovels.stop(), this.#delays.stop()]);
@@ -257,6 +306,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   *#occupants(): Iterable<Occupant> {
+    yield* this.#shared.cluster?.reports.occupants() ?? [];
     for (const connection of this.#shared.connections.values()) {
       const session = connection.info()?.session;
       if (session === undefined) continue;

@@ -1,10 +1,10 @@
 import { unescape } from 'node:querystring';
 import type { Clock } from '../../base/clock.js';
-import type { Broker } from '../../core/broker-api.js';
+import type { Broker, BrokerView } from '../../core/broker-api.js';
 import type { StoredData } from '../kit/descriptor.js';
 import { notRunning } from '../kit/resources/resource-manager.js';
 import { withOperations } from '../kit/resources/resources.js';
-import type { AmqpConfig } from './config.js';
+import { type AmqpConfig, DELAYS_SUFFIX, spreadsVhost } from './config.js';
 import { ORIGIN_PROTOCOL } from './mapping/message-origin.js';
 import { neutralView } from './mapping/neutral-view.js';
 import { PREFIX, QueueChannelMapping } from './mapping/queue-channel.js';
@@ -41,7 +41,7 @@ export const stored: StoredData<{
       withOperations(
         amqpResources(
           amqp,
-          oncePerTick(() => storedVhosts(broker, amqp)),
+          withChannelQueues(broker, amqp, () => topologyOf(broker).vhosts),
         ),
         undefined,
         {
@@ -55,6 +55,10 @@ export const stored: StoredData<{
     ),
   }),
 
+  isSpread: (channel, { connectors: { amqp } }) =>
+    channel.startsWith(PREFIX) &&
+    !channel.endsWith(DELAYS_SUFFIX) &&
+    spreadsVhost(amqp, placeOf(channel, amqp).vhost),
   // A message that a full queue refuses has to reach the queue's dead-letter exchange.
   restoreRouting: ([controller]) =>
     controller.registerRouter(ORIGIN_PROTOCOL, deadLetterRouter(topologyOf(controller))),
@@ -82,16 +86,31 @@ function topologyOf(broker: Broker): Topology {
   return topology;
 }
 
-/** Adds the transient queues, which are not in the registry. Only AMQP creates transient channels, and their names tell the rest. */
-function storedVhosts(broker: Broker, { defaultVhost }: AmqpConfig): readonly VhostView[] {
-  const transient = broker
+function placeOf(
+  channel: string,
+  { defaultVhost }: AmqpConfig,
+): { readonly vhost: string; readonly name: string } {
+  const [segment = '', ...rest] = channel.slice(PREFIX.length).split('.');
+  return { vhost: segment === defaultVhost ? '/' : unescape(segment), name: rest.join('.') };
+}
+
+/** Adds the transient queues that are not in the registry. */
+export function withChannelQueues(
+  broker: BrokerView,
+  config: AmqpConfig,
+  vhosts: () => readonly VhostView[],
+): () => readonly VhostView[] {
+  return oncePerTick(() => [...vhosts(), ...channelQueues(broker, config)]);
+}
+
+/** Only AMQP creates transient channels, and their names tell the rest. */
+function channelQueues(broker: BrokerView, config: AmqpConfig): readonly VhostView[] {
+  return broker
     .queues(PREFIX)
     .filter((channel) => broker.queueStats(channel)?.settings.durable === false)
     .map((channel): VhostView => {
-      const [segment = '', ...rest] = channel.slice(PREFIX.length).split('.');
-      const name = rest.join('.');
+      const { vhost, name } = placeOf(channel, config);
       const queue = { name, channel, ...TRANSIENT_QUEUE };
-      const vhost = segment === defaultVhost ? '/' : unescape(segment);
       return {
         name: vhost,
         queues: new Map([[name, queue]]),
@@ -100,5 +119,4 @@ function storedVhosts(broker: Broker, { defaultVhost }: AmqpConfig): readonly Vh
         bindingsTo: () => new Set(),
       };
     });
-  return [...topologyOf(broker).vhosts, ...transient];
 }

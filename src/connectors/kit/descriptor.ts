@@ -62,6 +62,8 @@ export interface ConnectorDescriptor<
   readonly clientExample: ClientExample;
   /** Settings by key that suit a new installation better than their defaults. `polymq secure` writes them. */
   readonly recommended?: Readonly<Record<string, unknown>>;
+  /** Settings by key that `polymq cluster init` writes. */
+  readonly recommendedInCluster?: Readonly<Record<string, string>>;
   /** The key of the setting in which each node of a cluster names its own host. `polymq cluster init` writes it. */
   readonly ownHostSetting?: string;
   /** Absent: its clients send a bearer token. */

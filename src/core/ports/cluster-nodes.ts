@@ -1,3 +1,5 @@
+import type { Socket } from 'node:net';
+import type { MessageSelector } from '../queue-types.js';
 import type { RoutingTarget } from './placement.js';
 
 export interface Endpoint {
@@ -18,4 +20,21 @@ export interface ClusterNodes {
   layoutOf(listener: string): ClusterLayout;
   /** Whether this node leads the controller with a valid node lease. If not, what it has in memory about the controller may be outdated. */
   readonly leadsController: boolean;
+  /** Only with several partitions. */
+  readonly peers?: ConnectorPeers | undefined;
+}
+
+/** What a connector needs whose clients on different nodes affect each other. */
+export interface ConnectorPeers {
+  /** The ids of the cluster's members, this node included. */
+  members(): readonly string[];
+  watchMembers(seen: () => void): () => void;
+  /** Rejects with the code `missing-service` if that node does not serve it. */
+  ask(node: string, service: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
+  /** Returns the function that stops serving. */
+  serve(service: string, answer: (body: Uint8Array, from: string) => Promise<Uint8Array>): () => void;
+  /** See `ConsumeRequest.selectorSource`. */
+  registerSelectors(compile: (source: string) => MessageSelector): void;
+  /** Carries a client's connection to the controller's leader. Returns false, and leaves the socket alone, if this node serves as that. */
+  forward(listener: string, socket: Socket): boolean;
 }

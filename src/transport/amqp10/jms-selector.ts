@@ -38,7 +38,7 @@ const JMS_HEADERS = new Map<string, (message: Message) => Value | undefined>([
 ]);
 
 /** Throws `amqp:invalid-field` if it is malformed. */
-export function selectorOf({ source }: AttachRequest): Selector | undefined {
+export function selectorOf({ source }: Pick<AttachRequest, 'source'>): Selector | undefined {
   for (const [key, value] of source?.filter ?? NO_FIELDS) {
     const descriptor = value.type === 'described' ? value.descriptor.value : key;
     const isSelector =

@@ -52,6 +52,8 @@ export interface TcpListenerOptions {
   readonly tls?: { readonly source: TlsSource; readonly protocols: readonly string[] } | undefined;
   /** Other connectors that take some of the port's connections, behind its TLS. Those count for their limits instead. */
   readonly guests?: readonly PortGuest[] | undefined;
+  /** Sees each connection to the bound port first, behind its TLS. Returns whether it has taken the socket. */
+  readonly divert?: ((socket: Socket) => boolean) | undefined;
   /** Takes over a new socket, with Nagle's algorithm off. It must not throw. */
   readonly accept: (socket: Socket) => PeerConnection;
 }
@@ -85,7 +87,7 @@ export class TcpListener {
         ...tls,
         clock: realTime(clock),
         log,
-        admitted: (socket) => this.#route(socket),
+        admitted: (socket) => this.#routeOwn(socket),
       });
     }
   }
@@ -190,7 +192,11 @@ export class TcpListener {
     if (this.#outage === 'refuse') socket.on('error', () => undefined).resetAndDestroy();
     else if (this.#isFull()) this.#refuse(socket);
     else if (this.#gate !== undefined) this.#gate.admit(socket);
-    else this.#route(socket);
+    else this.#routeOwn(socket);
+  }
+
+  #routeOwn(socket: Socket): void {
+    if (this.#options.divert?.(socket) !== true) this.#route(socket);
   }
 
   #route(socket: Socket): void {

@@ -8,6 +8,7 @@ import { configFrom } from '../../../src/app/read-config.js';
 import { plannedListeners } from '../../../src/app/serving/listeners.js';
 import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.js';
 import { WireClient } from '../../support/clients/amqp10-wire.js';
+import { isBalanced } from '../../support/cluster/test-cluster.js';
 import { TestAuthority } from '../../support/harness/certificates.js';
 
 const SASL = { sasl: { mechanism: 'MSSBCBS' } };
@@ -25,17 +26,21 @@ async function listenersOfConnections(running: RunningBroker): Promise<string[]>
 }
 
 describe("AMQP's port", () => {
-  it("serves both AMQP versions and HTTP, each within its own connector's limit", async () => {
-    const connectors = { amqp: { maxConnections: 1 }, serviceBus: { maxConnections: 2 } };
-    const running = await start({ config: { connectors } });
-    const { port } = running.address('amqp');
-    const old = await amqplib.connect(`amqp://127.0.0.1:${port}`);
-    await WireClient.connect(port, SASL);
-    expect(await listenersOfConnections(running)).toEqual(['amqp', 'service-bus-amqp']);
-    expect((await fetch(`${urlOf(running, 'amqp')}/health`)).status).toBe(200);
-    await expect(WireClient.connect(port, SASL)).rejects.toThrow('The connection ended');
-    await old.close();
-  });
+  // Each node has its own limits.
+  it.skipIf(isBalanced)(
+    "serves both AMQP versions and HTTP, each within its own connector's limit",
+    async () => {
+      const connectors = { amqp: { maxConnections: 1 }, serviceBus: { maxConnections: 2 } };
+      const running = await start({ config: { connectors } });
+      const { port } = running.address('amqp');
+      const old = await amqplib.connect(`amqp://127.0.0.1:${port}`);
+      await WireClient.connect(port, SASL);
+      expect(await listenersOfConnections(running)).toEqual(['amqp', 'service-bus-amqp']);
+      expect((await fetch(`${urlOf(running, 'amqp')}/health`)).status).toBe(200);
+      await expect(WireClient.connect(port, SASL)).rejects.toThrow('The connection ended');
+      await old.close();
+    },
+  );
 
   it('answers another protocol with the header of AMQP 0-9-1', async () => {
     const running = await start({});

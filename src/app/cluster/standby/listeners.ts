@@ -6,6 +6,7 @@ import { listenOrYield } from '../../../transport/net/listener-plan.js';
 import { TcpListener, type PeerConnection } from '../../../transport/net/tcp-listener.js';
 import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
 import { BrokerError } from '../../../core/errors.js';
+import { started } from '../../instance.js';
 import { plannedListeners, type PlannedListener } from '../../serving/listeners.js';
 import { StandbyApi } from './api.js';
 import { dialledName } from '../../../transport/net/certificate-hosts.js';
@@ -22,6 +23,8 @@ export class StandbyListeners {
   readonly #options: StandbyOptions;
   readonly #refusals: Refusals;
   readonly #listeners: TcpListener[] = [];
+  /** The listeners that are never bound, because a connector of this node has their port. */
+  readonly #unbound = new Map<string, TcpListener>();
   readonly #api: StandbyApi | undefined;
   #open = 0;
   #total = 0;
@@ -39,26 +42,42 @@ export class StandbyListeners {
   }
 
   async start(): Promise<readonly Address[]> {
-    const { config, tls, clock, log } = this.#options;
+    const { config, tls, log } = this.#options;
     const { host } = config;
     const addresses: Address[] = [];
     for (const plan of plannedListeners(config, tls)) {
       if (this.#options.onlyControllerPorts === true && plan.runsOn !== 'controller') continue;
-      const listener = new TcpListener({
-        host,
-        port: plan.port,
-        connectionsMax: STANDBY_LIMITS.connectionsMax,
-        clock,
-        log,
-        tls: plan.tls,
-        accept: (socket) => this.#accept(plan, socket),
-      });
-      this.#listeners.push(listener);
+      const listener = this.#addListener(plan);
       const port = await listenOrYield(listener, plan, log);
       if (port !== undefined) addresses.push({ name: plan.name, host, port });
     }
     if (this.#api !== undefined) addresses.push({ name: 'api', host, port: await this.#api.start() });
     return addresses;
+  }
+
+  /** Forwards a connection that a connector of this node has accepted, behind its TLS. */
+  take(name: string, socket: Socket): void {
+    const { config, tls } = this.#options;
+    const plan = this.#unbound.has(name)
+      ? undefined
+      : plannedListeners(config, tls).find((one) => one.name === name);
+    if (plan !== undefined) this.#unbound.set(name, this.#addListener({ ...plan, tls: undefined }));
+    started(this.#unbound.get(name)).serve(socket);
+  }
+
+  #addListener(plan: PlannedListener): TcpListener {
+    const { config, clock, log } = this.#options;
+    const listener = new TcpListener({
+      host: config.host,
+      port: plan.port,
+      connectionsMax: STANDBY_LIMITS.connectionsMax,
+      clock,
+      log,
+      tls: plan.tls,
+      accept: (socket) => this.#accept(plan, socket),
+    });
+    this.#listeners.push(listener);
+    return listener;
   }
 
   /** Releases the ports for this node's own connectors. Connections that wait for a leader stay open. */

@@ -959,6 +959,7 @@ export interface TestBrokerConfig {
               readonly definitions?: string | undefined;
               readonly guestLoopbackOnly?: boolean | undefined;
               readonly shovelAllow?: string | undefined;
+              readonly spreadVhosts?: string | readonly string[] | undefined;
               readonly webSocketEnable?: boolean | undefined;
               readonly webSocketPort?: number | undefined;
               readonly serverProduct?: string | undefined;

@@ -30,6 +30,8 @@ export interface Occupant {
   readonly vhost: string;
   readonly user: string;
   readonly channels: number;
+  /** Set if it stands for several connections of another node. */
+  readonly connections?: number;
 }
 
 /**
@@ -45,6 +47,8 @@ export class Limits {
   };
   readonly #unwatch: (() => void)[] = [];
 
+  onChanged: (() => void) | undefined;
+
   /** `occupants` lists the open connections. */
   constructor(broker: Broker, occupants: () => Iterable<Occupant>) {
     this.#broker = broker;
@@ -58,6 +62,7 @@ export class Limits {
       const note = (key: string, entry: RegistryEntry<LimitsRecord> | undefined): void => {
         if (entry === undefined) records.delete(key);
         else records.set(key, entry.value);
+        this.onChanged?.();
       };
       this.#unwatch.push(
         registry.watch(REGISTRY_KINDS[kind], (key, entry) =>
@@ -70,6 +75,10 @@ export class Limits {
 
   stop(): void {
     for (const unwatch of this.#unwatch.splice(0)) unwatch();
+  }
+
+  get isEmpty(): boolean {
+    return this.#records.vhost.size + this.#records.user.size === 0;
   }
 
   all(kind: LimitKind): readonly LimitsRecord[] {
@@ -105,14 +114,14 @@ export class Limits {
   /** Throws 530 when the virtual host or the user has reached its connection limit. */
   requireConnection(vhost: string, user: string): void {
     const most = this.#bound('vhost', vhost, 'max-connections');
-    if (this.#count((one) => (one.vhost === vhost ? 1 : 0), most) >= most) {
+    if (this.#count((one) => (one.vhost === vhost ? (one.connections ?? 1) : 0), most) >= most) {
       throw new ReplyError(
         530,
         `access to vhost '${vhost}' refused for user '${user}': connection limit (${most}) is reached`,
       );
     }
     const mostOfUser = this.#bound('user', user, 'max-connections');
-    if (this.#count((one) => (one.user === user ? 1 : 0), mostOfUser) >= mostOfUser) {
+    if (this.#count((one) => (one.user === user ? (one.connections ?? 1) : 0), mostOfUser) >= mostOfUser) {
       throw new ReplyError(
         530,
         `connection refused for user '${user}': user connection limit (${mostOfUser}) is reached`,

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { Consumer as BrokerConsumer, Delivery, MessageSelector } from '../../../core/queue-types.js';
+import type { Consumer as BrokerConsumer, Delivery, ConsumeRequest } from '../../../core/queue-types.js';
 import { refusedPermission } from '../access/refused.js';
 import { AMQP_LIMITS } from '../config.js';
 import { deliveryParts, isRedelivery } from '../mapping/delivery-parts.js';
@@ -48,7 +48,7 @@ export class AmqpChannel implements AckedChannel {
   /** For a link of AMQP 1.0: how many more messages its client has asked for. */
   linkCredit: (() => number) | undefined;
   /** For a link of AMQP 1.0 with filters. */
-  selector: MessageSelector | undefined;
+  selector: Pick<ConsumeRequest, 'selector' | 'selectorSource'> | undefined;
   /** Prefetch shared by all consumers (basic.qos with global); 0 = unlimited. */
   #sharedPrefetch = 0;
   #onPublishesDone: (() => void)[] = [];
@@ -97,7 +97,7 @@ export class AmqpChannel implements AckedChannel {
    * Starts a consumer. Throws `forbidden` on a conflict over exclusive use, and `not-found` if the
    * queue's channel is gone.
    */
-  addConsumer(options: ConsumerOptions): void {
+  addConsumer(options: ConsumerOptions, trial?: Consumer['trial']): Consumer {
     if (this.consumers.size >= AMQP_LIMITS.consumersPerChannel) {
       throw new ReplyError(
         530,
@@ -105,6 +105,7 @@ export class AmqpChannel implements AckedChannel {
       );
     }
     const consumer = new Consumer(options, this, (self, credit) => this.#startDispatch(self, credit));
+    consumer.trial = trial;
     const resourceKind = options.queue.type === 'stream' ? 'log' : 'queue';
     consumer.stopListening = this.host.faults?.calls.listen(
       { resource: options.queue.channel, resourceKind },
@@ -124,6 +125,8 @@ export class AmqpChannel implements AckedChannel {
     consumer.stopWatchingAccess = access.whileReadable(identity, vhost.name, options.queue.name, () =>
       this.#onAccessLost(consumer),
     );
+    this.host.cluster?.uses.noteConsumer(vhost, options.queue);
+    return consumer;
   }
 
   /**
@@ -149,8 +152,9 @@ export class AmqpChannel implements AckedChannel {
       creditBytes: AMQP_LIMITS.consumerWindowBytes,
       onDeliveries: (deliveries: readonly Delivery[]) => this.#onDeliveries(consumer, deliveries),
       onCancel: (reason: BrokerError) => {
+        if (consumer.trial !== undefined) consumer.trial.refusal = reason;
         // Only a queue on another node reports this refusal after the consumer has started.
-        if (reason.kind === 'forbidden') this.fail(inExclusiveUse(queue, this.host.vhost.name));
+        else if (reason.kind === 'forbidden') this.fail(inExclusiveUse(queue, this.host.vhost.name));
         else this.#onConsumerGone(consumer, reason);
       },
     };
@@ -171,7 +175,7 @@ export class AmqpChannel implements AckedChannel {
       exclusive,
       single,
       early: true,
-      selector: this.selector,
+      ...this.selector,
     });
   }
 
@@ -378,6 +382,7 @@ export class AmqpChannel implements AckedChannel {
    */
   end(): readonly Queue[] {
     this.closed = true;
+    this.host.cluster?.reports.sendSoon();
     this.acknowledgements.stop();
     this.dropReplyConsumer();
     // Pending confirms are dropped, because the channel is gone.

@@ -1,3 +1,4 @@
+import type { RemoteReplies } from '../cluster/remote-replies.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { DeliveredContent } from './client-writer.js';
 
@@ -27,9 +28,11 @@ export interface ReplyConsumer {
 export class DirectReplies {
   readonly #byName = new Map<string, ReplyConsumer>();
 
+  remote: RemoteReplies | undefined;
+
   /** A new name; `secret` keeps others from guessing it. */
   nameOf(secret: Uint8Array): string {
-    return `${REPLY_PREFIX}${Buffer.from(secret).toString('base64url')}`;
+    return `${REPLY_PREFIX}${Buffer.from(secret).toString('base64url')}${this.remote?.suffix ?? ''}`;
   }
 
   add(consumer: ReplyConsumer): void {
@@ -43,7 +46,7 @@ export class DirectReplies {
   /** The consumer a routing key of the default exchange reaches. */
   find(vhost: Vhost, name: string): ReplyConsumer | undefined {
     if (!name.startsWith(REPLY_PREFIX)) return undefined;
-    const consumer = this.#byName.get(name);
+    const consumer = this.#byName.get(name) ?? this.remote?.find(vhost, name);
     return consumer?.vhost === vhost ? consumer : undefined;
   }
 }

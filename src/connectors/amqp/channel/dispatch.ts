@@ -6,17 +6,24 @@ import { OPERATIONS } from './operations/index.js';
 import { cleanName, namedQueue } from './checks.js';
 import { AMQP_RIGHTS } from './rights.js';
 
+/** The methods that do no harm when they are repeated after an attempt whose outcome is unknown. */
+const REPEATABLE = /^(?:queue\.|exchange\.|basic\.(?:get|consume)$)/;
+
 /** Each operation behind the check that it declares. */
 const CHECKED = new Map(
   Object.entries(OPERATIONS).map(([name, unchecked]): [string, Operation<MethodName>] => {
     // Both tables pair each name with its own argument type, so the types match.
     const operation = unchecked as Operation<MethodName>;
     const { needs } = AMQP_RIGHTS[name as keyof typeof AMQP_RIGHTS];
-    if (typeof needs !== 'function') return [name, operation];
+    if (typeof needs !== 'function' && !REPEATABLE.test(name)) return [name, operation];
     const run: typeof operation.run = (channel, args) => {
-      const { access } = channel.host;
-      if (access.asksAlways || access.enforced) needs(channel, args);
-      return operation.run(channel, args);
+      const { access, cluster } = channel.host;
+      if (typeof needs === 'function' && (access.asksAlways || access.enforced)) needs(channel, args);
+      const running = operation.run(channel, args);
+      if (running === undefined || cluster?.isShared !== true || !REPEATABLE.test(name)) return running;
+      return cluster.repeatAfterFailover(running, async () =>
+        channel.closed ? undefined : operation.run(channel, args),
+      );
     };
     return [name, { ...operation, run }];
   }),
@@ -45,7 +52,7 @@ export function runSettled(
   channel: AmqpChannel,
   method: Method,
 ): Promise<void> | undefined {
-  const { broker, topology, vhost } = channel.host;
+  const { broker, cluster, topology, vhost } = channel.host;
   const queue = operation.readsQueue === true ? namedQueue(channel, method.args) : undefined;
   let lock = queue === undefined ? undefined : queueLock(vhost, queue);
   if (method.name === 'exchange.declare') lock = exchangeLock(vhost, cleanName(method.args.exchange));
@@ -57,6 +64,8 @@ export function runSettled(
     const change = lock === undefined ? undefined : topology.settles(lock);
     if (change !== undefined) return after(change, deadLettersArrived);
     const target = queue === undefined || deadLettersArrived ? undefined : vhost.queues.get(queue);
+    if (target !== undefined && method.name === 'queue.declare' && cluster?.isShared === true)
+      return after(cluster.uses.beforeDeclare(vhost, target), true);
     const deadLetters = target === undefined ? undefined : broker.pendingDeadLetters(target.channel);
     if (deadLetters !== undefined) return after(deadLetters, true);
     return operation.run(channel, method.args as never) ?? undefined;

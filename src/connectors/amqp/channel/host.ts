@@ -7,6 +7,7 @@ import type { IdSource } from '../../../base/ids.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
 import type { Limits } from '../access/limits.js';
+import type { AmqpCluster } from '../cluster/amqp-cluster.js';
 import type { AmqpConfig } from '../config.js';
 import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
@@ -41,6 +42,7 @@ export interface ChannelHost {
   readonly strict?: StrictMode | undefined;
   /** Undefined when all channels are on this node. */
   readonly placement: Placement | undefined;
+  readonly cluster?: AmqpCluster | undefined;
   readonly ids: IdSource;
   readonly clock: Clock;
   readonly events: MessageEvents;

@@ -1,13 +1,11 @@
 import type { BrokerView } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { BrokerError } from '../../../core/errors.js';
 import type { Queue } from '../topology/types.js';
 import type { ChannelHost } from './host.js';
 import type { ReadGrant } from '../../../core/access/grants.js';
 
 /*
- * Whether another node leads the queue's partition. This connector's own channels are on the node
- * where it runs, but an alias can point to a channel elsewhere. Its stats and refusals must then be
+ * Whether another node leads the queue's partition. Its stats and refusals must then be
  * fetched asynchronously.
  */
 
@@ -21,33 +19,6 @@ export function isRemote({ placement }: ChannelHost, { type, channel }: Queue): 
  */
 export function recount(broker: BrokerView, channels: readonly ChannelName[]): Promise<void> | undefined {
   return broker.refresh(channels)?.catch(() => undefined);
-}
-
-/**
- * Rejects with the error that `Broker.consume` would throw on a single node. A remote leader
- * reports its refusal asynchronously, but the client must get it instead of consume-ok, so this
- * tries with a consumer that has no credit.
- */
-export async function tryConsuming(
-  broker: ReadGrant,
-  channel: ChannelName,
-  exclusive: boolean,
-): Promise<void> {
-  let refusal = undefined as BrokerError | undefined;
-  const consumer = broker.consume({
-    channel,
-    exclusive,
-    credit: 0,
-    dispatchMode: { kind: 'lease', leaseMs: 0 },
-    onDeliveries: () => undefined,
-    onCancel: (reason) => (refusal = reason),
-  });
-  try {
-    await broker.refresh([channel]);
-  } finally {
-    consumer.cancel();
-  }
-  if (refusal !== undefined) throw refusal;
 }
 
 /** `Broker.sequenceAt` for a remote log: a binary search within the stats of the last `refresh`. */

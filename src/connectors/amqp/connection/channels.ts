@@ -26,6 +26,8 @@ export interface ChannelsHost extends ChannelHost, RefusalHost {
    * read.
    */
   endOfTick(): void;
+  /** Resolves when other nodes have the settlements that were flushed. */
+  settlementsDone(): Promise<unknown> | undefined;
   /** Called when `waitingBytes` has changed. */
   updateReading(): void;
 }
@@ -114,6 +116,7 @@ export class Channels {
       deleteUnused(this.#host, left, this.#host.connectionId),
       ...all.flatMap(({ channel }) => channel.publishesDone() ?? []),
       ...this.#slow.values(),
+      this.#host.settlementsDone(),
     ]);
   }
 
@@ -146,6 +149,7 @@ export class Channels {
     limits.requireChannel(identity.user);
     const channel = new AmqpChannel(number, this.#host);
     this.#host.vhost.churn.channels++;
+    this.#host.cluster?.reports.sendSoon();
     const open = { channel, queue: new CommandQueue() };
     this.#open.set(number, open);
     const { opening } = this.#host.vhost;
@@ -206,8 +210,7 @@ export class Channels {
     const { channel } = open;
     switch (command.kind) {
       case 'publish':
-        this.#host.publisher.publish(channel, command.publish, command.properties, command.body);
-        return undefined;
+        return this.#publish(channel, command);
       case 'oversize': {
         const { maxMessageSize } = this.#host.config;
         throw new ReplyError(406, describeTooLarge(this.#host.strict, command.size, maxMessageSize), {
@@ -217,6 +220,19 @@ export class Channels {
       case 'method':
         return this.#runMethod(open, command.method);
     }
+  }
+
+  /** A mandatory reply is returned if its requester is gone, which only the requester's node knows. */
+  #publish(
+    channel: AmqpChannel,
+    { publish, properties, body }: Command & { kind: 'publish' },
+  ): Promise<void> | undefined {
+    const { publisher, replies, vhost } = this.#host;
+    const asking = publish.args.mandatory
+      ? replies.remote?.verify(vhost, publish.args.routingKey)
+      : undefined;
+    if (asking === undefined) publisher.publish(channel, publish, properties, body);
+    return asking?.then(() => publisher.publish(channel, publish, properties, body));
   }
 
   #runMethod(open: OpenChannel, method: Method): Promise<void> | undefined {
@@ -240,7 +256,11 @@ export class Channels {
     queue.clear();
     const left = channel.end();
     this.#host.flushSettlements();
-    await Promise.all([deleteUnused(this.#host, left), channel.publishesDone() ?? Promise.resolve()]);
+    await Promise.all([
+      deleteUnused(this.#host, left),
+      channel.publishesDone(),
+      this.#host.settlementsDone(),
+    ]);
     this.#host.writer.method(channel.number, 'channel.close-ok', {});
     this.#host.flushSoon();
   }

@@ -9,6 +9,7 @@ import type { TlsSource } from '../../../transport/net/tls-gate.js';
 import type { AccessPolicy } from '../access/access-policy.js';
 import type { Limits } from '../access/limits.js';
 import type { DirectReplies } from '../channel/direct-replies.js';
+import type { AmqpCluster } from '../cluster/amqp-cluster.js';
 import type { AmqpConfig } from '../config.js';
 import type { RunningShovels } from '../shovels/running.js';
 import type { ReplyError } from '../wire/reply.js';
@@ -38,6 +39,8 @@ export interface ConnectionContext {
   readonly faults?: Faults | undefined;
   /** Undefined when all channels are on this node. */
   readonly placement: Placement | undefined;
+  /** Set before the connector starts, in a cluster with several partitions. */
+  cluster?: AmqpCluster | undefined;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;

@@ -15,6 +15,7 @@ import type { Consumer } from '../channel/consuming/consumer.js';
 import type { ClientCapabilities, SettleHow, SessionBroker } from '../channel/host.js';
 import type { DirectReplies } from '../channel/direct-replies.js';
 import { HeldBytes } from '../channel/transaction.js';
+import type { AmqpCluster } from '../cluster/amqp-cluster.js';
 import type { AmqpConfig } from '../config.js';
 import { AMQP_LIMITS } from '../config.js';
 import { isTransient, replyErrorOf } from '../errors.js';
@@ -83,6 +84,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   readonly faults: Faults | undefined;
   readonly strict: StrictMode;
   readonly placement: Placement | undefined;
+  readonly cluster: AmqpCluster | undefined;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly config: AmqpConfig;
@@ -121,6 +123,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.faults = context.faults;
     this.strict = context.strict;
     this.placement = context.placement;
+    this.cluster = context.cluster;
     this.clock = context.clock;
     this.ids = context.ids;
     this.config = context.config;
@@ -128,6 +131,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.replies = context.replies;
     this.vhost = session.vhost;
     this.vhost.churn.connections++;
+    this.cluster?.reports.sendSoon();
     this.identity = session.identity;
     this.access = context.access;
     this.limits = context.limits;
@@ -168,6 +172,10 @@ export class OpenSession implements ChannelsHost, PublisherHost {
 
   flushSettlements(): void {
     this.#settlements.flush();
+  }
+
+  settlementsDone(): Promise<unknown> | undefined {
+    return this.#settlements.done;
   }
 
   async commit(
@@ -264,6 +272,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   onSocketClosed(): void {
     this.publisher.batches.flush();
     this.publisher.batches.stop();
+    this.cluster?.reports.sendSoon();
     const { counters } = this.#line.context;
     counters.settled_deliveries_total += this.#settlements.settled;
     counters.published_messages_total += this.publisher.published;

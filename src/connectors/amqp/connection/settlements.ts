@@ -14,7 +14,7 @@ const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return', 'retu
 const ATTEMPTS_MAX = 20;
 const RETRY_MS = 500;
 
-type Context = Pick<ConnectionContext, 'broker' | 'faults' | 'placement' | 'clock'>;
+type Context = Pick<ConnectionContext, 'broker' | 'faults' | 'placement' | 'clock' | 'cluster'>;
 
 /** Collects the settlements of one tick, so that each kind takes one call to the broker. */
 export class Settlements {
@@ -30,6 +30,8 @@ export class Settlements {
   /** Delayed retries, grouped by their delay and by whether they count. */
   #retries: Map<string, { readonly retry: Retry; readonly tokens: LeaseToken[] }> | undefined;
   #count = 0;
+  /** Only where the client's next request may go to another node, and so overtake them. */
+  readonly #unanswered = new Set<Promise<unknown>>();
   /** Counted since the connection opened. */
   settled = 0;
 
@@ -49,6 +51,10 @@ export class Settlements {
     const group = this.#retries.get(key) ?? { retry: how, tokens: [] };
     group.tokens.push(token);
     this.#retries.set(key, group);
+  }
+
+  get done(): Promise<unknown> | undefined {
+    return this.#unanswered.size === 0 ? undefined : Promise.all(this.#unanswered);
   }
 
   flush(): void {
@@ -80,17 +86,21 @@ export class Settlements {
 
   #settle(tokens: readonly LeaseToken[], how: SettleHow | Retry, attempt: number): void {
     const { broker, placement, clock } = this.#context;
+    const isShared = this.#context.cluster?.isShared === true;
     // The outcomes are ignored: a refused token means that the message was purged or its queue was
     // deleted.
-    broker.settle({ tokens, settlement: settlementOf(how) }).catch((caught: unknown) => {
+    const answered = broker.settle({ tokens, settlement: settlementOf(how) }).catch((caught: unknown) => {
       // These message leases never expire. Without a retry, the other node would keep them even
       // after this connection has closed.
       const isAway =
         BrokerError.from(caught).kind === 'unavailable' &&
-        tokens.some(({ channel }) => placement?.isHere({ queue: channel }) === false);
+        (isShared || tokens.some(({ channel }) => placement?.isHere({ queue: channel }) === false));
       if (isAway && attempt < ATTEMPTS_MAX)
         clock.after(RETRY_MS, () => this.#settle(tokens, how, attempt + 1));
       else this.#onFailure(caught);
     });
+    if (!isShared) return;
+    this.#unanswered.add(answered);
+    void answered.then(() => this.#unanswered.delete(answered));
   }
 }

@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { BrokerError, type ErrorKind } from '../../../core/errors.js';
 import { attributeTags, formatBytes, NO_BODY } from '../../kit/portable/message.js';
 import { applyDeclarations, declarationsIn } from '../../kit/resources/declarations.js';
+import { notRunning } from '../../kit/resources/resource-manager.js';
 import {
   publishEach,
   rejectGroups,
@@ -22,8 +23,9 @@ import { InProcessClient } from '../management/in-process-client.js';
 import { readable } from '../mapping/edited-properties.js';
 import { METADATA_HEADER } from '../mapping/foreign-message.js';
 import { tableFromJson } from '../mapping/json-headers.js';
-import { amqpResources, appendToStream } from '../resources.js';
+import { amqpResources, appendToStream, type VhostView } from '../resources.js';
 import { withShovels } from '../shovels/resources.js';
+import { withChannelQueues } from '../stored.js';
 import { bindingKey, resourceKey } from '../topology/records.js';
 import type { Binding } from '../topology/types.js';
 import type { FieldTable } from '../wire/field-table.js';
@@ -64,10 +66,12 @@ export function declareTopology(context: ConnectionContext): Promise<void> {
 
 /** The resources of the running connector. AMQP has no method that changes one, so there are no updates. */
 export function runningResources(context: ConnectionContext): ConnectorResources {
+  const known = (): readonly VhostView[] => context.topology.vhosts;
+  const guessed = withChannelQueues(context.broker, context.config, known);
   const publish = publisherOf(context);
   const preview = previewerOf(context);
   const running = withOperations(
-    amqpResources(context.config, () => context.topology.vhosts),
+    amqpResources(context.config, () => (context.cluster?.hasTopology === false ? guessed() : known())),
     brokerErrorOf,
     {
       'amqp-exchange': { operations: exchangeOperations(context), publish, preview },
@@ -222,6 +226,7 @@ async function clientOf(
   { client, senderId }: Actor,
   name: string,
 ): Promise<InProcessClient> {
+  if (context.cluster?.hasTopology === false) throw notRunning();
   const { topology, access: all } = context;
   const prefix = topology.mapping.ruleChannel(name, '');
   // A request that is going to be refused must not leave a virtual host behind.

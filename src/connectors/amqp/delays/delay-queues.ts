@@ -59,7 +59,9 @@ export class DelayQueues implements Delays {
 
   queuesOf(vhost: Vhost): readonly [Queue] | undefined {
     const { broker, supervise } = this.#context;
-    const queues = this.#running.get(vhost.name)?.queues;
+    const queues =
+      this.#running.get(vhost.name)?.queues ??
+      (this.#isShared ? ([{ ...QUEUE, channel: this.#channelOf(vhost) }] as const) : undefined);
     if (queues !== undefined && broker.queueStats(queues[0].channel) !== undefined) return queues;
     supervise(this.review(vhost));
     return undefined;
@@ -85,11 +87,22 @@ export class DelayQueues implements Delays {
       );
   }
 
+  /** Every node then fills the queues, and the controller's leader routes their messages. */
+  get #isShared(): boolean {
+    return this.#context.cluster?.isShared === true;
+  }
+
+  #channelOf({ name }: Vhost): ChannelName {
+    return `${PREFIX}${this.#context.topology.mapping.vhostSegment(name)}${DELAYS_SUFFIX}` as ChannelName;
+  }
+
   async #review(vhost: Vhost, isDeleted: boolean): Promise<void> {
-    const { topology } = this.#context;
     const broker = ownBrokerOf(this.#context);
-    if (!this.#isStarted) return;
-    const channel = `${PREFIX}${topology.mapping.vhostSegment(vhost.name)}${DELAYS_SUFFIX}` as ChannelName;
+    if (!this.#isStarted) {
+      if (this.#isShared) await this.#context.cluster?.reviewDelays(vhost, isDeleted);
+      return;
+    }
+    const channel = this.#channelOf(vhost);
     const exists = broker.queueStats(channel) !== undefined;
     const isNeeded = !isDeleted && this.#isNeeded(vhost, channel);
     if (exists && !isNeeded) await broker.change([{ do: 'delete-queue', channel, ifEmpty: !isDeleted }]);

@@ -2,12 +2,12 @@ import type { Table } from '../../../input/schemas/read.js';
 import { principalIn, type Identity } from '../access/access-policy.js';
 import type { LocalAccess } from '../access/local-access.js';
 import { recount } from '../channel/remote-queue.js';
-import type { ConnectionInfo } from '../connection/connection-info.js';
 import type { ConnectionContext } from '../connection/context.js';
 import type { Binding } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { notAuthorised, notFound } from './http-error.js';
 import { InProcessClient } from './in-process-client.js';
+import { listClient, type ListedClient, type Wants } from './views/clients.js';
 import { History } from './views/history.js';
 import { allFigures } from './views/figures.js';
 import { Statistics } from './views/statistics.js';
@@ -49,10 +49,31 @@ export class Api {
 
   /** Returns the function that stops it. */
   startSampling(): () => void {
-    return this.#history.start(
-      () => allFigures(this.context, this.views.connections()),
-      this.context.supervise,
-    );
+    const { broker, cluster, supervise, topology } = this.context;
+    const list = (): ReturnType<typeof allFigures> => allFigures(this.context, this.views.connections());
+    const fetch = (): Promise<unknown> =>
+      Promise.all([
+        cluster?.census.clients(new URLSearchParams(), {}),
+        recount(
+          broker,
+          topology.vhosts.flatMap(({ queues }) => Array.from(queues.values(), ({ channel }) => channel)),
+        ),
+      ]);
+    return this.#history.start(() => (cluster?.isShared === true ? fetch().then(list) : list()), supervise);
+  }
+
+  /** The open connections of all nodes. In a cluster, this also brings the counters and the numbers of consumers up to date. */
+  async clients(query = new URLSearchParams(), wants: Wants = {}): Promise<readonly ListedClient[]> {
+    return [
+      ...this.ownClients(query, wants),
+      ...((await this.context.cluster?.census.clients(query, wants)) ?? []),
+    ];
+  }
+
+  ownClients(query: URLSearchParams, wants: Wants): readonly ListedClient[] {
+    const hasSamples = wants.view === 'connection' || wants.view === 'channels';
+    const views = hasSamples ? this.viewsFor(query, { isList: wants.named === undefined }) : this.views;
+    return views.connections().map((info) => listClient(views, info, wants));
   }
 
   /** Views with the samples that a query asks for. Throws 400 for an invalid range. */
@@ -96,19 +117,18 @@ export class Api {
   }
 
   /** Fetches from other nodes the counts that the answer for a path shows. */
-  recount(
-    [first = '', vhostName, queueName]: readonly string[],
-    identity: Identity,
-  ): Promise<void> | undefined {
-    const { broker, placement } = this.context;
-    if (placement === undefined || !COUNTING.includes(first)) return undefined;
+  async recount([first = '', vhostName, queueName]: readonly string[], identity: Identity): Promise<void> {
+    const { broker, cluster, placement } = this.context;
+    if (first === 'exchanges' || first === 'vhosts') await cluster?.census.clients(new URLSearchParams(), {});
+    if (first === 'shovels') await cluster?.reports.afterShovel('settled', '');
+    if (placement === undefined || !COUNTING.includes(first)) return;
     const channels = this.vhosts(identity)
       .filter(({ name }) => vhostName === undefined || name === vhostName)
       .flatMap(({ queues }) =>
         queueName === undefined ? [...queues.values()] : (queues.get(queueName) ?? []),
       )
       .map(({ channel }) => channel);
-    return recount(broker, channels);
+    await recount(broker, channels);
   }
 
   sees(vhost: Vhost, identity: Identity): boolean {
@@ -116,8 +136,8 @@ export class Api {
   }
 
   /** Users see their own connections. Monitoring users and administrators see all. */
-  seesConnection({ session }: ConnectionInfo, identity: Identity): boolean {
-    return this.monitors(identity) || session.identity.user === identity.user;
+  seesConnection({ user }: ListedClient, identity: Identity): boolean {
+    return this.monitors(identity) || user === identity.user;
   }
 
   /**

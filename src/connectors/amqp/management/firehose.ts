@@ -26,14 +26,14 @@ export class Firehose implements Tracer {
   readonly #context: ConnectionContext;
   readonly #vhost: Vhost;
   /** The user who enabled tracing. The broker's access rules must let them read what is copied. */
-  readonly #enabledBy: Identity;
+  readonly enabledBy: Identity;
   #pendingBytes = 0;
   #hasWarned = false;
 
   constructor(context: ConnectionContext, vhost: Vhost, enabledBy: Identity) {
     this.#context = context;
     this.#vhost = vhost;
-    this.#enabledBy = enabledBy;
+    this.enabledBy = enabledBy;
   }
 
   published(channel: TracedChannel, message: TracedMessage, queues: readonly Queue[]): void {
@@ -50,7 +50,7 @@ export class Firehose implements Tracer {
 
   #mayRead(names: readonly string[]): boolean {
     return names.every((name) =>
-      this.#context.access.rulesAllow(this.#enabledBy, this.#vhost.name, 'read', name),
+      this.#context.access.rulesAllow(this.enabledBy, this.#vhost.name, 'read', name),
     );
   }
 

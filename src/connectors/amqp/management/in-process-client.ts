@@ -12,6 +12,7 @@ import type { ChannelHost, ClientCapabilities, SettleHow, SessionBroker } from '
 import { settlementOf } from '../channel/host.js';
 import type { DirectReplies } from '../channel/direct-replies.js';
 import { HeldBytes } from '../channel/transaction.js';
+import type { AmqpCluster } from '../cluster/amqp-cluster.js';
 import type { AmqpConfig } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { Publisher } from '../publishing/publisher.js';
@@ -55,6 +56,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   readonly events: MessageEvents;
   readonly clients: Clients;
   readonly placement: Placement | undefined;
+  readonly cluster: AmqpCluster | undefined;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly config: AmqpConfig;
@@ -84,6 +86,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
     this.events = context.events;
     this.clients = context.clients;
     this.placement = context.placement;
+    this.cluster = context.cluster;
     this.clock = context.clock;
     this.ids = context.ids;
     this.config = context.config;

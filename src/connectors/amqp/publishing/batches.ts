@@ -5,6 +5,8 @@ import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { SessionBroker } from '../channel/host.js';
+import type { AmqpCluster } from '../cluster/amqp-cluster.js';
+import type { Lanes } from '../cluster/lanes.js';
 import { AMQP_LIMITS } from '../config.js';
 import { queueLock } from '../topology/lock-names.js';
 import { delayQueueOf, isAppended } from '../topology/stream-delays.js';
@@ -23,6 +25,7 @@ export interface BatchesHost extends RefusalHost {
   readonly isMoving?: (() => boolean) | undefined;
   readonly broker: SessionBroker;
   readonly clock: Clock;
+  readonly cluster?: AmqpCluster | undefined;
   flushSoon(): void;
   /** Gets the reason when the broker stops accepting publishes, and undefined when it accepts them again. */
   onBlocked?(reason: string | undefined): void;
@@ -86,6 +89,7 @@ export class Batches {
   readonly #held: Batch[] = [];
   #retry: Timer | undefined;
   #isStopped = false;
+  #lanes: Lanes | undefined;
 
   constructor(host: BatchesHost, router: Pick<PublishRouter, 'grant'>) {
     this.#host = host;
@@ -93,7 +97,7 @@ export class Batches {
   }
 
   get isBlocked(): boolean {
-    return this.#held.length > 0;
+    return this.#held.length > 0 || this.#lanes?.isBlocked === true;
   }
 
   /** The reason for `connection.blocked` during a resource alarm. As in RabbitMQ, a publish that stores nothing blocks too. */
@@ -135,7 +139,7 @@ export class Batches {
     const batch = this.#batch;
     if (batch.publishes.length === 0) return;
     this.#batch = new Batch();
-    if (this.isBlocked) this.#hold(batch, this.alarm() ?? 'the broker has no room');
+    if (this.#held.length > 0) this.#hold(batch, this.alarm() ?? 'the broker has no room');
     else this.#send(batch);
   }
 
@@ -151,7 +155,7 @@ export class Batches {
       batch.messages.push(...messages);
       batch.events.push(...events);
       batch.commit = { acks, done };
-      if (this.isBlocked) this.#held.push(batch);
+      if (this.#held.length > 0) this.#held.push(batch);
       else this.#send(batch);
     });
   }
@@ -159,6 +163,7 @@ export class Batches {
   /** Discards the held batches and stops retrying. */
   stop(): void {
     this.#isStopped = true;
+    this.#lanes?.stop();
     this.#retry?.cancel();
     for (const batch of this.#held.splice(0)) {
       const reason = `the connection closed while it was blocked: ${this.alarm() ?? 'the broker had no room'}`;
@@ -183,12 +188,19 @@ export class Batches {
   }
 
   #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
-    const { grant } = this.#router;
+    const { cluster } = this.#host;
+    const isShared = cluster?.isShared === true;
+    const grant =
+      isShared && commit === undefined
+        ? (this.#lanes ??= cluster.openLanes(this.#host, this.#router.grant))
+        : this.#router.grant;
     const isMove = this.#host.isMoving?.() === true;
     if (commit === undefined && events.length === 0 && !isMove) return grant.send(messages, EARLY);
     const append = withoutDeletedStreams(this.#host, events);
     const options =
-      commit === undefined ? { append, isMove } : { append, allOrNothing: true, acks: commit.acks };
+      commit === undefined
+        ? { append, isMove }
+        : { append, allOrNothing: true, acks: commit.acks, needsValidAcks: isShared };
     // A shovel waits for a storage quota. `Publisher` has checked each publish of a client.
     return grant.send(messages, this.#host.isMoving === undefined ? { ...options, quotas: 'pass' } : options);
   }
@@ -247,9 +259,14 @@ export class Batches {
   }
 
   #onRefused(batch: Batch, error: BrokerError): void {
-    if (error.kind !== 'unavailable' || this.#isStopped) {
+    // A transaction that may have been stored cannot be repeated, and only the end of the connection tells its client so.
+    const isInDoubt =
+      batch.commit !== undefined &&
+      this.#host.cluster?.isShared === true &&
+      error.errorCode !== 'not-admitted';
+    if (error.kind !== 'unavailable' || this.#isStopped || isInDoubt) {
       this.#reportRefused([...batch.messages, ...batch.events], error);
-      if (error.kind !== 'draining') this.#host.onFailure(error);
+      if (error.kind !== 'draining' && error.kind !== 'lease-lost') this.#host.onFailure(error);
       this.#discard(batch);
       return;
     }

@@ -257,8 +257,9 @@ export class Publisher {
     acks: readonly LeaseToken[],
   ): Promise<boolean> {
     if (messages.length > 0 || events.length > 0) return this.batches.commit(messages, events, acks);
-    if (acks.length > 0)
-      await this.#host.broker.settle({ tokens: acks, settlement: { kind: 'ack' }, durable: true });
-    return true;
+    if (acks.length === 0) return true;
+    const { broker, cluster } = this.#host;
+    const { refused } = await broker.settle({ tokens: acks, settlement: { kind: 'ack' }, durable: true });
+    return refused.length === 0 || cluster?.isShared !== true;
   }
 }

@@ -47,7 +47,7 @@ export function putShovel(
 /** Resolves when the shovel has stopped. */
 export async function removeShovel({ grants, shovels }: ConnectionContext, key: string): Promise<void> {
   await ownBrokerOf({ grants }).change([{ do: 'remove', kind: SHOVEL_KIND, key }]);
-  await shovels.settled(key);
+  await shovels.everywhere('settled', key);
 }
 
 export function shovelsOf({ broker }: ConnectionContext, vhost: string): readonly ShovelRecord[] {

@@ -43,7 +43,29 @@ export class RunningShovels {
 
   /** Undefined until the shovel has been started. */
   statusOf(key: string): ShovelStatus | undefined {
-    return this.#running.get(key)?.status();
+    return this.#running.get(key)?.status() ?? this.#context().cluster?.reports.shovelStatus(key);
+  }
+
+  /** Those that run on this node. */
+  statuses(): Record<string, ShovelStatus> {
+    return Object.fromEntries(Array.from(this.#running, ([key, shovel]) => [key, shovel.status()]));
+  }
+
+  /** Starts and stops the shovels whose source has changed its leader. */
+  follow(): void {
+    if (this.#unwatch === undefined) return;
+    for (const { key } of this.#context().broker.registry.list(SHOVEL_KIND))
+      if (!this.#steps.has(key) && this.#runsHere(key) !== this.#running.has(key)) void this.restart(key);
+  }
+
+  #runsHere(key: string): boolean {
+    const entry = this.#entryOf(key);
+    return entry !== undefined && this.#context().cluster?.runsShovel(entry.value) !== false;
+  }
+
+  /** Like `settled` or `restart`, on whichever node runs the shovel. */
+  async everywhere(action: 'settled' | 'restart', key: string): Promise<void> {
+    await Promise.all([this[action](key), this.#context().cluster?.reports.afterShovel(action, key)]);
   }
 
   /** Resolves when the changes of the shovel so far have taken effect. */
@@ -57,7 +79,7 @@ export class RunningShovels {
       const before = this.#running.get(key);
       await before?.stop(this.#entryOf(key)?.value.copyQueue !== before.record.copyQueue);
       this.#running.delete(key);
-      if (this.#unwatch === undefined || this.#entryOf(key) === undefined) return;
+      if (this.#unwatch === undefined || !this.#runsHere(key)) return;
       const { Shovel } = await import('./shovel.js');
       const entry = this.#entryOf(key);
       if (entry === undefined) return;

@@ -8,6 +8,7 @@ import type { Change } from '../../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.js';
 import type { FieldTable } from '../wire/field-table.js';
+import type { Sharing } from './sharing.js';
 import { delayQueueChanges, delayQueueOf } from './stream-delays.js';
 import type { Queue, QueueDefinition, QueueType } from './types.js';
 import type { Vhost } from './vhost.js';
@@ -54,23 +55,26 @@ export function creationOf(
   broker: BrokerView,
   vhost: string,
   queue: QueueDefinition,
-  of: { readonly type: QueueType; readonly effective: FieldTable },
+  of: { readonly type: QueueType; readonly effective: FieldTable; readonly sharing: Sharing | undefined },
 ): readonly Change[] {
   const { name, channel } = queue;
+  const isSpread = of.sharing?.spreads(vhost) === true;
+  const place = isSpread ? { isSpread } : ({ at: ON_CONTROLLER } as const);
   if (of.type === 'stream') {
     const settings = logSettingsOf(vhost, name, of.effective);
     return [
-      { do: 'create-log', channel, settings, ifMissing: true, at: ON_CONTROLLER },
-      ...delayQueueChanges(broker, channel),
+      { do: 'create-log', channel, settings, ifMissing: true, ...place },
+      ...delayQueueChanges(broker, channel, isSpread),
     ];
   }
   const settings = {
     ...settingsOf(vhost, name, of.effective),
-    durable: isDurable(queue),
+    // A shared queue keeps its messages while its partition changes leaders, because its clients stay connected.
+    durable: isDurable(queue) || of.sharing?.isShared === true,
     ...(queue.owner !== undefined && { owner: queue.owner }),
   };
   return [
-    { do: 'create-queue', channel, settings, ifMissing: true, at: ON_CONTROLLER },
+    { do: 'create-queue', channel, settings, ifMissing: true, ...place },
     ...ownerChange(broker, queue),
   ];
 }

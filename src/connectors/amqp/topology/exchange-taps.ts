@@ -7,7 +7,8 @@ import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.js';
 import { EVERY_MESSAGE } from './binding-table.js';
 import { creationOf } from './channel-settings.js';
-import { BINDING_KIND, bindingKey, bindingRecord, QUEUE_KIND, queueRecord, resourceKey } from './records.js';
+import { resourceKey, queueChange, bindingChange } from './records.js';
+import { recorded, type Sharing } from './sharing.js';
 import type { Binding, ExchangeDefinition, QueueDefinition } from './types.js';
 import type { Vhost } from './vhost.js';
 
@@ -18,6 +19,7 @@ export class ExchangeTaps {
   readonly #broker: Broker;
   readonly #mapping: QueueChannelMapping;
   readonly #ids: IdSource;
+  sharing: Sharing | undefined;
 
   constructor(broker: Broker, mapping: QueueChannelMapping, ids: IdSource) {
     this.#broker = broker;
@@ -25,7 +27,7 @@ export class ExchangeTaps {
     this.#ids = ids;
   }
 
-  /** The changes for a durable exchange. */
+  /** The changes for an exchange that is stored in the registry. */
   changesFor(vhost: Vhost, exchange: ExchangeDefinition): readonly Change[] {
     return this.#plan(vhost, exchange).changes;
   }
@@ -45,11 +47,17 @@ export class ExchangeTaps {
 
   /** A virtual host exists as soon as a client names it, so its channels wait for `opening`. After a failure, the routes bind themselves. */
   attachBuiltIn(vhost: Vhost): void {
-    const changes = [...vhost.exchanges.values()].flatMap((exchange) => this.changesFor(vhost, exchange));
+    const plan = (): readonly Change[] =>
+      [...vhost.exchanges.values()].flatMap((exchange) => this.changesFor(vhost, exchange));
     const opened = (): void => {
       vhost.opening = undefined;
       vhost.reportExchanges();
     };
+    if (this.sharing?.isShared === true) {
+      vhost.opening = this.sharing.announce(vhost, plan).then(opened, opened);
+      return;
+    }
+    const changes = plan();
     if (changes.length === 0) opened();
     else vhost.opening = this.#broker.change(changes).then(opened, opened);
   }
@@ -84,17 +92,10 @@ export class ExchangeTaps {
         durable,
       };
       const stored: Change[] = [
-        ...creationOf(broker, vhost.name, queue, vhost.resolve(queue)),
-        {
-          do: 'put',
-          kind: QUEUE_KIND,
-          key: resourceKey(vhost.name, name),
-          value: queueRecord(vhost.name, queue),
-        },
+        ...creationOf(broker, vhost.name, queue, { ...vhost.resolve(queue), sharing: this.sharing }),
+        queueChange(vhost.name, queue),
+        ...recorded(this.sharing, durable, bindingChange(vhost.name, binding)),
       ];
-      const key = bindingKey(vhost.name, binding);
-      if (durable)
-        stored.push({ do: 'put', kind: BINDING_KIND, key, value: bindingRecord(vhost.name, binding) });
       bindings.push(binding);
       return { queue: channel, changes: stored };
     });

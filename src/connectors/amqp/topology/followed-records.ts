@@ -1,14 +1,21 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { RegistryEntry, RegistryView } from '../../../core/registry/types.js';
-import type { BindingRecord, ExchangeRecord, QueueRecord, VhostRecord } from './records.js';
 import {
   BINDING_KIND,
   bindingOfRecord,
   EXCHANGE_KIND,
   exchangeOfRecord,
+  exchangeRecord,
   QUEUE_KIND,
+  queueChange,
   queueOfRecord,
   VHOST_KIND,
+  type BindingRecord,
+  type ExchangeRecord,
+  type QueueRecord,
+  type VhostRecord,
 } from './records.js';
+import { ON_ANOTHER_NODE, transientKind } from './sharing.js';
 import type { Queue, QueueDefinition } from './types.js';
 import type { Vhost } from './vhost.js';
 
@@ -29,6 +36,8 @@ export function followVhosts(registry: RegistryView, vhost: (name: string) => Vh
 }
 
 export interface ResourceTargets {
+  /** This node, in a cluster. */
+  readonly node: string | undefined;
   readonly vhost: (name: string) => Vhost;
   readonly putQueue: (vhost: Vhost, definition: QueueDefinition) => Queue;
   readonly removeQueue: (vhost: Vhost, name: string) => void;
@@ -36,28 +45,58 @@ export interface ResourceTargets {
 
 /** Reads exchanges, queues and bindings of the registry into the virtual hosts and follows them from then on. */
 export function followResources(registry: RegistryView, targets: ResourceTargets): readonly Unwatch[] {
-  return [
-    follow(registry, EXCHANGE_KIND, (value) => {
-      const record = value as ExchangeRecord;
-      const vhost = targets.vhost(record.vhost);
-      const exchange = exchangeOfRecord(record);
-      vhost.putExchange(exchange);
-      return () => vhost.removeExchange(exchange.name);
-    }),
-    follow(registry, QUEUE_KIND, (value) => {
-      const record = value as QueueRecord;
-      const vhost = targets.vhost(record.vhost);
-      const queue = targets.putQueue(vhost, queueOfRecord(record));
-      return () => targets.removeQueue(vhost, queue.name);
-    }),
-    follow(registry, BINDING_KIND, (value) => {
-      const record = value as BindingRecord;
-      const vhost = targets.vhost(record.vhost);
-      const binding = bindingOfRecord(record);
-      vhost.putBinding(binding);
-      return () => vhost.removeBinding(binding);
-    }),
-  ];
+  const takers = [
+    [EXCHANGE_KIND, takeExchange],
+    [QUEUE_KIND, takeQueue],
+    [BINDING_KIND, takeBinding],
+  ] as const;
+  return takers.flatMap(([kind, take]) => [
+    follow(registry, kind, (value) => take(targets, value, true)),
+    follow(registry, transientKind(kind), (value) => take(targets, value, false)),
+  ]);
+}
+
+// A node that catches up may hear of a definition before, or without, the removal of an earlier one with that name.
+
+function takeExchange(targets: ResourceTargets, value: unknown, durable: boolean): () => void {
+  const record = value as ExchangeRecord;
+  const vhost = targets.vhost(record.vhost);
+  const known = vhost.exchanges.get(record.name);
+  if (known?.durable !== durable || !isDeepStrictEqual(exchangeRecord(vhost.name, known), record))
+    vhost.putExchange({ ...exchangeOfRecord(record), durable });
+  return () => {
+    if (vhost.exchanges.get(record.name)?.durable === durable) vhost.removeExchange(record.name);
+  };
+}
+
+function takeQueue(targets: ResourceTargets, value: unknown, durable: boolean): () => void {
+  const record = value as QueueRecord;
+  const { name, exclusiveTo: owner } = record;
+  const vhost = targets.vhost(record.vhost);
+  const exclusiveTo = owner && (owner.node === targets.node ? owner.connection : ON_ANOTHER_NODE);
+  const definition = { ...queueOfRecord(record), durable: owner?.durable ?? durable, exclusiveTo };
+  const known = vhost.queues.get(name);
+  if (known !== undefined && !isSameQueue(known, definition)) targets.removeQueue(vhost, name);
+  const queue = targets.putQueue(vhost, definition);
+  vhost.exclusiveNames.add(exclusiveTo, name);
+  return () => {
+    if (queue.alive) targets.removeQueue(vhost, name);
+  };
+}
+
+function isSameQueue(one: QueueDefinition, other: QueueDefinition): boolean {
+  return one.durable === other.durable && isDeepStrictEqual(queueChange('', one), queueChange('', other));
+}
+
+function takeBinding(targets: ResourceTargets, value: unknown, durable: boolean): () => void {
+  const record = value as BindingRecord;
+  const vhost = targets.vhost(record.vhost);
+  const binding = { ...bindingOfRecord(record), durable };
+  if (vhost.findBinding(binding)?.durable === !durable) vhost.removeBinding(binding);
+  vhost.putBinding(binding);
+  return () => {
+    if (vhost.findBinding(binding)?.durable === durable) vhost.removeBinding(binding);
+  };
 }
 
 /**

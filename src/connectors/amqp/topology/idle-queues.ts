@@ -1,7 +1,7 @@
 import { expiryCheckAt } from '../../../base/expiry.js';
 import { afterJump, type Clock } from '../../../base/clock.js';
 import { Scheduler, Timeouts } from '../../../base/scheduler.js';
-import type { Broker } from '../../../core/broker-api.js';
+import type { BrokerView } from '../../../core/broker-api.js';
 import { integerOf } from '../mapping/queue-arguments.js';
 import type { Queue } from './types.js';
 import { lastUsedAt } from '../../../core/queue-state.js';
@@ -21,7 +21,7 @@ export interface IdleQueuesOptions {
  * Implements `IdleQueuesOptions.lastUse`. A queue whose leader is unreachable
  * counts as in use.
  */
-export function lastUseOf(broker: Broker, queue: Queue): number | Promise<number> {
+export function lastUseOf(broker: BrokerView, queue: Queue): number | Promise<number> {
   // The core does not have a consumer that is paused, or that reads a stream.
   if (queue.consumers > 0) return Infinity;
   const ask = (): number => (queue.consumers > 0 ? Infinity : lastUsedAt(broker, queue.channel, Infinity));
@@ -44,6 +44,8 @@ export class IdleQueues {
   /** The id of the timeout for each queue's next check. */
   readonly #checks = new Map<Queue, number>();
   #stopped = false;
+  /** In a cluster, only the controller's leader expires queues. */
+  isActive = true;
 
   constructor(options: IdleQueuesOptions) {
     this.#options = options;
@@ -62,7 +64,7 @@ export class IdleQueues {
     this.remove(queue);
     const field = queue.effective.get('x-expires');
     const expiresMs = field === undefined ? undefined : integerOf(field);
-    if (expiresMs === undefined) return;
+    if (expiresMs === undefined || !this.isActive) return;
     this.touch(queue);
     this.#scheduleCheck(queue, expiresMs, queue.usedAt + expiresMs);
   }

@@ -12,6 +12,11 @@ export function queueLock(vhost: Vhost, name: string): string {
   return `q ${vhost.name} ${name}`;
 }
 
+/** A change of policies holds it exclusively. In a cluster it thus keeps out the new queues that it would not know of. */
+export function policyLock(vhost: Vhost): string {
+  return `p ${vhost.name}`;
+}
+
 export function exchangeLock(vhost: Vhost, name: string): string {
   return `e ${vhost.name} ${name}`;
 }

@@ -1,3 +1,5 @@
+import type { Locks } from './sharing.js';
+
 /** The locks that a change holds while it runs. */
 export interface Names {
   /** No other change may hold these at the same time. */
@@ -20,13 +22,18 @@ const NOBODY: readonly Promise<void>[] = [];
 export class NameLocks {
   readonly #names = new Map<string, Holders>();
 
+  /** A change that has its locks here then takes them there too. */
+  outer: Locks | undefined;
+
   /** Runs `change` once all earlier changes with conflicting locks have ended. */
   async run<T>({ exclusive, shared = [] }: Names, change: () => Promise<T>): Promise<T> {
     const [exclusiveNames, sharedNames] = [new Set(exclusive), new Set(shared)];
     for (const name of exclusiveNames) sharedNames.delete(name);
     const before = [...exclusiveNames].flatMap((name) => this.#all(name));
     for (const name of sharedNames) before.push(...this.#lastExclusive(name));
-    const running = Promise.all(before).then(change);
+    const running = Promise.all(before).then(
+      () => this.outer?.run({ exclusive: exclusiveNames, shared: sharedNames }, change) ?? change(),
+    );
     const end = running.then(
       () => undefined,
       () => undefined,

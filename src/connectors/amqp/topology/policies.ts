@@ -5,6 +5,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { Change, RegistryEntry } from '../../../core/registry/types.js';
 import type { IgnoredSettings } from '../mapping/ignored-settings.js';
 import { updateOf } from './channel-settings.js';
+import { policyLock } from './lock-names.js';
 import { NameLocks } from './name-locks.js';
 import type { Policy, PolicySide } from './policy-set.js';
 import type { PolicyRecord } from './records.js';
@@ -47,7 +48,7 @@ function requireAffordable({ queues, exchanges }: Vhost, { name, pattern }: Poli
  */
 export class Policies {
   readonly #options: PoliciesOptions;
-  readonly #locks = new NameLocks();
+  readonly locks = new NameLocks();
   readonly #known = new Map<string, { readonly vhost: string; readonly name: string }>();
   #log = silentLog;
 
@@ -96,7 +97,7 @@ export class Policies {
     record: Change,
     next: { readonly side: PolicySide; readonly name: string; readonly policy: Policy | undefined },
   ): Promise<void> {
-    await this.#locks.run({ exclusive: [vhost.name] }, async () => {
+    await this.locks.run({ exclusive: [policyLock(vhost)] }, async () => {
       const before = vhost.policies.get(next.side, next.name);
       const set = (policy: Policy | undefined): readonly Queue[] =>
         this.#set(vhost, next.side, next.name, policy);

@@ -21,11 +21,15 @@ export const BINDING_KIND = 'amqp.binding';
 export const POLICY_KIND = 'amqp.policy';
 export const OPERATOR_POLICY_KIND = 'amqp.operator-policy';
 
+type Put = Extract<Change, { do: 'put' }>;
+
 /** Registry values. `arguments` is a field table's wire bytes in base64, because its value types must survive. */
 export interface QueueRecord {
   readonly vhost: string;
   readonly name: string;
   readonly channel: string;
+  /** Of an exclusive queue, which only a transient record can describe. `durable` is what it was declared as. */
+  readonly exclusiveTo?: { readonly node: string; readonly connection: number; readonly durable: boolean };
   readonly autoDelete: boolean;
   readonly arguments: string;
 }
@@ -89,6 +93,25 @@ export function queueRecord(vhost: string, queue: QueueDefinition): QueueRecord 
   return { vhost, name, channel, autoDelete, arguments: tableText(queue.arguments) };
 }
 
+/** `node` is this node, in a cluster. */
+export function queueChange(vhost: string, queue: QueueDefinition, node = ''): Put {
+  const { name, durable, exclusiveTo: connection } = queue;
+  const value: QueueRecord = {
+    ...queueRecord(vhost, queue),
+    ...(connection !== undefined && { exclusiveTo: { node, connection, durable } }),
+  };
+  return { do: 'put', kind: QUEUE_KIND, key: resourceKey(vhost, name), value };
+}
+
+export function exchangeChange(vhost: string, exchange: ExchangeDefinition): Put {
+  return {
+    do: 'put',
+    kind: EXCHANGE_KIND,
+    key: resourceKey(vhost, exchange.name),
+    value: exchangeRecord(vhost, exchange),
+  };
+}
+
 export function queueOfRecord(record: QueueRecord): QueueDefinition {
   const { name, autoDelete } = record;
   const channel = record.channel as ChannelName;
@@ -124,7 +147,7 @@ export function bindingRecord(vhost: string, binding: Binding): BindingRecord {
   };
 }
 
-export function bindingChange(vhost: string, binding: Binding): Change {
+export function bindingChange(vhost: string, binding: Binding): Put {
   return {
     do: 'put',
     kind: BINDING_KIND,

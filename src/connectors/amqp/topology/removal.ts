@@ -1,5 +1,6 @@
 import type { Change } from '../../../core/registry/types.js';
 import { BINDING_KIND, bindingKey, EXCHANGE_KIND, resourceKey } from './records.js';
+import { recorded, type Sharing } from './sharing.js';
 import type { Binding, Exchange } from './types.js';
 import type { Vhost } from './vhost.js';
 
@@ -18,7 +19,12 @@ export interface Removal {
  * Computes the cascade for removing `bindings`: the auto-delete exchanges (except `kept`) that lose
  * their last outgoing binding, the bindings to those exchanges, and so on.
  */
-export function removalOf(vhost: Vhost, bindings: Iterable<Binding>, kept?: string): Removal {
+export function removalOf(
+  vhost: Vhost,
+  bindings: Iterable<Binding>,
+  sharing: Sharing | undefined,
+  kept?: string,
+): Removal {
   const gone = new Set(bindings);
   const exchanges = new Map<string, Exchange>();
   const sources = new Set<string>();
@@ -33,11 +39,23 @@ export function removalOf(vhost: Vhost, bindings: Iterable<Binding>, kept?: stri
   }
   const changes: Change[] = [];
   for (const binding of gone) {
-    if (!binding.durable) continue;
-    changes.push({ do: 'remove', kind: BINDING_KIND, key: bindingKey(vhost.name, binding) });
+    if (!binding.durable && sharing === undefined) continue;
+    changes.push(
+      ...recorded(sharing, binding.durable, {
+        do: 'remove',
+        kind: BINDING_KIND,
+        key: bindingKey(vhost.name, binding),
+      }),
+    );
   }
   for (const { name, durable } of exchanges.values()) {
-    if (durable) changes.push({ do: 'remove', kind: EXCHANGE_KIND, key: resourceKey(vhost.name, name) });
+    changes.push(
+      ...recorded(sharing, durable, {
+        do: 'remove',
+        kind: EXCHANGE_KIND,
+        key: resourceKey(vhost.name, name),
+      }),
+    );
   }
   const apply = (): void => {
     for (const binding of gone) vhost.removeBinding(binding);

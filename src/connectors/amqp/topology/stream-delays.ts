@@ -27,13 +27,17 @@ export function delayQueueOf(stream: ChannelName): ChannelName {
  * The changes that create a stream's delay queue or correct its route. Empty if the queue is
  * already right.
  */
-export function delayQueueChanges(broker: BrokerView, stream: ChannelName): readonly Change[] {
+export function delayQueueChanges(
+  broker: BrokerView,
+  stream: ChannelName,
+  isSpread = false,
+): readonly Change[] {
   const channel = delayQueueOf(stream);
   const route = `${DUE_SCHEME}:${stream}`;
   const settings = { deadLetter: { target: { route }, reasons: ['expired' as const] } };
   const found = broker.queueStats(channel)?.settings;
-  if (found === undefined)
-    return [{ do: 'create-queue', channel, settings, ifMissing: true, at: ON_CONTROLLER }];
+  const place = isSpread ? { isSpread, at: { log: stream } } : ({ at: ON_CONTROLLER } as const);
+  if (found === undefined) return [{ do: 'create-queue', channel, settings, ifMissing: true, ...place }];
   return isDeepStrictEqual(found.deadLetter, settings.deadLetter)
     ? []
     : [{ do: 'update-queue', channel, settings }];

@@ -2,7 +2,6 @@ import { percentEncode } from '../../../base/percent.js';
 import type { Clock } from '../../../base/clock.js';
 import { silentLog, type Log } from '../../../base/log.js';
 import type { Broker } from '../../../core/broker-api.js';
-import type { Change } from '../../../core/registry/types.js';
 import { IgnoredSettings } from '../mapping/ignored-settings.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { hasRoute } from '../../../core/queue-state.js';
@@ -12,22 +11,23 @@ import { creationOf, deletionOf, isDurable, deadLetterUpdateOf, updateOf } from 
 import { IdleQueues, lastUseOf } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
 import { followResources, followVhosts } from './followed-records.js';
-import { bindingNames, covers, exchangeLock, queueLock, removalNames } from './lock-names.js';
+import { bindingNames, covers, exchangeLock, queueLock, removalNames, policyLock } from './lock-names.js';
 import type { Names } from './name-locks.js';
 import { NameLocks } from './name-locks.js';
 import { Policies } from './policies.js';
 import type { Removal } from './removal.js';
 import { removalOf } from './removal.js';
-import type { VhostRecord } from './records.js';
 import {
   bindingChange,
   EXCHANGE_KIND,
-  exchangeRecord,
+  exchangeChange,
   QUEUE_KIND,
-  queueRecord,
+  queueChange,
   resourceKey,
   VHOST_KIND,
+  type VhostRecord,
 } from './records.js';
+import { recorded, type Sharing } from './sharing.js';
 import { delayQueueChanges } from './stream-delays.js';
 import type { Binding, Exchange, ExchangeDefinition, Outlet, Queue, QueueDefinition } from './types.js';
 import { isDelayed } from './types.js';
@@ -50,11 +50,13 @@ interface QueueDeletion {
   readonly where: (queue: Queue) => boolean;
   readonly check?: (() => void) | undefined;
   readonly ifEmpty?: boolean;
+  /** Fetches what `where` and `check` need from other nodes, once the queues are locked. */
+  readonly prepare?: (() => Promise<unknown>) | undefined;
 }
 
 /**
  * Exchanges, queues and bindings of all virtual hosts. Durable ones are registry entries, written in the same change as
- * the channel they belong to, and followed by watching the registry; others live in this process only.
+ * the channel they belong to, and followed by watching the registry; others live in this process only, unless a cluster shares them.
  */
 export class Topology {
   readonly #broker: Broker;
@@ -76,6 +78,7 @@ export class Topology {
   /** A binding is confirmed when this has resolved. */
   onBound: ((vhost: Vhost, binding: Binding) => Promise<void>) | undefined;
   #quorumDeliveryLimit = -1;
+  #sharing: Sharing | undefined;
 
   /** `supervise` tracks background work that no caller awaits. */
   constructor(
@@ -88,17 +91,37 @@ export class Topology {
     this.mapping = mapping;
     this.#idle = new IdleQueues({
       clock,
-      lastUse: (queue) => lastUseOf(broker, queue),
+      lastUse: (queue) => {
+        const vhost = this.#sharing?.isShared === true ? this.#vhostOf(queue) : undefined;
+        return (vhost && this.#sharing?.lastUse(vhost, queue)) ?? lastUseOf(broker, queue);
+      },
       onIdle: (queue) => {
-        const vhost = [...this.#vhosts.values()].find((one) => one.queues.get(queue.name) === queue);
+        const vhost = this.#vhostOf(queue);
         if (vhost !== undefined) supervise(this.deleteQueue(vhost, queue));
       },
     });
     this.policies = new Policies({
       broker,
-      vhost: (name) => this.#vhost(name),
+      vhost: (name) => this.recordedVhost(name),
       onChanged: (queue) => this.#idle.add(queue),
     });
+  }
+
+  #vhostOf(queue: Queue): Vhost | undefined {
+    return this.vhosts.find((one) => one.queues.get(queue.name) === queue);
+  }
+
+  /** Call it before `start`. No queue then expires until `lead`. */
+  share(sharing: Sharing): void {
+    this.#sharing = sharing;
+    this.#locks.outer = this.policies.locks.outer = sharing.locks;
+    if (this.taps !== undefined) this.taps.sharing = sharing;
+    this.#idle.isActive = false;
+  }
+
+  lead(): void {
+    this.#idle.isActive = true;
+    for (const { queues } of this.vhosts) for (const queue of queues.values()) this.#idle.add(queue);
   }
 
   /** Reads the registry and follows it from then on. `quorumDeliveryLimit` is the default of quorum queues; -1 means none. */
@@ -106,12 +129,13 @@ export class Topology {
     this.ignored = new IgnoredSettings(log);
     this.#quorumDeliveryLimit = quorumDeliveryLimit;
     const { registry } = this.#broker;
-    this.#unwatch.push(...followVhosts(registry, (name) => this.#vhost(name)));
-    this.#vhost('/');
+    this.#unwatch.push(...followVhosts(registry, (name) => this.recordedVhost(name)));
+    this.recordedVhost('/');
     this.#unwatch.push(
       ...this.policies.start(log, this.ignored),
       ...followResources(registry, {
-        vhost: (name) => this.#vhost(name),
+        node: this.#sharing?.node,
+        vhost: (name) => this.recordedVhost(name),
         putQueue: (vhost, definition) => this.#putQueue(vhost, definition),
         removeQueue: (vhost, name) => this.#removeQueue(vhost, name),
       }),
@@ -159,9 +183,9 @@ export class Topology {
         `vhost ${name} not found: limit of ${AMQP_LIMITS.vhosts} virtual hosts is reached`,
       );
     }
-    if (this.#vhosts.has(name)) return this.#vhost(name);
+    if (this.#vhosts.has(name)) return this.recordedVhost(name);
     this.mapping.noteNew(name);
-    const vhost = this.#vhost(name);
+    const vhost = this.recordedVhost(name);
     this.taps?.attachBuiltIn(vhost);
     return vhost;
   }
@@ -191,6 +215,7 @@ export class Topology {
    */
   async createVhost(name: string, about: Omit<VhostRecord, 'name'> = {}): Promise<Vhost> {
     const vhost = this.openVhost(name);
+    if (this.#sharing !== undefined) await vhost.opening;
     const value: VhostRecord = { ...this.aboutVhost(name), ...about, name };
     await this.#broker.change([{ do: 'put', kind: VHOST_KIND, key: percentEncode(name), value }]);
     return vhost;
@@ -205,9 +230,16 @@ export class Topology {
     for (const side of ['user', 'operator'] as const) {
       for (const { name } of vhost.policies.all(side)) await this.policies.remove(vhost, side, name);
     }
-    await this.#broker.change([{ do: 'remove', kind: VHOST_KIND, key: percentEncode(vhost.name) }]);
+    // The other nodes learn of the deletion from this record, which a virtual host may lack after a restart.
+    if (this.#sharing?.isShared === true) await this.#sharing.announce(vhost, () => []);
+    const removal = { do: 'remove', kind: VHOST_KIND, key: percentEncode(vhost.name) } as const;
+    await this.#broker.change([removal, ...recorded(this.#sharing, false, removal)]);
     await this.delays?.review(vhost, true);
-    if (vhost.name !== '/') this.#vhosts.delete(vhost.name);
+    this.forgetVhost(vhost);
+  }
+
+  forgetVhost(vhost: Vhost): void {
+    if (vhost.name !== '/' && this.#vhosts.get(vhost.name) === vhost) this.#vhosts.delete(vhost.name);
     vhost.reportExchanges();
   }
 
@@ -220,7 +252,8 @@ export class Topology {
     return this.#vhosts.get(name);
   }
 
-  #vhost(name: string): Vhost {
+  /** The virtual host that a record names. */
+  recordedVhost(name: string): Vhost {
     let vhost = this.#vhosts.get(name);
     if (vhost !== undefined) return vhost;
     this.#vhosts.set(name, (vhost = new Vhost(name, this.#quorumDeliveryLimit)));
@@ -250,14 +283,17 @@ export class Topology {
     // Listed before it exists, because its connection may end at any moment.
     vhost.exclusiveNames.add(exclusiveTo, name);
     try {
-      return await this.#locks.run({ exclusive: [queueLock(vhost, name)] }, async () => {
-        const known = vhost.queues.get(name);
-        if (known !== undefined) return known;
-        const definition = define(vhost.queueCount);
-        this.mapping.noteNew(vhost.name, name);
-        const release = vhost.expectQueue(name);
-        return this.#makeQueue(vhost, definition).finally(release);
-      });
+      return await this.#locks.run(
+        { exclusive: [queueLock(vhost, name)], shared: [policyLock(vhost)] },
+        async () => {
+          const known = vhost.queues.get(name);
+          if (known !== undefined) return known;
+          const definition = define(vhost.queueCount);
+          this.mapping.noteNew(vhost.name, name);
+          const release = vhost.expectQueue(name);
+          return this.#makeQueue(vhost, definition).finally(release);
+        },
+      );
     } finally {
       if (vhost.queues.get(name)?.exclusiveTo !== exclusiveTo) vhost.exclusiveNames.delete(exclusiveTo, name);
     }
@@ -265,12 +301,13 @@ export class Topology {
 
   async #makeQueue(vhost: Vhost, definition: QueueDefinition): Promise<Queue> {
     const made = vhost.resolve(definition);
-    const changes = [...creationOf(this.#broker, vhost.name, definition, made)];
-    if (isDurable(definition)) {
-      const key = resourceKey(vhost.name, definition.name);
-      changes.push({ do: 'put', kind: QUEUE_KIND, key, value: queueRecord(vhost.name, definition) });
-    }
-    await this.#broker.change(changes);
+    const sharing = this.#sharing;
+    // The cluster's locks end with the controller's leader, and two connections must never both own an exclusive queue.
+    const record = { ...queueChange(vhost.name, definition, sharing?.node), ...(sharing && { expected: 0 }) };
+    await this.#broker.change([
+      ...creationOf(this.#broker, vhost.name, definition, { ...made, sharing }),
+      ...recorded(sharing, isDurable(definition), record),
+    ]);
     const queue = this.#putQueue(vhost, definition);
     vhost.churn.queuesCreated++;
     // A policy may have changed meanwhile.
@@ -292,12 +329,8 @@ export class Topology {
    * Deletes a queue. `check` runs once the queue is locked and may throw to refuse. With `ifEmpty`, the call rejects with `precondition` if
    * the queue has messages by then.
    */
-  async deleteQueue(
-    vhost: Vhost,
-    queue: Queue,
-    { check, ifEmpty = false }: { readonly check?: () => void; readonly ifEmpty?: boolean } = {},
-  ): Promise<void> {
-    await this.deleteQueues(vhost, [queue.name], { where: (found) => found === queue, check, ifEmpty });
+  async deleteQueue(vhost: Vhost, queue: Queue, options: Omit<QueueDeletion, 'where'> = {}): Promise<void> {
+    await this.deleteQueues(vhost, [queue.name], { where: (found) => found === queue, ...options });
   }
 
   /**
@@ -306,23 +339,29 @@ export class Topology {
    */
   async deleteQueues(vhost: Vhost, names: readonly string[], options: QueueDeletion): Promise<void> {
     if (names.length === 0) return;
-    const { where, check, ifEmpty = false } = options;
+    const { where, check, prepare, ifEmpty = false } = options;
     const selected = (): Queue[] =>
       [...new Set(names)].flatMap((name) => vhost.queues.get(name) ?? []).filter(where);
     const bindings = (): Binding[] =>
       selected().flatMap(({ name }) => [...vhost.bindingsTo({ kind: 'queue', name })]);
-    const own = { exclusive: names.map((name) => queueLock(vhost, name)) };
+    const own = { exclusive: names.map((name) => queueLock(vhost, name)), prepare };
     await this.#remove(
       vhost,
       own,
-      () => removalOf(vhost, bindings()),
+      () => removalOf(vhost, bindings(), this.#sharing),
       async (gone) => {
         const queues = selected();
         if (queues.length === 0) return;
         check?.();
-        const changes = queues.flatMap((queue) => deletionOf(this.#broker, queue, ifEmpty));
-        for (const { name } of queues.filter(isDurable))
-          changes.push({ do: 'remove', kind: QUEUE_KIND, key: resourceKey(vhost.name, name) });
+        const changes = queues.flatMap((queue) => [
+          ...deletionOf(this.#broker, queue, ifEmpty),
+          ...recorded(this.#sharing, isDurable(queue), {
+            do: 'remove',
+            kind: QUEUE_KIND,
+            key: resourceKey(vhost.name, queue.name),
+          }),
+          ...(this.#sharing?.forget(vhost, queue) ?? []),
+        ]);
         await this.#broker.change([...changes, ...gone.changes]);
         gone.apply();
         for (const { name } of queues) this.#removeQueue(vhost, name);
@@ -340,13 +379,12 @@ export class Topology {
     await this.#locks.run({ exclusive: [exchangeLock(vhost, exchange.name)] }, async () => {
       if (vhost.exchanges.has(exchange.name)) return;
       const awaited = isRestored ? [] : (this.awaitedBindings?.(vhost, exchange) ?? []);
-      if (exchange.durable) {
-        const key = resourceKey(vhost.name, exchange.name);
-        const value = exchangeRecord(vhost.name, exchange);
+      const record = recorded(this.#sharing, exchange.durable, exchangeChange(vhost.name, exchange));
+      if (record.length > 0) {
         await this.#broker.change([
-          { do: 'put', kind: EXCHANGE_KIND, key, value },
+          ...record,
           ...(taps?.changesFor(vhost, exchange) ?? []),
-          ...awaited.map((binding) => bindingChange(vhost.name, binding)),
+          ...awaited.flatMap((one) => recorded(this.#sharing, one.durable, bindingChange(vhost.name, one))),
         ]);
       } else {
         const attaching = taps?.attachTransient(vhost, exchange);
@@ -369,14 +407,17 @@ export class Topology {
   async deleteExchange(vhost: Vhost, exchange: Exchange, check?: () => void): Promise<void> {
     const { name } = exchange;
     const removal = (): Removal =>
-      removalOf(vhost, [...vhost.bindingsFrom(name), ...vhost.bindingsTo({ kind: 'exchange', name })], name);
+      removalOf(
+        vhost,
+        [...vhost.bindingsFrom(name), ...vhost.bindingsTo({ kind: 'exchange', name })],
+        this.#sharing,
+        name,
+      );
     await this.#remove(vhost, { exclusive: [exchangeLock(vhost, name)] }, removal, async (gone) => {
       if (vhost.exchanges.get(name) !== exchange) return;
       check?.();
-      const changes: Change[] = [...gone.changes];
-      if (exchange.durable) {
-        changes.push({ do: 'remove', kind: EXCHANGE_KIND, key: resourceKey(vhost.name, name) });
-      }
+      const record = { do: 'remove', kind: EXCHANGE_KIND, key: resourceKey(vhost.name, name) } as const;
+      const changes = [...gone.changes, ...recorded(this.#sharing, exchange.durable, record)];
       if (changes.length > 0) await this.#broker.change(changes);
       gone.apply();
       vhost.removeExchange(name);
@@ -390,20 +431,30 @@ export class Topology {
    */
   async bind(vhost: Vhost, define: () => Binding): Promise<void> {
     const wanted = define();
-    await this.#locks.run(bindingNames(vhost, wanted), async () => {
+    const names = bindingNames(vhost, wanted);
+    const create = async (): Promise<void> => {
       const binding = define();
       if (vhost.findBinding(binding) !== undefined) return;
-      if (binding.durable) await this.#broker.change([bindingChange(vhost.name, binding)]);
+      if (binding.durable || this.#sharing?.isShared === true)
+        await this.#broker.change(
+          recorded(this.#sharing, binding.durable, bindingChange(vhost.name, binding)),
+        );
       vhost.putBinding(binding);
-    });
+    };
+    // A client that reconnects repeats its bindings, and must not wait for the controller's locks to do so.
+    const isSettled =
+      vhost.findBinding(wanted) !== undefined &&
+      [...names.exclusive, ...(names.shared ?? [])].every((lock) => this.settles(lock) === undefined);
+    if (!isSettled) await this.#locks.run(names, create);
     if (this.onBound !== undefined) await this.onBound(vhost, wanted);
+    else if (!isSettled && this.#sharing !== undefined) await this.#sharing.bound(vhost, wanted);
   }
 
   /** Removes a binding if it is there, and its source when that was its last one and it is auto-delete. */
   async unbind(vhost: Vhost, wanted: Binding): Promise<void> {
     const removal = (): Removal => {
       const known = vhost.findBinding(wanted);
-      return removalOf(vhost, known === undefined ? [] : [known]);
+      return removalOf(vhost, known === undefined ? [] : [known], this.#sharing);
     };
     await this.#remove(vhost, bindingNames(vhost, wanted), removal, async (gone) => {
       if (gone.changes.length > 0) await this.#broker.change(gone.changes);
@@ -417,13 +468,14 @@ export class Topology {
    */
   async #remove(
     vhost: Vhost,
-    own: Names,
+    own: Names & Pick<QueueDeletion, 'prepare'>,
     removal: () => Removal,
     remove: (gone: Removal) => Promise<void>,
   ): Promise<void> {
     const held = removalNames(vhost, own, removal());
     let retry: Promise<void> | undefined;
     await this.#locks.run(held, async () => {
+      if (own.prepare !== undefined) await own.prepare();
       const gone = removal();
       if (covers(held, removalNames(vhost, own, gone))) {
         await remove(gone);

@@ -1,4 +1,5 @@
 import type { ChannelName } from '../../../core/channel-name.js';
+import type { Identity } from '../access/access-policy.js';
 import type { FieldTable } from '../wire/field-table.js';
 import type { ExchangeCounts, MessageCounts } from './message-counts.js';
 
@@ -69,14 +70,20 @@ export interface Queue extends QueueDefinition {
   policies: AppliedPolicies;
   /** The declared arguments, merged with the policies. */
   effective: FieldTable;
-  /** Consumers over AMQP. */
+  /** Consumers over AMQP on this node. */
   consumers: number;
+  /** Those on the other nodes of a cluster, when they were last asked. */
+  consumersElsewhere?: number;
   /** Unix ms of its last use, where that counts (`x-expires`). */
   usedAt: number;
   /** False once it was deleted: holders of this object must not use it any more. */
   alive: boolean;
   /** See `countsOf`. */
   counts?: MessageCounts;
+}
+
+export function consumerCount(queue: Pick<Queue, 'consumers' | 'consumersElsewhere'>): number {
+  return queue.consumers + (queue.consumersElsewhere ?? 0);
 }
 
 /** A queue outside the virtual host that gets messages as if it were bound to an exchange. No AMQP client can see it. */
@@ -135,6 +142,7 @@ export interface TracedChannel {
 
 /** Is told of every publish and delivery in a virtual host while tracing is on. */
 export interface Tracer {
+  readonly enabledBy: Identity;
   published(channel: TracedChannel, message: TracedMessage, queues: readonly Queue[]): void;
   delivered(channel: TracedChannel, message: TracedMessage, queue: Queue, redelivered: boolean): void;
 }

@@ -54,6 +54,8 @@ export class Vhost {
   readonly defaultExchangeCounts: ExchangeCounts = { in: 0, out: 0 };
   /** Totals since the start. */
   readonly churn = { connections: 0, channels: 0, queuesDeclared: 0, queuesCreated: 0, queuesDeleted: 0 };
+  /** What was open on the other nodes of a cluster when they were last asked. */
+  elsewhere = { connections: 0, channels: 0 };
   #quorumDeliveryLimit: number;
   /** The type of queues that are declared without `x-queue-type`. Undefined if none was set. */
   defaultQueueType: QueueType | undefined;

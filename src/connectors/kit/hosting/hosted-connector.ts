@@ -64,7 +64,7 @@ export class HostedConnector implements Connector {
     this.#context = context;
     this.#parts = parts;
     this.#use = new ProtocolUse(context.ownBroker, parts);
-    this.#ports = new Ports(context, parts, (listener) => {
+    const sessionsOf = (listener: string): Promise<OpenSession> => {
       const step = this.#sessions.get(listener) ?? new Step<OpenSession>();
       this.#sessions.set(listener, step);
       return step.run(() =>
@@ -73,7 +73,8 @@ export class HostedConnector implements Connector {
           throw error;
         }),
       );
-    });
+    };
+    this.#ports = new Ports(context, parts, sessionsOf, () => this.#server?.servesHere?.() ?? true);
   }
 
   /** Installs what the configuration and the store need. Call it for all connectors before any starts, because one may read another's messages. */

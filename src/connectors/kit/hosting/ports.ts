@@ -32,6 +32,7 @@ export class Ports implements HostedPorts {
     context: ConnectorContext,
     { listeners, sharedListeners, rulesOf }: PortsPlan,
     sessionsOf: (listener: string) => Promise<OpenSession>,
+    servesHere: () => boolean,
   ) {
     const { host, clock, log, placement } = context;
     this.#context = context;
@@ -55,6 +56,7 @@ export class Ports implements HostedPorts {
         log,
         memory: context.memory,
         guests: context.guestsOf?.(name),
+        divert: (socket) => !servesHere() && context.nodes?.peers?.forward(name, socket) === true,
         accept: (socket) =>
           new HostedConnection(context, { listener: name, socket, checksRequests }, sessionsOf(name)),
       });

@@ -55,6 +55,8 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
   declare(): Promise<void>;
   /** Begins the work that one node does for the whole cluster. */
   lead?(): Promise<void>;
+  /** For a connector that `runsOn` `shared`. While it is false, new connections are forwarded to the controller's leader. */
+  servesHere?(): boolean;
   /** Ends long polls and streams, and lets background work finish. `closed` resolves when the connections have closed, or after `graceMs`. */
   drain?(graceMs: number, closed: Promise<unknown>): Promise<void>;
   /** The connections of its listeners whose `listing` is `own`. */

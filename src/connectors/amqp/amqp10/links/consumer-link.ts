@@ -16,8 +16,6 @@ import { REPLY_QUEUE } from '../../channel/direct-replies.js';
 import type { SettleHow } from '../../channel/host.js';
 import { isRemote, recount } from '../../channel/remote-queue.js';
 import { AMQP_LIMITS } from '../../config.js';
-import { foreignParts } from '../../mapping/foreign-message.js';
-import { partsOf } from '../../mapping/message-origin.js';
 import type { Queue } from '../../topology/types.js';
 import type { ChannelDelivery, TranslatedChannel } from '../../translated/channel.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
@@ -30,6 +28,7 @@ import { shortText } from '../messages/field-values.js';
 import { settleAnnotated } from './annotated-outcomes.js';
 import { readFilters, type Filters } from './filters.js';
 import { dynamicTerminus } from './nodes.js';
+import { decodeSelector, encodeSelector } from './queue-selector.js';
 import { resolveSource } from './source.js';
 import { AMQP_POINTS } from '../../strict-points.js';
 import { LINK_RIGHTS } from '../rights.js';
@@ -97,7 +96,7 @@ class ConsumerLink {
     if (priority !== undefined) table.set('x-priority', { tag: 'l', value: BigInt(priority) });
     this.#queue = queue;
     if (isStream || isPrivate) this.#matches = matches;
-    else if (matches !== undefined) this.#select(queue, matches);
+    else if (matches !== undefined) this.#select(queue, encodeSelector(queue.name, applied));
     this.#presenter = new Presenter(
       queue.type,
       (name) => this.#connection.session.vhost.queues.get(name)?.type,
@@ -112,18 +111,17 @@ class ConsumerLink {
   }
 
   /** The messages that do not match stay in the queue for other consumers. */
-  #select(queue: Queue, matches: NonNullable<Filters['matches']>): void {
+  #select(queue: Queue, selectorSource: string): void {
     const { session, context } = this.#connection;
-    if (isRemote(session, queue))
+    const isShared = context.cluster?.isShared === true;
+    if (!isShared && isRemote(session, queue))
       throw new AmqpError(
         CONDITIONS.notImplemented,
         `Queue '${queue.name}' cannot be filtered, because it is an alias of a queue on another node`,
       );
-    const presenter = new Presenter('classic');
-    this.#channel.model.selector = ({ message }) => {
-      const parts = partsOf(message) ?? foreignParts(message, queue.name, session.frameMax);
-      return matches(presenter.present({ ...parts, body: message.body }), context.clock.now());
-    };
+    this.#channel.model.selector = isShared
+      ? { selectorSource }
+      : { selector: decodeSelector(selectorSource, context.clock) };
   }
 
   #warnOfIgnored({ name: queue }: Queue, applied: Filters['applied']): void {

@@ -59,7 +59,7 @@ const PROPERTY_READERS = new Map<string, (properties: Properties) => Value | und
  * As the standard says, a filter that is unknown or malformed is left out of the answer, and the client decides whether to go on. JMS
  * clients do not look, so a malformed JMS selector throws.
  */
-export function readFilters(request: AttachRequest, isStream: boolean): Filters {
+export function readFilters(request: Pick<AttachRequest, 'source'>, isStream: boolean): Filters {
   const jms = selectorOf(request);
   const applied = new Map<string, Value>(jms?.filter);
   const values = new Map<string, Value>();

@@ -2,7 +2,7 @@ import { as, of, type Value } from '../../../../transport/amqp10/types/value.js'
 import { readyCount } from '../../channel/checks.js';
 import { isReplyName } from '../../channel/direct-replies.js';
 import { recount } from '../../channel/remote-queue.js';
-import type { Queue } from '../../topology/types.js';
+import { type Queue, consumerCount } from '../../topology/types.js';
 import { EMPTY_TABLE } from '../../wire/field-table.js';
 import type { Method } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
@@ -27,7 +27,7 @@ function details({ connection }: Request, queue: Shown, messages: number): Value
   return of.stringMap({
     leader: of.string(NODE),
     message_count: of.ulong(messages),
-    consumer_count: of.uint(queue.consumers),
+    consumer_count: of.uint(consumerCount(queue)),
     name: of.string(queue.name),
     vhost: of.string(connection.session.vhost.name),
     durable: of.boolean(queue.durable),
@@ -43,6 +43,7 @@ export async function getQueue(request: Request): Promise<Answer> {
   const { session } = request.connection;
   const { vhost, broker, replies } = session;
   const name = nameIn(request.segment);
+  await replies.remote?.verify(vhost, name);
   if (replies.find(vhost, name) !== undefined) {
     const shown = {
       name,
@@ -61,6 +62,7 @@ export async function getQueue(request: Request): Promise<Answer> {
   session.endOfTick();
   await broker.pendingDeadLetters(queue.channel);
   await recount(broker, [queue.channel]);
+  if (session.cluster?.isShared === true) await session.cluster.uses.beforeDeclare(vhost, queue);
   return { status: 200, body: details(request, queue, readyCount(broker, queue)) };
 }
 

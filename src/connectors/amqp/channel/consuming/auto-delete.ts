@@ -1,4 +1,4 @@
-import type { Queue } from '../../topology/types.js';
+import { type Queue, consumerCount } from '../../topology/types.js';
 import type { ChannelHost } from '../host.js';
 
 /** Queues in one deletion, which is one step of the event loop. */
@@ -9,7 +9,7 @@ const PART_QUEUES = 250;
  * tick in which the consumers ended: a client that reconnects must not be able to declare a queue that is deleted afterwards.
  */
 export async function deleteUnused(
-  { topology, vhost }: Pick<ChannelHost, 'topology' | 'vhost'>,
+  { cluster, topology, vhost }: Pick<ChannelHost, 'cluster' | 'topology' | 'vhost'>,
   left: readonly Queue[],
   endedConnection?: number,
 ): Promise<void> {
@@ -20,11 +20,16 @@ export async function deleteUnused(
   );
   const exclusive = endedConnection === undefined ? [] : vhost.exclusiveNames.of(endedConnection);
   const where = (queue: Queue): boolean =>
-    (unused.has(queue) && queue.consumers === 0) ||
+    (unused.has(queue) && consumerCount(queue) === 0) ||
     (queue.exclusiveTo !== undefined && queue.exclusiveTo === endedConnection);
   const names = [...[...unused].map(({ name }) => name), ...exclusive];
   const deletions: Promise<void>[] = [];
-  for (let at = 0; at < names.length; at += PART_QUEUES)
-    deletions.push(topology.deleteQueues(vhost, names.slice(at, at + PART_QUEUES), { where }));
+  for (let at = 0; at < names.length; at += PART_QUEUES) {
+    const part = names.slice(at, at + PART_QUEUES);
+    deletions.push(
+      cluster?.uses.deleteUnused(vhost, part, where) ?? topology.deleteQueues(vhost, part, { where }),
+    );
+  }
+  if (cluster?.isShared === true) deletions.push(cluster.uses.afterCancel(left));
   await Promise.all(deletions);
 }

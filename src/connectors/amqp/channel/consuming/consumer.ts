@@ -1,3 +1,4 @@
+import type { BrokerError } from '../../../../core/errors.js';
 import type { Consumer as BrokerConsumer, ConsumerProfile } from '../../../../core/queue-types.js';
 import type { FieldTable } from '../../wire/field-table.js';
 import { ReplyError } from '../../wire/reply.js';
@@ -63,6 +64,8 @@ export class Consumer {
   stopWatchingAccess: () => void = () => undefined;
   /** With the test API: stops injected faults from disconnecting it. */
   stopListening: (() => void) | undefined;
+  /** Set until a remote leader has accepted it. It has no credit meanwhile, and a refusal is noted here. */
+  trial: { refusal?: BrokerError } | undefined;
   readonly #start: StartDispatch;
   #brokerConsumer: BrokerConsumer | undefined;
   #credit = 0;
@@ -92,7 +95,8 @@ export class Consumer {
    * starts it and throws what `Broker.consume` throws. Call it only while the socket has room,
    * because it counts all earlier deliveries as written.
    */
-  run(credit: number): void {
+  run(wanted: number): void {
+    const credit = this.trial === undefined ? wanted : 0;
     this.#due = false;
     const bytes = this.#bytesTaken;
     this.#bytesTaken = 0;
@@ -128,7 +132,7 @@ export class Consumer {
    * could replace it.
    */
   get #keepsPlace(): boolean {
-    return this.options.exclusive || this.options.single;
+    return this.options.exclusive || this.options.single || this.trial !== undefined;
   }
 
   /** Stops dispatch until the next `run`, unless the consumer must stay registered. */

@@ -9,8 +9,11 @@ import { deleteUnused } from '../consuming/auto-delete.js';
 export async function basicCancel(channel: AmqpChannel, args: MethodArgs<'basic.cancel'>): Promise<void> {
   const consumer = channel.removeConsumer(args.consumerTag);
   if (channel.replyConsumer?.tag === args.consumerTag) channel.dropReplyConsumer();
+  const deleted = consumer && deleteUnused(channel.host, [consumer.options.queue]);
+  // The client's next request may go to another node.
+  if (channel.host.cluster?.isShared === true) await deleted;
   if (!args.nowait) {
     channel.answer('basic.cancel-ok', { consumerTag: args.consumerTag });
   }
-  if (consumer !== undefined) await deleteUnused(channel.host, [consumer.options.queue]);
+  await deleted;
 }

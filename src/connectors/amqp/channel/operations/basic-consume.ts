@@ -12,7 +12,7 @@ import { REPLY_QUEUE } from '../direct-replies.js';
 import type { ChannelHost } from '../host.js';
 import { ackTimeoutOf } from '../consuming/ack-timeout.js';
 import { noQueue, queueName, usableQueue } from '../checks.js';
-import { isRemote, searchSequenceAt, tryConsuming } from '../remote-queue.js';
+import { isRemote, searchSequenceAt } from '../remote-queue.js';
 import { consumeReplies } from '../consuming/reply-consumer.js';
 import { streamSequence } from '../consuming/stream-offset.js';
 import { grantRead } from '../../access/grants.js';
@@ -31,7 +31,8 @@ export function basicConsume(channel: AmqpChannel, args: Args): void | Promise<v
   }
   const options = optionsOf(channel, tag, args);
   const { queue } = options;
-  if (isRemote(host, queue)) return consumeRemote(channel, options, args);
+  if (isRemote(host, queue))
+    return (queue.type === 'stream' ? readRemote : consumeRemote)(channel, options, args);
   const first = firstSequence(host, options, (time) => options.grant.sequenceAt(queue.channel, time));
   if (typeof first !== 'number')
     return first.then((streamSequence) => beginIfOpen(channel, { ...options, streamSequence }, args));
@@ -78,15 +79,27 @@ function firstSequence<T>(host: ChannelHost, asked: Asked, sequenceAt: (time: nu
   return streamSequence(parts, asked.queue, asked.arguments);
 }
 
-async function consumeRemote(channel: AmqpChannel, asked: Asked, args: Args): Promise<void> {
+/** A remote leader refuses asynchronously, and the client must get that instead of consume-ok. The refresh follows the consumer there. */
+async function consumeRemote(channel: AmqpChannel, asked: Asked, { nowait }: Args): Promise<void> {
+  const { grant, queue, tag } = asked;
+  try {
+    const consumer = channel.addConsumer({ ...asked, streamSequence: 0 }, {});
+    await grant.refresh([queue.channel]);
+    if (!queue.alive) throw noQueue(channel, queue.name);
+    if (consumer.trial?.refusal !== undefined) throw consumer.trial.refusal;
+    consumer.trial = undefined;
+    if (!nowait) channel.answer('basic.consume-ok', { consumerTag: tag });
+    channel.refillCredit(consumer);
+  } catch (caught) {
+    channel.removeConsumer(tag);
+    throw refusalOf(caught, queue, channel.host.vhost.name);
+  }
+}
+
+async function readRemote(channel: AmqpChannel, asked: Asked, args: Args): Promise<void> {
   const { host } = channel;
   const { grant, queue } = asked;
-  try {
-    if (queue.type === 'stream') await grant.refresh([queue.channel]);
-    else await tryConsuming(grant, queue.channel, asked.exclusive);
-  } catch (caught) {
-    throw refusalOf(caught, queue, host.vhost.name);
-  }
+  await grant.refresh([queue.channel]);
   const first = await firstSequence(host, asked, (time) => searchSequenceAt(grant, queue.channel, time));
   beginIfOpen(channel, { ...asked, streamSequence: first }, args);
 }

@@ -3,7 +3,7 @@ import { Equivalence } from '../../mapping/equivalence.js';
 import { checkQueueArguments, COMPARED_QUEUE_ARGUMENTS } from '../../mapping/queue-arguments.js';
 import { checkQueueType, checkServerNamed, withDefaultType } from '../../mapping/queue-type.js';
 import { unusedChannel } from '../../topology/channel-settings.js';
-import type { Queue, QueueDefinition, QueueType } from '../../topology/types.js';
+import { type Queue, type QueueDefinition, type QueueType, consumerCount } from '../../topology/types.js';
 import type { FieldTable } from '../../wire/field-table.js';
 import { stringField } from '../../wire/field-table.js';
 import type { MethodArgs } from '../../wire/methods.js';
@@ -27,6 +27,7 @@ type Args = MethodArgs<'queue.declare'>;
  */
 export async function queueDeclare(channel: AmqpChannel, args: Args): Promise<void> {
   if (isReplyName(args.queue)) {
+    await channel.host.replies.remote?.verify(channel.host.vhost, args.queue);
     declareReplyName(channel, args);
     return;
   }
@@ -38,7 +39,7 @@ export async function queueDeclare(channel: AmqpChannel, args: Args): Promise<vo
   channel.answer('queue.declare-ok', {
     queue: queue.name,
     messageCount: readyCount(channel.host.broker, queue),
-    consumerCount: queue.consumers,
+    consumerCount: consumerCount(queue),
   });
 }
 

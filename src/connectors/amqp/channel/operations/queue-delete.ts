@@ -1,4 +1,5 @@
 import { BrokerError } from '../../../../core/errors.js';
+import { consumerCount } from '../../topology/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
@@ -24,7 +25,7 @@ export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.
       if (queue.type !== 'stream') messageCount = ready;
       if (
         args.ifUnused &&
-        (queue.consumers > 0 || (queue.type !== 'stream' && isInUse(host.broker, queue.channel)))
+        (consumerCount(queue) > 0 || (queue.type !== 'stream' && isInUse(host.broker, queue.channel)))
       )
         throw new ReplyError(406, `${subject} in use`);
       if (
@@ -34,7 +35,11 @@ export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.
         throw notEmpty();
     };
     try {
-      await host.topology.deleteQueue(host.vhost, queue, { check, ifEmpty: args.ifEmpty });
+      await host.topology.deleteQueue(host.vhost, queue, {
+        check,
+        ifEmpty: args.ifEmpty,
+        ...host.cluster?.uses.forDeletion(host.vhost, queue, args),
+      });
       noteChange(host, 'queue.delete', name);
     } catch (caught) {
       // `precondition` means that messages arrived between the check and the deletion.

@@ -17,20 +17,29 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   const transaction = transactionOf(channel);
   const { publishes, settlements } = transaction.take();
   const acks = settlements.flatMap(({ how, unacked }) =>
-    how === 'ack' && !isStreamDelivery(unacked) ? [unacked] : [],
+    how === 'ack' && !isStreamDelivery(unacked) && unacked.queue.alive && unacked.late !== true
+      ? [unacked]
+      : [],
   );
+  try {
+    if (host.cluster?.isShared === true) await host.cluster.transactions.prepare(acks, publishes);
+  } catch (caught) {
+    channel.acknowledgements.restore(settlements);
+    throw caught;
+  }
   for (const { report } of publishes) report?.();
   const orphans = publishes.flatMap(({ queues, messages }) =>
     messages.filter((_, i) => queues[i]?.alive !== true),
   );
   channel.publishesInFlight++;
-  const stored = await host
-    .commit(messagesOf(publishes, false), messagesOf(publishes, true), acks)
-    .finally(() => channel.publishEnded());
-  if (!stored) {
-    channel.acknowledgements.restore(settlements);
-    throw new ReplyError(406, 'partial tx completion');
+  let stored = false;
+  try {
+    stored = await host.commit(messagesOf(publishes, false), messagesOf(publishes, true), acks);
+  } finally {
+    channel.publishEnded();
+    if (!stored) channel.acknowledgements.restore(settlements);
   }
+  if (!stored) throw new ReplyError(406, 'partial tx completion');
   channel.acknowledgements.committed(settlements);
   for (const copy of orphans) dropCopy(host, copy, QUEUE_DELETED);
   for (const { committed } of publishes) committed();

@@ -36,7 +36,16 @@ export function dryRunOf({ context, listeners }: Api): Api {
       overriding(context.clients.clientOf(principal, origin), { noteChange: () => undefined }),
   });
   return new Api(
-    { ...context, broker, clients, grants: createGrants(broker), topology, limits, log: silentLog },
+    {
+      ...context,
+      broker,
+      clients,
+      grants: createGrants(broker),
+      topology,
+      limits,
+      cluster: undefined,
+      log: silentLog,
+    },
     users,
     listeners,
   );

@@ -1,4 +1,4 @@
-import { EXCHANGE_TYPES } from '../../topology/types.js';
+import { EXCHANGE_TYPES, consumerCount } from '../../topology/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import type { Api } from '../api.js';
 import { declareQueue } from '../definitions/declarations.js';
@@ -39,7 +39,7 @@ const FEATURE_FLAGS = Object.entries({
 /** Routes about the broker as a whole: overview, nodes and health checks. */
 export function overviewRoutes(api: Api): readonly Route[] {
   return [
-    route('GET', 'overview', VISIBLE, (call) => ({ body: overview(api, call) })),
+    route('GET', 'overview', VISIBLE, async (call) => ({ body: await overview(api, call) })),
     route('GET', 'cluster-name', ABOUT_BROKER, () => ({
       body: { name: clusterNameOf(api.context.broker.registry) },
     })),
@@ -63,7 +63,7 @@ export function overviewRoutes(api: Api): readonly Route[] {
     route('GET', 'aliveness-test/:', AMQP_METHOD, (call) => aliveness(api, call)),
     ...healthRoutes(api),
     route('GET', 'rebalance/queues', ABOUT_BROKER, () => ({ body: {} })),
-    // One node serves all queues, so there is nothing to move.
+    // A cluster balances its partitions by itself.
     adminRoute('POST', 'rebalance/queues', () => ({})),
   ];
 }
@@ -88,11 +88,11 @@ async function aliveness(api: Api, call: ApiCall): Promise<ApiAnswer> {
     : failed({ reason: 'the test message was published but not received' });
 }
 
-function overview(api: Api, { identity, query }: ApiCall): Json {
-  const { context, views } = api;
+async function overview(api: Api, { identity, query }: ApiCall): Promise<Json> {
+  const { context } = api;
   const { statistics } = api.viewsFor(query);
   const vhosts = api.vhosts(identity);
-  const connections = views.connections().filter((info) => api.seesConnection(info, identity));
+  const connections = (await api.clients()).filter((info) => api.seesConnection(info, identity));
   const seen = <T extends { readonly name: string }>(vhost: Vhost, all: Iterable<T>): readonly T[] =>
     [...all].filter(({ name }) => api.seesResource(vhost, identity, name));
   const queues = vhosts.flatMap((vhost) => seen(vhost, vhost.queues.values()));
@@ -118,9 +118,9 @@ function overview(api: Api, { identity, query }: ApiCall): Json {
     churn_rates: statistics.show(totals, CHURN, 'msg_rates'),
     queue_totals: statistics.show(totals, LENGTHS, 'lengths'),
     object_totals: {
-      channels: connections.reduce((total, { session }) => total + session.channels.count, 0),
+      channels: connections.reduce((total, { channelCount }) => total + channelCount, 0),
       connections: connections.length,
-      consumers: queues.reduce((total, queue) => total + queue.consumers, 0),
+      consumers: queues.reduce((total, queue) => total + consumerCount(queue), 0),
       exchanges: vhosts.reduce((total, vhost) => total + seen(vhost, vhost.exchanges.values()).length + 1, 0),
       queues: queues.length,
     },

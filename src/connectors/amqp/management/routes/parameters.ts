@@ -93,7 +93,7 @@ async function putShovelParameter(
       ? badRequest(`Validation failed\n\n${caught.problems.join('\n')}\n`)
       : caught;
   }
-  await context.shovels.settled(resourceKey(vhost.name, name));
+  await context.shovels.everywhere('settled', resourceKey(vhost.name, name));
 }
 
 /** Without a component, returns all parameters except user policies, which have their own list. */

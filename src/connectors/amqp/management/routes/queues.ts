@@ -14,6 +14,7 @@ import type { Api } from '../api.js';
 import { declareQueue } from '../definitions/declarations.js';
 import { badRequest, notFound } from '../http-error.js';
 import { flagOr, read, text, textOr, wholeNumber } from '../json-input.js';
+import { consumerViews, type ConsumerFacts, type ListedClient } from '../views/clients.js';
 import { listedBindings, pagedResources } from '../views/lists.js';
 import { propertiesToJson } from '../views/message-properties.js';
 import type { ApiAnswer, ApiCall, Route } from './route.js';
@@ -31,8 +32,8 @@ const FRAME_MAX = 131_072;
 /** Routes to list, get, declare, delete and purge queues, and to get their messages. */
 export function queueRoutes(api: Api): readonly Route[] {
   const { views } = api;
-  const all = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => {
-    const served = views.soleConsumers();
+  const all = async (call: ApiCall, vhosts: readonly Vhost[]): Promise<ApiAnswer> => {
+    const served = soleConsumers(api, await api.clients());
     const listed = api.viewsFor(call.query, { isList: true });
     const rows: { readonly name: string; readonly vhost: Vhost; readonly queue: Queue }[] = [];
     for (const vhost of sortedByName(vhosts)) {
@@ -50,15 +51,7 @@ export function queueRoutes(api: Api): readonly Route[] {
   return [
     route('GET', 'queues', VISIBLE, (call) => all(call, api.vhosts(call.identity))),
     route('GET', 'queues/:', VISIBLE, (call) => all(call, [api.vhost(call.parameters[0], call.identity)])),
-    route('GET', 'queues/:/:', VISIBLE, (call) => {
-      const { vhost, queue } = queueOf(api, call);
-      return {
-        body: {
-          ...api.viewsFor(call.query).queue(vhost, queue, views.soleConsumers().get(queue)),
-          ...details(api, queue),
-        },
-      };
-    }),
+    route('GET', 'queues/:/:', VISIBLE, async (call) => ({ body: await details(api, call) })),
     route('PUT', 'queues/:/:', AMQP_METHOD, (call) => declare(api, call)),
     route('DELETE', 'queues/:/:', AMQP_METHOD, async (call) => {
       const { vhost, queue } = queueOf(api, call);
@@ -109,13 +102,28 @@ function queueOf(api: Api, call: ApiCall): { readonly vhost: Vhost; readonly que
   return { vhost, queue };
 }
 
-function details(api: Api, queue: Queue): Json {
-  const { views } = api;
+/** The exclusive or single active consumer of each queue that has one. */
+function soleConsumers(
+  { context }: Api,
+  clients: readonly ListedClient[],
+): ReadonlyMap<Queue | undefined, ConsumerFacts['sole']> {
+  return new Map(
+    clients.flatMap(({ vhost, consumers }) =>
+      consumers
+        .filter(({ sole }) => sole !== undefined)
+        .map(({ queue, sole }) => [context.topology.knownVhost(vhost)?.queues.get(queue), sole] as const),
+    ),
+  );
+}
+
+async function details(api: Api, call: ApiCall): Promise<Json> {
+  const { vhost, queue } = queueOf(api, call);
+  const clients = (await api.clients(call.query, { queue: queue.name })).filter(
+    (one) => one.vhost === vhost.name,
+  );
   return {
-    consumer_details: views
-      .consumers()
-      .filter(({ consumer }) => consumer.options.queue === queue)
-      .map((place) => views.consumer(place)),
+    ...api.viewsFor(call.query).queue(vhost, queue, soleConsumers(api, clients).get(queue)),
+    consumer_details: clients.flatMap(({ consumers }) => consumerViews(consumers)),
     deliveries: [],
     incoming: [],
   };

@@ -49,7 +49,7 @@ export function shovelRoutes(api: Api): readonly Route[] {
     }),
     adminRoute('DELETE', 'shovels/vhost/:/:/restart', async (call) => {
       found(call);
-      await context.shovels.restart(keyOf(call));
+      await context.shovels.everywhere('restart', keyOf(call));
       return {};
     }),
     route('GET', 'federation-links', ABOUT_BROKER, noFederation),

@@ -4,7 +4,6 @@ import { QUEUE_TYPES } from '../../mapping/queue-type.js';
 import { removeShovel, shovelsOf } from '../../shovels/changes.js';
 import { resourceKey, type VhostRecord } from '../../topology/records.js';
 import type { Vhost } from '../../topology/vhost.js';
-import { ReplyError } from '../../wire/reply.js';
 import type { Api } from '../api.js';
 import { Firehose } from '../firehose.js';
 import { badRequest, notFound } from '../http-error.js';
@@ -37,6 +36,7 @@ export function vhostRoutes(api: Api): readonly Route[] {
       const { tracing } = read(call.body, { tracing: flagOr(isTracing) });
       const vhost = await keepVhost(api, call, { name, ...aboutOf(api, call.body) });
       vhost.tracer = tracing ? (vhost.tracer ?? new Firehose(api.context, vhost, call.identity)) : undefined;
+      if (tracing !== isTracing) await api.context.cluster?.shareTracing(vhost);
       return { status: known ? 204 : 201 };
     }),
     adminRoute('DELETE', 'vhosts/:', (call) => removeVhost(api, call)),
@@ -138,11 +138,8 @@ function vhostView(api: Api, call: ApiCall, options: { isList: boolean }): (vhos
 async function removeVhost(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const vhost = api.vhost(call.parameters[0], call.identity);
   if (vhost.name === '/') throw badRequest("vhost '/' cannot be removed");
-  for (const { session } of api.views.connections()) {
-    if (session.vhost === vhost) {
-      session.closeConnection(new ReplyError(320, `vhost '${vhost.name}' is deleted`), undefined);
-    }
-  }
+  const clients = (await api.clients()).filter((one) => one.vhost === vhost.name);
+  await Promise.all(clients.map((one) => one.close(`vhost '${vhost.name}' is deleted`)));
   const shovels = shovelsOf(api.context, vhost.name);
   await Promise.all(shovels.map(({ name }) => removeShovel(api.context, resourceKey(vhost.name, name))));
   await api.context.topology.deleteVhost(vhost);

@@ -80,11 +80,15 @@ export class History {
   }
 
   /** `list` gives the most important subjects first. Returns the function that stops the sampling. */
-  start(list: () => Iterable<Figures | undefined>, supervise: (work: Promise<void>) => void): () => void {
+  start(
+    list: () => Iterable<Figures | undefined> | Promise<Iterable<Figures | undefined>>,
+    supervise: (work: Promise<void>) => void,
+  ): () => void {
     let timer: Timer | undefined;
     const tick = (): void => {
       timer = this.#clock.after(SAMPLE_MS, tick);
-      supervise(this.#sample(list()));
+      const all = list();
+      supervise(all instanceof Promise ? all.then((fetched) => this.#sample(fetched)) : this.#sample(all));
     };
     tick();
     return () => timer?.cancel();

@@ -5,9 +5,10 @@ import type { AmqpChannel } from '../../channel/amqp-channel.js';
 import type { Consumer } from '../../channel/consuming/consumer.js';
 import { tableToJson } from '../../mapping/json-headers.js';
 import { bindingKey } from '../../topology/records.js';
-import type { Binding, Exchange, Queue } from '../../topology/types.js';
+import { type Binding, type Exchange, type Queue, consumerCount } from '../../topology/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { EMPTY_TABLE } from '../../wire/field-table.js';
+import type { ConsumerFacts } from './clients.js';
 import {
   channelFigures,
   CLIENT_STATS,
@@ -52,7 +53,7 @@ export class Views {
   }
 
   /** `served` is the queue's exclusive or single active consumer, if it has one. */
-  queue(vhost: Vhost, queue: Queue, served?: Consumer): Json {
+  queue(vhost: Vhost, queue: Queue, served?: ConsumerFacts['sole']): Json {
     const { name, durable, autoDelete, type } = queue;
     return {
       name,
@@ -68,9 +69,9 @@ export class Views {
       operator_policy: queue.policies.operator ?? null,
       effective_policy_definition: queue.policies.definition,
       ...(type === 'quorum' && { delivery_limit: deliveryLimitOf(queue) }),
-      exclusive_consumer_tag: served?.options.exclusive === true ? served.options.tag : null,
-      single_active_consumer_tag: served?.options.single === true ? served.options.tag : null,
-      consumers: queue.consumers,
+      exclusive_consumer_tag: served?.exclusive === true ? served.tag : null,
+      single_active_consumer_tag: served?.single === true ? served.tag : null,
+      consumers: consumerCount(queue),
       ...(type !== 'classic' && { leader: NODE, members: [NODE], online: [NODE] }),
       ...this.#contents(queue),
     };
@@ -91,7 +92,7 @@ export class Views {
     const isStored = queue.durable && queue.exclusiveTo === undefined;
     const messages = figures.values['messages'];
     // RabbitMQ averages this over time for a classic queue, and asks only for a consumer otherwise.
-    const capacity = Number(queue.consumers > 0 && (queue.type !== 'classic' || ready === 0));
+    const capacity = Number(consumerCount(queue) > 0 && (queue.type !== 'classic' || ready === 0));
     return {
       consumer_utilisation: capacity,
       consumer_capacity: capacity,
@@ -244,25 +245,6 @@ export class Views {
 
   connections(): readonly ConnectionInfo[] {
     return [...this.#context.connections.values()].flatMap((connection) => connection.info() ?? []);
-  }
-
-  /** The exclusive or single active consumer of each queue that has one. */
-  soleConsumers(): ReadonlyMap<Queue, Consumer> {
-    const sole = this.consumers().flatMap(({ consumer }) => {
-      const { queue, single, exclusive } = consumer.options;
-      return (single || exclusive) && consumer.active ? [[queue, consumer] as const] : [];
-    });
-    return new Map(sole);
-  }
-
-  consumers(): readonly ConsumerPlace[] {
-    return this.connections().flatMap((connection) =>
-      connection.session.channels
-        .all()
-        .flatMap((channel) =>
-          [...channel.consumers.values()].map((consumer) => ({ connection, channel, consumer })),
-        ),
-    );
   }
 }
 

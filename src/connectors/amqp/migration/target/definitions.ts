@@ -6,7 +6,6 @@ import { readDefinitions } from '../../management/definitions/definitions-file.j
 import { importDefinitions, rehearseImport } from '../../management/definitions/definitions-import.js';
 import { entriesOf, textOf } from '../../management/definitions/entries.js';
 import type { Caller } from '../../management/known-users.js';
-import { fieldToJson } from '../../mapping/json-headers.js';
 import { planOf } from '../../shovels/plan.js';
 import { SHOVEL_KIND, type ShovelRecord } from '../../shovels/records.js';
 import { labelOf, type Answers, type Requests } from '../steps.js';
@@ -21,7 +20,7 @@ export async function planImport(
   caller: Caller,
   request: Requests['plan'],
 ): Promise<Answers['plan']> {
-  refuseOwnConnection(api, request.connection);
+  await refuseOwnConnection(api, request.connection);
   const { values } = readDefinitions(Buffer.from(request.definitions));
   const { file, kept } = withoutExisting(api, values);
   const { skipped, conflicts, result } = await rehearseImport(api, caller, file);
@@ -64,10 +63,9 @@ async function limitDeliveries({ context: { topology } }: Api, vhosts: readonly 
   if (vhosts.length > 0) await topology.completeStrategies();
 }
 
-function refuseOwnConnection({ views }: Api, name: string): void {
-  for (const { session } of views.connections()) {
-    const field = session.clientProperties.get('connection_name');
-    if (field !== undefined && fieldToJson(field) === name)
+async function refuseOwnConnection(api: Api, name: string): Promise<void> {
+  for (const { views } of await api.clients(undefined, { view: 'connection' })) {
+    if (name !== '' && views[0]?.['user_provided_name'] === name)
       throw new BrokerError(
         'precondition',
         "The AMQP address leads to this Polymq itself. Give RabbitMQ's with --amqp.",

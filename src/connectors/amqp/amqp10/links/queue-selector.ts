@@ -1,0 +1,31 @@
+import type { Clock } from '../../../../base/clock.js';
+import type { MessageSelector } from '../../../../core/queue-types.js';
+import { decodeValue } from '../../../../transport/amqp10/types/decoder.js';
+import { encodeValue } from '../../../../transport/amqp10/types/encoder.js';
+import type { Fields } from '../../../../transport/amqp10/types/value.js';
+import { foreignParts } from '../../mapping/foreign-message.js';
+import { partsOf } from '../../mapping/message-origin.js';
+import { Presenter } from '../messages/delivered.js';
+import { readFilters } from './filters.js';
+
+/** No frame limits the properties that a filter sees. */
+const FRAME_BYTES_MAX = 2 ** 31 - 1;
+
+/** Writes a link's filters as a text, which can travel to the queue's leader. */
+export function encodeSelector(queue: string, filters: Fields): string {
+  return JSON.stringify([
+    queue,
+    Array.from(filters, ([name, value]) => [name, encodeValue(value).toString('base64')]),
+  ]);
+}
+
+export function decodeSelector(source: string, clock: Clock): MessageSelector {
+  const [queue, entries] = JSON.parse(source) as [string, [string, string][]];
+  const filter = new Map(entries.map(([name, text]) => [name, decodeValue(Buffer.from(text, 'base64'))]));
+  const { matches } = readFilters({ source: { filter } }, false);
+  const presenter = new Presenter('classic');
+  return ({ message }) => {
+    const parts = partsOf(message) ?? foreignParts(message, queue, FRAME_BYTES_MAX);
+    return matches?.(presenter.present({ ...parts, body: message.body }), clock.now()) ?? true;
+  };
+}

@@ -1,0 +1,123 @@
+import type { Api } from '../management/api.js';
+import type { ClientFacts, ListedClient, Wants } from '../management/views/clients.js';
+import { countsOf } from '../topology/message-counts.js';
+import { resourceKey } from '../topology/records.js';
+import type { Topology } from '../topology/topology.js';
+import { ReplyError } from '../wire/reply.js';
+import { CLUSTER_LIMITS } from './limits.js';
+import type { Nodes, Call } from './nodes.js';
+
+/** The counters of one virtual host, exchange or queue. */
+type Counters = Record<string, number>;
+
+interface Figures {
+  /** By the names of `countersIn`, without what other nodes have contributed. */
+  readonly counters: Readonly<Record<string, Counters>>;
+  readonly clients: readonly ClientFacts[];
+}
+
+interface Question {
+  readonly query: string;
+  readonly wants: Wants;
+}
+
+/** Gives the management API the clients and the counters of the other nodes. */
+export class Census {
+  readonly #nodes: Nodes;
+  readonly #figures: Call<Question, Figures>;
+  readonly #close: Call<readonly [id: number, reason: string], null>;
+  /** What each node has contributed to this node's counters. */
+  readonly #merged = new WeakMap<Counters, Map<string, Counters>>();
+
+  constructor(nodes: Nodes, loadApi: () => Promise<Api>) {
+    this.#nodes = nodes;
+    const answer = async ({ query, wants }: Question): Promise<Figures> => ({
+      clients: (await loadApi()).ownClients(new URLSearchParams(query), wants),
+      counters: this.#ownCounters(),
+    });
+    this.#figures = nodes.define('figures', answer, CLUSTER_LIMITS.slowAnswerMs);
+    this.#close = nodes.define('close', ([id, reason]: readonly [number, string]) => {
+      nodes.context.connections.get(id)?.closeConnection(new ReplyError(320, reason), undefined);
+      return null;
+    });
+  }
+
+  /** Also adds their counters and consumers to this node's. A node that does not answer is left out. */
+  async clients(query: URLSearchParams, wants: Wants): Promise<readonly ListedClient[]> {
+    const { answers } = await this.#figures.all({ query: query.toString(), wants });
+    const clients = [...answers].flatMap(([node, figures]) => {
+      this.#merge(node, figures.counters);
+      return figures.clients.map((facts) => ({
+        ...facts,
+        close: (reason: string) => this.#close.one(node, [facts.id, reason]),
+      }));
+    });
+    this.#noteClients(clients);
+    return clients;
+  }
+
+  #noteClients(clients: readonly ClientFacts[]): void {
+    const { topology } = this.#nodes.context;
+    for (const vhost of topology.vhosts) {
+      vhost.elsewhere = { connections: 0, channels: 0 };
+      for (const queue of vhost.queues.values()) queue.consumersElsewhere = 0;
+    }
+    for (const client of clients) {
+      const vhost = topology.knownVhost(client.vhost);
+      if (vhost === undefined) continue;
+      vhost.elsewhere.connections++;
+      vhost.elsewhere.channels += client.channelCount;
+      for (const queue of client.consumers.flatMap((one) => vhost.queues.get(one.queue) ?? []))
+        queue.consumersElsewhere = (queue.consumersElsewhere ?? 0) + 1;
+    }
+  }
+
+  #ownCounters(): Figures['counters'] {
+    const all: Record<string, Counters> = {};
+    for (const [name, totals] of countersIn(this.#nodes.context.topology, {})) {
+      const others = [...(this.#merged.get(totals)?.values() ?? [])];
+      // Every node counts each deleted queue itself.
+      const own = Object.entries(totals)
+        .filter(([key]) => key !== 'queuesDeleted')
+        .map(([key, total]) => [key, others.reduce((rest, one) => rest - (one[key] ?? 0), total)] as const)
+        .filter(([, count]) => count > 0);
+      if (own.length > 0) all[name] = Object.fromEntries(own);
+    }
+    return all;
+  }
+
+  #merge(node: string, reported: Figures['counters']): void {
+    for (const [name, totals] of countersIn(this.#nodes.context.topology, reported)) {
+      const counts = reported[name];
+      if (counts === undefined) continue;
+      const byNode = this.#merged.get(totals) ?? new Map<string, Counters>();
+      const known = byNode.get(node) ?? {};
+      this.#merged.set(totals, byNode.set(node, known));
+      for (const [key, count] of Object.entries(counts)) {
+        const added = Math.max(count - (known[key] ?? 0), 0);
+        known[key] = (known[key] ?? 0) + added;
+        totals[key] = (totals[key] ?? 0) + added;
+      }
+    }
+  }
+}
+
+/** Creates the counters that are `needed`, because a queue or an exchange gets them only when it is used. */
+function* countersIn(topology: Topology, needed: Figures['counters']): Iterable<readonly [string, Counters]> {
+  const entry = (name: string, counters: object): readonly [string, Counters] => [name, counters as Counters];
+  for (const vhost of topology.vhosts) {
+    const place = resourceKey(vhost.name, '');
+    yield entry(`vhost ${place}`, vhost.counts);
+    yield entry(`churn ${place}`, vhost.churn);
+    yield entry(`exchange ${place}`, vhost.defaultExchangeCounts);
+    for (const exchange of vhost.exchanges.values()) {
+      const name = `exchange ${place}${exchange.name}`;
+      if (exchange.counts !== undefined || name in needed)
+        yield entry(name, (exchange.counts ??= { in: 0, out: 0 }));
+    }
+    for (const queue of vhost.queues.values()) {
+      const name = `queue ${place}${queue.name}`;
+      if (queue.counts !== undefined || name in needed) yield entry(name, countsOf(queue));
+    }
+  }
+}

@@ -1,0 +1,179 @@
+import { deferred } from '../../../base/deferred.js';
+import type { PublishGrant } from '../../../core/access/grants.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { OutgoingMessage } from '../../../core/message.js';
+import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.js';
+import type { SendOptions, SendOutcome } from '../../../core/queue-types.js';
+import { AMQP_LIMITS } from '../config.js';
+import type { BatchesHost } from '../publishing/batches.js';
+import { withoutDeletedStreams } from '../tracing/dropped-copies.js';
+import { CLUSTER_LIMITS } from './limits.js';
+import { type Nodes, isFailover } from './nodes.js';
+
+/** What one call stores in one partition. */
+class Parcel {
+  readonly messages: OutgoingMessage[] = [];
+  readonly events: OutgoingMessage[] = [];
+  readonly outcomes = deferred<readonly SendOutcome[]>();
+  readonly options: SendOptions;
+  bytes = 0;
+
+  constructor(options: SendOptions) {
+    this.options = options;
+  }
+
+  takes({ isMove = false, quotas }: SendOptions): boolean {
+    const hasRoom =
+      this.messages.length + this.events.length < AMQP_LIMITS.batchMessages &&
+      this.bytes < AMQP_LIMITS.batchBytes;
+    return hasRoom && isMove === (this.options.isMove ?? false) && quotas === this.options.quotas;
+  }
+}
+
+/**
+ * Stores the publishes of one connection in several partitions. Each partition has one call under way, which is repeated until a leader
+ * has stored it. So a failover neither loses nor reorders publishes, and does not hold up those for other partitions.
+ */
+export class Lanes {
+  readonly #nodes: Nodes;
+  readonly #host: BatchesHost;
+  readonly #grant: PublishGrant;
+  /** The parcels that wait, for each partition that has a call under way. */
+  readonly #waiting = new Map<number, Parcel[]>();
+  readonly #blocked = new Set<Parcel>();
+  #givesUpAt = Infinity;
+
+  constructor(nodes: Nodes, host: BatchesHost, grant: PublishGrant) {
+    this.#nodes = nodes;
+    this.#host = host;
+    this.#grant = grant;
+  }
+
+  /** Whether a partition has no room. */
+  get isBlocked(): boolean {
+    return this.#blocked.size > 0;
+  }
+
+  /** The client has left. What it has published still waits for a failover, but not for room. */
+  stop(): void {
+    this.#givesUpAt = performance.now() + CLUSTER_LIMITS.patienceMs;
+  }
+
+  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
+    const { placement } = this.#nodes;
+    // The controller never moves away from a serving node, so calls to it may overlap, as on a single node.
+    const isDirect =
+      this.#waiting.size === 0 &&
+      placement.owns(ON_CONTROLLER) &&
+      messages.every(
+        ({ channel }, i) =>
+          channel === messages[i - 1]?.channel || placement.partitionOf({ queue: channel }) === CONTROLLER,
+      ) &&
+      (options.append ?? []).every(({ channel }) => placement.partitionOf({ log: channel }) === CONTROLLER);
+    return isDirect ? this.#grant.send(messages, options) : this.#enqueue(messages, options);
+  }
+
+  async #enqueue(
+    messages: readonly OutgoingMessage[],
+    { append = [], ...options }: SendOptions,
+  ): Promise<readonly SendOutcome[]> {
+    const { placement } = this.#nodes;
+    const idle: number[] = [];
+    const parcels = new Set<Parcel>();
+    const parcelFor = (partition: number, { body, origin, copyOf }: OutgoingMessage): Parcel => {
+      let lane = this.#waiting.get(partition);
+      if (lane === undefined) {
+        this.#waiting.set(partition, (lane = []));
+        idle.push(partition);
+      }
+      let parcel = lane.at(-1);
+      // The copies of one publish stay together, so that its body is stored once.
+      const isCopy =
+        parcel !== undefined &&
+        parcels.has(parcel) &&
+        copyOf !== undefined &&
+        parcel.bytes < AMQP_LIMITS.widePublishBytes &&
+        parcel.messages.length < AMQP_LIMITS.widePublish;
+      if (parcel === undefined || !(isCopy || parcel.takes(options)))
+        lane.push((parcel = new Parcel(options)));
+      parcel.bytes += body.length + (origin?.bytes.length ?? 0);
+      parcels.add(parcel);
+      return parcel;
+    };
+    let partition = 0;
+    const places = messages.map((message, i) => {
+      if (message.channel !== messages[i - 1]?.channel)
+        partition = placement.partitionOf({ queue: message.channel });
+      const parcel = parcelFor(partition, message);
+      return { parcel, at: parcel.messages.push(message) - 1 };
+    });
+    for (const event of append)
+      parcelFor(placement.partitionOf({ log: event.channel }), event).events.push(event);
+    for (const one of idle) void this.#run(one);
+    const outcomes = new Map(
+      await Promise.all(Array.from(parcels, async (one) => [one, await one.outcomes.promise] as const)),
+    );
+    return places.map(({ parcel, at }) => outcomes.get(parcel)?.[at] as SendOutcome);
+  }
+
+  async #run(partition: number): Promise<void> {
+    const lane = this.#waiting.get(partition) ?? [];
+    for (let parcel = lane.shift(); parcel !== undefined; parcel = lane.shift())
+      await this.#store(parcel).then(parcel.outcomes.resolve, parcel.outcomes.reject);
+    this.#waiting.delete(partition);
+  }
+
+  async #store(parcel: Parcel): Promise<readonly SendOutcome[]> {
+    const { messages, options } = parcel;
+    let append: readonly OutgoingMessage[] = parcel.events;
+    try {
+      for (;;) {
+        append = withoutDeletedStreams(this.#host, append);
+        try {
+          const outcomes = await this.#grant.send(
+            messages,
+            append.length === 0 ? options : { ...options, append, early: false },
+          );
+          if (!outcomes.every(({ ok }) => ok)) await this.#awaitDeletions(messages, outcomes);
+          return outcomes;
+        } catch (caught) {
+          await this.#beforeRetry(parcel, BrokerError.from(caught), append.length > 0);
+        }
+      }
+    } finally {
+      if (this.#blocked.delete(parcel)) {
+        this.#host.memory?.release('unsettled', parcel.bytes);
+        if (!this.isBlocked) this.#host.onBlocked?.(undefined);
+      }
+    }
+  }
+
+  /** Throws the error if the call must not be repeated. */
+  async #beforeRetry(parcel: Parcel, error: BrokerError, hasEvents: boolean): Promise<void> {
+    const mayPass = error.kind === 'unavailable' || (error.kind === 'not-found' && hasEvents);
+    const lacksRoom = error.kind === 'unavailable' && !isFailover(error);
+    if (!mayPass || this.#nodes.isStopped || this.#givesUpAt < (lacksRoom ? Infinity : performance.now()))
+      throw error;
+    if (lacksRoom && !this.#blocked.has(parcel)) {
+      this.#host.memory?.charge('unsettled', parcel.bytes);
+      if (this.#blocked.add(parcel).size === 1) this.#host.onBlocked?.(error.message);
+    }
+    await this.#nodes.pause(CLUSTER_LIMITS.retryMs);
+  }
+
+  /** A copy for a deleted queue is no failure of its publish, but this node must have heard of the deletion to know that. */
+  async #awaitDeletions(
+    messages: readonly OutgoingMessage[],
+    outcomes: readonly SendOutcome[],
+  ): Promise<void> {
+    const missed = messages.filter(
+      (_, i) => outcomes[i]?.ok === false && outcomes[i].error.kind === 'not-found',
+    );
+    const isKnown = ({ channel }: OutgoingMessage): boolean =>
+      this.#host.broker.queueStats(channel) !== undefined;
+    const { deletionLagMs, retryMs } = CLUSTER_LIMITS;
+    for (let ms = 0; ms < deletionLagMs && missed.some(isKnown); ms += retryMs)
+      await this.#nodes.pause(retryMs);
+  }
+}

@@ -1,0 +1,177 @@
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import { BrokerError } from '../../../core/errors.js';
+import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
+import { isEmpty } from '../../../core/queue-state.js';
+import { recount } from '../channel/remote-queue.js';
+import { lastUseOf } from '../topology/idle-queues.js';
+import { queueLock } from '../topology/lock-names.js';
+import { resourceKey, type QueueRecord } from '../topology/records.js';
+import { ON_ANOTHER_NODE, type Locks } from '../topology/sharing.js';
+import { delayQueueOf } from '../topology/stream-delays.js';
+import { consumerCount, type Queue } from '../topology/types.js';
+import type { Vhost } from '../topology/vhost.js';
+import type { MethodArgs } from '../wire/methods.js';
+import type { Nodes, Call } from './nodes.js';
+import { CONSUMED, consumedChange, consumedKey, TRANSIENT_QUEUES } from './transient.js';
+
+interface Question {
+  readonly vhost: string;
+  readonly names: readonly string[];
+  /** The node first finishes its own changes of these queues. Whoever holds their locks must not ask for that. */
+  readonly waits: boolean;
+}
+
+type Use = readonly [consumers: number, usedAt: number];
+type Where = (queue: Queue) => boolean;
+
+/** Finds out who uses a queue. Each node knows only its own consumers, so they are asked when an answer depends on them. */
+export class QueueUses {
+  readonly #nodes: Nodes;
+  readonly #locks: Locks;
+  readonly #uses: Call<Question, readonly Use[]>;
+  readonly #noting = new WeakSet<Queue>();
+
+  constructor(nodes: Nodes, locks: Locks) {
+    this.#nodes = nodes;
+    this.#locks = locks;
+    this.#uses = nodes.define('uses', (question: Question) => this.#answer(question));
+  }
+
+  /** The node of an exclusive queue's connection. */
+  ownerOf(vhost: Vhost, { name }: Queue): string | undefined {
+    return this.#nodes.context.broker.registry.get<QueueRecord>(
+      TRANSIENT_QUEUES,
+      resourceKey(vhost.name, name),
+    )?.value.exclusiveTo?.node;
+  }
+
+  /** Brings the counts up to date, and waits for a deletion that the end of a connection to another node has made due. */
+  async beforeDeclare(vhost: Vhost, queue: Queue): Promise<void> {
+    const { broker } = this.#nodes.context;
+    const isForeign = queue.exclusiveTo === ON_ANOTHER_NODE;
+    if (isForeign) await this.#awaitOwner(vhost, queue);
+    await broker.pendingDeadLetters(queue.channel);
+    // The queue's leader counts the consumers of all protocols, so usually it shows that nobody needs to be asked.
+    const mayHaveOthers =
+      isForeign || queue.autoDelete || broker.queueStats(queue.channel)?.consumers !== queue.consumers;
+    if (mayHaveOthers && (isForeign || queue.exclusiveTo === undefined))
+      await this.#count(vhost, [queue], true);
+    else queue.consumersElsewhere = 0;
+  }
+
+  async #awaitOwner(vhost: Vhost, queue: Queue): Promise<void> {
+    const question = { vhost: vhost.name, names: [queue.name], waits: true };
+    await this.#nodes.patiently(async () => {
+      const owner = queue.alive ? this.ownerOf(vhost, queue) : undefined;
+      if (owner !== undefined && (await this.#uses.one(owner, question)) === undefined) throw unanswered();
+    });
+  }
+
+  /** The options of a client's deletion. Only the controller can check emptiness in the change itself. */
+  forDeletion(
+    vhost: Vhost,
+    queue: Queue,
+    { ifUnused, ifEmpty }: MethodArgs<'queue.delete'>,
+  ): { readonly ifEmpty: boolean; readonly prepare: () => Promise<void> } | undefined {
+    const { context, placement, roster } = this.#nodes;
+    if (roster === undefined || !(ifUnused || ifEmpty)) return undefined;
+    const waiting = queue.type === 'stream' ? delayQueueOf(queue.channel) : queue.channel;
+    return {
+      ifEmpty: ifEmpty && placement.partitionOf({ queue: waiting }) === CONTROLLER,
+      prepare: async () => {
+        if (ifUnused && !(await this.#count(vhost, [queue], false))) throw unanswered();
+        await context.broker.refresh([queue.channel, waiting]);
+        if (ifEmpty && queue.type === 'stream' && !isEmpty(context.broker.queueStats(waiting)))
+          throw new BrokerError('precondition', `Stream '${queue.name}' has delayed messages`);
+      },
+    };
+  }
+
+  /** Deletes queues that a client has left. After a failure the client goes on, and the deletion is repeated. */
+  async deleteUnused(vhost: Vhost, names: readonly string[], where: Where): Promise<void> {
+    const attempt = (): Promise<void> => this.deleteWhere(vhost, names, where);
+    await attempt().catch(() => this.#nodes.inBackground(attempt));
+  }
+
+  /** Rejects if a queue was kept only because a node, which may have consumers, did not answer. */
+  async deleteWhere(vhost: Vhost, names: readonly string[], where: Where): Promise<void> {
+    let doubtful: readonly Queue[] = [];
+    const prepare = async (): Promise<void> => {
+      const open = names
+        .flatMap((name) => vhost.queues.get(name) ?? [])
+        .filter((one) => one.autoDelete && one.exclusiveTo === undefined);
+      doubtful = open.length === 0 || (await this.#count(vhost, open, false)) ? [] : open;
+    };
+    await this.#nodes.context.topology.deleteQueues(vhost, names, {
+      prepare,
+      where: (queue) => where(queue) && !doubtful.includes(queue),
+    });
+    if (doubtful.some(where)) throw unanswered();
+  }
+
+  /** Resolves when the queues' leaders know that consumers have ended. */
+  async afterCancel(queues: readonly Queue[]): Promise<void> {
+    if (queues.length > 0)
+      await recount(
+        this.#nodes.context.broker,
+        queues.map(({ channel }) => channel),
+      );
+  }
+
+  /** Records the first consumer of an auto-delete queue, so that the queue is deleted even if this node fails. */
+  noteConsumer(vhost: Vhost, queue: Queue): void {
+    const { context, roster, self: node } = this.#nodes;
+    if (
+      roster === undefined ||
+      !queue.autoDelete ||
+      queue.exclusiveTo !== undefined ||
+      this.#noting.has(queue)
+    )
+      return;
+    if (context.broker.registry.get(CONSUMED, consumedKey(vhost.name, queue.name, node)) !== undefined)
+      return;
+    this.#noting.add(queue);
+    this.#nodes.inBackground(() =>
+      this.#locks.run({ exclusive: [], shared: [queueLock(vhost, queue.name)] }, async () => {
+        if (queue.alive)
+          await ownBrokerOf(context).change([consumedChange({ vhost: vhost.name, name: queue.name, node })]);
+        this.#noting.delete(queue);
+      }),
+    );
+  }
+
+  async lastUse(vhost: Vhost, queue: Queue): Promise<number> {
+    const isComplete = await this.#count(vhost, [queue], false);
+    return isComplete && consumerCount(queue) === 0 ? lastUseOf(this.#nodes.context.broker, queue) : Infinity;
+  }
+
+  /** Resolves with whether every node has answered. */
+  async #count(vhost: Vhost, queues: readonly Queue[], waits: boolean): Promise<boolean> {
+    const { answers, isComplete } = await this.#uses.all({
+      vhost: vhost.name,
+      names: queues.map(({ name }) => name),
+      waits,
+    });
+    for (const [i, queue] of queues.entries()) {
+      const uses = Array.from(answers.values(), (all): Use => all[i] ?? [0, 0]);
+      queue.consumersElsewhere = uses.reduce((sum, [consumers]) => sum + consumers, 0);
+      queue.usedAt = Math.max(queue.usedAt, ...uses.map(([, usedAt]) => usedAt));
+    }
+    return isComplete;
+  }
+
+  async #answer({ vhost: vhostName, names, waits }: Question): Promise<readonly Use[]> {
+    const { topology } = this.#nodes.context;
+    const vhost = topology.knownVhost(vhostName);
+    if (vhost === undefined) return [];
+    if (waits) await Promise.all(names.flatMap((name) => topology.settles(queueLock(vhost, name)) ?? []));
+    return names.map((name) => {
+      const { consumers = 0, usedAt = 0 } = vhost.queues.get(name) ?? {};
+      return [consumers, usedAt];
+    });
+  }
+}
+
+function unanswered(): BrokerError {
+  return new BrokerError('unavailable', 'A node whose clients may use the queue does not answer. Try again');
+}

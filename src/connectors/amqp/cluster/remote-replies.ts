@@ -1,0 +1,118 @@
+import { LinkedMap } from '../../../base/linked-map.js';
+import type { DeliveredContent } from '../channel/client-writer.js';
+import { isReplyName, REPLY_QUEUE, type ReplyConsumer } from '../channel/direct-replies.js';
+import { AMQP_LIMITS } from '../config.js';
+import { resourceKey } from '../topology/records.js';
+import type { Vhost } from '../topology/vhost.js';
+import { CLUSTER_LIMITS } from './limits.js';
+import type { Nodes, Call } from './nodes.js';
+
+interface Reply {
+  readonly vhost: string;
+  readonly name: string;
+  /** The route, properties, body and any sections, in base64. Absent if the sender only asks whether the requester is there. */
+  readonly parts?: readonly string[];
+}
+
+interface Outgoing {
+  readonly replies: Reply[];
+  bytes: number;
+}
+
+/** Carries direct replies to the requester's node, whose id ends the reply's name. As on one node, they arrive in order and at most once. */
+export class RemoteReplies {
+  readonly suffix: string;
+  readonly #nodes: Nodes;
+  /** The answer lists the requesters that are gone. */
+  readonly #deliver: Call<readonly Reply[], readonly string[]>;
+  /** The replies that wait, for each node that has a call under way. */
+  readonly #outgoing = new Map<string, Outgoing>();
+  readonly #absent = new LinkedMap<string, true>();
+
+  constructor(nodes: Nodes) {
+    this.#nodes = nodes;
+    this.suffix = `.${nodes.self}`;
+    this.#deliver = nodes.define(
+      'replies',
+      (replies: readonly Reply[]) => replies.filter((one) => !this.#take(one)).map(keyOf),
+      CLUSTER_LIMITS.slowAnswerMs,
+    );
+  }
+
+  /** A requester on another node counts as present until that node has said otherwise. */
+  find(vhost: Vhost, name: string): ReplyConsumer | undefined {
+    const node = this.#nodeOf(name);
+    const place = { vhost: vhost.name, name };
+    if (node === undefined || this.#absent.get(keyOf(place)) === true) return undefined;
+    return { name, vhost, tag: '', deliver: (content) => this.#send(node, place, content) };
+  }
+
+  /** Makes `find` exact. Undefined unless the name is that of a requester on another node. Never rejects. */
+  verify(vhost: Vhost, name: string): Promise<void> | undefined {
+    const node = this.#nodeOf(name);
+    return node === undefined ? undefined : this.#call(node, [{ vhost: vhost.name, name }]);
+  }
+
+  #nodeOf(name: string): string | undefined {
+    if (!isReplyName(name)) return undefined;
+    const node = name.slice(name.lastIndexOf('.') + 1);
+    return node !== this.#nodes.self && this.#nodes.roster?.includes(node) === true ? node : undefined;
+  }
+
+  #send(node: string, place: Reply, { route, properties, body, sections }: DeliveredContent): boolean {
+    const outgoing = this.#outgoing.get(node) ?? { replies: [], bytes: 0 };
+    if (outgoing.bytes > AMQP_LIMITS.replyBufferBytes) return false;
+    const parts = [route, properties, body, ...(sections ? [sections] : [])].map((bytes) =>
+      Buffer.from(bytes).toString('base64'),
+    );
+    outgoing.replies.push({ ...place, parts });
+    for (const part of parts) outgoing.bytes += part.length;
+    if (!this.#outgoing.has(node)) void this.#flush(node, outgoing);
+    return true;
+  }
+
+  async #flush(node: string, outgoing: Outgoing): Promise<void> {
+    this.#outgoing.set(node, outgoing);
+    while (outgoing.replies.length > 0) {
+      outgoing.bytes = 0;
+      await this.#call(node, outgoing.replies.splice(0));
+    }
+    this.#outgoing.delete(node);
+  }
+
+  async #call(node: string, replies: readonly Reply[]): Promise<void> {
+    const absent = await this.#deliver.one(node, replies).catch(() => undefined);
+    if (absent === undefined)
+      for (const reply of replies)
+        this.#drop(reply, 'inactive-subscriber', 'is on a node that does not answer');
+    for (const key of absent ?? []) this.#absent.set(key, true);
+    this.#absent.trim(CLUSTER_LIMITS.absentRequesters);
+  }
+
+  /** Returns whether the requester is there. */
+  #take(reply: Reply): boolean {
+    const { replies, topology } = this.#nodes.context;
+    const vhost = topology.knownVhost(reply.vhost);
+    const requester = vhost && replies.find(vhost, reply.name);
+    const [route, properties, body, sections] = reply.parts?.map((text) => Buffer.from(text, 'base64')) ?? [];
+    if (requester === undefined) this.#drop(reply, 'inactive-subscriber', 'has left');
+    else if (route && properties && body && !requester.deliver({ route, properties, body, sections }))
+      this.#drop(reply, 'slow-subscriber', 'does not read');
+    return requester !== undefined;
+  }
+
+  #drop({ vhost, parts }: Reply, reason: 'inactive-subscriber' | 'slow-subscriber', why: string): void {
+    const { clock, events, topology } = this.#nodes.context;
+    if (parts === undefined) return;
+    events.drop(reason, () => ({
+      at: clock.now(),
+      resource: topology.mapping.ruleChannel(vhost, REPLY_QUEUE),
+      messageId: '',
+      reason: `the requester of this direct reply ${why}`,
+    }));
+  }
+}
+
+function keyOf({ vhost, name }: Reply): string {
+  return resourceKey(vhost, name);
+}

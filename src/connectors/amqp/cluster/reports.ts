@@ -1,0 +1,104 @@
+import type { Occupant } from '../access/limits.js';
+import type { ShovelStatus } from '../shovels/records.js';
+import { resourceKey } from '../topology/records.js';
+import { CLUSTER_LIMITS } from './limits.js';
+import type { Nodes, Call } from './nodes.js';
+
+interface Report {
+  /** Empty unless a virtual host or a user has a limit. */
+  readonly occupants: readonly Occupant[];
+  readonly shovels: Readonly<Record<string, ShovelStatus>>;
+}
+
+type ShovelAction = readonly [action: 'settled' | 'restart', key: string];
+
+const EMPTY = JSON.stringify({ occupants: [], shovels: {} });
+
+/** What the other nodes must know without asking: the connections that count against limits, and the state of shovels. */
+export class Reports {
+  readonly #nodes: Nodes;
+  readonly #tell: Call<Report, null>;
+  readonly #afterShovel: Call<ShovelAction, Report>;
+  readonly #received = new Map<string, Report>();
+  /** The report that each node has, as JSON. */
+  readonly #sent = new Map<string, string>();
+  #isDue = false;
+
+  constructor(nodes: Nodes) {
+    this.#nodes = nodes;
+    this.#tell = nodes.define('report', (report: Report, from) => {
+      this.#received.set(from, report);
+      return null;
+    });
+    const act = async ([action, key]: ShovelAction): Promise<Report> => {
+      await nodes.context.shovels[action](key);
+      return this.#own();
+    };
+    this.#afterShovel = nodes.define('shovel', act, CLUSTER_LIMITS.slowAnswerMs);
+  }
+
+  /** The clients of a failed node reconnect at once, so theirs stop counting with its membership. */
+  *occupants(): Iterable<Occupant> {
+    for (const node of this.#nodes.peers.members()) yield* this.#received.get(node)?.occupants ?? [];
+  }
+
+  shovelStatus(key: string): ShovelStatus | undefined {
+    const [status] = this.#nodes.peers
+      .members()
+      .flatMap((node) => this.#received.get(node)?.shovels[key] ?? []);
+    // JSON has no Infinity.
+    return (
+      status && { ...status, remaining: Number.isFinite(status.remaining) ? status.remaining : Infinity }
+    );
+  }
+
+  /** Also fetches the state of all shovels. */
+  async afterShovel(...action: ShovelAction): Promise<void> {
+    for (const [node, report] of (await this.#afterShovel.all(action)).answers)
+      this.#received.set(node, report);
+  }
+
+  /** Call it when a connection or a channel opens or closes. */
+  sendSoon(): void {
+    if (this.#isDue || this.#nodes.context.limits.isEmpty) return;
+    this.#isDue = true;
+    setImmediate(() => this.send());
+  }
+
+  send(): void {
+    const { roster = [], self } = this.#nodes;
+    this.#isDue = false;
+    for (const known of [this.#received, this.#sent])
+      for (const node of known.keys()) if (!roster.includes(node)) known.delete(node);
+    const report = this.#own();
+    const text = JSON.stringify(report);
+    for (const node of roster) {
+      if (node === self || (this.#sent.get(node) ?? EMPTY) === text) continue;
+      this.#sent.set(node, text);
+      void this.#tell
+        .one(node, report)
+        .catch(() => undefined)
+        .then((answer) => {
+          if (answer === undefined) this.#sent.set(node, '');
+        });
+    }
+  }
+
+  #own(): Report {
+    const { connections, limits, shovels } = this.#nodes.context;
+    const sums = new Map<string, Occupant>();
+    for (const connection of limits.isEmpty ? [] : connections.values()) {
+      const session = connection.info()?.session;
+      if (session === undefined) continue;
+      const place = { vhost: session.vhost.name, user: session.identity.user };
+      const key = resourceKey(place.vhost, place.user);
+      const sum = sums.get(key);
+      sums.set(key, {
+        ...place,
+        connections: (sum?.connections ?? 0) + 1,
+        channels: (sum?.channels ?? 0) + session.channels.count,
+      });
+    }
+    return { occupants: [...sums.values()], shovels: shovels.statuses() };
+  }
+}

@@ -1,0 +1,176 @@
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.js';
+import { featuresInUse, INDEPENDENT_PARTITIONS } from '../../../core/ports/store-features.js';
+import { isDurable } from '../topology/channel-settings.js';
+import type { Locks } from '../topology/sharing.js';
+import { consumerCount, type Queue } from '../topology/types.js';
+import type { Vhost } from '../topology/vhost.js';
+import { CLUSTER_LIMITS } from './limits.js';
+import { WHOLE_TOPOLOGY } from './locks.js';
+import { type Nodes, ROSTER, type Call } from './nodes.js';
+import type { QueueUses } from './queue-uses.js';
+import {
+  changeInParts,
+  CONSUMED,
+  dropTransient,
+  inParts,
+  publishTransient,
+  type ConsumedRecord,
+} from './transient.js';
+import { forgetIfUnrecorded } from './vhosts.js';
+
+/** On the controller's leader: begins the sharing, lists the nodes that serve clients, and cleans up after those that have left. */
+export class Roster {
+  readonly #nodes: Nodes;
+  readonly #locks: Locks;
+  readonly #uses: QueueUses;
+  /** The answer says whether the node is in the roster. */
+  readonly #ping: Call<null, boolean>;
+  readonly #leave: Call<null, null>;
+  /** Since when each listed node has been neither a member nor reachable. */
+  readonly #silentSince = new Map<string, number>();
+  /** The members that have said that they serve no more clients. */
+  readonly #left = new Set<string>();
+  #updating: Promise<void> | undefined;
+  #isLeading = false;
+  #isSweepDue = true;
+  #isSweeping = false;
+
+  constructor(nodes: Nodes, locks: Locks, uses: QueueUses) {
+    this.#nodes = nodes;
+    this.#locks = locks;
+    this.#uses = uses;
+    this.#ping = nodes.define('ping', () => this.isListed);
+    this.#leave = nodes.define('leave', (_: null, from) => {
+      this.#left.add(from);
+      void this.update();
+      return null;
+    });
+  }
+
+  get isListed(): boolean {
+    return this.#nodes.roster?.includes(this.#nodes.self) === true;
+  }
+
+  /** Drops the transient definitions if no node is left that has served them, which is a restart of the whole broker. */
+  async takeOver(): Promise<void> {
+    const { context } = this.#nodes;
+    if (!this.isListed && ![...(await this.#ping.all(null)).answers.values()].includes(true)) {
+      await dropTransient(context);
+      for (const vhost of context.topology.vhosts) forgetIfUnrecorded(context, vhost);
+      // The declared queues are then spread too. No node is listed until they exist.
+      if (this.#isFinalized) await this.#share([]);
+    }
+  }
+
+  async lead(): Promise<void> {
+    this.#isLeading = true;
+    const updated = this.update();
+    if (!this.isListed) await updated;
+  }
+
+  /** Spares the others the wait for this node's silence. */
+  leave(): void {
+    if (this.isListed) void this.#leave.all(null);
+  }
+
+  /** Never rejects. The next tick repeats what has failed. */
+  async update(): Promise<void> {
+    const { context, isStopped, peers, roster } = this.#nodes;
+    for (const node of this.#left)
+      if (roster?.includes(node) !== true && !peers.members().includes(node)) this.#left.delete(node);
+    if (!this.#isLeading || isStopped || !this.#isFinalized) return;
+    await (this.#updating ??= this.#update()
+      .catch((error: unknown) =>
+        context.log.debug('Failed to update the list of nodes that serve AMQP', { error }),
+      )
+      .finally(() => (this.#updating = undefined)));
+  }
+
+  get #isFinalized(): boolean {
+    return featuresInUse(this.#nodes.context.broker.registry).includes(INDEPENDENT_PARTITIONS);
+  }
+
+  #share(listed: readonly string[]): Promise<void> {
+    const { context, self } = this.#nodes;
+    return this.#locks.run({ exclusive: [WHOLE_TOPOLOGY] }, async () => {
+      // The lock is kept until it succeeds, because a deletion in between would leave its record behind.
+      await this.#nodes.patiently(() => publishTransient(context, self), Infinity);
+      await this.#nodes.patiently(() => this.#write(listed), Infinity);
+    });
+  }
+
+  #write(value: readonly string[]): Promise<unknown> {
+    return ownBrokerOf(this.#nodes.context).change([{ do: 'put', ...ROSTER, value }]);
+  }
+
+  async #update(): Promise<void> {
+    const { peers, roster } = this.#nodes;
+    const members = peers.members();
+    if (roster === undefined) return this.#share(members);
+    const wanted = [...new Set([...roster, ...members])].filter((node) => !this.#isGone(node, members));
+    if (wanted.join() !== roster.join()) await this.#write(wanted);
+    if (roster.some((node) => !wanted.includes(node))) this.#isSweepDue = true;
+    for (const node of this.#silentSince.keys()) if (!wanted.includes(node)) this.#silentSince.delete(node);
+    if (!this.#isSweepDue || this.#isSweeping) return;
+    this.#isSweepDue = false;
+    this.#isSweeping = true;
+    this.#nodes.inBackground(() => this.#sweep().finally(() => (this.#isSweeping = false)));
+  }
+
+  /** Heartbeats stop for everyone while NATS elects leaders, so a node that still answers stays. */
+  #isGone(node: string, members: readonly string[]): boolean {
+    if (this.#left.has(node)) return true;
+    if (members.includes(node) || !this.#nodes.placement.isHere(ON_CONTROLLER)) {
+      this.#silentSince.delete(node);
+      return false;
+    }
+    const since = this.#silentSince.get(node) ?? performance.now();
+    this.#silentSince.set(node, since);
+    this.#ping.one(node, null).then(
+      () => this.#silentSince.delete(node),
+      () => undefined,
+    );
+    return performance.now() - since >= CLUSTER_LIMITS.silenceMs;
+  }
+
+  async #sweep(): Promise<void> {
+    const { context } = this.#nodes;
+    const { registry } = context.broker;
+    const consumed = registry
+      .list<ConsumedRecord>(CONSUMED)
+      .filter(({ value }) => this.#isUnlisted(value.node));
+    const abandoned = new Set(
+      consumed.map(({ value }) => context.topology.knownVhost(value.vhost)?.queues.get(value.name)),
+    );
+    for (const vhost of context.topology.vhosts) {
+      const isOrphan = (queue: Queue): boolean => !isDurable(queue) && this.#isOrphan(vhost, queue);
+      const where = (queue: Queue): boolean =>
+        isOrphan(queue) ||
+        (abandoned.has(queue) && consumerCount(queue) === 0 && !context.topology.hasRoute(queue));
+      const found = [...vhost.queues.values()].filter((queue) => isOrphan(queue) || abandoned.has(queue));
+      for (const names of inParts(found.map(({ name }) => name)))
+        await this.#uses.deleteWhere(vhost, names, where);
+    }
+    const stale = consumed.filter(
+      ({ key, value }) => this.#isUnlisted(value.node) && registry.get(CONSUMED, key) !== undefined,
+    );
+    await changeInParts(
+      context,
+      stale.map(({ kind, key }) => ({ do: 'remove', kind, key })),
+    );
+  }
+
+  /** A queue from before the sharing has its channel in memory, and loses it with the controller's leader. */
+  #isOrphan(vhost: Vhost, queue: Queue): boolean {
+    const owner = this.#uses.ownerOf(vhost, queue);
+    return (
+      (owner !== undefined && this.#isUnlisted(owner)) ||
+      this.#nodes.context.broker.queueStats(queue.channel) === undefined
+    );
+  }
+
+  #isUnlisted(node: string): boolean {
+    return this.#nodes.roster?.includes(node) === false;
+  }
+}

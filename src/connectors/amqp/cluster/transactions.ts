@@ -1,0 +1,66 @@
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { OutgoingMessage } from '../../../core/message.js';
+import { hasLengthLimit, roomIn } from '../../../core/queue-state.js';
+import type { HeldPublish } from '../channel/transaction.js';
+import type { Unacked } from '../channel/unacked.js';
+import type { Queue } from '../topology/types.js';
+import { ReplyError } from '../wire/reply.js';
+import type { Nodes } from './nodes.js';
+
+/** A transaction is one entry in the partition of its acknowledgements. Its messages for other partitions go through that one's outbox. */
+export class Transactions {
+  readonly #nodes: Nodes;
+
+  constructor(nodes: Nodes) {
+    this.#nodes = nodes;
+  }
+
+  /** Throws 406 for a transaction that could take effect only in part. It waits for a leader here, because a commit cannot be repeated. */
+  async prepare(acks: readonly Unacked[], publishes: readonly HeldPublish[]): Promise<void> {
+    const { context, placement } = this.#nodes;
+    const { broker } = context;
+    // An alias has always been acknowledged after the commit.
+    const [first, ...others] = [...new Set(acks.map(({ queue }) => queue))].filter(
+      ({ channel }) => broker.resolve(channel) === channel,
+    );
+    const partitionOf = ({ channel }: Queue): number => placement.partitionOf({ queue: channel });
+    const apart = first && others.find((one) => partitionOf(one) !== partitionOf(first));
+    if (first !== undefined && apart !== undefined) {
+      const setting = 'CONNECTORS_AMQP_SPREAD_VHOSTS';
+      throw new ReplyError(
+        406,
+        `a transaction cannot acknowledge messages of queues '${first.name}' and '${apart.name}', which are in different partitions; commit them separately, or see ${setting}`,
+        { setting },
+      );
+    }
+    const messages = publishes.flatMap((one) => one.messages);
+    const counted = [...new Set(messages.map(({ channel }) => channel))].filter(
+      (channel) => acks.length === 0 || hasLengthLimit(broker, channel),
+    );
+    await this.#nodes.patiently(async () => broker.refresh(counted));
+    const partitions = new Set(
+      [...acks, ...messages].map(({ channel }) => placement.partitionOf({ queue: channel })),
+    );
+    if (partitions.size > 1) this.#requireRoom(messages);
+    if (acks.length === 0) return;
+    const { refused } = await this.#nodes.patiently(() =>
+      broker.settle({ tokens: acks, settlement: { kind: 'extend', leaseMs: 0 } }),
+    );
+    if (refused.length > 0)
+      throw new ReplyError(
+        406,
+        'the transaction was rolled back: a message that it acknowledges was requeued by a failover, or removed',
+      );
+  }
+
+  /** A queue takes a committed message from an outbox even if it is full. */
+  #requireRoom(messages: readonly OutgoingMessage[]): void {
+    const rooms = new Map<ChannelName, ReturnType<typeof roomIn>>();
+    for (const { channel, body } of messages) {
+      if (!rooms.has(channel)) rooms.set(channel, roomIn(this.#nodes.context.broker, channel));
+      const room = rooms.get(channel);
+      if (room?.dropsOldest === false && !room.take(body.length))
+        throw new ReplyError(406, 'partial tx completion');
+    }
+  }
+}

@@ -1,0 +1,50 @@
+import { percentDecode, percentEncode } from '../../../base/percent.js';
+import type { ConnectionContext } from '../connection/context.js';
+import { Firehose } from '../management/firehose.js';
+import { VHOST_KIND } from '../topology/records.js';
+import type { Vhost } from '../topology/vhost.js';
+import { ReplyError } from '../wire/reply.js';
+import type { Nodes } from './nodes.js';
+import { TRANSIENT_VHOSTS, type TransientVhost } from './transient.js';
+
+/** Follows the virtual hosts that other nodes open, trace and delete. */
+export function followSharedVhosts(nodes: Nodes): void {
+  const { context } = nodes;
+  const { topology, broker } = context;
+  const take = ({ name, tracedBy }: TransientVhost): void => {
+    const isNew = topology.knownVhost(name) === undefined;
+    const vhost = topology.recordedVhost(name);
+    vhost.tracer = tracedBy && (vhost.tracer ?? new Firehose(context, vhost, tracedBy));
+    if (isNew) vhost.reportExchanges();
+  };
+  const onRemoved = (key: string): void => {
+    const vhost = topology.knownVhost(percentDecode(key) ?? key);
+    if (vhost === undefined) return;
+    vhost.tracer = undefined;
+    // The rest of the change may remove what else it has.
+    queueMicrotask(() => forgetIfUnrecorded(context, vhost));
+  };
+  for (const { value } of broker.registry.list<TransientVhost>(TRANSIENT_VHOSTS)) take(value);
+  nodes.onStop(
+    broker.registry.watch(TRANSIENT_VHOSTS, (key, entry) => {
+      if (entry === undefined) onRemoved(key);
+      else take(entry.value as TransientVhost);
+    }),
+  );
+}
+
+/** Forgets a virtual host that is empty and has no record, as a node that started now would not know it. */
+export function forgetIfUnrecorded({ broker, connections, topology }: ConnectionContext, vhost: Vhost): void {
+  const isKnown =
+    vhost.name === '/' ||
+    [VHOST_KIND, TRANSIENT_VHOSTS].some(
+      (kind) => broker.registry.get(kind, percentEncode(vhost.name)) !== undefined,
+    ) ||
+    vhost.queues.size + vhost.policies.all('user').length + vhost.policies.all('operator').length > 0 ||
+    [...vhost.exchanges.keys()].some((name) => !name.startsWith('amq.') || vhost.bindingsFrom(name).size > 0);
+  if (isKnown) return;
+  topology.forgetVhost(vhost);
+  for (const connection of connections.values())
+    if (connection.info()?.session.vhost === vhost)
+      connection.closeConnection(new ReplyError(320, `vhost '${vhost.name}' is deleted`), undefined);
+}

@@ -1,0 +1,142 @@
+import { connect, type ChannelModel, type ConfirmChannel, type Options } from 'amqplib';
+import { vi } from 'vitest';
+import type { ClusterStatus } from '../../../src/ops/cluster-status.js';
+import { spawnBroker, type BrokerProcess } from '../broker/process.js';
+import { temporaryFolder } from '../harness/folder.js';
+import type { NatsServers } from './nats-server.js';
+
+export const PATIENTLY = { timeout: 60_000 };
+
+export interface AmqpClient {
+  readonly connection: ChannelModel;
+  readonly channel: ConfirmChannel;
+  /** Why the connection has ended, if it has. */
+  closed?: string;
+}
+
+/** Broker processes of one cluster that spreads every virtual host except `together`. The first leads the controller. */
+export class AmqpNodes {
+  readonly #nats: NatsServers;
+  readonly #folder = temporaryFolder();
+  readonly #started: BrokerProcess[] = [];
+  #names = 0;
+
+  constructor(nats: NatsServers) {
+    this.#nats = nats;
+  }
+
+  async start(more: Record<string, string> = {}): Promise<BrokerProcess> {
+    const environment = {
+      STORE_ENGINE: 'nats',
+      NATS_URL: this.#nats.url,
+      NATS_REPLICAS: '1',
+      NATS_PARTITIONS: '4',
+      CONNECTORS_AMQP_SPREAD_VHOSTS: '*,-together',
+      CONNECTORS_AMQP_MANAGEMENT_ENABLE: 'true',
+      CONNECTORS_AMQP_MANAGEMENT_PORT: '0',
+      ...more,
+    };
+    const args = ['--connectors-amqp-enable', '--connectors-stomp-enable'];
+    const node = await spawnBroker({ folder: this.#folder.path, args, environment });
+    this.#started.push(node);
+    return node;
+  }
+
+  async startThree(
+    more: Record<string, string> = {},
+  ): Promise<[BrokerProcess, BrokerProcess, BrokerProcess]> {
+    const first = await this.start(more);
+    const others = await Promise.all([this.start(more), this.start(more)]);
+    const leaders = async () =>
+      new Set((await statusOf(first)).partitions?.slice(1).flatMap(({ owner }) => owner ?? [])).size;
+    await vi.waitUntil(async () => (await leaders()) === 3, PATIENTLY);
+    return [first, ...others];
+  }
+
+  async killAll(): Promise<void> {
+    await Promise.all(this.#started.splice(0).map((node) => node.kill()));
+  }
+
+  async stop(): Promise<void> {
+    await this.killAll();
+    await this.#nats.stop();
+    this.#folder.remove();
+  }
+
+  /** Declares queues until one is in a partition that `leader` leads. */
+  async queueAt(
+    leader: BrokerProcess,
+    { channel }: AmqpClient,
+    options: Options.AssertQueue = {},
+  ): Promise<string> {
+    for (let tries = 0; tries < 30; tries++) {
+      const { queue } = await channel.assertQueue(`q${++this.#names}`, options);
+      const status = await statusOf(leader, `?channel=amqp.default.${queue}`);
+      if (
+        status.channel.partition > 0 &&
+        status.partitions?.[status.channel.partition]?.owner === status.node
+      )
+        return queue;
+    }
+    throw new Error('No new queue was placed on that node');
+  }
+}
+
+export async function statusOf(node: BrokerProcess, query = '') {
+  const response = await fetch(`http://127.0.0.1:${node.port('api')}/api/v1/cluster${query}`);
+  return (await response.json()) as ClusterStatus & { channel: { partition: number } };
+}
+
+export async function clientOf(node: BrokerProcess, vhost = ''): Promise<AmqpClient> {
+  const connection = await connect(`amqp://127.0.0.1:${node.port('amqp')}/${vhost}`, { noDelay: true });
+  connection.on('error', () => undefined);
+  const client: AmqpClient = {
+    connection,
+    channel: (await connection.createConfirmChannel()).on('error', () => undefined),
+  };
+  connection.on('close', (error) => (client.closed = String(error)));
+  return client;
+}
+
+/** Calls RabbitMQ's management API. */
+export async function manage(node: BrokerProcess, path: string, method = 'GET', body?: object) {
+  const url = `http://127.0.0.1:${node.port('amqp-management')}/api/${path}`;
+  const response = await fetch(url, { method, ...(body && { body: JSON.stringify(body) }) });
+  return { status: response.status, body: JSON.parse((await response.text()) || 'null') };
+}
+
+export async function hasQueue(node: BrokerProcess, name: string): Promise<boolean> {
+  return (await manage(node, `queues/%2F/${name}`)).status !== 404;
+}
+
+/** Consumes and acknowledges. The list grows, and gets `cancelled` if the broker ends the consumer. */
+export async function collect({ channel }: AmqpClient, queue: string): Promise<string[]> {
+  const bodies: string[] = [];
+  await channel.consume(queue, (message) => {
+    bodies.push(message?.content.toString() ?? 'cancelled');
+    if (message !== null) channel.ack(message);
+  });
+  return bodies;
+}
+
+export function publish({ channel }: AmqpClient, exchange: string, key: string, body: string): Promise<void> {
+  channel.publish(exchange, key, Buffer.from(body));
+  return channel.waitForConfirms();
+}
+
+/** amqplib has no methods for transactions. */
+export async function transactional({ connection }: AmqpClient) {
+  const channel = (await connection.createChannel()).on('error', () => undefined);
+  const raw = channel as unknown as { rpc(method: number, fields: object, answer: number): Promise<unknown> };
+  const call = (method: number) => raw.rpc((90 << 16) + method, {}, (90 << 16) + method + 1);
+  await call(10);
+  return {
+    channel,
+    commit: () => call(20),
+    async acknowledgeNext(queue: string): Promise<void> {
+      const message = await channel.get(queue);
+      if (message === false) throw new Error(`Queue ${queue} is empty`);
+      channel.ack(message);
+    },
+  };
+}

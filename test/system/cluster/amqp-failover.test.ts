@@ -1,0 +1,128 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { LinkClient } from '../../support/clients/amqp10-links.js';
+import { RawStomp } from '../../support/clients/raw-stomp.js';
+import {
+  AmqpNodes,
+  clientOf,
+  collect,
+  hasQueue,
+  manage,
+  PATIENTLY,
+  publish,
+  statusOf,
+  transactional,
+  type AmqpClient,
+} from '../../support/cluster/amqp-nodes.js';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+
+/** Publishes rising numbers, several at a time. The function that it returns ends that, and rejects if one was not confirmed. */
+function keepPublishing({ channel }: AmqpClient, exchange: string): () => Promise<string[]> {
+  const sent: string[] = [];
+  const send = () => {
+    channel.publish(exchange, '', Buffer.from(String(sent.length)));
+    sent.push(String(sent.length));
+  };
+  const timer = setInterval(send, 100);
+  channel.once('close', () => clearInterval(timer));
+  return async () => {
+    clearInterval(timer);
+    send();
+    await channel.waitForConfirms();
+    return sent;
+  };
+}
+
+describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
+  let nodes: AmqpNodes;
+  beforeEach(async () => {
+    nodes = new AmqpNodes(await startNats());
+  });
+  afterEach(() => nodes.stop());
+
+  it.each([
+    ["the controller's leader is killed", 0, 'SIGKILL'],
+    ["a queue's leader is killed", 1, 'SIGKILL'],
+    ["the controller's leader stops", 0, 'SIGTERM'],
+  ] as const)('keeps the clients of another node when %s', async (_, index, signal) => {
+    const all = await nodes.startThree({ NATS_LEASE_MS: '4000' });
+    const victim = all[index];
+    const healthy = all[2];
+    const [lost, sender, reader] = await Promise.all([
+      clientOf(victim),
+      clientOf(healthy),
+      clientOf(healthy),
+    ]);
+    await lost.channel.assertExchange('numbers', 'fanout', { durable: false });
+    await lost.channel.assertQueue('own', { exclusive: true });
+    for (const queue of ['abandoned', 'shared', 'unused'])
+      await lost.channel.assertQueue(queue, { autoDelete: true });
+    await Promise.all([collect(lost, 'abandoned'), collect(lost, 'shared'), collect(reader, 'shared')]);
+    const received: string[][] = [];
+    for (const leader of all) {
+      const queue = await nodes.queueAt(leader, reader, { exclusive: true });
+      await reader.channel.bindQueue(queue, 'numbers', '');
+      received.push(await collect(reader, queue));
+    }
+    const moving = await nodes.queueAt(victim, sender);
+    const held = await nodes.queueAt(healthy, sender);
+    for (const queue of [moving, held]) await publish(sender, '', queue, 'work');
+    await lost.channel.get(held);
+    const tx = await transactional(reader);
+    await tx.acknowledgeNext(moving);
+    tx.channel.sendToQueue('unused', Buffer.from('result'));
+    const stomp = await RawStomp.open(healthy.port('stomp'));
+    await stomp.call('CONNECT', ['accept-version:1.2']);
+    await stomp.call('SUBSCRIBE', ['id:1', 'destination:/topic/news']);
+    const link = await (await LinkClient.connect(healthy.port('amqp'))).sender('/exchanges/amq.topic/news');
+    const finish = keepPublishing(sender, 'numbers');
+    await expect.poll(() => received[index]?.length, PATIENTLY).toBeGreaterThan(1);
+
+    await victim.kill(signal);
+
+    // The declaration waits until the cluster has given up on the queue's owner.
+    await (await clientOf(healthy)).channel.assertQueue('own', { exclusive: true });
+    const sent = await finish();
+    for (const bodies of received) await expect.poll(() => [...new Set(bodies)], PATIENTLY).toEqual(sent);
+    await expect.poll(() => hasQueue(healthy, 'abandoned'), PATIENTLY).toBe(false);
+    expect(await hasQueue(healthy, 'shared')).toBe(true);
+    await expect(tx.commit()).rejects.toThrow('rolled back');
+    const counts = () =>
+      Promise.all(
+        [moving, held, 'unused'].map(async (one) => (await sender.channel.checkQueue(one)).messageCount),
+      );
+    await expect.poll(counts, PATIENTLY).toEqual([1, 1, 0]);
+    expect(await link.send('still here')).toMatchObject({ kind: 'accepted' });
+    expect((await stomp.next()).body.toString()).toBe('still here');
+    expect([sender.closed, reader.closed]).toEqual([undefined, undefined]);
+  });
+
+  it('shares transient definitions from finalizing until the whole cluster restarts', async () => {
+    await (await nodes.start({ NATS_PARTITIONS: '1' })).kill('SIGTERM');
+    const [, b, c] = await nodes.startThree({ NATS_LEASE_MS: '4000' });
+    const early = await clientOf(b);
+    await early.channel.assertExchange('numbers', 'fanout', { durable: false });
+    await early.channel.assertQueue('durable');
+    await early.channel.assertQueue('early', { exclusive: true });
+    await early.channel.bindQueue('early', 'numbers', '');
+    expect((await statusOf(b, '?channel=amqp.default.durable')).channel.partition).toBe(0);
+    const received = await collect(early, 'early');
+    const finish = keepPublishing(early, 'numbers');
+
+    await fetch(`http://127.0.0.1:${c.port('api')}/api/v1/cluster/finalize`, { method: 'POST' });
+
+    const transient = await nodes.queueAt(c, early, { durable: false });
+    const sent = await finish();
+    await publish(await clientOf(c), 'numbers', '', 'late');
+    await expect.poll(() => received, PATIENTLY).toEqual([...sent, 'late']);
+
+    await nodes.killAll();
+    const restarted = await nodes.start();
+    expect(await Promise.all(['durable', 'early', transient].map((one) => hasQueue(restarted, one)))).toEqual(
+      [true, false, false],
+    );
+    expect((await manage(restarted, 'exchanges/%2F/numbers')).status).toBe(404);
+    expect(await statusOf(restarted, `?channel=amqp.default.${transient}`)).toMatchObject({
+      error: 'not-found',
+    });
+  });
+});
