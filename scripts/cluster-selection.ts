@@ -81,16 +81,26 @@ export const SHORT_RUN = [
 /** What CI runs of them, with `--sample`: the deliveries of every protocol, declared resources and users. */
 export const SAMPLE_RUN = [
   ...files('cross', ['resources']),
-  ...files('interop/amqp', ['acknowledgements', 'lost-leadership', 'transactions']),
+  ...files('interop/amqp', ['lost-leadership', 'transactions']),
   ...files('interop/aws', ['sns-fifo', 'sqs-sdk']),
   ...files('interop/gcp', ['exactly-once', 'streaming-pull']),
   ...files('interop/kafka', ['records']),
   ...files('interop/mqtt', ['exchange']),
   ...files('interop/native', ['events-store', 'queues']),
   ...files('interop/service-bus', ['messaging']),
-  ...files('interop/stomp', ['stomp']),
   ...files('interop/security', ['users']),
 ];
 
-/** These run through a load balancer, so that a producer and its consumer are on different nodes. */
-export const SHORT_BALANCED_RUN = files('cross', ['any-to-any']);
+/** These run through a load balancer, so that a producer and its consumer are on different nodes, and with AMQP's queues spread. */
+export const SAMPLE_BALANCED_RUN = [
+  ...files('cross', ['any-to-any']),
+  ...files('interop/amqp', ['acknowledgements']),
+  ...files('interop/amqp10', ['selectors']),
+  ...files('interop/stomp', ['stomp']),
+];
+
+/** With `--short`, the clients in other languages do so too. */
+export const SHORT_BALANCED_RUN = [
+  ...SAMPLE_BALANCED_RUN,
+  ...files('system/clients', ['amqp/clients', 'amqp10/clients', 'stomp/clients']),
+];

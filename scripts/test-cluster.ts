@@ -3,7 +3,7 @@
 // (test/support/cluster/test-cluster.ts). `--short` and `--sample` run a selection in both ways. Other arguments go to vitest.
 import { natsMissing, startNats } from '../test/support/cluster/nats-server.js';
 import type { TestCluster } from '../test/support/cluster/test-cluster.js';
-import { SAMPLE_RUN, SHORT_BALANCED_RUN, SHORT_RUN } from './cluster-selection.js';
+import { SAMPLE_BALANCED_RUN, SAMPLE_RUN, SHORT_BALANCED_RUN, SHORT_RUN } from './cluster-selection.js';
 import { report, skipSuite, type Counts } from './counts.js';
 import { buildForTests, runVitest } from './vitest.js';
 
@@ -31,6 +31,7 @@ async function run(balanced: boolean, vitestArgs: readonly string[]): Promise<Co
 
 buildForTests();
 const selection = args.includes('--sample') ? SAMPLE_RUN : SHORT_RUN;
+const balancedSelection = args.includes('--sample') ? SAMPLE_BALANCED_RUN : SHORT_BALANCED_RUN;
 if (args.includes('--short') || args.includes('--sample'))
-  report([await run(false, [...selection, ...given]), await run(true, [...SHORT_BALANCED_RUN, ...given])]);
+  report([await run(false, [...selection, ...given]), await run(true, [...balancedSelection, ...given])]);
 else report([await run(args.includes('--balanced'), [...CLIENT_PROJECTS, ...given])]);

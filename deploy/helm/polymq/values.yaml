@@ -56,6 +56,7 @@ listeners:
 
 # Settings by their environment variable (docs/settings.md). They override the configuration file.
 # For example: { LOG_LEVEL: debug, STORE_MIN_FREE_BYTES: 1GiB, NATS_PARTITIONS: 8 }
+# In a new cluster, add CONNECTORS_AMQP_SPREAD_VHOSTS: '*', which spreads AMQP's queues over the nodes.
 settings: {}
 
 # The configuration file, written as YAML here or passed with `--set-file config=polymq.yaml`. It is stored in a ConfigMap.

@@ -37,7 +37,7 @@ export const clusterUrl = asked.url;
 /** The default number of partitions in a test cluster: the controller, and two for each node that takes any. */
 const PARTITIONS = asked.partitions ?? 5;
 
-/** Clients connect round-robin through a load balancer, instead of all to the node that leads nothing. */
+/** Clients connect round-robin through a load balancer, instead of all to the node that leads nothing. AMQP's queues are then spread. */
 export const isBalanced = asked.balanced === true;
 
 /** Lets the operating system choose the ports, whatever the configuration says. */
@@ -144,7 +144,7 @@ export async function startForwarded(
 async function startSpread(
   options: StartOptions & { readonly config: ConfigOverrides },
 ): Promise<ForwardedBroker> {
-  const { config } = options;
+  const config = isBalanced ? withSpreadQueues(options.config) : options.config;
   const started: RunningBroker[] = [];
   const balancers: LoadBalancer[] = [];
   const stop = async (graceMs?: number): Promise<void> => {
@@ -275,6 +275,11 @@ async function startStandby(
     return found;
   };
   return { instance, addresses, address };
+}
+
+function withSpreadQueues(config: ConfigOverrides): ConfigOverrides {
+  const { connectors } = config;
+  return { ...config, connectors: { ...connectors, amqp: { spreadVhosts: '*', ...connectors?.amqp } } };
 }
 
 function withFreePorts(config: ConfigOverrides): ConfigOverrides {

@@ -83,7 +83,7 @@ describe('polymq cluster init', () => {
     expect(node).toMatchObject(single);
     expect(node).toMatchObject({
       host: '::',
-      connectors: { kafka: { advertisedHost: HOSTS[2] } },
+      connectors: { kafka: { advertisedHost: HOSTS[2] }, amqp: { spreadVhosts: '*' } },
       nats: {
         url: 'tls://[2001:db8::3]:4222,tls://mq-1.example.com:4222,tls://192.0.2.2:4222',
         inOrder: true,
@@ -144,6 +144,16 @@ describe('polymq cluster init', () => {
     expect(certificate.verify(new X509Certificate(read(folder, 'ca.pem')).publicKey)).toBe(true);
     expect(certificate.checkHost('mq-4')).toBe('mq-4');
     expect(certificate.checkHost(HOSTS[0])).toBeUndefined();
+  });
+
+  it("spreads AMQP's queues on an added host only if the cluster was set up with that", async () => {
+    const copy = copyOfCluster('spread');
+    await init(copy, `${HOSTS.join()},mq-4`, '--add');
+    const file = join(copy, 'secrets.json');
+    writeFileSync(file, JSON.stringify({ ...JSON.parse(read(file)), settings: undefined }));
+    await init(copy, `${HOSTS.join()},mq-4,mq-5`, '--add');
+    const spreadOn = (host: string) => parse(read(copy, host, 'polymq.yaml')).connectors.amqp.spreadVhosts;
+    expect(['mq-4', 'mq-5'].map(spreadOn)).toEqual(['*', undefined]);
   });
 
   it("writes a host's folder that works wherever it is mounted", async () => {

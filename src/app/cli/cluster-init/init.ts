@@ -55,6 +55,9 @@ export async function initCluster(request: InitRequest, storageBytes: number): P
       administratorVerifier: administrator.verifier,
       systemPublicKey: systemUser.getPublicKey(),
       storageBytes,
+      settings: Object.fromEntries(
+        DESCRIPTORS.flatMap(({ recommendedInCluster = {} }) => Object.entries(recommendedInCluster)),
+      ),
     },
     terminal.clock.now(),
   );
@@ -120,6 +123,7 @@ async function hostFolder(
   const settings: Record<string, unknown> = {
     host: bindAddressOf(host),
     ...natsClientSettings(host, hosts, secrets),
+    ...secrets.settings,
   };
   for (const { ownHostSetting } of DESCRIPTORS)
     if (ownHostSetting !== undefined) settings[ownHostSetting] = host;
