@@ -21,6 +21,7 @@ import { natsMissing, startNats, type NatsServers } from '../../support/cluster/
 import { balanced, partitionsOf } from '../../support/cluster/test-cluster.js';
 import { startKafkaNode } from '../../support/kafka/nodes.js';
 import { expectToCarryOn, fillStore, newWriter, stateOf } from '../../support/kafka/stored-state.js';
+import { SCALE } from '../../support/harness/switches.js';
 
 const PATIENTLY = { timeout: 60_000 };
 const RETRY = { retry: { retries: 100, initialRetryTime: 20, maxRetryTime: 200 } };
@@ -161,6 +162,26 @@ describe.skipIf(natsMissing !== undefined)("Kafka's coordinators in a cluster's 
     for (const heartbeat of heartbeats) expect(await heartbeat()).toBe(0);
     await expectToCarryOn(wire, writer);
   });
+
+  it(
+    'keep a great many offsets through finalizing, while a client commits',
+    { timeout: 600_000 },
+    async () => {
+      const { first, second, nodes, api, wire } = await start({ isFinalized: false });
+      const partitions = new Array<number>(100);
+      const groups = Array.from({ length: SCALE >= 1 ? 1_500 : 30 }, (_, i) => `group-${i}`);
+      await api.topic('orders', partitions.length);
+      for (const [i, id] of groups.entries()) await commit(wire, id, 'orders', partitions.fill(i));
+      const finalized = second.broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
+      for (let offset = 1; inCatalog(first) > 0; offset++) {
+        await vi.waitFor(() => commit(wire, 'busy', 'orders', [offset]), PATIENTLY);
+        await expect.poll(() => offsetOf(wire, 'busy'), PATIENTLY).toBe(offset);
+      }
+      await finalized;
+      expect(storedOffsets(nodes)).toBe(groups.length * partitions.length + 1);
+      for (const [i, id] of groups.entries()) expect(await offsetOf(wire, id)).toBe(i);
+    },
+  );
 
   it('fail a list while one of them has no leader', async () => {
     const { first, second, api, wire } = await start();

@@ -18,7 +18,6 @@ import {
   committedOffset,
   putOffsets,
   OFFSETS_KIND,
-  staleOffsetKeys,
   type CommittedOffset,
   type GroupCommit,
   type NewOffset,
@@ -35,6 +34,7 @@ import {
 import { RegistryWriter, type Batch, type EntryChange } from './writer.js';
 import { AbsentMembers } from './absent-members.js';
 import { ActiveGroups } from './active-groups.js';
+import { StaleOffsets } from './stale-offsets.js';
 
 /** As Kafka's `offsets.retention.check.interval.ms`. An empty group without offsets also stays this long. */
 const EXPIRY_PERIOD_MS = 10 * 60_000;
@@ -42,7 +42,7 @@ const EXPIRY_PERIOD_MS = 10 * 60_000;
 export type CoordinatorContext = Pick<ServerContext, 'clock' | 'ids' | 'log' | 'faults'> & {
   readonly ownBroker: Pick<PartitionStore, 'registry' | 'change'>;
   /** Present if it holds only the groups of one of a cluster's partitions. */
-  readonly cluster?: { otherGroups(): number; caughtUp(): Promise<void> };
+  readonly cluster?: { otherGroups(): number; readonly caughtUp: () => Promise<void> };
 };
 
 /** Commits that share a write are reported as one. */
@@ -66,6 +66,7 @@ export class GroupCoordinator {
   readonly #log: CoordinatorContext['log'];
   readonly #cluster: CoordinatorContext['cluster'];
   readonly #writer: RegistryWriter;
+  readonly #stale: StaleOffsets;
   readonly #groups = new Map<string, Group>();
   /** The groups with a commit that waits for its batch, which keeps them from expiring. */
   readonly #committing = new Map<string, GroupCommit>();
@@ -83,6 +84,11 @@ export class GroupCoordinator {
     this.#log = log;
     this.#cluster = cluster;
     this.#writer = new RegistryWriter(ownBroker, (changes) => this.#reportCommits(changes));
+    this.#stale = new StaleOffsets({
+      registry: this.#registry,
+      write: (fill) => void this.#supervised(fill),
+      caughtUp: cluster?.caughtUp,
+    });
     this.context = {
       config,
       clock,
@@ -106,9 +112,9 @@ export class GroupCoordinator {
     for (const id of storedGroupIds(registry)) this.#install(id, storedGroup(registry, id));
     this.#unwatch = registry.watch(TOPIC_KIND, (topic) => {
       this.#topicsVersion++;
-      this.#removeStale(topic);
+      this.#stale.removeOf(topic);
     });
-    this.#removeStale();
+    this.#stale.removeAll().catch((error: unknown) => this.#logFailure(error));
   }
 
   async stop(): Promise<void> {
@@ -232,26 +238,12 @@ export class GroupCoordinator {
     });
     if (!isPartition) return;
     const unknown = commits.flatMap(({ offsets }) => offsets.filter((one) => !isCurrent(one)));
-    for (const topic of new Set(unknown.map((one) => one.topic))) this.#removeStale(topic);
+    for (const topic of new Set(unknown.map((one) => one.topic))) this.#stale.removeOf(topic);
   }
 
   /** Changes the registry in order with the commits. */
   write(fill: (batch: Batch) => void): Promise<void> {
     return this.#state === 'stopped' ? Promise.reject(notCoordinator()) : this.#writer.write(fill);
-  }
-
-  #removeStale(topic?: string): void {
-    const find = (): string[] => staleOffsetKeys(this.#registry, topic);
-    const remove = (keys: () => string[]): void =>
-      void this.#supervised((batch) => batch.remove(OFFSETS_KIND, keys()));
-    if (this.#cluster === undefined) {
-      remove(find);
-      return;
-    }
-    // A topic that this node's catalog lacks may be new. Only one that it still lacks after catching up has been deleted.
-    const suspects = new Set(find());
-    if (suspects.size > 0)
-      void this.#cluster.caughtUp().then(() => remove(() => find().filter((key) => suspects.has(key))));
   }
 
   #requireLeading(): void {
@@ -290,11 +282,13 @@ export class GroupCoordinator {
   /** A write whose failure is logged, so that nobody has to wait for it. */
   #supervised(fill: (batch: Batch) => void): Promise<void> {
     const written = this.write(fill);
-    written.catch((error: unknown) => {
-      if (this.#state === 'leading' && BrokerError.from(error).kind !== 'draining')
-        this.#log.warn("Failed to store a change to Kafka's consumer groups", { error });
-    });
+    written.catch((error: unknown) => this.#logFailure(error));
     return written;
+  }
+
+  #logFailure(error: unknown): void {
+    if (this.#state === 'leading' && BrokerError.from(error).kind !== 'draining')
+      this.#log.warn("Failed to store a change to Kafka's consumer groups", { error });
   }
 
   #reportCommits(changes: readonly EntryChange[]): (() => void) | undefined {

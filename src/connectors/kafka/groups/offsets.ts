@@ -1,5 +1,5 @@
 // Committed offsets are registry entries, one for each group and partition, so a commit never has to merge.
-import type { RegistryIndex, RegistryView } from '../../../core/registry/types.js';
+import type { RegistryView } from '../../../core/registry/types.js';
 import { findTopic } from '../topics/topics.js';
 import type { Batch } from './writer.js';
 
@@ -32,11 +32,6 @@ export interface CommittedOffset extends NewOffset, Omit<GroupCommit, 'offsets'>
   /** In message time. */
   readonly committedAt: number;
 }
-
-const BY_TOPIC: RegistryIndex = {
-  kind: OFFSETS_KIND,
-  groupOf: ({ value }) => (value as CommittedOffset).topic,
-};
 
 /** The keys of a group's offsets and members begin with this, and those of no other group do. */
 export function keyPrefixOf(groupId: string): string {
@@ -73,15 +68,6 @@ export function offsetsOfGroup(registry: RegistryView, groupId: string): Committ
   )
     .filter((one) => isOfCurrentTopic(registry, one))
     .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
-}
-
-/** The keys of the offsets that deleted topics have left: those of this name, or all. */
-export function staleOffsetKeys(registry: RegistryView, topic?: string): string[] {
-  const entries =
-    topic === undefined
-      ? registry.scan<CommittedOffset>(OFFSETS_KIND, '')
-      : registry.scanGroup<CommittedOffset>(BY_TOPIC, topic);
-  return [...entries].filter(({ value }) => !isOfCurrentTopic(registry, value)).map(({ key }) => key);
 }
 
 interface CommitCircumstances {
