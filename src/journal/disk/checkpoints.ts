@@ -1,3 +1,4 @@
+import { constants } from 'node:buffer';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { Log } from '../../base/log.js';
@@ -71,6 +72,8 @@ export class Checkpoints {
 
   /** Stores a checkpoint durably, then deletes all but the newest `kept`. */
   async write(position: Position, bytes: number, parts: Iterable<Uint8Array>, kept = KEPT): Promise<void> {
+    if (bytes > constants.MAX_LENGTH - HEADER_BYTES - TRAILER_BYTES)
+      throw new Error(`A checkpoint of ${bytes} bytes could not be read back. Drain the deepest queues`);
     const name = checkpointName(position);
     await writeWhole(this.#files, this.#directory, name, encode(position, bytes, parts));
     this.#known = this.#known.filter((known) => known.position !== position);

@@ -7,6 +7,8 @@ import type { DirectoryLock, Done, FileLayer, StoreFile } from './file-layer.js'
 
 /** Buffers in one system call; Linux allows 1024. */
 const IOV_MAX = 1024;
+/** Node.js takes the length of a read as a signed 32-bit number. */
+const READ_BYTES_MAX = 1 << 30;
 // On other systems, O_DSYNC is missing or guarantees less than fdatasync.
 const DSYNC = process.platform === 'linux' ? fs.constants.O_DSYNC : 0;
 
@@ -71,7 +73,8 @@ class NodeFile implements StoreFile {
   read(target: Uint8Array, offset: number): Promise<number> {
     return new Promise((resolve, reject) => {
       const next = (filled: number): void => {
-        fs.read(this.#fd, target, filled, target.byteLength - filled, offset + filled, (error, count) => {
+        const part = target.subarray(filled, filled + READ_BYTES_MAX);
+        fs.read(this.#fd, part, 0, part.byteLength, offset + filled, (error, count) => {
           if (error !== null) reject(error);
           else if (count === 0 || filled + count === target.byteLength) resolve(filled + count);
           else next(filled + count);

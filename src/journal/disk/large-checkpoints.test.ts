@@ -1,0 +1,28 @@
+import { constants } from 'node:buffer';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, it } from 'vitest';
+import { RecordingLog } from '../../../test/support/core/disk-store.js';
+import { SimulatedDisk } from '../../../test/support/simulated/disk.js';
+import { Checkpoints } from './checkpoints.js';
+import { nodeFiles } from './files/node-files.js';
+
+describe('the checkpoint of very deep queues', () => {
+  it('can be read into a buffer of 2 GiB', async () => {
+    const file = await nodeFiles.open(fileURLToPath(import.meta.url), 'read');
+    try {
+      // Only the first page of the buffer is touched.
+      expect(await file.read(Buffer.allocUnsafeSlow(2 ** 31), 0)).toBe(await file.size());
+    } finally {
+      await file.close();
+    }
+  });
+
+  it('is not written if no buffer could hold it, because the journal before it would be deleted', async () => {
+    const disk = new SimulatedDisk(1);
+    const files = disk.boot();
+    await files.makeDirectory('/store');
+    const checkpoints = new Checkpoints(files, '/store', new RecordingLog());
+    await expect(checkpoints.write(1, constants.MAX_LENGTH, [])).rejects.toThrow('could not be read back');
+    expect(await files.list('/store')).toEqual([]);
+  });
+});
