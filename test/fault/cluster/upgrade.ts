@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../rig/deployments/cluster.js';
 import { serveCommand, type BrokerNode } from '../../rig/deployments/deployment.js';
+import { LOG_DISTURBANCES } from '../../rig/deployments/disturbances.js';
 import { until } from '../../rig/patience.js';
 import { polymq } from '../ledgers/copies.js';
 import { playRounds, type Round } from './rounds.js';
@@ -16,7 +17,7 @@ const DOWN_MS = 1_000;
  * Throws if a confirmed message or offset is lost.
  */
 export function upgrade(release: string, partitions: number, betweenSendsMs: number): Promise<void> {
-  const cluster = new Cluster({ partitions, program: [release] });
+  const cluster = new Cluster({ partitions, program: [release], environment: LOG_DISTURBANCES });
   const old = new Set(cluster.nodes);
 
   const round = (name: string, stop: () => Promise<void>): Round => ({
@@ -76,6 +77,7 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
         node.start();
         await cluster.until(`${node.name} to be ready`, () => node.get('/ready'));
       }
+      cluster.disturbances.watch(cluster.nodes);
       assert.match(await finalize(cluster, await cluster.follower()), /(is|was already) finalized/);
     }),
     round('kill the leader and start the release in its place', async () => {

@@ -9,6 +9,7 @@ export const RABBITMQ_QUEUES = {
     deduplicatesMs: 0,
     ack: 'unanswered',
     hasLease: false,
+    outlivesLeaders: true,
     deadLetters: 'rejected',
   },
   channelOf: (name) => `amqp.default.${name}`,

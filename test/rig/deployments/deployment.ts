@@ -2,6 +2,7 @@ import { programArguments } from '../../support/broker/process.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import type { Endpoint } from '../clients/client.js';
 import { until, type Poll } from '../patience.js';
+import { Disturbances } from './disturbances.js';
 import { Program, type Environment } from './program.js';
 
 export const ANSWER_MS = 3_000;
@@ -65,6 +66,7 @@ export abstract class Deployment {
   /** The NATS servers. */
   abstract readonly servers: readonly Program[];
   readonly folder = temporaryFolder();
+  readonly disturbances = new Disturbances();
 
   /** Starts what the store needs, and returns the settings that name it, for `polymq store`. */
   abstract store(): Promise<Environment>;

@@ -6,6 +6,7 @@ import { programArguments } from '../../support/broker/process.js';
 import { CURRENT_NATS, natsVersion } from '../../support/harness/foreign.js';
 import type { Deployment } from './deployment.js';
 import { Disk } from './disk.js';
+import { LOG_DISTURBANCES } from './disturbances.js';
 import { HostNode } from './host-node.js';
 import { NatsDeployment } from './nats-deployment.js';
 import { Network, networkMissing, type Packets } from './network.js';
@@ -73,6 +74,7 @@ export class Hosts extends NatsDeployment {
     execFileSync(process.execPath, [...programArguments(), ...init]);
     this.hosts = addresses.map((address, i) => this.#createHost(address, i + 1, options));
     this.nodes = this.hosts.map(({ node }) => node);
+    if (options.partitions !== 1) this.disturbances.watch(this.nodes);
     this.servers = this.hosts.map(({ server }) => server);
     const settings = readFileSync(join(path, addresses[0]!, 'polymq.yaml'), 'utf8');
     const { nats } = parse(settings) as { nats: { user: string; password: string } };
@@ -143,7 +145,11 @@ export class Hosts extends NatsDeployment {
     const environment = partitions === undefined ? {} : { NATS_PARTITIONS: String(partitions) };
     return {
       address,
-      node: new HostNode(`node-${number}`, { address, folder, prefix }, environment),
+      node: new HostNode(
+        `node-${number}`,
+        { address, folder, prefix },
+        { ...LOG_DISTURBANCES, ...environment },
+      ),
       server: new Program(`nats-${number}`, [...prefix, CURRENT_NATS.path, '--config', 'nats.conf']),
       disk: new Disk(join(folder, 'data'), DISK_BYTES),
     };

@@ -16,7 +16,7 @@ export class Program extends EventEmitter<{ line: [string] }> {
   readonly name: string;
   /** What the next `start` runs. */
   command: readonly string[];
-  /** Its most recent lines, across restarts. */
+  /** Its most recent lines above the debug level, across restarts. */
   readonly output: string[] = [];
   /** Set if the program exited unexpectedly. */
   crashed: string | undefined;
@@ -48,7 +48,8 @@ export class Program extends EventEmitter<{ line: [string] }> {
     living.add(child);
     for (const input of [child.stdout!, child.stderr!]) {
       createInterface({ input }).on('line', (line) => {
-        if (this.output.push(line) > OUTPUT_LINES_MAX) this.output.shift();
+        if (!line.includes('"level":"debug"') && this.output.push(line) > OUTPUT_LINES_MAX)
+          this.output.shift();
         this.emit('line', line);
       });
     }

@@ -7,7 +7,9 @@ const LEASE_MS = 1_000;
 /** Plays steps such as `deliver 0`, one each millisecond. `store 2` sends two messages and confirms them. */
 function play(script: string, order: Order = 'none'): History {
   let now = 0;
-  const history = new History('q', { order, bodyBytes: 40, now: () => now });
+  let disturbance = -Infinity;
+  const disturbedAt = script.includes('disturb') ? () => disturbance : undefined;
+  const history = new History('q', { order, bodyBytes: 40, now: () => now, disturbedAt });
   const transaction = new Transaction();
   const steps: Record<string, (number: number, word?: string) => unknown> = {
     store: (count, key) => Array.from({ length: count }, () => history.confirm(history.send(key))),
@@ -27,6 +29,7 @@ function play(script: string, order: Order = 'none'): History {
     acked: (number) => history.acked(number),
     removed: (number) => history.removed(number),
     wait: (ms) => (now += ms - 1),
+    disturb: () => (disturbance = now),
     reconnect: () => history.reconnected(),
     restart: () => history.restarted(),
     empty: () => history.emptied(),
@@ -65,6 +68,12 @@ describe('the history', () => {
       'connection',
     ],
     ['repeated', 'store 1, hold 0, reconnect, hold 0, hold 0'],
+    ['lost', 'store 1, disturb, empty'],
+    ['repeated', 'disturb, store 1, consume 0, redeliver 0'],
+    ['repeated', 'disturb, send 1, consume 0, deliver 0'],
+    ['repeated', 'store 1, consume 0, disturb, redeliver 0'],
+    ['repeated', 'send 1, consume 0, confirm 0, disturb, deliver 0'],
+    ['reordered', 'store 2, disturb, deliver 1, deliver 0', 'connection'],
     ['altered', 'store 1, truncate 0'],
     ['altered', 'send 1, confirm 0 a, deliver 0 b'],
     ['unexpected', 'store 1, deliver 1'],
@@ -87,6 +96,12 @@ describe('the history', () => {
     ['a restart to lose the last acknowledgement', 'store 1, lease 0, acked 0, restart, restart, lease 0'],
     ['an unanswered acknowledgement to fail', 'store 1, lease 0, acking 0, store 1, restart, lease 0'],
     ['an unanswered acknowledgement to succeed', 'store 1, lease 0, acking 0, restart, empty'],
+    ['a disturbance to requeue a delivery', 'store 1, deliver 0, disturb, removed 0, redeliver 0'],
+    [
+      'a disturbance to repeat a send',
+      'send 2, consume 0, consume 1, disturb, confirm 0, deliver 0',
+      'connection',
+    ],
     ['keys to overtake each other', 'store 1 a, store 1 b, deliver 1, deliver 0', 'strict'],
     ['a group to go back', 'store 3, deliver 0, deliver 1, acking 1, deliver 0, deliver 2', 'strict'],
     ['an abandoned send to be late', 'send 1, abandon 0, store 1, deliver 1, empty, deliver 0', 'strict'],

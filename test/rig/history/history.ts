@@ -24,6 +24,7 @@ export class History {
   readonly #prefix: string;
   readonly #bodyBytes: number;
   readonly #now: () => number;
+  readonly #disturbedAt: HistoryOptions['disturbedAt'];
   readonly #fates = new Map<number, Fate>();
   readonly #groups = new Map<string, Group>();
   readonly #latencyMicros = createHistogram();
@@ -34,6 +35,7 @@ export class History {
     this.#prefix = `${options.source ?? name}#`;
     this.#bodyBytes = options.bodyBytes ?? 0;
     this.#now = options.now ?? (() => performance.now());
+    this.#disturbedAt = options.disturbedAt;
     this.pauses = { sends: new Pause(this.#now), receives: new Pause(this.#now) };
   }
 
@@ -76,6 +78,8 @@ export class History {
     // AMQP may confirm a message without storing it, once a consumer has acknowledged it.
     if (!fate.isAcking) this.durableUntil = Math.max(this.durableUntil, fate.sentAt);
     this.identify(number, id);
+    fate.isStoredOnce = !this.#isDisturbed(fate);
+    if (fate.isRemoved) this.removed(number);
   }
 
   /** The broker has given the message an id or offset, which must never change. */
@@ -110,7 +114,8 @@ export class History {
     const fate = this.#fates.get(number);
     this.pauses.receives.end();
     if (!this.#wasSent(number)) this.#report('unexpected', `nobody sent "${body.slice(0, 100)}"`);
-    else if (fate === undefined) this.#report('repeated', `${number} was gone for good, and came back`);
+    else if (fate === undefined || (fate.isRemoved && !this.#isDisturbed(fate)))
+      this.#report('repeated', `${number} was gone for good, and came back`);
     else if (fate.outcome === 'aborted') this.#report('unexpected', `${number} was aborted, and came`);
     else {
       if (body !== this.bodyOf(number)) this.#report('altered', `${number} came as "${body}"`);
@@ -143,10 +148,13 @@ export class History {
     if (lease !== undefined && this.#now() < lease.until) lease.ackedAt = this.#now();
   }
 
-  /** The message's removal is durable, so it must never come again. */
+  /** The message's removal is durable, so it must never come again, unless there was a disturbance while it was under way. */
   removed(number: number): void {
     this.acking(number);
-    this.#fates.delete(number);
+    const fate = this.#fates.get(number);
+    if (fate === undefined || this.#isDisturbed(fate)) return;
+    if (this.#disturbedAt === undefined || fate.isStoredOnce) this.#fates.delete(number);
+    else fate.isRemoved = true;
   }
 
   /** The consumer has a new connection. Leases without a time limit have ended with the old one. */
@@ -203,15 +211,23 @@ export class History {
     return number >= 0 && number < this.counts.sent;
   }
 
+  #isDisturbed({ sentAt }: Fate): boolean {
+    return this.#disturbedAt !== undefined && this.#disturbedAt() >= sentAt;
+  }
+
   #checkLease(number: number, { lease }: Fate): void {
     if (lease === undefined) return;
     if (lease.ackedAt !== undefined) this.#report('repeated', `${number} came after its acknowledgement`);
     else if (this.#now() < lease.until) this.#report('repeated', `${number} came again within its lease`);
   }
 
-  #checkOrder(number: number, { group, outcome, lease }: Fate, { redelivered }: Arrival): void {
+  #checkOrder(number: number, arrived: Fate, { redelivered }: Arrival): void {
+    const { group, outcome, lease, wasDelivered, isStoredOnce } = arrived;
     if (this.#order === 'none' || outcome === 'abandoned') return;
     if (this.#order === 'connection' && redelivered === true) return;
+    // A second copy has no flag, and a leader that crashes may forget a delivery.
+    const mayBeRepeat = (wasDelivered ?? !isStoredOnce) && this.#isDisturbed(arrived);
+    if (mayBeRepeat && number <= group.lastDelivered) return;
     const mayGoBack = this.#order === 'strict' && lease !== undefined;
     if (number <= group.lastDelivered && !mayGoBack)
       this.#report('reordered', `${number} came after ${group.lastDelivered}`);

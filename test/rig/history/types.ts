@@ -13,6 +13,8 @@ export interface HistoryOptions {
   readonly bodyBytes?: number;
   /** The text at the start of each body. The histories of one topic's queues share it. Default: the history's name. */
   readonly source?: string;
+  /** When the broker last had a reason to repeat a send or to requeue a delivery without telling the client. */
+  readonly disturbedAt?: (() => number) | undefined;
   /** Default: `performance.now`. */
   readonly now?: () => number;
 }
@@ -40,6 +42,10 @@ export interface Fate {
   outcome: 'unknown' | 'confirmed' | 'abandoned' | 'aborted';
   id?: Arrival['id'];
   wasDelivered?: true;
+  /** There was no disturbance between its send and its confirmation. */
+  isStoredOnce?: boolean;
+  /** It was removed before any disturbance, so only a repetition of its send can bring it back. */
+  isRemoved?: true;
   /** Whether an acknowledgement was sent. The message may then be gone, or may return. */
   isAcking?: true;
   /** Its last delivery since the broker's restart, and when the broker had read the acknowledgement within the lease. */

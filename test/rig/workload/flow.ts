@@ -40,7 +40,10 @@ export class Flow {
     this.#context = { ...options, ...shared, troubles: this.troubles };
     this.#firstNode = firstNode;
     const bodies = { source: this.name, bodyBytes: BODY_BYTES };
-    this.history = new History(this.name, { ...bodies, order: protocol.guarantees.order });
+    const { order, outlivesLeaders } = protocol.guarantees;
+    const channel = protocol.channelOf(this.name);
+    const disturbedAt = outlivesLeaders && (() => shared.seals.disturbedAt(channel));
+    this.history = new History(this.name, { ...bodies, order, disturbedAt });
     const histories = [this.history, ...copies.map((name) => new History(name, bodies))];
     this.readers = histories.map((history) => new Reader(this.#context, history));
   }

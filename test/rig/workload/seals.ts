@@ -46,6 +46,11 @@ export class Seals {
     });
   }
 
+  /** When the channel last had a disturbance, which a seal need not show. */
+  disturbedAt(channel: string): number {
+    return this.#deployment.disturbances.lastAt(this.#partitions.get(channel) ?? CONTROLLER);
+  }
+
   /** Open it before the consumer. */
   async open(channel: string, connection: Connection): Promise<Seal> {
     const partition = this.#partitions.get(channel)!;

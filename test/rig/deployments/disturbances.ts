@@ -1,0 +1,29 @@
+import type { Program } from './program.js';
+
+/** A node logs a lost link only at this level. */
+export const LOG_DISTURBANCES = { LOG_LEVEL: 'debug' };
+
+const NEW_LEADER = '"message":"This node is now the leader';
+const LOST_LINK = '"message":"Lost the link to another node"';
+const CONTROLLER = 0;
+
+/** When the nodes last logged a new leader or a lost link. They do so before they serve or repeat a call. */
+export class Disturbances {
+  readonly #newLeaderAt = new Map<number, number>();
+  #lostLinkAt = -Infinity;
+
+  /** Call it only for a finalized cluster. In any other, a disturbance ends the connections that it affects. */
+  watch(nodes: readonly Program[]): void {
+    for (const node of nodes) node.on('line', (line) => this.#read(line));
+  }
+
+  lastAt(partition: number): number {
+    return Math.max(this.#lostLinkAt, this.#newLeaderAt.get(partition) ?? -Infinity);
+  }
+
+  #read(line: string): void {
+    if (line.includes(LOST_LINK)) this.#lostLinkAt = performance.now();
+    if (line.includes(NEW_LEADER))
+      this.#newLeaderAt.set(Number(/"partition":(\d+)/.exec(line)?.[1] ?? CONTROLLER), performance.now());
+  }
+}
