@@ -6,6 +6,7 @@ import { LOOPBACK_SETTINGS, readyPorts, SERVE_ALL } from '../server/polymq.js';
 import type { Ports } from '../server/server.js';
 import { REPLICAS, startNats, type NatsServers } from './nats-servers.js';
 
+const LOG_CHARACTERS = 1_500;
 const BALANCE_POLLS_MAX = 300;
 const BALANCE_POLL_MS = 200;
 
@@ -125,14 +126,16 @@ export async function startCluster(shape: Shape): Promise<Cluster> {
   }
 }
 
-/** Prints the nodes' last warnings if `work` fails. */
+/** Prints the nodes' last output if `work` fails. */
 export async function withCluster<T>(shape: Shape, work: (cluster: Cluster) => Promise<T>): Promise<T> {
   const cluster = await startCluster(shape);
   try {
     return await work(cluster);
   } catch (error) {
     for (const { child } of cluster.nodes)
-      for (const line of child.output.match(/^.*"level":"(warn|error)".*$/gm) ?? []) console.error(line);
+      console.error(
+        `The node ${child.pid} ${child.ended ? 'has ended' : 'runs'}: …${child.output.slice(-LOG_CHARACTERS)}`,
+      );
     throw error;
   } finally {
     await cluster.stop();

@@ -5,7 +5,7 @@ import { bodyText, readSequence, writeSequence } from '../client/body.js';
 import { SqsConnection } from '../client/sqs.js';
 import { receiveAndDelete, sqsQueue } from '../load/sqs-drain.js';
 import { BATCH_MAX, first, sendAll, sqsSenders } from '../load/sqs.js';
-import type { Lane, Protocol } from './traffic.js';
+import type { Lane, Loop, Protocol } from './traffic.js';
 
 /** For each sender and receiver. With fewer, the wait for commits limits three nodes, and not their CPU time. */
 const SQS_CONNECTIONS = 4;
@@ -21,21 +21,24 @@ export const sqsTraffic: Protocol = async (lane) => {
     return connection;
   };
   const queue = await sqsQueue(await open(first(cluster.ports('aws'))), name);
-  const send = async (port: number): Promise<void> => {
-    const sender = first(sqsSenders([await open(port)], queue, BATCH_MAX, ledger));
-    for (; lane.isSending; await lane.changed()) await sendAll(sender, () => lane.hasRoom);
-  };
-  const receive = async (port: number): Promise<void> => {
-    const connection = await open(port);
-    while (lane.isSending || !ledger.complete) {
-      await receiveAndDelete({ connection, queue, ledger, waitSeconds: 1 });
-      lane.wake();
-    }
-  };
-  const ports = await lane.ports('aws', `sqs.${name}`);
-  return ports
-    .flatMap((port) => Array<number>(SQS_CONNECTIONS).fill(port))
-    .flatMap((port) => [() => send(port), () => receive(port)]);
+  const send =
+    (connection: SqsConnection): Loop =>
+    async () => {
+      const sender = first(sqsSenders([connection], queue, BATCH_MAX, ledger));
+      for (; lane.isSending; await lane.changed()) await sendAll(sender, () => lane.hasRoom);
+    };
+  const receive =
+    (connection: SqsConnection): Loop =>
+    async () => {
+      while (lane.isSending || !ledger.complete) {
+        await receiveAndDelete({ connection, queue, ledger, waitSeconds: 1 });
+        lane.wake();
+      }
+    };
+  const loops: Loop[] = [];
+  for (const port of await lane.ports('aws', `sqs.${name}`))
+    for (let i = 0; i < SQS_CONNECTIONS; i++) loops.push(send(await open(port)), receive(await open(port)));
+  return loops;
 };
 
 /** Persistent messages with confirms, and an acknowledgement for each. */
@@ -43,10 +46,10 @@ export const amqpTraffic: Protocol = async (lane) => {
   const connection = await AmqpConnection.open({ port: first(lane.cluster.ports('amqp')) });
   await connection.declareQueue(lane.name).finally(() => connection.close());
   const ports = await lane.ports('amqp', `amqp.default.${lane.name}`);
-  return ports.flatMap((port) => [() => publish(lane, port), () => consume(lane, port)]);
+  return Promise.all(ports.flatMap((port) => [openPublisher(lane, port), openConsumer(lane, port)]));
 };
 
-async function publish(lane: Lane, port: number): Promise<void> {
+async function openPublisher(lane: Lane, port: number): Promise<Loop> {
   const { frames, sequenceOffset } = publishTemplate(lane.name, bodyText(), { transient: false });
   const unconfirmed = new Set<number>();
   let failure: string | undefined;
@@ -61,18 +64,20 @@ async function publish(lane: Lane, port: number): Promise<void> {
   });
   lane.connections.push(connection);
   await connection.confirmSelect();
-  for (let tag = 1; failure === undefined; await lane.changed()) {
-    while (lane.hasRoom && unconfirmed.size < UNCONFIRMED_MAX) {
-      const bytes = Buffer.from(frames);
-      writeSequence(bytes, sequenceOffset, lane.ledger.send());
-      unconfirmed.add(tag++);
-      connection.publish(bytes);
+  return async () => {
+    for (let tag = 1; failure === undefined; await lane.changed()) {
+      while (lane.hasRoom && unconfirmed.size < UNCONFIRMED_MAX) {
+        const bytes = Buffer.from(frames);
+        writeSequence(bytes, sequenceOffset, lane.ledger.send());
+        unconfirmed.add(tag++);
+        connection.publish(bytes);
+      }
     }
-  }
-  throw new Error(failure);
+    throw new Error(failure);
+  };
 }
 
-async function consume(lane: Lane, port: number): Promise<void> {
+async function openConsumer(lane: Lane, port: number): Promise<Loop> {
   const closed = deferred<string>();
   const connection: AmqpConnection = await AmqpConnection.open({
     port,
@@ -86,5 +91,7 @@ async function consume(lane: Lane, port: number): Promise<void> {
   lane.connections.push(connection);
   await connection.prefetch(PREFETCH);
   await connection.consume(lane.name);
-  throw new Error(await closed.promise);
+  return async () => {
+    throw new Error(await closed.promise);
+  };
 }

@@ -9,7 +9,7 @@ import { describeUsage, usageFor, type Usage } from './usage.js';
 const RATIO_MIN = 2.2;
 /** Each node compiles its code, without a limit, until it has used this much CPU time. */
 const WARM_UP_CPU_SECONDS = 5;
-const WARM_UP_SECONDS_MAX = 60;
+const WARM_UP_SECONDS_MAX = 25;
 /** The queues of requests fill up under the limit before the timing starts. */
 const SETTLE_MS = 1_500;
 

@@ -15,8 +15,9 @@ const DRAIN_POLL_MS = 20;
 /** Which nodes a queue's clients connect to. `any` takes them in turn, as a load balancer does. The others need knowledge that no real client has. */
 export type Entry = 'any' | 'leader' | 'not-leader';
 
-/** Creates a lane's queue or topic, and connects its clients. Returns their loops, which end with the lane. */
-export type Protocol = (lane: Lane) => Promise<(() => Promise<void>)[]>;
+/** Creates a lane's queue or topic, and connects its clients. Returns their loops, which start once all lanes are connected. */
+export type Protocol = (lane: Lane) => Promise<Loop[]>;
+export type Loop = () => Promise<void>;
 
 /** The traffic repeats one text, so with compression it would measure little else. */
 export const UNCOMPRESSED = { NATS_COMPRESSION: 'false' };
@@ -71,7 +72,7 @@ export async function withTraffic<T>(
 ): Promise<T> {
   const lanes = Array.from({ length: LANES }, () => new Lane(cluster, entry));
   try {
-    const loops: (() => Promise<void>)[] = [];
+    const loops: Loop[] = [];
     for (const lane of lanes) loops.push(...(await protocol(lane)));
     const failures: unknown[] = [];
     for (const loop of loops) loop().catch((error: unknown) => failures.push(error));
