@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { KafkaWireClient } from '../../test/support/clients/kafka-wire.js';
 import { SqsConnection } from '../client/sqs.js';
 import { createTopic } from '../kafka/light-client.js';
@@ -5,14 +6,30 @@ import { expect } from '../load/job.js';
 import type { ClusterNode } from './nodes.js';
 
 const QUEUE_CREATORS = 64;
+const RETRY = { triesMax: 10, pauseMs: 500 };
 const COMMITTERS = 4;
 const TOPIC = { name: 'events', partitions: 300 };
+
+/** A busy cluster may refuse a request for a moment, and real clients then repeat it. */
+async function withRetries(request: () => Promise<unknown>): Promise<unknown> {
+  for (let tries = 1; tries < RETRY.triesMax; tries++) {
+    try {
+      return await request();
+    } catch {
+      await sleep(RETRY.pauseMs);
+    }
+  }
+  return request();
+}
 
 export async function createQueues({ ports }: ClusterNode, count: number): Promise<void> {
   let next = 0;
   const create = async (): Promise<void> => {
     const connection = await SqsConnection.open(ports['aws'] ?? 0);
-    while (next < count) await connection.createQueue(`defined-${next++}`);
+    while (next < count) {
+      const name = `defined-${next++}`;
+      await withRetries(() => connection.createQueue(name));
+    }
     connection.close();
   };
   await Promise.all(Array.from({ length: QUEUE_CREATORS }, create));
@@ -30,16 +47,19 @@ export async function commitOffsets({ ports }: ClusterNode, count: number): Prom
   const commit = async (): Promise<void> => {
     const client = await KafkaWireClient.connect(port);
     while (groups * TOPIC.partitions < count) {
-      const { topics } = await client.call('OffsetCommit', 7, {
-        groupId: `group-${groups++}`,
-        generationIdOrMemberEpoch: -1,
-        topics: [{ name: TOPIC.name, partitions }],
+      const groupId = `group-${groups++}`;
+      await withRetries(async () => {
+        const { topics } = await client.call('OffsetCommit', 7, {
+          groupId,
+          generationIdOrMemberEpoch: -1,
+          topics: [{ name: TOPIC.name, partitions }],
+        });
+        expect(
+          topics[0]?.partitions.every(({ errorCode }) => errorCode === 0) === true,
+          'A commit was refused',
+          topics,
+        );
       });
-      expect(
-        topics[0]?.partitions.every(({ errorCode }) => errorCode === 0) === true,
-        'A commit was refused',
-        topics,
-      );
     }
     await client.close();
   };

@@ -11,6 +11,7 @@ import { launch, type Contender, type Server } from './server.js';
 
 const VERSION = '4.2.5';
 const ERLANG_VERSION = '27.3.4';
+const BOOT_SECONDS_MAX = 300;
 
 /** `npm run test:setup` installs RabbitMQ here. */
 const TEST_PREFIX = join(REPOSITORY, '.cache', 'rabbitmq');
@@ -164,7 +165,7 @@ async function startNode(epmd: Server, plugins: Plugins | undefined, member?: Me
     cwd,
     env,
     ready: async (child) => {
-      await child.says(/completed with/);
+      await child.says(/completed with/, BOOT_SECONDS_MAX);
       await listening(port, child);
       return { amqp: port, ...(plugins && { [plugins.listener]: further }) };
     },
