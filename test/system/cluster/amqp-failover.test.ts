@@ -55,7 +55,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     await lost.channel.assertExchange('numbers', 'fanout', { durable: false });
     await lost.channel.assertQueue('own', { exclusive: true });
     for (const queue of ['abandoned', 'shared', 'unused'])
-      await lost.channel.assertQueue(queue, { autoDelete: true });
+      await lost.channel.assertQueue(queue, { autoDelete: true, durable: false });
     await Promise.all([collect(lost, 'abandoned'), collect(lost, 'shared'), collect(reader, 'shared')]);
     const received: string[][] = [];
     for (const leader of all) {
@@ -96,15 +96,32 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     expect([sender.closed, reader.closed]).toEqual([undefined, undefined]);
   });
 
+  it('routes by a binding that was confirmed while its node was frozen', async () => {
+    const a = await nodes.start();
+    const frozen = await nodes.start({ NATS_GATEWAY: 'true' });
+    const [reader, sender] = await Promise.all([clientOf(a), clientOf(frozen)]);
+    const link = await (await LinkClient.connect(frozen.port('amqp'))).sender('/exchanges/amq.fanout');
+    await link.send('unroutable');
+    await reader.channel.assertQueue('late');
+    process.kill(frozen.pid, 'SIGSTOP');
+    await reader.channel.bindQueue('late', 'amq.fanout', '');
+    const sent = Promise.all([publish(sender, 'amq.fanout', '', 'm'), link.send('m')]);
+    await reader.channel.checkQueue('late');
+    process.kill(frozen.pid, 'SIGCONT');
+    await sent;
+    expect((await reader.channel.checkQueue('late')).messageCount).toBe(2);
+  });
+
   it('shares transient definitions from finalizing until the whole cluster restarts', async () => {
     await (await nodes.start({ NATS_PARTITIONS: '1' })).kill('SIGTERM');
-    const [, b, c] = await nodes.startThree({ NATS_LEASE_MS: '4000' });
+    const [a, b, c] = await nodes.startThree({ NATS_LEASE_MS: '4000' });
     const early = await clientOf(b);
     await early.channel.assertExchange('numbers', 'fanout', { durable: false });
     await early.channel.assertQueue('durable');
     await early.channel.assertQueue('early', { exclusive: true });
     await early.channel.bindQueue('early', 'numbers', '');
     expect((await statusOf(b, '?channel=amqp.default.durable')).channel.partition).toBe(0);
+    await early.channel.assertQueue('in-memory', { durable: false });
     const received = await collect(early, 'early');
     const finish = keepPublishing(early, 'numbers');
 
@@ -114,6 +131,12 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     const sent = await finish();
     await publish(await clientOf(c), 'numbers', '', 'late');
     await expect.poll(() => received, PATIENTLY).toEqual([...sent, 'late']);
+
+    const later = await clientOf(c);
+    await a.kill('SIGTERM');
+    await expect.poll(() => hasQueue(c, 'early'), PATIENTLY).toBe(false);
+    await publish(later, '', 'in-memory', 'm');
+    expect((await later.channel.checkQueue('in-memory')).messageCount).toBe(1);
 
     await nodes.killAll();
     const restarted = await nodes.start();

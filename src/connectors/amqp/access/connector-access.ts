@@ -18,6 +18,8 @@ export interface ConnectorAccessOptions {
   readonly identity: TokenIdentity;
   readonly clients: Clients;
   readonly mapping: QueueChannelMapping;
+  /** See `AmqpCluster.catchUp`. */
+  readonly catchUp?: () => Promise<void> | undefined;
 }
 
 /**
@@ -47,7 +49,8 @@ export class ConnectorAccess implements AccessPolicy {
   }
 
   login(credentials: Credentials, origin?: Origin): Identity | undefined | Promise<Identity | undefined> {
-    return checkLogin(this.#options, credentials, origin);
+    const check = (): ReturnType<typeof checkLogin> => checkLogin(this.#options, credentials, origin);
+    return this.#options.catchUp?.()?.then(check) ?? check();
   }
 
   async refresh(current: Identity, secret: string): Promise<boolean> {

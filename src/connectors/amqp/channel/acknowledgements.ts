@@ -7,8 +7,7 @@ import { AckTimeouts } from './ack-timeouts.js';
 import type { Consumer } from './consuming/consumer.js';
 import type { ChannelHost, SettleHow } from './host.js';
 import type { HeldSettlement, Transaction } from './transaction.js';
-import type { Unacked } from './unacked.js';
-import { isStreamDelivery, UnackedDeliveries } from './unacked.js';
+import { isOfDeletedQueue, isStreamDelivery, UnackedDeliveries, type Unacked } from './unacked.js';
 import { RABBITMQ_4_DEFAULTS } from '../config.js';
 import { AMQP_POINTS } from '../strict-points.js';
 import { retryOf } from '../mapping/delayed-retry.js';
@@ -129,7 +128,7 @@ export class Acknowledgements {
 
   /** Passes a settlement to the broker. A stream keeps its messages, so it needs none. */
   #pass(unacked: Unacked, how: SettleHow): void {
-    if (isStreamDelivery(unacked)) return;
+    if (isStreamDelivery(unacked) || isOfDeletedQueue(unacked)) return;
     const goesBack = how !== 'ack' && how !== 'reject';
     const retry = goesBack
       ? retryOf(this.#channel.host.config, unacked.queue, how === 'requeue', unacked.receiveCount)

@@ -90,3 +90,11 @@ export class UnackedDeliveries {
 function unknownTag(tag: number): ReplyError {
   return new ReplyError(406, `unknown delivery tag ${tag}`);
 }
+
+/** A new queue of that name may be in another partition, and use the same token for another message. An alias's target lives on. */
+export function isOfDeletedQueue({
+  channel,
+  queue,
+}: Pick<Unacked, 'channel'> & { readonly queue?: Queue }): boolean {
+  return queue?.alive === false && channel === queue.channel;
+}

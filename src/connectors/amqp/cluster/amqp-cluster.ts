@@ -138,6 +138,13 @@ export class AmqpCluster implements Sharing {
     this.#nodes.stop();
   }
 
+  /** Usually undefined. A node that was frozen or cut off may lack confirmed definitions, and must neither route nor check rights by its own. */
+  catchUp(): Promise<void> | undefined {
+    const { placement } = this.#nodes;
+    if (!this.isShared || placement.current() === undefined) return undefined;
+    return this.#nodes.patiently(async () => placement.current());
+  }
+
   spreads(vhost: string): boolean {
     return this.isShared && !this.#isBridged && spreadsVhost(this.#context.config, vhost);
   }

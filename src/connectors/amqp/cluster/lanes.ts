@@ -1,4 +1,5 @@
 import { deferred } from '../../../base/deferred.js';
+import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.js';
 import type { PublishGrant } from '../../../core/access/grants.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
@@ -36,6 +37,8 @@ class Parcel {
  * has stored it. So a failover neither loses nor reorders publishes, and does not hold up those for other partitions.
  */
 export class Lanes {
+  /** The memory of the publishes that wait, which pile up while a partition has no leader. */
+  pendingBytes = 0;
   readonly #nodes: Nodes;
   readonly #host: BatchesHost;
   readonly #grant: PublishGrant;
@@ -97,7 +100,9 @@ export class Lanes {
         parcel.messages.length < AMQP_LIMITS.widePublish;
       if (parcel === undefined || !(isCopy || parcel.takes(options)))
         lane.push((parcel = new Parcel(options)));
-      parcel.bytes += body.length + (origin?.bytes.length ?? 0);
+      const bytes = body.length + (origin?.bytes.length ?? 0) + HELD_MESSAGE_BYTES;
+      parcel.bytes += bytes;
+      this.pendingBytes += bytes;
       parcels.add(parcel);
       return parcel;
     };
@@ -142,6 +147,8 @@ export class Lanes {
         }
       }
     } finally {
+      this.pendingBytes -= parcel.bytes;
+      this.#host.updateReading?.();
       if (this.#blocked.delete(parcel)) {
         this.#host.memory?.release('unsettled', parcel.bytes);
         if (!this.isBlocked) this.#host.onBlocked?.(undefined);

@@ -118,12 +118,13 @@ export class QueueUses {
       );
   }
 
-  /** Records the first consumer of an auto-delete queue, so that the queue is deleted even if this node fails. */
+  /** Records the first consumer of a transient auto-delete queue, which must go even if this node fails. A durable one survives a crash. */
   noteConsumer(vhost: Vhost, queue: Queue): void {
     const { context, roster, self: node } = this.#nodes;
     if (
       roster === undefined ||
       !queue.autoDelete ||
+      queue.durable ||
       queue.exclusiveTo !== undefined ||
       this.#noting.has(queue)
     )

@@ -1,3 +1,4 @@
+import type { ResourceAlarm } from '../../../core/queue-types.js';
 import type { Occupant } from '../access/limits.js';
 import type { ShovelStatus } from '../shovels/records.js';
 import { resourceKey } from '../topology/records.js';
@@ -8,13 +9,14 @@ interface Report {
   /** Empty unless a virtual host or a user has a limit. */
   readonly occupants: readonly Occupant[];
   readonly shovels: Readonly<Record<string, ShovelStatus>>;
+  readonly alarms: readonly ResourceAlarm[];
 }
 
 type ShovelAction = readonly [action: 'settled' | 'restart', key: string];
 
-const EMPTY = JSON.stringify({ occupants: [], shovels: {} });
+const EMPTY = JSON.stringify({ occupants: [], shovels: {}, alarms: [] });
 
-/** What the other nodes must know without asking: the connections that count against limits, and the state of shovels. */
+/** What the other nodes must know without asking: the connections that count against limits, alarms, and the state of shovels. */
 export class Reports {
   readonly #nodes: Nodes;
   readonly #tell: Call<Report, null>;
@@ -40,6 +42,10 @@ export class Reports {
   /** The clients of a failed node reconnect at once, so theirs stop counting with its membership. */
   *occupants(): Iterable<Occupant> {
     for (const node of this.#nodes.peers.members()) yield* this.#received.get(node)?.occupants ?? [];
+  }
+
+  alarms(): readonly ResourceAlarm[] {
+    return this.#nodes.peers.members().flatMap((node) => this.#received.get(node)?.alarms ?? []);
   }
 
   shovelStatus(key: string): ShovelStatus | undefined {
@@ -85,7 +91,7 @@ export class Reports {
   }
 
   #own(): Report {
-    const { connections, limits, shovels } = this.#nodes.context;
+    const { broker, connections, limits, shovels } = this.#nodes.context;
     const sums = new Map<string, Occupant>();
     for (const connection of limits.isEmpty ? [] : connections.values()) {
       const session = connection.info()?.session;
@@ -99,6 +105,6 @@ export class Reports {
         channels: (sum?.channels ?? 0) + session.channels.count,
       });
     }
-    return { occupants: [...sums.values()], shovels: shovels.statuses() };
+    return { occupants: [...sums.values()], shovels: shovels.statuses(), alarms: broker.resourceAlarms() };
   }
 }

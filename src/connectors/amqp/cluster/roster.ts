@@ -16,6 +16,7 @@ import {
   inParts,
   publishTransient,
   type ConsumedRecord,
+  restoreChannels,
 } from './transient.js';
 import { forgetIfUnrecorded } from './vhosts.js';
 
@@ -55,12 +56,19 @@ export class Roster {
   /** Drops the transient definitions if no node is left that has served them, which is a restart of the whole broker. */
   async takeOver(): Promise<void> {
     const { context } = this.#nodes;
-    if (!this.isListed && ![...(await this.#ping.all(null)).answers.values()].includes(true)) {
+    if (!this.isListed && !(await this.#nodes.patiently(() => this.#hasSurvivor()).catch(() => true))) {
       await dropTransient(context);
       for (const vhost of context.topology.vhosts) forgetIfUnrecorded(context, vhost);
       // The declared queues are then spread too. No node is listed until they exist.
       if (this.#isFinalized) await this.#share([]);
-    }
+    } else await restoreChannels(context);
+  }
+
+  /** Rejects while a listed member does not answer. */
+  async #hasSurvivor(): Promise<boolean> {
+    const { peers, roster = [] } = this.#nodes;
+    const listed = peers.members().filter((node) => roster.includes(node));
+    return (await Promise.all(listed.map((node) => this.#ping.one(node, null)))).includes(true);
   }
 
   async lead(): Promise<void> {
@@ -109,8 +117,12 @@ export class Roster {
     const members = peers.members();
     if (roster === undefined) return this.#share(members);
     const wanted = [...new Set([...roster, ...members])].filter((node) => !this.#isGone(node, members));
+    if (roster.some((node) => !wanted.includes(node))) {
+      this.#isSweepDue = true;
+      // The node takes with it when its clients last used each queue, so the idle times start again.
+      this.#nodes.context.topology.lead();
+    }
     if (wanted.join() !== roster.join()) await this.#write(wanted);
-    if (roster.some((node) => !wanted.includes(node))) this.#isSweepDue = true;
     for (const node of this.#silentSince.keys()) if (!wanted.includes(node)) this.#silentSince.delete(node);
     if (!this.#isSweepDue || this.#isSweeping) return;
     this.#isSweepDue = false;
@@ -161,13 +173,9 @@ export class Roster {
     );
   }
 
-  /** A queue from before the sharing has its channel in memory, and loses it with the controller's leader. */
   #isOrphan(vhost: Vhost, queue: Queue): boolean {
     const owner = this.#uses.ownerOf(vhost, queue);
-    return (
-      (owner !== undefined && this.#isUnlisted(owner)) ||
-      this.#nodes.context.broker.queueStats(queue.channel) === undefined
-    );
+    return owner !== undefined && this.#isUnlisted(owner);
   }
 
   #isUnlisted(node: string): boolean {

@@ -4,7 +4,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { Change } from '../../../core/registry/types.js';
 import type { Identity } from '../access/access-policy.js';
 import type { ConnectionContext } from '../connection/context.js';
-import { isDurable } from '../topology/channel-settings.js';
+import { isDurable, creationOf } from '../topology/channel-settings.js';
 import {
   BINDING_KIND,
   EXCHANGE_KIND,
@@ -23,7 +23,7 @@ import { ROSTER } from './nodes.js';
 
 export const TRANSIENT_QUEUES = transientKind(QUEUE_KIND);
 export const TRANSIENT_VHOSTS = transientKind(VHOST_KIND);
-/** Has an entry for each node that has had a consumer on an auto-delete queue. Its key is that of the queue, a slash and the node. */
+/** Has an entry for each node that has had a consumer on a transient auto-delete queue. Its key is that of the queue, a slash and the node. */
 export const CONSUMED = `${TRANSIENT}consumed`;
 
 export interface ConsumedRecord {
@@ -66,7 +66,7 @@ export async function publishTransient(context: ConnectionContext, node: string)
       vhostChange(vhost),
       ...definitions.map((change) => ({ ...change, kind: transientKind(change.kind) })),
       ...queues
-        .filter((one) => one.autoDelete && one.consumers > 0)
+        .filter((one) => !one.durable && one.autoDelete && one.consumers > 0)
         .map(({ name }) => consumedChange({ vhost: vhost.name, name, node })),
     ];
   });
@@ -87,6 +87,20 @@ export async function dropTransient(context: ConnectionContext): Promise<void> {
     ...channels.map((channel): Change => ({ do: 'delete-queue', channel })),
     ...[TRANSIENT_QUEUES, transientKind(EXCHANGE_KIND), TRANSIENT_VHOSTS].flatMap(removals),
   ]);
+}
+
+/** A transient queue from before the sharing had its channel in the memory of the controller's former leader. Its clients may still be connected. */
+export function restoreChannels(context: ConnectionContext): Promise<void> {
+  const { broker, cluster: sharing, topology } = context;
+  const changes = topology.vhosts.flatMap(({ name, queues }) =>
+    [...queues.values()]
+      .filter(
+        (one) =>
+          !one.durable && one.exclusiveTo === undefined && broker.queueStats(one.channel) === undefined,
+      )
+      .flatMap((one) => creationOf(broker, name, one, { ...one, sharing })),
+  );
+  return changeInParts(context, changes);
 }
 
 export function* inParts<T>(items: readonly T[]): Iterable<readonly T[]> {

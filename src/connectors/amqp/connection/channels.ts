@@ -208,6 +208,9 @@ export class Channels {
 
   #run(open: OpenChannel, command: Command): Promise<void> | undefined {
     const { channel } = open;
+    const behind = nameOf(command) === 'channel.close' ? undefined : this.#host.cluster?.catchUp();
+    if (behind !== undefined)
+      return behind.then(() => (channel.closed ? undefined : this.#run(open, command)));
     switch (command.kind) {
       case 'publish':
         return this.#publish(channel, command);

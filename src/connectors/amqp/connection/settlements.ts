@@ -3,6 +3,7 @@ import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import type { SettleHow } from '../channel/host.js';
 import { settlementOf } from '../channel/host.js';
+import { isOfDeletedQueue } from '../channel/unacked.js';
 import type { ConnectionContext } from './context.js';
 import type { Retry } from '../mapping/delayed-retry.js';
 
@@ -96,7 +97,13 @@ export class Settlements {
         BrokerError.from(caught).kind === 'unavailable' &&
         (isShared || tokens.some(({ channel }) => placement?.isHere({ queue: channel }) === false));
       if (isAway && attempt < ATTEMPTS_MAX)
-        clock.after(RETRY_MS, () => this.#settle(tokens, how, attempt + 1));
+        clock.after(RETRY_MS, () =>
+          this.#settle(
+            tokens.filter((one) => !isOfDeletedQueue(one)),
+            how,
+            attempt + 1,
+          ),
+        );
       else this.#onFailure(caught);
     });
     if (!isShared) return;

@@ -82,7 +82,7 @@ const EARLY = { early: true, quotas: 'pass' } as const;
  */
 export class Batches {
   /** Body bytes whose outcome is not known. */
-  pendingBytes = 0;
+  #bodyBytes = 0;
   readonly #host: BatchesHost;
   readonly #router: Pick<PublishRouter, 'grant'>;
   #batch = new Batch();
@@ -94,6 +94,10 @@ export class Batches {
   constructor(host: BatchesHost, router: Pick<PublishRouter, 'grant'>) {
     this.#host = host;
     this.#router = router;
+  }
+
+  get pendingBytes(): number {
+    return Math.max(this.#bodyBytes, this.#lanes?.pendingBytes ?? 0);
   }
 
   get isBlocked(): boolean {
@@ -117,7 +121,7 @@ export class Batches {
     const batch = this.#batch;
     if (publish.batchesLeft++ === 0) {
       publish.channel.publishesInFlight++;
-      this.pendingBytes += publish.bodyBytes;
+      this.#bodyBytes += publish.bodyBytes;
       batch.bytes += publish.bodyBytes;
     }
     batch.publishes.push(publish);
@@ -216,7 +220,7 @@ export class Batches {
       const publish = publishes[i] as PendingPublish;
       const { channel, number, isStored } = publish;
       if (--publish.batchesLeft > 0) continue;
-      this.pendingBytes -= publish.bodyBytes;
+      this.#bodyBytes -= publish.bodyBytes;
       if (number > 0) channel.confirms?.resolve(number, isStored);
       if (number > 0 && isStored) {
         channel.counts.confirmed++;

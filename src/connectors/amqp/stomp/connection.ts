@@ -125,14 +125,16 @@ export class StompConnection implements PeerConnection, BudgetedLine {
 
   #run(frame: Frame): void {
     const session = this.#session;
-    const pause = session && frame.command === 'SEND' ? this.#countSend(frame) : undefined;
+    const behind = session && this.#context.amqp.cluster?.catchUp();
+    const paced = session && frame.command === 'SEND' ? this.#countSend(frame) : undefined;
+    const pause = behind?.then(() => paced) ?? paced;
     if (session === undefined) this.#waitFor('pending-requests', this.#connect(frame), frame);
     else if (pause === undefined) {
       const running = runFrame(session, frame);
       if (running !== undefined) this.#waitFor('pending-requests', running, frame);
     } else {
       const running = pause.then(() => (this.running ? runFrame(session, frame) : undefined));
-      this.#waitFor('quota', running, frame);
+      this.#waitFor(paced === undefined ? 'pending-requests' : 'quota', running, frame);
     }
   }
 

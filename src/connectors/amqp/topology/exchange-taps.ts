@@ -1,7 +1,8 @@
+import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change } from '../../../core/registry/types.js';
-import { attachTaps } from '../../kit/resources/attach-taps.js';
+import { attachTaps, untilTapped } from '../../kit/resources/attach-taps.js';
 import { TAP_KIND } from '../../kit/resources/route-records.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.js';
@@ -62,18 +63,26 @@ export class ExchangeTaps {
     else vhost.opening = this.#broker.change(changes).then(opened, opened);
   }
 
+  untilTapped(vhost: Vhost, exchange: string, clock: Clock): Promise<void> {
+    return untilTapped({ broker: this.#broker, clock }, this.#sourceOf(vhost, exchange));
+  }
+
+  #sourceOf(vhost: Vhost, name: string): Parameters<typeof attachTaps>[1] {
+    return {
+      kind: 'amqp-exchange',
+      id: resourceKey(vhost.name, name),
+      channel: this.#mapping.ruleChannel(vhost.name, name),
+      isShadowed: vhost.queues.has(name),
+    };
+  }
+
   #plan(
     vhost: Vhost,
     { name: source, durable }: ExchangeDefinition,
   ): { readonly changes: readonly Change[]; readonly bindings: readonly Binding[] } {
     const broker = this.#broker;
     const bindings: Binding[] = [];
-    const exchange = {
-      kind: 'amqp-exchange',
-      id: resourceKey(vhost.name, source),
-      channel: this.#mapping.ruleChannel(vhost.name, source),
-      isShadowed: vhost.queues.has(source),
-    };
+    const exchange = this.#sourceOf(vhost, source);
     const changes = attachTaps({ broker, ids: this.#ids }, exchange, (name) => {
       const channel = this.#mapping.ruleChannel(vhost.name, name);
       const queue: QueueDefinition = {

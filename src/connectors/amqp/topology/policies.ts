@@ -98,7 +98,6 @@ export class Policies {
     next: { readonly side: PolicySide; readonly name: string; readonly policy: Policy | undefined },
   ): Promise<void> {
     await this.locks.run({ exclusive: [policyLock(vhost)] }, async () => {
-      const before = vhost.policies.get(next.side, next.name);
       const set = (policy: Policy | undefined): readonly Queue[] =>
         this.#set(vhost, next.side, next.name, policy);
       const changes = set(next.policy).flatMap((queue) => updateOf(this.#options.broker, vhost.name, queue));
@@ -109,7 +108,12 @@ export class Policies {
         const rest = changes.length % QUEUES_PER_CHANGE || Math.min(changes.length, QUEUES_PER_CHANGE);
         await this.#options.broker.change([...changes.slice(changes.length - rest), record]);
       } catch (caught) {
-        set(before);
+        // In a cluster, a change can fail after it was stored.
+        const stored = this.#options.broker.registry.get<PolicyRecord>(
+          KINDS[next.side],
+          resourceKey(vhost.name, next.name),
+        );
+        set(stored && policyOfRecord(stored.value));
         throw caught;
       }
     });

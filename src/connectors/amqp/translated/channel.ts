@@ -68,6 +68,8 @@ export class TranslatedChannel {
   #firstUnconfirmed = 1;
   #lastTagBytes: Uint8Array | undefined;
   #lastTag = '';
+  /** The last publish that waits for this node to catch up with its cluster. */
+  #delayed: Promise<void> | undefined;
 
   constructor(model: AmqpChannel, events: ChannelEvents, owner: ChannelOwner) {
     this.model = model;
@@ -89,6 +91,25 @@ export class TranslatedChannel {
    * The buffers must not change afterwards.
    */
   publish(target: PublishMethod, properties: Buffer, body: Buffer, done?: Unconfirmed['done']): void {
+    const { model } = this;
+    const behind =
+      model.transaction === undefined ? (this.#delayed ?? model.host.cluster?.catchUp()) : undefined;
+    if (behind === undefined) {
+      this.#publishNow(target, properties, body, done);
+      return;
+    }
+    model.publishesInFlight++;
+    const delayed = behind
+      .then(() => this.#publishNow(target, properties, body, done))
+      .catch((caught: unknown) => model.fail(replyErrorOf(caught)))
+      .finally(() => {
+        if (this.#delayed === delayed) this.#delayed = undefined;
+        model.publishEnded();
+      });
+    this.#delayed = delayed;
+  }
+
+  #publishNow(target: PublishMethod, properties: Buffer, body: Buffer, done: Unconfirmed['done']): void {
     const { session } = this.#owner;
     const { publisher, config } = session;
     const { returned } = publisher;
@@ -126,6 +147,10 @@ export class TranslatedChannel {
   /** Ends its consumers and requeues its unacknowledged deliveries. Publishes without an outcome get none. */
   close(): void {
     if (this.model.closed) return;
+    if (this.#delayed !== undefined) {
+      void this.#delayed.then(() => this.close());
+      return;
+    }
     this.#owner.forget();
     this.#owner.session.channels.onMethod(this.model.number, {
       name: 'channel.close',
@@ -160,6 +185,7 @@ export class TranslatedChannel {
     const operation = operationOf(method);
     if (operation === undefined) throw new ReplyError(503, 'unimplemented method');
     try {
+      if (session.cluster !== undefined) await session.cluster.catchUp();
       if (isInOrder(operation, this.model, method)) {
         session.endOfTick();
         await this.model.publishesDone();

@@ -1,6 +1,6 @@
 /** Settles deliveries of quorum queues whose `modified` outcome has annotations. The change and the settlement are one commit. */
 import { COMMITS } from '../../../../core/ports/store-features.js';
-import type { Unacked } from '../../channel/unacked.js';
+import { type Unacked, isOfDeletedQueue } from '../../channel/unacked.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
 import { modified } from '../messages/modified.js';
 import { grantModify, useFeature } from '../../access/grants.js';
@@ -22,6 +22,7 @@ export function settleAnnotated(
   how: 'requeue' | 'return' | 'reject',
   annotations: Fields,
 ): void {
+  if (isOfDeletedQueue(unacked)) return;
   const { config, log, supervise } = connection.context;
   const { channel, sequence, attempt, queue } = unacked;
   const token = { channel, sequence, attempt };

@@ -37,6 +37,8 @@ export async function exchangeDeclare(
         throw new ReplyError(403, `exchange name '${name}' contains reserved prefix 'amq.*'`);
       await host.topology.createExchange(host.vhost, wanted);
       noteChange(host, 'exchange.declare', name);
+      if (host.cluster?.isShared === true)
+        await host.topology.taps?.untilTapped(host.vhost, name, host.clock);
     }
     checkEquivalent(existingExchange(channel, name), wanted, host.vhost.name);
   }

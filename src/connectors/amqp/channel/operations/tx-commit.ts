@@ -4,7 +4,7 @@ import { isAppended } from '../../topology/stream-delays.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import type { HeldPublish } from '../transaction.js';
-import { isStreamDelivery } from '../unacked.js';
+import { isStreamDelivery, isOfDeletedQueue } from '../unacked.js';
 import { transactionOf } from '../checks.js';
 
 /**
@@ -17,7 +17,7 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   const transaction = transactionOf(channel);
   const { publishes, settlements } = transaction.take();
   const acks = settlements.flatMap(({ how, unacked }) =>
-    how === 'ack' && !isStreamDelivery(unacked) && unacked.queue.alive && unacked.late !== true
+    how === 'ack' && !isStreamDelivery(unacked) && !isOfDeletedQueue(unacked) && unacked.late !== true
       ? [unacked]
       : [],
   );

@@ -70,7 +70,11 @@ export function protocolOf(name: string): string {
 
 /** Fails while a resource alarm would block publishers. */
 function alarms(api: Api): ApiAnswer {
-  const raised = api.context.broker.resourceAlarms().map((resource) => ({ node: NODE, resource }));
+  const { broker, cluster } = api.context;
+  const raised = [...broker.resourceAlarms(), ...(cluster?.reports.alarms() ?? [])].map((resource) => ({
+    node: NODE,
+    resource,
+  }));
   return raised.length === 0
     ? OK
     : failed({ reason: 'There are alarms in effect in the cluster', alarms: raised });
