@@ -14,7 +14,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Phase } from '../../ops/health.js';
-import { registerControllerTranslators, runsOnController } from '../serving/connectors.js';
+import { registerControllerTranslators, runsOnController, DESCRIPTORS } from '../serving/connectors.js';
 import {
   started,
   TakeOverFailed,
@@ -294,6 +294,8 @@ export class ClusterRoot implements Instance, RunningBroker {
     // The clients that have waited for this node must not publish before the declared routes exist.
     const hasRoutes = this.config.routes.length > 0;
     await serving.startWithRoutes(async () => {
+      // MQTT's bridge needs the exchange that AMQP declares.
+      await serving.lead((name) => DESCRIPTORS.some((one) => one.name === name && one.runsOn === 'shared'));
       await serving.startConnectors((name) => node === undefined || runsOnController(name));
       if (node === undefined) return;
       node.lead();

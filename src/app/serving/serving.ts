@@ -306,8 +306,9 @@ export class Serving {
   }
 
   /** See `Connector.lead`. */
-  async lead(): Promise<void> {
-    for (const connector of this.connectors) await connector.lead?.().catch(cannotStart(connector));
+  async lead(wanted: (name: string) => boolean = () => true): Promise<void> {
+    for (const connector of this.connectors.filter(({ name }) => wanted(name)))
+      await connector.lead?.().catch(cannotStart(connector));
   }
 
   #startRoutes(leads: boolean): Promise<void> {
@@ -316,7 +317,10 @@ export class Serving {
       ...this.#serves(),
       bodies: this.memory.requests,
       leads,
-      needsController: (kind) => runsOnController(kind.split('-', 1)[0] ?? kind),
+      // Only the controller's leader knows the subscribers behind a bridged exchange.
+      needsController: (kind) =>
+        runsOnController(kind.split('-', 1)[0] ?? kind) ||
+        (kind === 'amqp-exchange' && this.#bridge.plan !== undefined),
       isPartitioned: this.#served?.placement !== undefined,
       openResources: () => openResources(this.#serves(), config, this.#running),
       events: this.events,

@@ -124,13 +124,16 @@ class NativeServer implements ProtocolServer<Endpoints> {
     this.shared.set('native-grpc', () => this.#serveGrpc(api));
     this.shared.set('native-rest', () => this.#serveRest(apiFor(this.#restConfig), this.#restConfig));
     this.shared.set(AMQP10_LISTENER, async () =>
-      (await import('./amqp10/dialect.js')).sessionOpener({
-        service: serviceFor(this.#config),
-        api,
-        config: this.#declared.amqp10,
-        tls,
-        identity,
-      }),
+      (await import('./amqp10/dialect.js')).sessionOpener(
+        {
+          service: serviceFor(this.#config),
+          api,
+          config: this.#declared.amqp10,
+          tls,
+          identity,
+        },
+        { peers: this.#context.nodes?.peers, self: placement?.node },
+      ),
     );
   }
 

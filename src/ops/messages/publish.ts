@@ -68,7 +68,8 @@ export async function canPublishHere(
     typeof to === 'string'
       ? (resources.implicitTopicOf(to) ?? resourceNamed(resources, client, to))
       : manager.collection(to.kind).get(to.id);
-  return resource !== undefined && manager.collection(resource.kind).publish !== undefined;
+  const collection = resource && manager.collection(resource.kind);
+  return collection?.publish !== undefined && collection.publishesHere?.() !== false;
 }
 
 /** Publishes one message as a client of the resource's protocol would, or makes a dry run. Returns the JSON of the response. */

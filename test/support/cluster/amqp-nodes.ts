@@ -36,7 +36,12 @@ export class AmqpNodes {
       CONNECTORS_AMQP_MANAGEMENT_PORT: '0',
       ...more,
     };
-    const args = ['--connectors-amqp-enable', '--connectors-stomp-enable'];
+    const args = [
+      '--connectors-amqp-enable',
+      '--connectors-stomp-enable',
+      '--connectors-amqp10-enable',
+      '--grpc-enable',
+    ];
     const node = await spawnBroker({ folder: this.#folder.path, args, environment });
     this.#started.push(node);
     return node;

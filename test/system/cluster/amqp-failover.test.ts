@@ -122,6 +122,9 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     await early.channel.bindQueue('early', 'numbers', '');
     expect((await statusOf(b, '?channel=amqp.default.durable')).channel.partition).toBe(0);
     await early.channel.assertQueue('in-memory', { durable: false });
+    const message = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"body":"m"}' };
+    const exchange = `http://127.0.0.1:${b.port('api')}/api/v1/resources/amqp-exchange/%252F%2Famq%252Efanout`;
+    expect(await (await fetch(`${exchange}/publish`, message)).text()).not.toContain('"error"');
     const received = await collect(early, 'early');
     const finish = keepPublishing(early, 'numbers');
 

@@ -140,6 +140,22 @@ describe.skipIf(natsMissing !== undefined)('AMQP clients of three nodes', () => 
     expect((await link.grant(1).next()).text).toBe('red');
   });
 
+  it("reach each other's dynamic nodes and durable subscriptions in KubeMQ's dialect", async () => {
+    const [y, z] = await Promise.all([
+      LinkClient.connect(b.port('amqp')),
+      LinkClient.connect(c.port('amqp')),
+    ]);
+    const durable = { name: 'audit', expiryPolicy: 'never' };
+    await y.receiver('events-store/log', durable);
+    await expect(z.receiver('events-store/log', durable)).rejects.toThrow('in use');
+    const mailbox = await y.receiver(undefined, { dynamic: true });
+    const sender = await z.sender(mailbox.answer?.source?.address);
+    expect(await sender.send('reply')).toMatchObject({ kind: 'accepted' });
+    expect((await mailbox.grant(1).next()).text).toBe('reply');
+    await mailbox.close();
+    expect(await sender.send('late')).toMatchObject({ kind: 'rejected' });
+  });
+
   it('are listed, counted, limited and closed through any node', async () => {
     const [x, y, z] = await three('shop');
     await x.channel.assertQueue('orders');

@@ -70,12 +70,13 @@ export function runningResources(context: ConnectionContext): ConnectorResources
   const guessed = withChannelQueues(context.broker, context.config, known);
   const publish = publisherOf(context);
   const preview = previewerOf(context);
+  const publishesHere = (): boolean => context.cluster?.servesHere ?? true;
   const running = withOperations(
     amqpResources(context.config, () => (context.cluster?.hasTopology === false ? guessed() : known())),
     brokerErrorOf,
     {
-      'amqp-exchange': { operations: exchangeOperations(context), publish, preview },
-      'amqp-queue': { operations: queueOperations(context), publish, preview },
+      'amqp-exchange': { operations: exchangeOperations(context), publish, preview, publishesHere },
+      'amqp-queue': { operations: queueOperations(context), publish, preview, publishesHere },
       'amqp-binding': { operations: bindingOperations(context) },
     },
   );
@@ -227,6 +228,7 @@ async function clientOf(
   name: string,
 ): Promise<InProcessClient> {
   if (context.cluster?.hasTopology === false) throw notRunning();
+  if (context.cluster !== undefined) await context.cluster.catchUp();
   const { topology, access: all } = context;
   const prefix = topology.mapping.ruleChannel(name, '');
   // A request that is going to be refused must not leave a virtual host behind.

@@ -62,6 +62,8 @@ export interface ResourceCollection {
   readonly operations?: ResourceOperations | undefined;
   /** Absent for a kind that takes no messages, and where publishing needs a connector that is not running on this node. */
   readonly publish?: Publish | undefined;
+  /** While it is false, the admin API has the controller's leader publish. */
+  readonly publishesHere?: () => boolean;
   /** Absent: a published message goes to the resource itself. */
   readonly preview?: Preview | undefined;
   /** The resources that their clients know by this name. Absent: at most the one whose channel is its prefix and the name. */
@@ -367,7 +369,10 @@ export function withOperations(
   byKind: Readonly<
     Record<
       string,
-      Pick<ResourceCollection, 'operations' | 'publish' | 'preview' | 'takesDelay' | 'readers' | 'routeEnd'>
+      Pick<
+        ResourceCollection,
+        'operations' | 'publish' | 'publishesHere' | 'preview' | 'takesDelay' | 'readers' | 'routeEnd'
+      >
     >
   >,
 ): ConnectorResources {

@@ -1,4 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
+import type { ConnectorPeers } from '../../../core/ports/cluster-nodes.js';
 import { serveConnection } from '../../../transport/amqp10/connection.js';
 import type {
   Connection,
@@ -30,10 +31,13 @@ import { LINK_RIGHTS } from '../rights.js';
 
 const LIMITS = { linksMax: 10_000, unsettledBytesMax: 16 * 1024 * 1024, nameCharacters: 200 } as const;
 
-export function sessionOpener(
-  parts: Omit<Server, 'nodes' | 'durables'>,
-): (context: SessionContext) => Session {
-  const server: Server = { ...parts, nodes: new DynamicNodes(parts.service), durables: new Set() };
+export async function sessionOpener(
+  parts: Omit<Server, 'nodes' | 'durables' | 'others'>,
+  { peers, self = '' }: { readonly peers: ConnectorPeers | undefined; readonly self: string | undefined },
+): Promise<(context: SessionContext) => Session> {
+  const own = { nodes: new DynamicNodes(parts.service), durables: new Set<string>() };
+  const others = peers && new (await import('./other-nodes.js')).OtherNodes(peers, self, own);
+  const server: Server = { ...parts, ...own, others };
   const { maxFrameSize, idleTimeoutSeconds } = parts.config;
   // The transport drops a client after twice the interval that it asks for.
   const limits = { ...LIMITS_BEFORE_LOGIN, frameBytesMax: maxFrameSize, idleMs: idleTimeoutSeconds * 500 };

@@ -15,6 +15,8 @@ interface Node {
 
 /** Mailboxes in this node's memory, mostly for replies. One lasts as long as the link that made it, and only its connection reads it. */
 export class DynamicNodes {
+  /** In a cluster, each address ends with the node that has its mailbox. */
+  suffix = '';
   readonly #ids: IdSource;
   readonly #events: MessageEvents;
   readonly #nodes = new Map<string, Node>();
@@ -27,7 +29,7 @@ export class DynamicNodes {
 
   /** Returns the terminus for the answer. */
   create(owner: object, link: Link, asked: Terminus): Terminus & { readonly address: string } {
-    const address = DYNAMIC_PREFIX + this.#ids.uuid();
+    const address = DYNAMIC_PREFIX + this.#ids.uuid() + this.suffix;
     const node: Node = { owner, waiting: [], sender: undefined };
     this.#nodes.set(address, node);
     link.onEnd(() => {

@@ -11,6 +11,7 @@ import type { Amqp10Config } from './config.js';
 import type { DynamicNodes } from './dynamic-nodes.js';
 import type { Identity } from '../../kit/access/identity.js';
 import { kubeMqCode } from '../error-texts.js';
+import type { OtherNodes } from './other-nodes.js';
 
 /** What all connections share. */
 export interface Server {
@@ -22,6 +23,7 @@ export interface Server {
   readonly nodes: DynamicNodes;
   /** The durable subscriptions that have a link on this node. */
   readonly durables: Set<string>;
+  readonly others: OtherNodes | undefined;
 }
 
 /** A connection that has logged in. Its `service` has the client's broker. */

@@ -106,8 +106,11 @@ class SenderLink {
 
   async #send(address: Address, message: Message, payload: Buffer): Promise<void> {
     const peer = this.#peer;
-    if (address.pattern === 'dynamic') peer.nodes.deliver(address.name, [payload]);
-    else if (address.pattern === 'responses') await sendResponse(peer, address.name, message);
+    if (address.pattern === 'dynamic') {
+      const forwarded = peer.others?.deliver(address.name, payload);
+      if (forwarded === undefined) peer.nodes.deliver(address.name, [payload]);
+      else await forwarded;
+    } else if (address.pattern === 'responses') await sendResponse(peer, address.name, message);
     else if (address.pattern === 'commands' || address.pattern === 'queries')
       sendRequest(peer, address, message);
     else {

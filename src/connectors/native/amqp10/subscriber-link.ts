@@ -47,8 +47,9 @@ export async function attachSubscriber(
     ...(isStore
       ? startOf(link.request)
       : { eventsStoreType: EventsStoreType.undefined, eventsStoreValue: 0n }),
-    group: isStore && group === '' ? ownPosition(peer, link, channel) : group,
+    group: isStore && group === '' ? await ownPosition(peer, link, channel) : group,
   };
+  if (link.isEnded) return;
   const call = new SubscriberCall(peer, link, request, selector);
   api.handlers[isEvents ? 'SubscribeToEvents' : 'SubscribeToRequests']?.(call as never);
   // What is published after the answer must find the subscription, on any node.
@@ -57,13 +58,19 @@ export async function attachSubscriber(
 }
 
 /** The group in which a link is alone. Its position is stored if the source never expires. */
-function ownPosition({ containerId, durables, service }: Peer, link: OutgoingLink, channel: string): string {
+async function ownPosition(
+  { containerId, durables, others, service }: Peer,
+  link: OutgoingLink,
+  channel: string,
+): Promise<string> {
   if (link.request.source?.expiryPolicy !== 'never') return privateGroup(service.ids.uuid());
   const name = durableName(containerId, link.request.name);
   const key = `${channel} ${groupFor(service.client, 'log', name)}`;
-  if (durables.has(key)) throw new AmqpError(CONDITIONS.notAllowed, 'durable subscription in use');
+  const inUse = (): AmqpError => new AmqpError(CONDITIONS.notAllowed, 'durable subscription in use');
+  if (durables.has(key)) throw inUse();
   durables.add(key);
   link.onEnd(() => durables.delete(key));
+  if ((await others?.hasDurable(key)) === true) throw inUse();
   return name;
 }
 

@@ -64,6 +64,10 @@ export class EarlyDeliveries {
     return this.#bySlot.get(slot) ?? this.#leaving.get(slot);
   }
 
+  isLeaving(slot: number): boolean {
+    return this.#leaving.get(slot) !== undefined;
+  }
+
   /** Marks the message as acknowledged in an entry that is being written. */
   leave(slot: number): EarlyDelivery {
     const delivery = this.#leaving.get(slot) ?? new EarlyDelivery();

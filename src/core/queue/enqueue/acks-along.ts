@@ -29,14 +29,15 @@ export class AcksAlong implements SourceAlong {
     this.#tokens = tokens;
     if (transfer === undefined && needsValidAcks !== true) return;
     const { byName, table, early } = core.queues;
+    // After a crash, a delivery and its repetition can have the same token, and only one of them may count.
+    const seen = new Set<number>();
+    const isTaken = (slot: number): boolean =>
+      transfer === undefined ? early.isLeaving(slot) || seen.has(slot) : early.at(slot) !== undefined;
     for (const [i, { channel, sequence, attempt }] of tokens.entries()) {
       const slot = byName.get(channel)?.groupedQueue.inFlight.get(sequence);
-      if (
-        slot === undefined ||
-        table.count(slot) !== attempt ||
-        (transfer !== undefined && early.at(slot) !== undefined)
-      )
+      if (slot === undefined || table.count(slot) !== attempt || isTaken(slot))
         throw new BrokerError('lease-lost', `The lease on message ${sequence} of '${channel}' has ended`);
+      if (transfer === undefined) seen.add(slot);
       const report = transfer?.reports[i];
       if (report !== undefined) (this.#reports ??= new Map()).set(slot, report);
     }
