@@ -21,24 +21,21 @@ export const sqsTraffic: Protocol = async (lane) => {
     return connection;
   };
   const queue = await sqsQueue(await open(first(cluster.ports('aws'))), name);
-  const send =
-    (connection: SqsConnection): Loop =>
-    async () => {
-      const sender = first(sqsSenders([connection], queue, BATCH_MAX, ledger));
-      for (; lane.isSending; await lane.changed()) await sendAll(sender, () => lane.hasRoom);
-    };
-  const receive =
-    (connection: SqsConnection): Loop =>
-    async () => {
-      while (lane.isSending || !ledger.complete) {
-        await receiveAndDelete({ connection, queue, ledger, waitSeconds: 1 });
-        lane.wake();
-      }
-    };
-  const loops: Loop[] = [];
-  for (const port of await lane.ports('aws', `sqs.${name}`))
-    for (let i = 0; i < SQS_CONNECTIONS; i++) loops.push(send(await open(port)), receive(await open(port)));
-  return loops;
+  // These connect only when they start, because the server closes an HTTP connection that sends no request.
+  const send = async (port: number): Promise<void> => {
+    const sender = first(sqsSenders([await open(port)], queue, BATCH_MAX, ledger));
+    for (; lane.isSending; await lane.changed()) await sendAll(sender, () => lane.hasRoom);
+  };
+  const receive = async (port: number): Promise<void> => {
+    const connection = await open(port);
+    while (lane.isSending || !ledger.complete) {
+      await receiveAndDelete({ connection, queue, ledger, waitSeconds: 1 });
+      lane.wake();
+    }
+  };
+  return (await lane.ports('aws', `sqs.${name}`))
+    .flatMap((port) => Array<number>(SQS_CONNECTIONS).fill(port))
+    .flatMap((port) => [() => send(port), () => receive(port)]);
 };
 
 /** Persistent messages with confirms, and an acknowledgement for each. */
