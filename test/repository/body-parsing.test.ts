@@ -35,6 +35,8 @@ const LIMITED = {
 
 /** The raw uses in files that read requests, definitions or the broker's own records. */
 const NO_BODIES = {
+  'connectors/amqp/amqp10/links/queue-selector.ts': 1,
+  'connectors/amqp/cluster/nodes.ts': 1,
   'connectors/amqp/management/json-input.ts': 2,
   'connectors/amqp/mapping/edited-properties.ts': 1,
   'connectors/amqp/migration/command/source-api.ts': 1,
@@ -93,6 +95,7 @@ const NO_BODIES = {
   'connectors/kit/forwarding/http.ts': 1,
   'connectors/mqtt/messages/packed.ts': 1,
   'connectors/mqtt/store/queues.ts': 1,
+  'connectors/native/amqp10/other-nodes.ts': 1,
   'connectors/native/wire/descriptor.ts': 1,
   'connectors/native/wire/json-text.ts': 1,
   'ops/api/messages/trace.ts': 1,
