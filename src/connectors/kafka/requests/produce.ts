@@ -46,7 +46,8 @@ export const produce: Handler<'Produce'> = {
   versions: [0, 11],
   isPipelined: true,
   async handle(request, anyCall) {
-    const call = { ...anyCall, budget: budgetOf(request), largeBatches: 0 };
+    // The spread comes last: on Node.js 20, a property behind a leading spread makes a new hidden class for every request.
+    const call = { budget: budgetOf(request), largeBatches: 0, ...anyCall };
     const responses = await Promise.all(await startBatches(request, call));
     if (request.acks !== 0) return { responses, throttleTimeMs: call.connection.throttleTimeMs };
     // Closing the connection is the only way to tell such a producer that something is wrong.

@@ -32,7 +32,7 @@ export interface BatchRules {
   readonly timestampMax?: number;
 }
 
-type BudgetedRules = BatchRules & Required<Pick<BatchRules, 'budget'>>;
+type BudgetedRules = Omit<BatchRules, 'decompressedBytesMax'> & Required<Pick<BatchRules, 'budget'>>;
 
 export interface ValidBatch {
   readonly header: BatchHeader;
@@ -113,7 +113,7 @@ export function validateInSlices(
   const { budget } = rules;
   const { bytesLeft } = budget;
   try {
-    return validateBatch(batch, { ...rules, decompressedBytesMax: BYTES_PER_STEP });
+    return validateBatch(batch, { decompressedBytesMax: BYTES_PER_STEP, ...rules });
   } catch (error) {
     const isTooLarge = error instanceof KafkaError && error.code === ErrorCode.MESSAGE_TOO_LARGE;
     if (!isTooLarge || budget.bytesLeft !== bytesLeft - BYTES_PER_STEP) throw error;
