@@ -68,8 +68,11 @@ export async function measureStart({ id }: { readonly id: string }, options: Ben
 }
 
 function polymqStarter(name: string, main: string, command: readonly string[]): Starter {
-  const launchOn = (port: number): Launch =>
-    polymqLaunch(main, command, { STORE_ENGINE: 'memory', CONNECTORS_AWS_PORT: String(port) });
+  const launchOn = (port: number): Launch => ({
+    ...polymqLaunch(main, command, { STORE_ENGINE: 'memory', CONNECTORS_AWS_PORT: String(port) }),
+    // The `polymq` command and the image pass no V8 flag. With one, Node rejects the precompiled code of its own modules.
+    args: [main, ...command],
+  });
   return { name, launchOn, timesMs: [], failure: undefined };
 }
 
