@@ -81,6 +81,34 @@ describe.skipIf(natsMissing !== undefined)('AMQP clients of three nodes', () => 
     await expect.poll(() => second).toEqual(['3']);
   });
 
+  it("share a channel's prefetch between a local queue and a remote one", async () => {
+    const y = await clientOf(b);
+    const [near, far] = [await nodes.queueAt(b, y), await nodes.queueAt(c, y)];
+    await y.channel.prefetch(1, true);
+    await publish(y, '', near, 'near');
+    await publish(y, '', far, 'far');
+    await y.channel.consume(near, (message) => y.channel.nack(message!));
+    const got = await collect(y, far);
+    await expect.poll(() => got).toEqual(['far']);
+    await y.connection.close();
+  });
+
+  it("get one channel's confirms while another's queue does not answer", async () => {
+    const y = await clientOf(b);
+    const [near, far] = [await nodes.queueAt(b, y), await nodes.queueAt(c, y)];
+    const other = { ...y, channel: await y.connection.createConfirmChannel() };
+    const order: string[] = [];
+    // Both publishes arrive in one read.
+    for (const { pid } of [b, c]) process.kill(pid, 'SIGSTOP');
+    const slow = publish(other, '', far, 'm').then(() => order.push(far));
+    const fast = publish(y, '', near, 'm').then(() => order.push(near));
+    await statusOf(a);
+    process.kill(b.pid, 'SIGCONT');
+    await fast.finally(() => process.kill(c.pid, 'SIGCONT'));
+    await slow;
+    expect(order).toEqual([near, far]);
+  });
+
   it('send direct replies, and get a mandatory one back once the requester has left', async () => {
     const [, y, z] = await three();
     const replies: string[] = [];

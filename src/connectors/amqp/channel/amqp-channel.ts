@@ -1,9 +1,11 @@
+import { within } from '../../../base/within.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Consumer as BrokerConsumer, Delivery, ConsumeRequest } from '../../../core/queue-types.js';
 import { refusedPermission } from '../access/refused.js';
 import { AMQP_LIMITS } from '../config.js';
 import { deliveryParts, isRedelivery } from '../mapping/delivery-parts.js';
 import { withEncodedValue } from '../mapping/value-bodies.js';
+import { queueLock } from '../topology/lock-names.js';
 import type { Queue } from '../topology/types.js';
 import type { MethodArgs, MethodName } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
@@ -17,9 +19,13 @@ import { Consumer, inExclusiveUse } from './consuming/consumer.js';
 import type { ReplyConsumer } from './direct-replies.js';
 import type { ChannelHost } from './host.js';
 import { StreamReader } from './consuming/stream-reader.js';
+import { recount } from './remote-queue.js';
 import type { Transaction } from './transaction.js';
 import { countsOf, MessageCounts } from '../topology/message-counts.js';
 import type { Content } from '../wire/frame-writer.js';
+
+/** How long a channel's consumers wait for one whose queue's leader does not answer. */
+const HEAD_START_MS_MAX = 100;
 
 /** The state of one AMQP channel. The operations in `operations/` work on it. */
 export class AmqpChannel implements AckedChannel {
@@ -51,6 +57,7 @@ export class AmqpChannel implements AckedChannel {
   selector: Pick<ConsumeRequest, 'selector' | 'selectorSource'> | undefined;
   /** Prefetch shared by all consumers (basic.qos with global); 0 = unlimited. */
   #sharedPrefetch = 0;
+  #hasHeadStart = false;
   #onPublishesDone: (() => void)[] = [];
 
   constructor(number: number, host: ChannelHost) {
@@ -363,17 +370,44 @@ export class AmqpChannel implements AckedChannel {
     queue.consumers--;
     if (this.closed || reason.kind === 'draining' || !this.host.capabilities.consumerCancelNotify) return;
     // Deferred, so that basic.cancel follows the answer if a command on this channel caused it.
-    setImmediate(() => {
+    const notify = (): void => {
       if (this.closed) return;
       this.host.writer.method(this.number, 'basic.cancel', { consumerTag: tag, nowait: true });
       this.host.flushSoon();
-    });
+    };
+    const deleting = this.host.cluster && this.host.topology.settles(queueLock(this.host.vhost, queue.name));
+    if (deleting === undefined) setImmediate(notify);
+    else void deleting.then(() => setImmediate(notify));
   }
 
   /** Refills the credit of `consumer`, or of all consumers if they share a prefetch. */
   refillCredit(consumer: Consumer): void {
-    if (this.#sharedPrefetch > 0 && !consumer.options.noAck) this.runConsumers();
+    if (this.#sharedPrefetch > 0 && !consumer.options.noAck) {
+      if (this.#hasHeadStart || this.#giveHeadStart()) return;
+      this.runConsumers();
+    }
     this.#run(consumer);
+  }
+
+  /** A queue on another node would lose every race for the shared prefetch, so the others wait while it has its turn. */
+  #giveHeadStart(): boolean {
+    const { broker, clock, cluster } = this.host;
+    if (cluster?.isShared !== true || this.consumers.size < 2 || this.#sharedRoom() <= 0) return false;
+    const [next] = this.consumers.values();
+    if (next === undefined) return false;
+    const isParked = next.credit === 0;
+    this.#run(next);
+    const answered = isParked ? recount(broker, [next.options.queue.channel]) : undefined;
+    this.#serveLast(next);
+    if (answered === undefined) return false;
+    this.#hasHeadStart = true;
+    within(clock, HEAD_START_MS_MAX, answered)
+      .then(() => {
+        this.#hasHeadStart = false;
+        this.runConsumers();
+      })
+      .catch((caught: unknown) => this.fail(replyErrorOf(caught)));
+    return true;
   }
 
   /**

@@ -118,6 +118,14 @@ export class Batches {
     copies: readonly OutgoingMessage[],
     copyBytes: number,
   ): void {
+    // A batch is confirmed as a whole, and one channel's confirms must not wait for the failover of another's queue.
+    const { cluster, vhost } = this.#host;
+    if (
+      cluster !== undefined &&
+      this.#batch.publishes.at(-1)?.channel !== publish.channel &&
+      cluster.spreads(vhost.name)
+    )
+      this.flush();
     const batch = this.#batch;
     if (publish.batchesLeft++ === 0) {
       publish.channel.publishesInFlight++;
