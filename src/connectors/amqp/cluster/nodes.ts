@@ -141,7 +141,7 @@ export class Nodes {
           others
             .filter((node) => members.has(node))
             .map(async (node) => {
-              const given = await one(node, question);
+              const given = await this.#whileMember(node, one(node, question));
               if (given !== undefined) answers.set(node, given);
             }),
         );
@@ -155,6 +155,17 @@ export class Nodes {
           await this.placement.call(SERVICE, ON_CONTROLLER, encodeJson([name, question]));
       },
     };
+  }
+
+  /** A frozen node loses its membership long before a slow call to it times out. */
+  #whileMember<T>(node: string, answer: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const unwatch = this.peers.watchMembers(() => {
+        if (!this.peers.members().includes(node))
+          reject(new BrokerError('unavailable', `Node ${node} has left the cluster`));
+      });
+      answer.finally(unwatch).then(resolve, reject);
+    });
   }
 
   async #ask(node: string, body: Uint8Array, timeoutMs: number): Promise<unknown> {
