@@ -163,6 +163,7 @@ export class Broker {
           NATS_REPLICAS: '1',
           NATS_PARTITIONS: String(PARTITIONS),
           NATS_LEASE_MS: '6000',
+          CONNECTORS_AMQP_SPREAD_VHOSTS: '*',
         }
       : {
           TEST_API_ENABLE: 'true',

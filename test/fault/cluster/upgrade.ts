@@ -5,6 +5,7 @@ import { serveCommand, type BrokerNode } from '../../rig/deployments/deployment.
 import { LOG_DISTURBANCES } from '../../rig/deployments/disturbances.js';
 import { until } from '../../rig/patience.js';
 import { polymq } from '../ledgers/copies.js';
+import { countCoordinators } from './offsets.js';
 import { playRounds, type Round } from './rounds.js';
 import { routed, startKafkaLedger, startPushes } from './upgrade-loads.js';
 
@@ -79,6 +80,7 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
       }
       cluster.disturbances.watch(cluster.nodes);
       assert.match(await finalize(cluster, await cluster.follower()), /(is|was already) finalized/);
+      await cluster.until("Kafka's groups to spread", async () => (await countCoordinators(cluster)) > 1);
     }),
     round('kill the leader and start the release in its place', async () => {
       const node = await cluster.leader();
