@@ -18,7 +18,7 @@ const { values } = parseArgs({
   options: {
     from: { type: 'string' },
     partitions: { type: 'string', default: '1,16' },
-    'between-sends-ms': { type: 'string', default: '400' },
+    'between-sends-ms': { type: 'string', default: '1500' },
   },
 });
 const partitionCounts = values.partitions.split(',').map(Number);

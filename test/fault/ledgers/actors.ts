@@ -13,6 +13,7 @@ const REST_MS = 400;
 const RUSH_MS = 1_500;
 /** A frozen node accepts connections and answers nothing. */
 export const ANSWER_MS = 5_000;
+const ANSWER_MS_MAX = 15_000;
 
 interface Actor {
   readonly name: string;
@@ -118,8 +119,13 @@ export class Reconnecting<C extends Client> {
 
   run<T>(attempt: (client: C) => Promise<T>): Promise<T> {
     const { connect, isRetryable } = this.#protocol;
+    let answerMs = ANSWER_MS;
     return this.#actors.retry(async () => {
-      const deadline = setTimeout(() => this.#cut(), ANSWER_MS);
+      const deadline = setTimeout(() => {
+        // On a busy machine, connecting and making several requests may take longer every time.
+        answerMs = Math.min(answerMs + ANSWER_MS, ANSWER_MS_MAX);
+        this.#cut();
+      }, answerMs);
       try {
         this.#client ??= await connect(
           this.#actors.node(this.#firstNode + this.retries),
