@@ -107,9 +107,15 @@ describe.skipIf(natsMissing !== undefined)("Kafka's coordinators in a cluster's 
     await expect(commit(wire, 'one too many', 'orders', [1])).rejects.toThrow(
       String(ErrorCode.POLICY_VIOLATION),
     );
-    expect((await wire.call('ListGroups', 4, {})).groups.map(({ groupId }) => groupId)).toEqual(IDS);
-    const { transactionStates } = await wire.call('ListTransactions', 0, {});
-    expect(transactionStates.map(({ transactionalId }) => transactionalId)).toEqual(IDS);
+    for (const node of nodes) {
+      const own = IDS.filter((key) => node.placement!.owns({ key }));
+      const broker = await wireOf(node);
+      await expect
+        .poll(() => broker.call('ListGroups', 4, {}), PATIENTLY)
+        .toMatchObject({ groups: own.map((groupId) => ({ groupId })) });
+      const { transactionStates } = await broker.call('ListTransactions', 0, {});
+      expect(transactionStates.map(({ transactionalId }) => transactionalId)).toEqual(own);
+    }
     for (const query of ['kind=kafka-group', 'search=id/']) expect(await api.names(query)).toEqual(IDS);
     expect((await api.detail('topic', 'orders')).readers).toMatchObject(IDS.map((id) => ({ id, lag: 2 })));
     const metrics = (await Promise.all(nodes.map(metricsOf))).join('');

@@ -50,6 +50,14 @@ export class Brokers {
       leaderOf: () => nodeId,
     };
   }
+
+  /** Clients join the lists of all brokers, so each lists only the groups and transactions that it coordinates. A node that is no broker lists all. */
+  listFilterOf(connection: Parameters<typeof advertisedEndpoint>[1]): (key: string) => boolean {
+    const view = this.viewOf(connection);
+    const own = addressOf(advertisedEndpoint(this.#config, connection));
+    const self = view.brokers.find((broker) => addressOf(broker) === own);
+    return (key) => self === undefined || view.coordinatorOf(key).nodeId === self.nodeId;
+  }
 }
 
 /** Each address is one broker, so nodes behind a load balancer look like one. `own` is listed if no node is, as when the last one stops. */

@@ -7,10 +7,15 @@ export const listGroups: Handler<'ListGroups'> = {
   async handle({ statesFilter, typesFilter }, call) {
     const [hasState, hasType] = [filterOf(statesFilter), filterOf(typesFilter)];
     try {
-      const groups = (await call.shared.groups.list(undefined))
+      const all = await call.shared.groups.list(undefined);
+      const isOwn = call.shared.brokers.listFilterOf(call.connection);
+      const groups = all
         .filter(
           ({ groupId, state, type }) =>
-            hasState(state) && hasType(type) && call.client.sees('log', groupChannelOf(groupId)),
+            isOwn(groupId) &&
+            hasState(state) &&
+            hasType(type) &&
+            call.client.sees('log', groupChannelOf(groupId)),
         )
         .map(({ groupId, protocolType, state, type }) => ({
           groupId,

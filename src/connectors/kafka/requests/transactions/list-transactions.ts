@@ -22,10 +22,11 @@ export const listTransactions: Handler<'ListTransactions'> = {
       const all = (await shared.partitioned()?.calls.all('listTransactions', undefined))
         ?.flat()
         .sort((a, b) => (a.id < b.id ? -1 : 1));
+      const isOwn = shared.brokers.listFilterOf(connection);
       return {
         unknownStateFilters: [...states].filter((state) => !KNOWN_STATES.has(state)),
         transactionStates: (all ?? summariesIn(client.broker.registry))
-          .filter((one) => matches(one) && client.sees('log', transactionChannelOf(one.id)))
+          .filter((one) => isOwn(one.id) && matches(one) && client.sees('log', transactionChannelOf(one.id)))
           .map(({ id, producerId, state }) => ({ transactionalId: id, producerId, transactionState: state })),
       };
     } catch (caught) {
