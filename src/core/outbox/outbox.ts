@@ -104,7 +104,7 @@ export class Outbox {
     // Warn once, and not for the brief failures while a partition moves or creates a queue.
     if (before < LONGEST_PAUSE_MS && this.#pauseMs === LONGEST_PAUSE_MS)
       log.warn('Failed to forward outbox messages to their partition; retrying', {
-        partition: this.#parts.target,
+        target: this.#parts.target,
         error: String(caught),
       });
     timeouts.set(clock.now() + this.#pauseMs, () => this.#goOn());
