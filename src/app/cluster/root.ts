@@ -14,7 +14,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Phase } from '../../ops/health.js';
-import { registerControllerTranslators, runsOnController, DESCRIPTORS } from '../serving/connectors.js';
+import { registerControllerTranslators, runsOnController, isShared } from '../serving/connectors.js';
 import {
   started,
   TakeOverFailed,
@@ -295,7 +295,7 @@ export class ClusterRoot implements Instance, RunningBroker {
     const hasRoutes = this.config.routes.length > 0;
     await serving.startWithRoutes(async () => {
       // MQTT's bridge needs the exchange that AMQP declares.
-      await serving.lead((name) => DESCRIPTORS.some((one) => one.name === name && one.runsOn === 'shared'));
+      await serving.lead(isShared);
       await serving.startConnectors((name) => node === undefined || runsOnController(name));
       if (node === undefined) return;
       node.lead();

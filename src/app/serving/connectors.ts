@@ -118,3 +118,8 @@ export async function registerControllerTranslators(broker: OwnBroker, config: C
   for (const descriptor of enabledConnectors(config))
     if (descriptor.runsOn === 'controller') registerTranslators(broker, await descriptor.loadStored());
 }
+
+/** Whether the connector starts on every node, but may leave its clients to the controller's leader. */
+export function isShared(name: string): boolean {
+  return DESCRIPTORS.some((one) => one.name === name && one.runsOn === 'shared');
+}

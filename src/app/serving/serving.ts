@@ -25,7 +25,7 @@ import { Traces } from '../../ops/trace/traces.js';
 import type { Faults } from '../../core/faults/faults.js';
 import { memoryLimits } from '../core-limits.js';
 import { createApiPort, type ApiSources } from './api-port.js';
-import { CHANNELS, enabledConnectors, openResources, runsOnController } from './connectors.js';
+import { CHANNELS, enabledConnectors, isShared, openResources, runsOnController } from './connectors.js';
 import { portGuests } from './port-guests.js';
 import { openConnector } from './open-connectors.js';
 import type { InstanceParts } from '../instance.js';
@@ -318,9 +318,10 @@ export class Serving {
       bodies: this.memory.requests,
       leads,
       // Only the controller's leader knows the subscribers behind a bridged exchange.
-      needsController: (kind) =>
-        runsOnController(kind.split('-', 1)[0] ?? kind) ||
-        (kind === 'amqp-exchange' && this.#bridge.plan !== undefined),
+      needsController: (kind) => {
+        const [protocol = kind] = kind.split('-', 1);
+        return runsOnController(protocol) || (this.#bridge.plan !== undefined && isShared(protocol));
+      },
       isPartitioned: this.#served?.placement !== undefined,
       openResources: () => openResources(this.#serves(), config, this.#running),
       events: this.events,
