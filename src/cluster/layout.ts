@@ -1,4 +1,4 @@
-import type { ClusterLayout, Endpoint } from '../core/ports/cluster-nodes.js';
+import type { ClusterLayout, Endpoint } from '../core/ports/cluster-layout.js';
 import { CONTROLLER } from '../core/ports/peer-partitions.js';
 import type { RoutingTarget } from '../core/ports/placement.js';
 import type { Member, MemberAbout } from './contract.js';

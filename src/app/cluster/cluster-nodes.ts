@@ -1,7 +1,7 @@
 import { layoutOf } from '../../cluster/layout.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
-import type { ClusterNodes, ConnectorPeers } from '../../core/ports/cluster-nodes.js';
+import type { ClusterNodes, ConnectorPeers } from '../../connectors/kit/cluster-nodes.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Membership } from './membership.js';
 

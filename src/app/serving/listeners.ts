@@ -2,7 +2,7 @@ import type { Address } from '../../connectors/kit/connector.js';
 import type { ListenerDescription, TryAgain } from '../../connectors/kit/descriptor.js';
 import type { ListenerPlan } from '../../transport/net/listener-plan.js';
 import { withoutPlain, type TlsSource } from '../../transport/net/tls-gate.js';
-import type { Endpoint } from '../../core/ports/cluster-nodes.js';
+import type { Endpoint } from '../../connectors/kit/cluster-nodes.js';
 import { enabledConnectors, listenersOf, type Descriptor } from './connectors.js';
 import type { Config } from '../settings.js';
 

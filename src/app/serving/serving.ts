@@ -10,7 +10,7 @@ import type { ResourceManager } from '../../connectors/kit/resources/resource-ma
 import type { TopicBridge } from '../../connectors/kit/topic-bridge.js';
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { OpenBroker } from '../../core/broker-types.js';
-import type { ClusterNodes } from '../../core/ports/cluster-nodes.js';
+import type { ClusterNodes } from '../../connectors/kit/cluster-nodes.js';
 import { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
 import { Backups } from '../../ops/backup/backups.js';

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { MemoryAccount } from '../../base/memory/account.js';
-import type { ClusterNodes } from '../../core/ports/cluster-nodes.js';
+import type { ClusterNodes } from './cluster-nodes.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Clock } from '../../base/clock.js';

@@ -2,7 +2,7 @@ import type * as v from 'valibot';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Translator } from '../../core/message.js';
-import type { Endpoint } from '../../core/ports/cluster-nodes.js';
+import type { Endpoint } from './cluster-nodes.js';
 import type { RoutingTarget } from '../../core/ports/placement.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import type { DialectDescription } from '../../transport/amqp10/sharing/description.js';

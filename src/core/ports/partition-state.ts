@@ -1,7 +1,7 @@
 // State that changes with traffic is stored in the partitions, because the catalog is copied to every node. See docs/adr/0084.
-import type { Change, RegistryView } from '../registry/types.js';
+import type { RecordChange, RegistryView } from './registry-view.js';
 
-export type RecordChange = Extract<Change, { readonly do: 'put' | 'remove' }>;
+export type { RecordChange };
 
 /** The records of a partition that this node leads. Each leadership has its own object. */
 export interface PartitionStore {

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { SystemClock } from '../../../base/clock.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { ConnectorPeers } from '../../../core/ports/cluster-nodes.js';
+import type { ConnectorPeers } from '../../kit/cluster-nodes.js';
 import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
 import { pause } from '../../kit/delivery/pause.js';
 import type { ConnectionContext } from '../connection/context.js';

@@ -1,6 +1,6 @@
 import { BlockList, isIPv4, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import type { Endpoint } from '../../../core/ports/cluster-nodes.js';
+import type { Endpoint } from '../../kit/cluster-nodes.js';
 import { dialledName, guessDialledHost } from '../../../transport/net/certificate-hosts.js';
 import type { KafkaConfig } from '../config.js';
 import { listenersOf } from './listeners.js';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { ClusterLayout, ClusterNodes, Endpoint } from '../../../core/ports/cluster-nodes.js';
+import type { ClusterLayout, ClusterNodes, Endpoint } from '../../kit/cluster-nodes.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import type { KafkaConfig } from '../config.js';
 import { advertisedEndpoint } from './advertised.js';

@@ -1,5 +1,5 @@
 import { isIPv6 } from 'node:net';
-import type { Endpoint } from '../../../core/ports/cluster-nodes.js';
+import type { Endpoint } from '../../kit/cluster-nodes.js';
 import type { KafkaConfig } from '../config.js';
 import { listenersOf } from './listeners.js';
 

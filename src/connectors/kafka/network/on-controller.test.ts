@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { FakePlacements } from '../../../../test/support/cluster/fake-placement.js';
-import type { ClusterNodes } from '../../../core/ports/cluster-nodes.js';
+import type { ClusterNodes } from '../../kit/cluster-nodes.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import { onController } from './on-controller.js';
 

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { ConnectorPeers } from '../../../core/ports/cluster-nodes.js';
+import type { ConnectorPeers } from '../../kit/cluster-nodes.js';
 import { serveConnection } from '../../../transport/amqp10/connection.js';
 import type {
   Connection,

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '../../../base/bytes.js';
-import type { ConnectorPeers } from '../../../core/ports/cluster-nodes.js';
+import type { ConnectorPeers } from '../../kit/cluster-nodes.js';
 import { AmqpError } from '../../../transport/amqp10/types/errors.js';
 import type { Server } from './peer.js';
 
