@@ -24,7 +24,8 @@ function testSeeds(explorer: Explorer, first: number, count: number): void {
 
 describe('one node', () => testSeeds(useExplorer(false), 0, 240));
 
-describe.skipIf(natsMissing)('a cluster', () => testSeeds(useExplorer(true), 25, 15));
+// Seeds from 24 on have the MQTT bridge, and those before have AMQP's queues spread.
+describe.skipIf(natsMissing)('a cluster', () => testSeeds(useExplorer(true), 22, 15));
 
 describe('the explorer', () => {
   const explorer = useExplorer(false);
