@@ -103,11 +103,12 @@ async function killController(cluster: Cluster): Promise<Failover> {
 
 /** A kill just after a renewal of the node lease is the worst case, and is the same in every run. */
 async function nextRenewal(controller: ClusterNode): Promise<void> {
-  for (let earlierMs = Infinity; ; await sleep(LEASE_POLL_MS)) {
+  for (let earlierMs = Infinity; ;) {
     const { leaseLeftMs } = await statusOf(controller);
     expect(leaseLeftMs !== undefined, 'The controller changed its leader before the kill');
     if (leaseLeftMs > earlierMs) return;
     earlierMs = leaseLeftMs;
+    await sleep(LEASE_POLL_MS);
   }
 }
 

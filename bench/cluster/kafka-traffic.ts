@@ -71,12 +71,13 @@ async function produce(lane: Lane, leader: KafkaWireClient): Promise<void> {
   const record = { value: Buffer.from(bodyText()), timestamp: Date.now() };
   const records = buildBatch(Array.from({ length: BATCH_RECORDS }, () => record));
   const topicData = [{ name: lane.name, partitionData: [{ index: 0, records }] }];
-  for (; lane.isSending; await lane.changed()) {
+  while (lane.isSending) {
     while (lane.hasRoom) {
       for (let i = 0; i < BATCH_RECORDS; i++) lane.ledger.send();
       const { responses } = await leader.call('Produce', 8, { acks: -1, timeoutMs: TIMEOUT_MS, topicData });
       expect(responses[0]?.partitionResponses[0]?.errorCode === 0, 'A batch was refused', responses);
     }
+    await lane.changed();
   }
 }
 

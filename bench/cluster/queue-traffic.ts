@@ -24,7 +24,10 @@ export const sqsTraffic: Protocol = async (lane) => {
   // These connect only when they start, because the server closes an HTTP connection that sends no request.
   const send = async (port: number): Promise<void> => {
     const sender = first(sqsSenders([await open(port)], queue, BATCH_MAX, ledger));
-    for (; lane.isSending; await lane.changed()) await sendAll(sender, () => lane.hasRoom);
+    while (lane.isSending) {
+      await sendAll(sender, () => lane.hasRoom);
+      await lane.changed();
+    }
   };
   const receive = async (port: number): Promise<void> => {
     const connection = await open(port);
@@ -62,13 +65,14 @@ async function openPublisher(lane: Lane, port: number): Promise<Loop> {
   lane.connections.push(connection);
   await connection.confirmSelect();
   return async () => {
-    for (let tag = 1; failure === undefined; await lane.changed()) {
+    for (let tag = 1; failure === undefined;) {
       while (lane.hasRoom && unconfirmed.size < UNCONFIRMED_MAX) {
         const bytes = Buffer.from(frames);
         writeSequence(bytes, sequenceOffset, lane.ledger.send());
         unconfirmed.add(tag++);
         connection.publish(bytes);
       }
+      await lane.changed();
     }
     throw new Error(failure);
   };

@@ -68,14 +68,8 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     const partitions = parts.mustExist === true ? 0 : nats.partitions;
     const streams = await planClusterStreams({ nc, config: parts.config, partitions, problems, clock, log });
     const records = await openRecords(nc, bucketName(parts.config));
-    const inventory = new Inventory({
-      name: nats.name,
-      nodeId: id,
-      isPartitioned: partitions > 1,
-      records,
-      streams,
-      clock,
-    });
+    const isPartitioned = partitions > 1;
+    const inventory = new Inventory({ name: nats.name, nodeId: id, isPartitioned, records, streams, clock });
     const guard = new JournalGuard({ inventory, problems, clock, log });
     const identity = { ...natsAccess(parts.config), name: `polymq ${id} bus` };
     const subjects = await connectSubjects({ beside: nc, identity, clock, log });

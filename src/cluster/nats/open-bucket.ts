@@ -1,5 +1,5 @@
 import { jetstream, JetStreamApiError, jetstreamManager } from '@nats-io/jetstream';
-import { Kvm, type Bucket, type KV } from '@nats-io/kv';
+import { Bucket, Kvm, type KV } from '@nats-io/kv';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
@@ -29,7 +29,7 @@ export async function openBucket({ nc, bucket, replicas, bytesMax }: BucketOptio
       allow_direct: false,
       ...(bytesMax !== undefined && { max_bytes: bytesMax }),
     });
-    keepConsumersInMemory(kv as Bucket);
+    if (kv instanceof Bucket) keepConsumersInMemory(kv);
     return kv;
   } catch (error) {
     if (!(error instanceof JetStreamApiError)) throw error;

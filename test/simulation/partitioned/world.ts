@@ -91,8 +91,10 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
       await this.#finalize();
       if (this.outage === undefined) disasters.begin();
       this.wrongClock?.begin();
-      if (this.outage?.isBusy !== false) {this.calls.supervise(this.#clients());
-      this.calls.supervise(this.remakes.run());}
+      if (this.outage?.isBusy !== false) {
+        this.calls.supervise(this.#clients());
+        this.calls.supervise(this.remakes.run());
+      }
       if (lockedGroups !== undefined) this.calls.supervise(lockedGroups.run());
       await (this.outage?.run() ?? this.passMs(TROUBLE_MS));
       this.isEnding = true;
@@ -111,9 +113,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   /** Called inside a broker's tick, so it must not throw. */
   dispatched(deliveries: readonly Delivery[], epoch: number, partition: number): void {
     try {
-      if (
-        deliveries.every(({ channel }) => isInLedger(channel))
-      )
+      if (deliveries.every(({ channel }) => isInLedger(channel)))
         this.ledger.dispatched(deliveries, epoch, partition);
     } catch (error) {
       this.fail(error);
@@ -185,7 +185,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
 }
 
 function isInLedger(channel: ChannelName): boolean {
- return ![TAP, SPARE, LOCKED].includes(baseOf(channel)) && !channel.startsWith(PROBE_PREFIX);
+  return ![TAP, SPARE, LOCKED].includes(baseOf(channel)) && !channel.startsWith(PROBE_PREFIX);
 }
 
 let loading: Promise<void> | undefined;

@@ -196,7 +196,7 @@ export class AmqpCluster implements Sharing {
     const plan = this.#plans.get(record) ?? planOf(record.value);
     this.#plans.set(record, plan);
     const [uri] = plan.source.uris;
-    const isLocal = uri !== undefined && uri.remote === undefined && plan.deleteAfter === 'never';
+    const isLocal = uri.remote === undefined && plan.deleteAfter === 'never';
     const queue = isLocal
       ? this.#context.topology.knownVhost(uri.vhost)?.queues.get(record.copyQueue ?? plan.source.queue ?? '')
       : undefined;

@@ -85,6 +85,10 @@ function resourceOf(registry: RegistryView, group: GroupFigures): Resource {
   };
 }
 
+function converted(caught: unknown): never {
+  throw brokerErrorOf(caught);
+}
+
 /** As for Kafka's own requests, changing a group needs Read for the group, and for each topic whose offsets change. */
 export function groupActions(
   { groups, partitioned }: Shared,
@@ -93,9 +97,6 @@ export function groupActions(
   operations: ResourceOperations;
   readers: ReaderOperations;
 } {
-  const converted = (caught: unknown): never => {
-    throw brokerErrorOf(caught);
-  };
   const inspect: ReaderOperations['inspect'] = async ({ id: groupId }) => {
     const { state = 'Empty', members = [] } = (await groups.describe({ groupId }).catch(converted)) ?? {};
     return {

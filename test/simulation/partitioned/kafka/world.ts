@@ -11,7 +11,7 @@ import type { Broker } from '../../../../src/core/broker-api.js';
 import { BrokerError } from '../../../../src/core/errors.js';
 import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.js';
 import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../../src/core/ports/store-features.js';
-import type { RegistryStore } from '../../../../src/core/registry/registry-store.js';
+import { RegistryStore } from '../../../../src/core/registry/registry-store.js';
 import { Disasters, type Disaster } from '../../disasters.js';
 import { Violation } from '../../history.js';
 import type { Member } from '../member.js';
@@ -143,11 +143,14 @@ export class KafkaWorld extends PartitionedWorld implements Cluster {
       const stores = this.members
         .filter(({ answers }) => answers)
         .map(({ node }) => node.placement.state.storeOf(partition));
-      return stores.find((store) => store?.isHeld)?.registry ?? [];
+      const registry = stores.find((store) => store?.isHeld)?.registry;
+      if (registry === undefined) return [];
+      if (registry instanceof RegistryStore) return registry;
+      throw new Error(`The registry of partition ${partition} cannot be exported`);
     });
     // This also ends the calls to nodes that have died.
     if (this.calls.waiting !== undefined && registries.length === this.journals.length)
-      this.clients.checkExport([...mergedRecords(registries as RegistryStore[])]);
+      this.clients.checkExport([...mergedRecords(registries)]);
   }
 
   #leftInCatalog(): string | undefined {
