@@ -19,11 +19,8 @@ export const SHORT_RUN = [
   ...files('interop/amqp', [
     'acknowledgements',
     'completeness',
-    'dead-letter-strategy',
-    'dead-letters-in-order',
     'delayed-exchange',
     'dialect',
-    'lost-leadership',
     'policies',
     'streams',
     'transactions',
@@ -81,7 +78,6 @@ export const SHORT_RUN = [
 /** What CI runs of them, with `--sample`: the deliveries of every protocol, declared resources and users. */
 export const SAMPLE_RUN = [
   ...files('cross', ['resources']),
-  ...files('interop/amqp', ['lost-leadership', 'transactions']),
   ...files('interop/aws', ['sns-fifo', 'sqs-sdk']),
   ...files('interop/gcp', ['exactly-once', 'streaming-pull']),
   ...files('interop/kafka', ['records']),
@@ -94,13 +90,14 @@ export const SAMPLE_RUN = [
 /** These run through a load balancer, so that a producer and its consumer are on different nodes, and with AMQP's queues spread. */
 export const SAMPLE_BALANCED_RUN = [
   ...files('cross', ['any-to-any']),
-  ...files('interop/amqp', ['acknowledgements']),
+  ...files('interop/amqp', ['management-clients']),
   ...files('interop/amqp10', ['selectors']),
   ...files('interop/stomp', ['stomp']),
 ];
 
-/** With `--short`, the clients in other languages do so too. */
+/** With `--short`, RabbitMQ's recorded answers and the clients in other languages do so too. */
 export const SHORT_BALANCED_RUN = [
   ...SAMPLE_BALANCED_RUN,
+  ...files('interop/amqp', ['dialect', 'management-stats', 'others-bugs', 'policies', 'transactions']),
   ...files('system/clients', ['amqp/clients', 'amqp10/clients', 'stomp/clients']),
 ];

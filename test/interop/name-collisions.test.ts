@@ -16,7 +16,7 @@ import { MemoryJournal } from '../../src/journal/memory/index.js';
 import { RawAmqp } from '../support/clients/raw-amqp.js';
 import { startServer } from '../support/broker/server.js';
 import { seedOr } from '../support/harness/switches.js';
-import { startAmqpServer } from './amqp/amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp/amqp-server.js';
 import { connectClients, subscriptionName, topicName } from './gcp/clients.js';
 
 const KEY_SEPARATORS = [gcp.KEY_SEPARATOR, gcp.HASHED_KEY_SEPARATOR];
@@ -182,21 +182,25 @@ it('an alias captures no channel whose name only begins like it', async () => {
   expect(broker.resolve(channelName('x.g.group'))).toBe('sqs.q.g.group');
 });
 
-it('AMQP queues that were declared under different naming settings do not share a channel', async () => {
-  const strict = await startAmqpServer();
-  const first = await RawAmqp.open(strict.port);
-  await first.declare('a%20b', { durable: true });
-  await first.close();
-  await strict.stop();
-  const journal = new MemoryJournal({ image: strict.journal.image() });
-  const lenient = await startAmqpServer({ journal, config: { strictNames: false } });
-  const raw = await RawAmqp.open(lenient.port);
-  cleanUps.push(
-    () => lenient.stop(),
-    () => raw.close(),
-  );
-  await raw.declare('a b', { durable: true });
-  raw.publish('a b', 'mine');
-  expect(await raw.get('a%20b')).toBe('basic.get-empty');
-  expect(await raw.get('a b')).toContain('"mine"');
-});
+it(
+  'AMQP queues that were declared under different naming settings do not share a channel',
+  ONE_NODE,
+  async () => {
+    const strict = await startAmqpServer();
+    const first = await RawAmqp.open(strict.port);
+    await first.declare('a%20b', { durable: true });
+    await first.close();
+    await strict.stop();
+    const journal = new MemoryJournal({ image: strict.journal.image() });
+    const lenient = await startAmqpServer({ journal, config: { strictNames: false } });
+    const raw = await RawAmqp.open(lenient.port);
+    cleanUps.push(
+      () => lenient.stop(),
+      () => raw.close(),
+    );
+    await raw.declare('a b', { durable: true });
+    raw.publish('a b', 'mine');
+    expect(await raw.get('a%20b')).toBe('basic.get-empty');
+    expect(await raw.get('a b')).toContain('"mine"');
+  },
+);

@@ -35,6 +35,7 @@ function peersOf(membership: Membership, node: ClusterNode): ConnectorPeers {
     watchMembers: (seen) => coordinator.watchMembers(seen),
     ask: (id, service, body, timeoutMs) => bus.request({ id }, service, body, timeoutMs),
     serve: (service, answer) => bus.serve(service, { request: (from, body) => answer(body, from.id) }),
+    resourceAlarms: () => node.own.all().flatMap(({ broker }) => broker.resourceAlarms()),
     registerSelectors: (compile) => node.broker.registerSelectors(compile),
     forward: (listener, socket) => membership.forward(listener, socket),
   };

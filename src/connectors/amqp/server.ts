@@ -103,7 +103,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
         identity,
         clients,
         mapping,
-        catchUp: () => this.#shared.cluster?.catchUp(),
+        cluster: () => this.#shared.cluster,
       }),
       importedUsers,
       limits,

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { MessageSelector } from '../../core/queue-types.js';
+import type { MessageSelector, ResourceAlarm } from '../../core/queue-types.js';
 import type { ClusterLayout, Endpoint } from '../../core/ports/cluster-layout.js';
 
 export type { ClusterLayout, Endpoint };
@@ -22,6 +22,8 @@ export interface ConnectorPeers {
   ask(node: string, service: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
   /** Returns the function that stops serving. */
   serve(service: string, answer: (body: Uint8Array, from: string) => Promise<Uint8Array>): () => void;
+  /** The alarms of all partitions that this node leads. */
+  resourceAlarms(): readonly ResourceAlarm[];
   /** See `ConsumeRequest.selectorSource`. */
   registerSelectors(compile: (source: string) => MessageSelector): void;
   /** Carries a client's connection to the controller's leader. Returns false, and leaves the socket alone, if this node serves as that. */

@@ -1,13 +1,15 @@
 import { inspect } from 'node:util';
 import * as v from 'valibot';
+import { TestRunner } from 'vitest';
 import { SystemClock } from '../../../src/base/clock.js';
 import type { Clock } from '../../../src/base/clock.js';
 import { silentLog } from '../../../src/base/log.js';
 import type { Log } from '../../../src/base/log.js';
 import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
 import { amqpConfigSchema } from '../../../src/connectors/amqp/config.js';
-import type { Connector } from '../../../src/connectors/kit/connector.js';
+import type { Connector, Address } from '../../../src/connectors/kit/connector.js';
 import type { Identity } from '../../../src/connectors/kit/access/identity.js';
+import type { OwnBroker } from '../../../src/core/own-broker.js';
 import type { TlsSource } from '../../../src/transport/net/tls-gate.js';
 import type { OpenBroker } from '../../../src/core/broker.js';
 import { openBroker } from '../../../src/core/broker.js';
@@ -16,8 +18,21 @@ import { UNCONTESTED, type Leadership } from '../../../src/core/ports/leadership
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { MemoryFaults } from '../../../src/journal/memory/index.js';
 import { startConnector, withConnectors } from '../../support/broker/access.js';
+import { startServer } from '../../support/broker/server.js';
+import { clusterUrl } from '../../support/cluster/test-cluster.js';
+
+declare module 'vitest' {
+  interface TaskMeta {
+    alone?: boolean;
+  }
+}
+
+/** The options of a test that uses `core`, `connector`, `journal` or `faults`. Its servers are `alone`, also those from `beforeEach`. */
+export const ONE_NODE = { meta: { alone: true } };
 
 export interface AmqpServerOptions {
+  /** Stays one node in `npm run test:cluster`. So does a server with a `journal`, `leadership`, `identity`, `tls` or `limits`. */
+  readonly alone?: boolean;
   readonly config?: Partial<AmqpConfig>;
   readonly limits?: Partial<CoreLimits>;
   readonly journal?: MemoryJournal;
@@ -29,9 +44,10 @@ export interface AmqpServerOptions {
   readonly tls?: TlsSource;
 }
 
-/** A broker on a journal in memory, with the AMQP connector on a free port of 127.0.0.1. */
+/** AMQP on a free port of 127.0.0.1: one broker on a journal in memory, or three nodes in `npm run test:cluster`. */
 export interface AmqpServer {
-  readonly broker: OpenBroker;
+  readonly broker: OwnBroker;
+  readonly core: OpenBroker;
   readonly connector: Connector;
   readonly journal: MemoryJournal;
   readonly faults: MemoryFaults;
@@ -39,19 +55,78 @@ export interface AmqpServer {
   /** All ports, by the names of their addresses. */
   readonly ports: ReadonlyMap<string, number>;
   readonly url: string;
-  /** Errors and warnings that were logged, except those about strict mode. */
+  /** Errors and warnings that were logged, except those about strict mode and a cluster's set-up. */
   readonly logged: string[];
   stop(): Promise<void>;
 }
 
 export async function startAmqpServer(options: AmqpServerOptions = {}): Promise<AmqpServer> {
-  const clock = options.clock ?? new SystemClock();
-  const journal = options.journal ?? new MemoryJournal();
   const logged: string[] = [];
   const note = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
-    if (fields?.['strictPoint'] === undefined) logged.push(`${message} ${inspect(fields)}`);
+    if (fields?.['strictPoint'] === undefined && !message.startsWith('Some ports ask for a login'))
+      logged.push(`${message} ${inspect(fields)}`);
   };
-  const log: Log = { ...silentLog, warn: note, error: note, child: () => log };
+  // A cluster rightly warns that the tests' NATS servers are unfit for production.
+  const errors: Log = { ...silentLog, error: note, child: () => errors };
+  const log: Log = {
+    ...errors,
+    warn: note,
+    child: (fields) => (fields['component'] === 'cluster' ? errors : log),
+  };
+  const {
+    alone = TestRunner.getCurrentTest()?.meta.alone,
+    journal,
+    leadership,
+    identity,
+    tls,
+    limits,
+  } = options;
+  const isAlone = alone === true || (journal ?? leadership ?? identity ?? tls ?? limits) !== undefined;
+  return (clusterUrl === undefined || isAlone ? startAlone : startCluster)(options, log, logged);
+}
+
+function portsOf(addresses: readonly Address[]): Pick<AmqpServer, 'port' | 'ports' | 'url'> {
+  const ports = new Map(addresses.map(({ name, port }) => [name, port]));
+  const port = ports.get('amqp') ?? 0;
+  return { port, ports, url: `amqp://guest:guest@127.0.0.1:${port}` };
+}
+
+async function startCluster(
+  { config = {}, clock = new SystemClock() }: AmqpServerOptions,
+  log: Log,
+  logged: string[],
+): Promise<AmqpServer> {
+  const nodes = await startServer({
+    connectors: ['amqp'],
+    config: { connectors: { amqp: config } },
+    clock,
+    log,
+  });
+  const missing = (): never => {
+    throw new Error('A cluster does not have this part. Give the test the options ONE_NODE');
+  };
+  return {
+    ...portsOf(nodes.addresses),
+    broker: nodes.broker,
+    get core() {
+      return missing();
+    },
+    get connector() {
+      return missing();
+    },
+    get journal() {
+      return missing();
+    },
+    get faults() {
+      return missing();
+    },
+    logged,
+    stop: () => nodes.stop(),
+  };
+}
+
+async function startAlone(options: AmqpServerOptions, log: Log, logged: string[]): Promise<AmqpServer> {
+  const { clock = new SystemClock(), journal = new MemoryJournal() } = options;
   const broker = await openBroker({
     journal,
     clock,
@@ -68,16 +143,14 @@ export async function startAmqpServer(options: AmqpServerOptions = {}): Promise<
     log,
     version: '0.1.0',
   });
-  const ports = new Map(addresses.map((address) => [address.name, address.port]));
-  const port = ports.get('amqp') ?? 0;
   return {
+    ...portsOf(addresses),
     broker,
+    core: broker,
     connector,
     journal,
     faults: journal.faults,
-    port,
-    ports,
-    url: `amqp://guest:guest@127.0.0.1:${String(port)}`,
+
     logged,
     stop: async () => {
       await connector.drain(1000);

@@ -5,7 +5,8 @@ import { startAmqpServer } from './amqp-server.js';
 
 let server: AmqpServer;
 beforeAll(async () => {
-  server = await startAmqpServer();
+  // Only within a partition does the next get see the dead letters.
+  server = await startAmqpServer({ config: { spreadVhosts: '' } });
 });
 afterAll(() => server.stop());
 

@@ -2,14 +2,15 @@ import { describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 import { until } from './probes/probe.js';
 
 const persistent = { deliveryMode: 2 };
 const channel = (name: string): ChannelName => `amqp.default.${name}` as ChannelName;
 
 describe('a publish to more queues than one batch of the store holds', () => {
-  it('reaches all of them, and is confirmed once', async () => {
+  // A cluster stores even transient definitions, and 24,000 of them would take minutes.
+  it('reaches all of them, and is confirmed once', ONE_NODE, async () => {
     const server = await startAmqpServer();
     const raw = await RawAmqp.open(server.port);
     const count = 12_000;
@@ -125,7 +126,7 @@ describe('users', () => {
 });
 
 describe('deliveries of quorum queues', () => {
-  it('are counted over a restart, and dead-lettered at their limit', async () => {
+  it('are counted over a restart, and dead-lettered at their limit', ONE_NODE, async () => {
     const first = await startAmqpServer();
     const args = {
       'x-queue-type': 'quorum',

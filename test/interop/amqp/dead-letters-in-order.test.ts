@@ -284,7 +284,7 @@ describe('a command that reads a queue', () => {
     reject(1);
     raw.send(1, 'basic.get', { ticket: 0, queue: 'dead', noAck: true });
     expect(await held()).toBe('(silence)');
-    server.broker.drain();
+    server.core.drain();
     expect(await raw.answer()).toContain('basic.get-empty');
   });
 

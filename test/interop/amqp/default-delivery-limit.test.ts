@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 
 /** Where counting stops: a message that is delivered this often has no limit. */
 const UNLIMITED = 8;
@@ -11,9 +11,9 @@ describe('the default delivery limit', () => {
   let server: AmqpServer;
   let raw: RawAmqp;
 
-  async function start(quorumDeliveryLimit: number, journal = new MemoryJournal()): Promise<void> {
+  async function start(quorumDeliveryLimit: number, journal?: MemoryJournal): Promise<void> {
     server = await startAmqpServer({
-      journal,
+      ...(journal && { journal }),
       config: { quorumDeliveryLimit, managementEnable: true, managementPort: 0 },
     });
     raw = await RawAmqp.open(server.port);
@@ -67,7 +67,7 @@ describe('the default delivery limit', () => {
     expect(await deliveries('q')).toBe(6);
   });
 
-  it('is applied to stored queues, and removed from them, at the next start', async () => {
+  it('is applied to stored queues, and removed from them, at the next start', ONE_NODE, async () => {
     await start(-1);
     await declare('q');
     expect(await deliveries('q')).toBe(UNLIMITED);

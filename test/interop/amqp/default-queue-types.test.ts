@@ -2,17 +2,14 @@ import { afterEach, expect, it } from 'vitest';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer, AmqpServerOptions } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 import { call, get } from './management-call.js';
 
 const running: AmqpServer[] = [];
 
-async function start(
-  config: AmqpServerOptions['config'] = {},
-  journal = new MemoryJournal(),
-): Promise<AmqpServer> {
+async function start(config: AmqpServerOptions['config'] = {}, journal?: MemoryJournal): Promise<AmqpServer> {
   const server = await startAmqpServer({
-    journal,
+    ...(journal && { journal }),
     config: { managementEnable: true, managementPort: 0, ...config },
   });
   running.push(server);
@@ -69,7 +66,7 @@ it('can change, for queues declared from then on', async () => {
   await raw.close();
 });
 
-it('outlives a restart, and ends with its virtual host', async () => {
+it('outlives a restart, and ends with its virtual host', ONE_NODE, async () => {
   const first = await start();
   await call(first, 'PUT', 'vhosts/v', { default_queue_type: 'quorum' });
   const second = await start({}, new MemoryJournal({ image: first.journal.image() }));

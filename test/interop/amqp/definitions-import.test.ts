@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { hashPassword } from '../../../src/connectors/amqp/access/password.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { startAmqpServer, type AmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer, type AmqpServer } from './amqp-server.js';
 import { call, get } from './management-call.js';
 
 async function start(definitionsFile = ''): Promise<AmqpServer> {
@@ -75,7 +75,7 @@ describe('importing definitions', () => {
       { parameters: [{ vhost, component: 'vhost-limits', name: 'limits', value: { 'max-queues': 1 } }] },
       'queue limit',
     ],
-  ])('changes nothing if the file has %s', async (_, more, cause) => {
+  ])('changes nothing if the file has %s', ONE_NODE, async (_, more, cause) => {
     const server = await start();
     await call(server, 'PUT', 'queues/%2F/there', { durable: false });
     const before = [await get(server, 'definitions'), server.journal.stats().entries];

@@ -4,7 +4,7 @@ import { channelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 
 const TYPE = 'x-delayed-message';
 const options = { durable: true, arguments: table({ 'x-delayed-type': 'direct' }) };
@@ -17,7 +17,7 @@ function delayed(value: FieldValue): {
 }
 
 describe('a delayed exchange', () => {
-  it('delivers when the time has come, also after a restart', async () => {
+  it('delivers when the time has come, also after a restart', ONE_NODE, async () => {
     const clock = new ManualClock();
     const first = await startAmqpServer({ clock });
     const raw = await RawAmqp.open(first.port);
@@ -135,7 +135,7 @@ describe('a delayed exchange', () => {
     await expect.poll(() => held('exchanges:delays')).toBe(4);
     clock.advance(1_010);
     await expect.poll(() => ['late', 'full', 'exchanges:delays'].map(held)).toEqual([2, 1, 0]);
-    expect(server.broker.logStats(channelName('amqp.default.stream'))?.events).toBe(2);
+    await expect.poll(() => server.broker.logStats(channelName('amqp.default.stream'))?.events).toBe(2);
     expect(await raw.get('late')).toContain('later/k +1 "before any binding"');
     send('other', 'outlives its exchange');
     await expect.poll(() => held('exchanges:delays')).toBe(1);

@@ -5,7 +5,8 @@ import { startAmqpServer } from './amqp-server.js';
 
 let server: AmqpServer;
 beforeAll(async () => {
-  server = await startAmqpServer();
+  // This file holds back the commits of its journal, so it runs on one node.
+  server = await startAmqpServer({ alone: true });
 });
 afterAll(() => server.stop());
 

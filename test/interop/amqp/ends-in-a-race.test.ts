@@ -8,7 +8,8 @@ import { startAmqpServer } from './amqp-server.js';
 const clock = new ManualClock();
 let server: AmqpServer;
 beforeAll(async () => {
-  server = await startAmqpServer({ clock });
+  // This file holds back the commits of its journal, so it runs on one node.
+  server = await startAmqpServer({ alone: true, clock });
 });
 afterAll(async () => {
   await server.stop();

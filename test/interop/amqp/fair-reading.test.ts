@@ -13,7 +13,8 @@ const MESSAGES_PER_TICK_MAX = 3 * 64;
 
 let server: AmqpServer;
 beforeEach(async () => {
-  server = await startAmqpServer();
+  // This file counts what one event loop takes, so it runs on one node.
+  server = await startAmqpServer({ alone: true });
 });
 afterEach(async () => {
   await server.stop();
@@ -34,7 +35,7 @@ async function enqueuedPerTick(total: number): Promise<number[]> {
   const counts: number[] = [];
   for (let before = 0; before < total;) {
     await nextTurn();
-    const now = server.broker.stats().messages;
+    const now = server.core.stats().messages;
     if (now > before) counts.push(now - before);
     before = now;
   }

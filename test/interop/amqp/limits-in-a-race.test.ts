@@ -9,7 +9,11 @@ const users = [{ name: 'guest', password: 'guest' }];
 
 let server: AmqpServer;
 beforeAll(async () => {
-  server = await startAmqpServer({ config: { users, managementEnable: true, managementPort: 0 } });
+  // This file holds back the commits of its journal, so it runs on one node.
+  server = await startAmqpServer({
+    alone: true,
+    config: { users, managementEnable: true, managementPort: 0 },
+  });
 });
 afterAll(async () => {
   await server.stop();

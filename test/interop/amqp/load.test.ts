@@ -18,7 +18,9 @@ const AT_ONCE = 50;
 let server: AmqpServer;
 let clients: RawAmqp[];
 beforeEach(async () => {
+  // This file counts one connector's connections, so it runs on one node.
   server = await startAmqpServer({
+    alone: true,
     config: { maxConnections: 0, managementEnable: true, managementPort: 0 },
   });
   clients = [];

@@ -1,7 +1,7 @@
 import { connect } from 'amqplib';
 import { expect, it, onTestFinished } from 'vitest';
 import { TestAuthority } from '../../support/harness/certificates.js';
-import { startAmqpServer, type AmqpServer, type AmqpServerOptions } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer, type AmqpServer, type AmqpServerOptions } from './amqp-server.js';
 import { call, get } from './management-call.js';
 
 async function start(options: AmqpServerOptions = {}): Promise<AmqpServer> {
@@ -11,7 +11,7 @@ async function start(options: AmqpServerOptions = {}): Promise<AmqpServer> {
   return server;
 }
 
-it('raises the disk alarm while nobody publishes, and clears it', async () => {
+it('raises the disk alarm while nobody publishes, and clears it', ONE_NODE, async () => {
   const server = await start();
   server.faults.lowSpace = true;
   expect(await call(server, 'GET', 'health/checks/alarms')).toMatchObject({

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { expect, it, onTestFinished } from 'vitest';
-import { startAmqpServer, type AmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer, type AmqpServer } from './amqp-server.js';
 
 async function start(): Promise<{ server: AmqpServer; api: string }> {
   const server = await startAmqpServer({ config: { managementEnable: true, managementPort: 0 } });
@@ -24,7 +24,7 @@ it.each(['application/x-www-form-urlencoded', 'text/plain', 'not a type'])(
   },
 );
 
-it('finishes a running request when it drains', async () => {
+it('finishes a running request when it drains', ONE_NODE, async () => {
   const { server, api } = await start();
   const running = request(`${api}/queues/%2F/q`, { method: 'PUT', headers: { expect: '100-continue' } });
   await once(running, 'continue');

@@ -1,6 +1,6 @@
 import { connect, type ConfirmChannel, type ConsumeMessage } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startAmqpServer, type AmqpServer } from './amqp-server.js';
+import { startAmqpServer, type AmqpServer, ONE_NODE } from './amqp-server.js';
 import { call, get } from './management-call.js';
 
 async function start(): Promise<{ server: AmqpServer; channel: ConfirmChannel }> {
@@ -158,7 +158,8 @@ describe('policies of RabbitMQ 4', () => {
 });
 
 describe('warnings', () => {
-  it('names each setting without effect once', async () => {
+  // Each node of a cluster warns by itself.
+  it('names each setting without effect once', ONE_NODE, async () => {
     const { server, channel } = await start();
     for (const name of ['a', 'b']) {
       await channel.assertQueue(name, { arguments: { 'x-queue-mode': 'lazy', 'x-max-length': 1 } });
@@ -185,7 +186,7 @@ describe('warnings', () => {
     ]);
   });
 
-  it('reports once each stored pattern that cannot be matched as written', async () => {
+  it('reports once each stored pattern that cannot be matched as written', ONE_NODE, async () => {
     const { server, channel } = await start();
     const store = (kind: string, key: string, value: object): Promise<unknown> =>
       server.broker.change([{ do: 'put', kind, key, value: { vhost: '/', ...value } }]);

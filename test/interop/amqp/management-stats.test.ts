@@ -75,6 +75,7 @@ it('a queue reports its single active or exclusive consumer', async () => {
   expect(await tags('f.single')).toEqual(['one', null]);
   expect(await tags('f.alone')).toEqual([null, 'alone']);
   await raw.call(1, 'basic.cancel', { consumerTag: 'one', nowait: false });
-  expect(await consumers()).toEqual(['alone true up', 'two true single_active']);
+  // A consumer on another node than its queue hears a moment later that it is active.
+  await expect.poll(consumers).toEqual(['alone true up', 'two true single_active']);
   expect(await tags('f.single')).toEqual(['two', null]);
 });

@@ -5,7 +5,7 @@ import type { Delivery } from '../../../src/core/queue-types.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 
 const TAG = 'amqp.message-id';
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
@@ -52,7 +52,7 @@ describe('the tag amqp.message-id', () => {
     expect(tags).toEqual(deliveries.map(({ message }) => message.id));
   });
 
-  it('stays the same after a redelivery, a restart and dead-lettering', async () => {
+  it('stays the same after a redelivery, a restart and dead-lettering', ONE_NODE, async () => {
     await publish(undefined);
     const tokens = await receive('q');
     const minted = tagsOf(tokens);

@@ -5,7 +5,7 @@ import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.j
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 import { text, until } from './probes/probe.js';
 
 /** Bugs of other brokers that involve time, restarts and repeated dead-lettering. */
@@ -66,12 +66,21 @@ describe('an exclusive consumer', () => {
     expect(await raw.consume('e.q', 'next', { exclusive: true })).toBe('basic.consume-ok next');
   });
 
-  it('does not hold its queue after a restart', async () => {
+  it('does not hold its queue after a restart', ONE_NODE, async () => {
     await raw.declare('e.q', { durable: true });
     await raw.consume('e.q', 'owner', { exclusive: true });
     await restarted();
     expect(await raw.consume('e.q', 'next')).toBe('basic.consume-ok next');
   });
+});
+
+it('a message expires behind one that does not, once that one is gone', async () => {
+  await raw.declare('b.exp');
+  raw.publish('b.exp', 'stays');
+  raw.publish('b.exp', 'expires', { properties: { expiration: '30' } });
+  expect(await raw.get('b.exp')).toBe('get-ok #1 /b.exp +1 "stays"');
+  clock.advance(120);
+  expect(await raw.declare('b.exp')).toBe('queue.declare-ok b.exp 0 0');
 });
 
 describe('a queue that expires', () => {
@@ -194,8 +203,11 @@ describe('delayed messages', () => {
       const due = Array.from({ length: count }, (_, i) => delayOf(i)).filter(
         (delay) => delay <= until,
       ).length;
-      for (const answer of await raw.rest()) got.push(Number(/"(\d+)"/.exec(answer)?.[1]));
-      expect([until, got.length]).toEqual([until, due]);
+      const take = async (): Promise<number> => {
+        for (const answer of await raw.rest()) got.push(Number(/"(\d+)"/.exec(answer)?.[1]));
+        return got.length;
+      };
+      await expect.poll(take, { message: `after ${until} ms` }).toBe(due);
     }
     expect(got).toEqual(got.toSorted((a, b) => a - b));
   });

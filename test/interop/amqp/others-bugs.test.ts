@@ -17,18 +17,6 @@ const text = (value: string): FieldValue => ({ tag: 'S', value: Buffer.from(valu
 
 const CASES: readonly Case[] = [
   {
-    name: 'a message that expires behind one that does not, once that one is gone',
-    run: async (raw) => {
-      await raw.declare('b.exp');
-      raw.publish('b.exp', 'stays');
-      raw.publish('b.exp', 'expires', { properties: { expiration: '30' } });
-      const got = await raw.get('b.exp');
-      await new Promise((resolve) => setTimeout(resolve, 120));
-      return [got, await raw.declare('b.exp')];
-    },
-    expected: ['get-ok #1 /b.exp +1 "stays"', 'queue.declare-ok b.exp 0 0'],
-  },
-  {
     name: 'a priority queue after requeue and purge',
     run: async (raw) => {
       const args = { arguments: table({ 'x-max-priority': 9 }) };
@@ -206,7 +194,9 @@ it('a consumer with many unacknowledged messages does not block others on its co
   qos(2, 1);
   answers.push(await raw.consume('b.quick', 'other', {}, 2));
   for (let i = 0; i < 2; i++) raw.publish('b.quick', 'quick');
-  answers.push(...(await raw.rest(500)));
+  while (only(answers, 'deliver').length < 1002 && !['(silence)', 'EOF'].includes(answers.at(-1) ?? ''))
+    answers.push(await raw.answer());
+  answers.push(...(await raw.rest()));
   expect(answers.filter((text) => text.includes('/b.quick'))).toHaveLength(2);
   expect(answers.filter((text) => text.includes('/b.slow'))).toHaveLength(1000);
 });

@@ -3,7 +3,7 @@ import { ManualClock } from '../../../src/base/clock.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 import { call, get } from './management-call.js';
 import { until } from './probes/probe.js';
 
@@ -287,7 +287,7 @@ describe('the API of policies', () => {
   });
 });
 
-it('policies from a definitions file survive a restart and are exported', async () => {
+it('policies from a definitions file survive a restart and are exported', ONE_NODE, async () => {
   const policies = [
     {
       vhost: '/',

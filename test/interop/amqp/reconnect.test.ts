@@ -17,7 +17,12 @@ const opened: RawAmqp[] = [];
 
 beforeEach(async () => {
   clock = new ManualClock();
-  server = await startAmqpServer({ clock, config: { managementEnable: true, managementPort: 0 } });
+  // This file holds back the commits of its journal, so it runs on one node.
+  server = await startAmqpServer({
+    alone: true,
+    clock,
+    config: { managementEnable: true, managementPort: 0 },
+  });
 });
 
 afterEach(async () => {

@@ -9,7 +9,8 @@ describe('under a disk alarm', () => {
   let raw: RawAmqp;
 
   beforeEach(async () => {
-    server = await startAmqpServer();
+    // This file fills its journal, so it runs on one node.
+    server = await startAmqpServer({ alone: true });
     raw = await RawAmqp.open(server.port);
     await raw.declare('q', { durable: true });
     server.faults.lowSpace = true;

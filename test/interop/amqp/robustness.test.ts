@@ -4,7 +4,7 @@ import { ManualClock } from '../../../src/base/clock.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { contentFrames, frame, methodFrame, RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 
 let server: AmqpServer;
 beforeEach(async () => {
@@ -33,7 +33,8 @@ async function works(): Promise<void> {
 }
 
 describe('greeting', () => {
-  it('answers any other protocol header with its own and closes', async () => {
+  // The nodes of a test cluster serve AMQP 1.0 on this port too.
+  it('answers any other protocol header with its own and closes', ONE_NODE, async () => {
     for (const hello of [
       'GET / HTTP/1.1\r\n\r\n',
       'AMQP\x00\x01\x00\x00',
@@ -185,7 +186,8 @@ describe('bad input', () => {
     await small.stop();
   });
 
-  it('more connections than allowed are closed at once', async () => {
+  // This limit counts for each node.
+  it('more connections than allowed are closed at once', ONE_NODE, async () => {
     const few = await startAmqpServer({ config: { maxConnections: 1 } });
     const first = await RawAmqp.open(few.port);
     const second = await RawAmqp.dial(few.port);
@@ -226,7 +228,7 @@ describe('time', () => {
 });
 
 describe('resource alarms', () => {
-  it('hold publishes, notify the client, and continue when there is room again', async () => {
+  it('hold publishes, notify the client, and continue when there is room again', ONE_NODE, async () => {
     const raw = await RawAmqp.open(server.port);
     await raw.declare('held', { durable: true });
     await raw.call(1, 'confirm.select', { nowait: false });
@@ -304,7 +306,7 @@ describe('resource alarms', () => {
   });
 });
 
-it('a drain notifies clients and keeps what they sent', async () => {
+it('a drain notifies clients and keeps what they sent', ONE_NODE, async () => {
   const raw = await RawAmqp.open(server.port);
   await raw.declare('drained', { durable: true });
   await raw.consume('drained', 't');
@@ -316,7 +318,7 @@ it('a drain notifies clients and keeps what they sent', async () => {
   expect(server.broker.queueStats('amqp.default.drained' as ChannelName)?.ready).toBe(1);
 });
 
-it('a shutdown logs nothing about the transient queues that it cannot delete', async () => {
+it('a shutdown logs nothing about the transient queues that it cannot delete', ONE_NODE, async () => {
   const raws = [await RawAmqp.open(server.port), await RawAmqp.open(server.port)];
   for (const raw of raws) {
     await raw.declare('', { exclusive: true });
@@ -325,7 +327,7 @@ it('a shutdown logs nothing about the transient queues that it cannot delete', a
     await raw.consume(left, 't');
   }
   // The broker refuses all changes while its connections are being closed.
-  server.broker.drain();
+  server.core.drain();
   await server.connector.drain(2_000);
   await server.connector.stop();
   for (const raw of raws) await raw.close();

@@ -4,7 +4,7 @@ import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
 
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer, AmqpServerOptions } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 
 const running: AmqpServer[] = [];
 const opened: RawAmqp[] = [];
@@ -67,20 +67,24 @@ describe('settings', () => {
     expect(await raw.rest()).toEqual([]);
   });
 
-  it('limit the unstored bytes of a connection, which is paused until they are stored', async () => {
-    const server = await start({ maxPendingBytes: 65_536 });
-    const [ahead, other] = [await open(server), await open(server)];
-    await ahead.declare('held', { durable: true });
-    server.faults.holdCommits = true;
-    const properties = { deliveryMode: 2 };
-    for (let i = 0; i < 20; i++) ahead.publish('held', 'x'.repeat(50_000), { properties });
-    ahead.send(2, 'channel.open', { reserved1: '' });
-    expect(await ahead.rest()).toEqual([]);
-    expect(await other.call(2, 'channel.open', { reserved1: '' })).toBe('channel.open-ok @2');
-    server.faults.holdCommits = false;
-    server.journal.commit();
-    expect(await ahead.answer()).toBe('channel.open-ok @2');
-  });
+  it(
+    'limit the unstored bytes of a connection, which is paused until they are stored',
+    ONE_NODE,
+    async () => {
+      const server = await start({ maxPendingBytes: 65_536 });
+      const [ahead, other] = [await open(server), await open(server)];
+      await ahead.declare('held', { durable: true });
+      server.faults.holdCommits = true;
+      const properties = { deliveryMode: 2 };
+      for (let i = 0; i < 20; i++) ahead.publish('held', 'x'.repeat(50_000), { properties });
+      ahead.send(2, 'channel.open', { reserved1: '' });
+      expect(await ahead.rest()).toEqual([]);
+      expect(await other.call(2, 'channel.open', { reserved1: '' })).toBe('channel.open-ok @2');
+      server.faults.holdCommits = false;
+      server.journal.commit();
+      expect(await ahead.answer()).toBe('channel.open-ok @2');
+    },
+  );
 });
 
 describe('an expired message', () => {

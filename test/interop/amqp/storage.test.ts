@@ -2,53 +2,57 @@ import { describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 
 const persistent = { deliveryMode: 2 };
 const channel = (name: string): ChannelName => name as ChannelName;
 
 describe('after a restart', () => {
-  it('durable queues, exchanges, bindings and persistent messages are there, others are not', async () => {
-    const first = await startAmqpServer();
-    const raw = await RawAmqp.open(first.port);
-    await raw.exchange('kept.x', 'topic', { durable: true });
-    await raw.exchange('lost.x', 'fanout');
-    await raw.declare('kept', { durable: true, arguments: table({ 'x-max-priority': 5 }) });
-    await raw.declare('lost');
-    await raw.bind('kept', 'kept.x', 'a.#', table({ note: 'with arguments' }));
-    await raw.bind('kept', 'lost.x', '');
-    await raw.bind('lost', 'kept.x', 'a.#');
-    raw.publish('a.b', 'first', { exchange: 'kept.x', properties: persistent });
-    raw.publish('a.b', 'high', {
-      exchange: 'kept.x',
-      properties: { ...persistent, priority: 5, headers: table({ n: 1 }) },
-    });
-    // The message is delivered but not acknowledged, so it returns with the redelivered flag.
-    expect(await raw.get('kept', false)).toContain('"high"');
-    await raw.close();
-    await first.stop();
+  it(
+    'durable queues, exchanges, bindings and persistent messages are there, others are not',
+    ONE_NODE,
+    async () => {
+      const first = await startAmqpServer();
+      const raw = await RawAmqp.open(first.port);
+      await raw.exchange('kept.x', 'topic', { durable: true });
+      await raw.exchange('lost.x', 'fanout');
+      await raw.declare('kept', { durable: true, arguments: table({ 'x-max-priority': 5 }) });
+      await raw.declare('lost');
+      await raw.bind('kept', 'kept.x', 'a.#', table({ note: 'with arguments' }));
+      await raw.bind('kept', 'lost.x', '');
+      await raw.bind('lost', 'kept.x', 'a.#');
+      raw.publish('a.b', 'first', { exchange: 'kept.x', properties: persistent });
+      raw.publish('a.b', 'high', {
+        exchange: 'kept.x',
+        properties: { ...persistent, priority: 5, headers: table({ n: 1 }) },
+      });
+      // The message is delivered but not acknowledged, so it returns with the redelivered flag.
+      expect(await raw.get('kept', false)).toContain('"high"');
+      await raw.close();
+      await first.stop();
 
-    const second = await startAmqpServer({ journal: new MemoryJournal({ image: first.journal.image() }) });
-    const again = await RawAmqp.open(second.port);
-    expect(await again.get('kept')).toBe(
-      'get-ok #1 redelivered kept.x/a.b +1 "high" {headers=[n:I1], deliveryMode=2, priority=5}',
-    );
-    expect(await again.get('kept')).toBe('get-ok #2 kept.x/a.b +0 "first" {deliveryMode=2}');
-    again.publish('a.c', 'routed', { exchange: 'kept.x' });
-    expect(await again.get('kept')).toContain('"routed"');
-    expect(await again.exchange('kept.x', 'topic', { durable: true })).toBe('exchange.declare-ok');
-    expect(await again.declare('kept', { durable: true })).toContain("inequivalent arg 'x-max-priority'");
-    await again.call(1, 'channel.open', { reserved1: '' });
-    expect(await again.declare('lost', { passive: true })).toMatch(/^CH 404/);
-    await again.call(1, 'channel.open', { reserved1: '' });
-    expect(await again.exchange('lost.x', 'fanout', { passive: true })).toMatch(/^CH 404/);
-    await again.close();
-    await second.stop();
-  });
+      const second = await startAmqpServer({ journal: new MemoryJournal({ image: first.journal.image() }) });
+      const again = await RawAmqp.open(second.port);
+      expect(await again.get('kept')).toBe(
+        'get-ok #1 redelivered kept.x/a.b +1 "high" {headers=[n:I1], deliveryMode=2, priority=5}',
+      );
+      expect(await again.get('kept')).toBe('get-ok #2 kept.x/a.b +0 "first" {deliveryMode=2}');
+      again.publish('a.c', 'routed', { exchange: 'kept.x' });
+      expect(await again.get('kept')).toContain('"routed"');
+      expect(await again.exchange('kept.x', 'topic', { durable: true })).toBe('exchange.declare-ok');
+      expect(await again.declare('kept', { durable: true })).toContain("inequivalent arg 'x-max-priority'");
+      await again.call(1, 'channel.open', { reserved1: '' });
+      expect(await again.declare('lost', { passive: true })).toMatch(/^CH 404/);
+      await again.call(1, 'channel.open', { reserved1: '' });
+      expect(await again.exchange('lost.x', 'fanout', { passive: true })).toMatch(/^CH 404/);
+      await again.close();
+      await second.stop();
+    },
+  );
 });
 
 describe('limits of 0', () => {
-  it('still apply after a restart', async () => {
+  it('still apply after a restart', ONE_NODE, async () => {
     const first = await startAmqpServer();
     const raw = await RawAmqp.open(first.port);
     const dead = { 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': 'dead' };

@@ -5,7 +5,7 @@ import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 
 const LOG = 'amqp.default.s' as ChannelName;
 const persistent = { deliveryMode: 2 };
@@ -56,23 +56,27 @@ async function read(port: number, where: ReturnType<typeof offset>): Promise<rea
 }
 
 describe('a stream', () => {
-  it('keeps its messages and their offsets over a restart, and other protocols read it as a log', async () => {
-    await raw.declare('s', stream());
-    await fill(['a', 'b', 'c']);
-    expect(server.broker.logStats(LOG)?.events).toBe(3);
-    const second = await startAmqpServer({
-      clock,
-      journal: new MemoryJournal({ image: server.journal.image() }),
-    });
-    expect(await read(second.port, offset({ tag: 'l', value: 1n }))).toEqual(['b', 'c']);
-    const events = await second.broker.readLog({ channel: LOG, fromSequence: 1, max: 10 });
-    expect(events.map(({ message }) => Buffer.from(message.body).toString())).toEqual(['a', 'b', 'c']);
-    const again = await RawAmqp.open(second.port);
-    expect(await again.declare('s', stream())).toBe('queue.declare-ok s 3 0');
-    expect(await again.declare('s', { durable: true })).toContain("inequivalent arg 'x-queue-type'");
-    await again.close();
-    await second.stop();
-  });
+  it(
+    'keeps its messages and their offsets over a restart, and other protocols read it as a log',
+    ONE_NODE,
+    async () => {
+      await raw.declare('s', stream());
+      await fill(['a', 'b', 'c']);
+      expect(server.broker.logStats(LOG)?.events).toBe(3);
+      const second = await startAmqpServer({
+        clock,
+        journal: new MemoryJournal({ image: server.journal.image() }),
+      });
+      expect(await read(second.port, offset({ tag: 'l', value: 1n }))).toEqual(['b', 'c']);
+      const events = await second.broker.readLog({ channel: LOG, fromSequence: 1, max: 10 });
+      expect(events.map(({ message }) => Buffer.from(message.body).toString())).toEqual(['a', 'b', 'c']);
+      const again = await RawAmqp.open(second.port);
+      expect(await again.declare('s', stream())).toBe('queue.declare-ok s 3 0');
+      expect(await again.declare('s', { durable: true })).toContain("inequivalent arg 'x-queue-type'");
+      await again.close();
+      await second.stop();
+    },
+  );
 
   it('is read from a timestamp, or from an interval before now', async () => {
     await raw.declare('s', stream());
@@ -172,7 +176,7 @@ describe('a stream', () => {
     expect(await raw.call(1, 'tx.commit', {})).toBe('tx.commit-ok');
   });
 
-  it('holds publishes while the disk is nearly full, and stores each once', async () => {
+  it('holds publishes while the disk is nearly full, and stores each once', ONE_NODE, async () => {
     await raw.declare('s', stream());
     await raw.declare('q', { durable: true });
     for (const queue of ['s', 'q']) await raw.bind(queue, 'amq.fanout', '');
@@ -215,7 +219,7 @@ describe('x-delay to a stream', () => {
     expect(await read(server.port, first)).toEqual(['now', 'a', 'b', 'c', 'late']);
   });
 
-  it('keeps delayed messages across a restart, even if they became due meanwhile', async () => {
+  it('keeps delayed messages across a restart, even if they became due meanwhile', ONE_NODE, async () => {
     await fill([]);
     await delay('b', 2_000);
     await delay('a', 1_000);
@@ -250,7 +254,7 @@ describe('x-delay to a stream', () => {
     ]);
   });
 
-  it('syncs a delayed message whatever its delivery mode, as the stream would', async () => {
+  it('syncs a delayed message whatever its delivery mode, as the stream would', ONE_NODE, async () => {
     await fill([]);
     const append = vi.spyOn(server.journal, 'append');
     await delay('transient', 1_000);
@@ -275,7 +279,7 @@ describe('x-delay to a stream', () => {
     expect(await read(server.port, first)).toEqual(['a']);
   });
 
-  it('is refused while the delay queue is missing, which the next start recreates', async () => {
+  it('is refused while the delay queue is missing, which the next start recreates', ONE_NODE, async () => {
     const channel = `${LOG}:delayed` as ChannelName;
     await server.broker.change([{ do: 'delete-queue', channel }]);
     await fill([]);

@@ -3,7 +3,7 @@ import type { ChannelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 
 const persistent = { deliveryMode: 2 };
 
@@ -28,7 +28,7 @@ function counts(server: AmqpServer): readonly number[] {
 }
 
 describe('a transaction', () => {
-  it('is stored completely or not at all after a crash', async () => {
+  it('is stored completely or not at all after a crash', ONE_NODE, async () => {
     const server = await startAmqpServer();
     const raw = await committing(server);
     server.faults.holdCommits = true;
@@ -49,7 +49,7 @@ describe('a transaction', () => {
     await server.stop();
   });
 
-  it('has its streams in the same entry as its queues and acknowledgements', async () => {
+  it('has its streams in the same entry as its queues and acknowledgements', ONE_NODE, async () => {
     const server = await startAmqpServer();
     const raw = await committing(server);
     await raw.declare('s', { durable: true, arguments: table({ 'x-queue-type': 'stream' }) });
@@ -63,7 +63,7 @@ describe('a transaction', () => {
     await server.stop();
   });
 
-  it('waits for room in the store', async () => {
+  it('waits for room in the store', ONE_NODE, async () => {
     const server = await startAmqpServer();
     const raw = await committing(server);
     server.faults.lowSpace = true;

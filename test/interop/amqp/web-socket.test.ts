@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 
 let server: AmqpServer;
 let url: string;
@@ -67,7 +67,7 @@ describe('AMQP over WebSocket', () => {
     expect(server.logged).toEqual([]);
   });
 
-  it('closes open connections when the broker drains', async () => {
+  it('closes open connections when the broker drains', ONE_NODE, async () => {
     const draining = await startAmqpServer({ config: { webSocketEnable: true, webSocketPort: 0 } });
     const address = `ws://127.0.0.1:${String(draining.ports.get('amqp-websocket'))}`;
     const client = new AMQPWebSocketClient(address, '/', 'guest', 'guest');

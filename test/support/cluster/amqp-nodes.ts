@@ -1,7 +1,10 @@
 import { connect, type ChannelModel, type ConfirmChannel, type Options } from 'amqplib';
 import { vi } from 'vitest';
+import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
+import { SystemClock } from '../../../src/base/clock.js';
 import type { ClusterStatus } from '../../../src/ops/cluster-status.js';
 import { spawnBroker, type BrokerProcess } from '../broker/process.js';
+import { startServer, type ServerOptions } from '../broker/server.js';
 import { temporaryFolder } from '../harness/folder.js';
 import type { NatsServers } from './nats-server.js';
 
@@ -87,12 +90,38 @@ export class AmqpNodes {
   }
 }
 
-export async function statusOf(node: BrokerProcess, query = '') {
+type Ports = Pick<BrokerProcess, 'port'>;
+export type LocalNode = RunningBroker & Ports;
+
+/** Starts a node in this process, with AMQP, STOMP and the management API. Without `nats`, it is a single node. */
+export async function startLocalNode({
+  nats,
+  ...options
+}: ServerOptions & Pick<ConfigOverrides, 'nats'>): Promise<LocalNode> {
+  const amqp = { spreadVhosts: '*', managementEnable: true, managementPort: 0, maxPendingBytes: 65_536 };
+  const config: ConfigOverrides = {
+    connectors: { amqp, amqp10: { enable: true }, stomp: { enable: true } },
+    ...(nats && {
+      store: { engine: 'nats' },
+      nats: { replicas: 1, partitions: 3, leaseMs: 20_000, ...nats },
+    }),
+  };
+  const node = await startServer({
+    ...options,
+    connectors: ['amqp'],
+    alone: true,
+    clusterClock: new SystemClock(),
+    config,
+  });
+  return Object.assign(node, { port: (name: string) => node.address(name).port });
+}
+
+export async function statusOf(node: Ports, query = '') {
   const response = await fetch(`http://127.0.0.1:${node.port('api')}/api/v1/cluster${query}`);
   return (await response.json()) as ClusterStatus & { channel: { partition: number } };
 }
 
-export async function clientOf(node: BrokerProcess, vhost = ''): Promise<AmqpClient> {
+export async function clientOf(node: Ports, vhost = ''): Promise<AmqpClient> {
   const connection = await connect(`amqp://127.0.0.1:${node.port('amqp')}/${vhost}`, { noDelay: true });
   connection.on('error', () => undefined);
   const client: AmqpClient = {
@@ -104,13 +133,13 @@ export async function clientOf(node: BrokerProcess, vhost = ''): Promise<AmqpCli
 }
 
 /** Calls RabbitMQ's management API. */
-export async function manage(node: BrokerProcess, path: string, method = 'GET', body?: object) {
+export async function manage(node: Ports, path: string, method = 'GET', body?: object) {
   const url = `http://127.0.0.1:${node.port('amqp-management')}/api/${path}`;
   const response = await fetch(url, { method, ...(body && { body: JSON.stringify(body) }) });
   return { status: response.status, body: JSON.parse((await response.text()) || 'null') };
 }
 
-export async function hasQueue(node: BrokerProcess, name: string): Promise<boolean> {
+export async function hasQueue(node: Ports, name: string): Promise<boolean> {
   return (await manage(node, `queues/%2F/${name}`)).status !== 404;
 }
 

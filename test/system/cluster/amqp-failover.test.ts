@@ -57,6 +57,13 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     for (const queue of ['abandoned', 'shared', 'unused'])
       await lost.channel.assertQueue(queue, { autoDelete: true, durable: false });
     await Promise.all([collect(lost, 'abandoned'), collect(lost, 'shared'), collect(reader, 'shared')]);
+    for (const [client, queue] of [
+      [lost, 'expiring'],
+      [reader, 'in-use'],
+    ] as const) {
+      await client.channel.assertQueue(queue, { expires: 3_000 });
+      await collect(client, queue);
+    }
     const received: string[][] = [];
     for (const leader of all) {
       const queue = await nodes.queueAt(leader, reader, { exclusive: true });
@@ -85,6 +92,8 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     for (const bodies of received) await expect.poll(() => [...new Set(bodies)], PATIENTLY).toEqual(sent);
     await expect.poll(() => hasQueue(healthy, 'abandoned'), PATIENTLY).toBe(false);
     expect(await hasQueue(healthy, 'shared')).toBe(true);
+    await expect.poll(() => hasQueue(healthy, 'expiring'), PATIENTLY).toBe(false);
+    expect(await hasQueue(healthy, 'in-use')).toBe(true);
     await expect(tx.commit()).rejects.toThrow('rolled back');
     const counts = () =>
       Promise.all(
@@ -110,6 +119,21 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     process.kill(frozen.pid, 'SIGCONT');
     await sent;
     expect((await reader.channel.checkQueue('late')).messageCount).toBe(2);
+  });
+
+  it('shows a healthy queue before it has given up on a frozen node', async () => {
+    const a = await nodes.start({ NATS_LEASE_MS: '20000' });
+    const frozen = await nodes.start({ NATS_LEASE_MS: '20000', NATS_GATEWAY: 'true' });
+    const reader = await clientOf(a);
+    await reader.channel.assertQueue('healthy');
+    await collect(reader, 'healthy');
+    await clientOf(frozen);
+    await manage(a, 'connections');
+    process.kill(frozen.pid, 'SIGSTOP');
+    const connections = manage(a, 'connections');
+    expect((await manage(a, 'queues/%2F/healthy')).body).toMatchObject({ consumers: 1 });
+    process.kill(frozen.pid, 'SIGCONT');
+    expect((await connections).body).toHaveLength(2);
   });
 
   it('shares transient definitions from finalizing until the whole cluster restarts', async () => {

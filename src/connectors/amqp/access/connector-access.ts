@@ -2,6 +2,7 @@ import type { Clients } from '../../kit/access/clients.js';
 import { ACCESSES, ANY_ACCESS, type Origin } from '../../../core/access/resource.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { type Identity as TokenIdentity, passwordToken, watchShown } from '../../kit/access/identity.js';
+import type { AmqpCluster } from '../cluster/amqp-cluster.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { DEFAULT_EXCHANGE, permissionOf, principalIn, type Asked } from './access-policy.js';
 import type { AccessPolicy, Credentials, Identity, Topic } from './access-policy.js';
@@ -18,8 +19,7 @@ export interface ConnectorAccessOptions {
   readonly identity: TokenIdentity;
   readonly clients: Clients;
   readonly mapping: QueueChannelMapping;
-  /** See `AmqpCluster.catchUp`. */
-  readonly catchUp?: () => Promise<void> | undefined;
+  readonly cluster?: () => Pick<AmqpCluster, 'login'> | undefined;
 }
 
 /**
@@ -50,7 +50,8 @@ export class ConnectorAccess implements AccessPolicy {
 
   login(credentials: Credentials, origin?: Origin): Identity | undefined | Promise<Identity | undefined> {
     const check = (): ReturnType<typeof checkLogin> => checkLogin(this.#options, credentials, origin);
-    return this.#options.catchUp?.()?.then(check) ?? check();
+    const cluster = this.#options.cluster?.();
+    return cluster === undefined ? check() : cluster.login(check);
   }
 
   async refresh(current: Identity, secret: string): Promise<boolean> {

@@ -111,6 +111,18 @@ export class Limits {
     });
   }
 
+  /** Whether a limit may refuse the user's next connection, whose virtual host is not known yet. */
+  limitsConnections(user: string): boolean {
+    return (
+      this.#bound('user', user, 'max-connections') < Infinity ||
+      this.all('vhost').some(({ values }) => (values['max-connections'] ?? -1) >= 0)
+    );
+  }
+
+  limitsChannels(user: string): boolean {
+    return this.#bound('user', user, 'max-channels') < Infinity;
+  }
+
   /** Throws 530 when the virtual host or the user has reached its connection limit. */
   requireConnection(vhost: string, user: string): void {
     const most = this.#bound('vhost', vhost, 'max-connections');

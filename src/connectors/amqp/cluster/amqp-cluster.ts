@@ -4,6 +4,7 @@ import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { STORE_FEATURE_KIND } from '../../../core/ports/store-features.js';
 import type { Change } from '../../../core/registry/types.js';
+import type { Identity } from '../access/access-policy.js';
 import { decodeSelector } from '../amqp10/links/queue-selector.js';
 import { spreadsVhost } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
@@ -28,6 +29,8 @@ import { Roster } from './roster.js';
 import { Transactions } from './transactions.js';
 import { CONSUMED, consumedKey, TRANSIENT_VHOSTS, vhostChange } from './transient.js';
 import { followSharedVhosts } from './vhosts.js';
+
+type LoginResult = Identity | undefined | Promise<Identity | undefined>;
 
 /** Joins the AMQP connectors of a cluster's nodes. Only a node with several partitions loads it. See docs/adr/0086. */
 export class AmqpCluster implements Sharing {
@@ -143,6 +146,18 @@ export class AmqpCluster implements Sharing {
     const { placement } = this.#nodes;
     if (!this.isShared || placement.current() === undefined) return undefined;
     return this.#nodes.patiently(async () => placement.current());
+  }
+
+  /** Checks a login by the current users, and then counts the other nodes' connections if a limit needs them. */
+  login(check: () => LoginResult): LoginResult {
+    const { limits } = this.#context;
+    const checked = this.catchUp()?.then(check) ?? check();
+    if (!this.isShared || limits.isEmpty) return checked;
+    return Promise.resolve(checked).then(async (identity) => {
+      const isConnection = identity !== undefined && identity.origin?.protocol !== 'amqp-management';
+      if (isConnection && limits.limitsConnections(identity.user)) await this.reports.refresh();
+      return identity;
+    });
   }
 
   spreads(vhost: string): boolean {

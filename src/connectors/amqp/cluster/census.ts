@@ -1,5 +1,5 @@
 import type { Api } from '../management/api.js';
-import type { ClientFacts, ListedClient, Wants } from '../management/views/clients.js';
+import type { ClientFacts, ListedClient, Wants, Suffice } from '../management/views/clients.js';
 import { countsOf } from '../topology/message-counts.js';
 import { resourceKey } from '../topology/records.js';
 import type { Topology } from '../topology/topology.js';
@@ -42,9 +42,12 @@ export class Census {
     });
   }
 
-  /** Also adds their counters and consumers to this node's. A node that does not answer is left out. */
-  async clients(query: URLSearchParams, wants: Wants): Promise<readonly ListedClient[]> {
-    const { answers } = await this.#figures.all({ query: query.toString(), wants });
+  /** Also adds their counters and consumers to this node's. A node that does not answer is left out, and soon if the others' clients `suffice`. */
+  async clients(query: URLSearchParams, wants: Wants, suffice?: Suffice): Promise<readonly ListedClient[]> {
+    const { answers } = await this.#figures.all(
+      { query: query.toString(), wants },
+      suffice && ((some) => suffice(some.flatMap((one) => one.clients))),
+    );
     const clients = [...answers].flatMap(([node, figures]) => {
       this.#merge(node, figures.counters);
       return figures.clients.map((facts) => ({

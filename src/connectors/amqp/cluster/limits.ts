@@ -1,6 +1,8 @@
 export const CLUSTER_LIMITS = {
   /** How long another node may take to answer from its memory. */
   answerMs: 2_000,
+  /** The same for an answer that a request can do without. */
+  optionalAnswerMs: 400,
   /** The same for an answer that is large, or that waits for the store. */
   slowAnswerMs: 10_000,
   /** How long a client's request is repeated while a partition has no leader or a node does not answer. */

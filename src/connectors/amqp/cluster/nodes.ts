@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { SystemClock } from '../../../base/clock.js';
+import { within } from '../../../base/within.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { ConnectorPeers } from '../../kit/cluster-nodes.js';
 import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
@@ -24,9 +25,10 @@ export interface NodesParts {
 export interface Call<Question, Answer> {
   /** Resolves with undefined if that node does not run the connector, and so has no clients. */
   one(node: string, question: Question): Promise<Answer | undefined>;
-  /** Asks the other nodes of the roster. Never rejects. */
+  /** Asks the other nodes of the roster. Never rejects. It stops waiting after `optionalAnswerMs` if the answers so far `suffice`. */
   all(
     question: Question,
+    suffice?: (answers: readonly Answer[]) => boolean,
   ): Promise<{ readonly answers: ReadonlyMap<string, Answer>; readonly isComplete: boolean }>;
   controller(question: Question): Promise<void>;
 }
@@ -133,22 +135,23 @@ export class Nodes {
       this.#ask(node, encodeJson([name, question]), timeoutMs) as Promise<Answer | undefined>;
     return {
       one,
-      all: async (question) => {
+      all: async (question, suffice) => {
         const others = this.roster?.filter((node) => node !== this.self) ?? [];
         const members = new Set(this.peers.members());
         const answers = new Map<string, Answer>();
-        const results = await Promise.allSettled(
+        let answered = 0;
+        const ended = Promise.allSettled(
           others
             .filter((node) => members.has(node))
             .map(async (node) => {
               const given = await this.#whileMember(node, one(node, question));
               if (given !== undefined) answers.set(node, given);
+              answered++;
             }),
         );
-        return {
-          answers,
-          isComplete: results.filter(({ status }) => status === 'fulfilled').length === others.length,
-        };
+        if (suffice !== undefined) await within(this.#clock, CLUSTER_LIMITS.optionalAnswerMs, ended);
+        if (suffice?.([...answers.values()]) !== true) await ended;
+        return { answers, isComplete: answered === others.length };
       },
       controller: async (question) => {
         if (!this.placement.owns(ON_CONTROLLER))

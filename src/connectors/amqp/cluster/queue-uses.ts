@@ -22,6 +22,7 @@ interface Question {
 }
 
 type Use = readonly [consumers: number, usedAt: number];
+type Suffice = (answers: readonly (readonly Use[])[]) => boolean;
 type Where = (queue: Queue) => boolean;
 
 /** Finds out who uses a queue. Each node knows only its own consumers, so they are asked when an answer depends on them. */
@@ -51,11 +52,12 @@ export class QueueUses {
     const isForeign = queue.exclusiveTo === ON_ANOTHER_NODE;
     if (isForeign) await this.#awaitOwner(vhost, queue);
     await broker.pendingDeadLetters(queue.channel);
-    // The queue's leader counts the consumers of all protocols, so usually it shows that nobody needs to be asked.
-    const mayHaveOthers =
-      isForeign || queue.autoDelete || broker.queueStats(queue.channel)?.consumers !== queue.consumers;
-    if (mayHaveOthers && (isForeign || queue.exclusiveTo === undefined))
-      await this.#count(vhost, [queue], true);
+    // The queue's leader does not count a paused consumer, so all nodes are asked, but a silent one is awaited only if a consumer is missing.
+    const counted = broker.queueStats(queue.channel)?.consumers ?? Infinity;
+    const hasAll: Suffice = (answers) =>
+      answers.flat().reduce((sum, [consumers]) => sum + consumers, queue.consumers) >= counted;
+    if (isForeign || queue.exclusiveTo === undefined)
+      await this.#count(vhost, [queue], true, isForeign || queue.autoDelete ? undefined : hasAll);
     else queue.consumersElsewhere = 0;
   }
 
@@ -147,12 +149,9 @@ export class QueueUses {
   }
 
   /** Resolves with whether every node has answered. */
-  async #count(vhost: Vhost, queues: readonly Queue[], waits: boolean): Promise<boolean> {
-    const { answers, isComplete } = await this.#uses.all({
-      vhost: vhost.name,
-      names: queues.map(({ name }) => name),
-      waits,
-    });
+  async #count(vhost: Vhost, queues: readonly Queue[], waits: boolean, suffice?: Suffice): Promise<boolean> {
+    const question = { vhost: vhost.name, names: queues.map(({ name }) => name), waits };
+    const { answers, isComplete } = await this.#uses.all(question, suffice);
     for (const [i, queue] of queues.entries()) {
       const uses = Array.from(answers.values(), (all): Use => all[i] ?? [0, 0]);
       queue.consumersElsewhere = uses.reduce((sum, [consumers]) => sum + consumers, 0);

@@ -20,6 +20,7 @@ const EMPTY = JSON.stringify({ occupants: [], shovels: {}, alarms: [] });
 export class Reports {
   readonly #nodes: Nodes;
   readonly #tell: Call<Report, null>;
+  readonly #askToTell: Call<null, unknown>;
   readonly #afterShovel: Call<ShovelAction, Report>;
   readonly #received = new Map<string, Report>();
   /** The report that each node has, as JSON. */
@@ -32,6 +33,7 @@ export class Reports {
       this.#received.set(from, report);
       return null;
     });
+    this.#askToTell = nodes.define('send-report', (_: null, from) => this.#sendTo(from, this.#own()));
     const act = async ([action, key]: ShovelAction): Promise<Report> => {
       await nodes.context.shovels[action](key);
       return this.#own();
@@ -44,8 +46,11 @@ export class Reports {
     for (const node of this.#nodes.peers.members()) yield* this.#received.get(node)?.occupants ?? [];
   }
 
+  /** The alarms of all partitions, each kind once. */
   alarms(): readonly ResourceAlarm[] {
-    return this.#nodes.peers.members().flatMap((node) => this.#received.get(node)?.alarms ?? []);
+    const { peers } = this.#nodes;
+    const elsewhere = peers.members().flatMap((node) => this.#received.get(node)?.alarms ?? []);
+    return [...new Set([...peers.resourceAlarms(), ...elsewhere])];
   }
 
   shovelStatus(key: string): ShovelStatus | undefined {
@@ -56,6 +61,11 @@ export class Reports {
     return (
       status && { ...status, remaining: Number.isFinite(status.remaining) ? status.remaining : Infinity }
     );
+  }
+
+  /** Call it before checking a limit, because what the client has just opened or closed on another node may not be reported yet. */
+  refresh(): Promise<unknown> {
+    return this.#askToTell.all(null, () => true);
   }
 
   /** Also fetches the state of all shovels. */
@@ -78,20 +88,18 @@ export class Reports {
       for (const node of known.keys()) if (!roster.includes(node)) known.delete(node);
     const report = this.#own();
     const text = JSON.stringify(report);
-    for (const node of roster) {
-      if (node === self || (this.#sent.get(node) ?? EMPTY) === text) continue;
-      this.#sent.set(node, text);
-      void this.#tell
-        .one(node, report)
-        .catch(() => undefined)
-        .then((answer) => {
-          if (answer === undefined) this.#sent.set(node, '');
-        });
-    }
+    for (const node of roster)
+      if (node !== self && (this.#sent.get(node) ?? EMPTY) !== text) void this.#sendTo(node, report);
+  }
+
+  async #sendTo(node: string, report: Report): Promise<void> {
+    this.#sent.set(node, JSON.stringify(report));
+    const answer = await this.#tell.one(node, report).catch(() => undefined);
+    if (answer === undefined) this.#sent.set(node, '');
   }
 
   #own(): Report {
-    const { broker, connections, limits, shovels } = this.#nodes.context;
+    const { connections, limits, shovels } = this.#nodes.context;
     const sums = new Map<string, Occupant>();
     for (const connection of limits.isEmpty ? [] : connections.values()) {
       const session = connection.info()?.session;
@@ -105,6 +113,10 @@ export class Reports {
         channels: (sum?.channels ?? 0) + session.channels.count,
       });
     }
-    return { occupants: [...sums.values()], shovels: shovels.statuses(), alarms: broker.resourceAlarms() };
+    return {
+      occupants: [...sums.values()],
+      shovels: shovels.statuses(),
+      alarms: this.#nodes.peers.resourceAlarms(),
+    };
   }
 }

@@ -53,13 +53,15 @@ export class Channels {
   readonly #closing = new Set<number>();
   /** For each command queue with a running command, a promise for the end of that command. */
   readonly #slow = new Map<CommandQueue, Promise<void>>();
+  /** The channels in `#open` that wait for the check of their user's limit. */
+  #unadmitted = 0;
 
   constructor(host: ChannelsHost) {
     this.#host = host;
   }
 
   get count(): number {
-    return this.#open.size;
+    return Math.max(this.#open.size - this.#unadmitted, 0);
   }
 
   all(): readonly AmqpChannel[] {
@@ -81,7 +83,10 @@ export class Channels {
     const open = this.#open.get(number);
     if (method.name === 'channel.open') {
       if (open !== undefined) throw new ReplyError(504, "second 'channel.open' seen");
-      this.open(number);
+      const { cluster, identity, limits } = this.#host;
+      if (cluster?.isShared === true && limits.limitsChannels(identity.user))
+        this.#openAfter(number, cluster.reports.refresh());
+      else this.open(number);
     } else if (open === undefined) {
       throw new ReplyError(504, "expected 'channel.open'");
     } else {
@@ -135,7 +140,35 @@ export class Channels {
 
   /** Opens a channel whose number is not in use. Throws 530 at a limit on channels. */
   open(number: number): AmqpChannel {
-    const { channelMax, identity, limits, writer } = this.#host;
+    const { identity, limits, vhost } = this.#host;
+    this.#requireChannelMax();
+    limits.requireChannel(identity.user);
+    const open = this.#add(number);
+    if (vhost.opening !== undefined) this.#wait(open, vhost.opening, 'channel.open');
+    this.#admit(number);
+    return open.channel;
+  }
+
+  /** Checks the user's limit once the other nodes' channels are counted. The channel's commands wait until then. */
+  #openAfter(number: number, counted: Promise<unknown>): void {
+    const { identity, limits, vhost } = this.#host;
+    this.#requireChannelMax();
+    const open = this.#add(number);
+    this.#unadmitted++;
+    const checked = counted.then(() => {
+      try {
+        limits.requireChannel(identity.user);
+      } finally {
+        this.#unadmitted--;
+      }
+      if (!open.channel.closed) this.#admit(number);
+      return vhost.opening;
+    });
+    this.#wait(open, checked, 'channel.open');
+  }
+
+  #requireChannelMax(): void {
+    const { channelMax } = this.#host;
     if (this.#open.size >= channelMax) {
       throw new ReplyError(
         530,
@@ -146,16 +179,18 @@ export class Channels {
         },
       );
     }
-    limits.requireChannel(identity.user);
-    const channel = new AmqpChannel(number, this.#host);
+  }
+
+  #add(number: number): OpenChannel {
+    const open = { channel: new AmqpChannel(number, this.#host), queue: new CommandQueue() };
+    this.#open.set(number, open);
+    return open;
+  }
+
+  #admit(number: number): void {
     this.#host.vhost.churn.channels++;
     this.#host.cluster?.reports.sendSoon();
-    const open = { channel, queue: new CommandQueue() };
-    this.#open.set(number, open);
-    const { opening } = this.#host.vhost;
-    if (opening !== undefined) this.#wait(open, opening, 'channel.open');
-    writer.method(number, 'channel.open-ok', { reserved1: Buffer.alloc(0) });
-    return channel;
+    this.#host.writer.method(number, 'channel.open-ok', { reserved1: Buffer.alloc(0) });
   }
 
   #onMethodWhileClosing(number: number, method: Method): void {

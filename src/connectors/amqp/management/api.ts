@@ -7,7 +7,7 @@ import type { Binding } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { notAuthorised, notFound } from './http-error.js';
 import { InProcessClient } from './in-process-client.js';
-import { listClient, type ListedClient, type Wants } from './views/clients.js';
+import { listClient, type ListedClient, type Wants, type Suffice } from './views/clients.js';
 import { History } from './views/history.js';
 import { allFigures } from './views/figures.js';
 import { Statistics } from './views/statistics.js';
@@ -63,10 +63,14 @@ export class Api {
   }
 
   /** The open connections of all nodes. In a cluster, this also brings the counters and the numbers of consumers up to date. */
-  async clients(query = new URLSearchParams(), wants: Wants = {}): Promise<readonly ListedClient[]> {
+  async clients(
+    query = new URLSearchParams(),
+    wants: Wants = {},
+    suffice?: Suffice,
+  ): Promise<readonly ListedClient[]> {
     return [
       ...this.ownClients(query, wants),
-      ...((await this.context.cluster?.census.clients(query, wants)) ?? []),
+      ...((await this.context.cluster?.census.clients(query, wants, suffice)) ?? []),
     ];
   }
 

@@ -70,7 +70,13 @@ class Batch {
   sentBytes = 0;
   isFinished = false;
   /** Makes it a transaction: its messages and these acknowledgements are stored atomically. */
-  commit: { readonly acks: readonly LeaseToken[]; readonly done: (isStored: boolean) => void } | undefined;
+  commit:
+    | {
+        readonly acks: readonly LeaseToken[];
+        readonly done: (isStored: boolean) => void;
+        readonly fail: (error: BrokerError) => void;
+      }
+    | undefined;
 }
 
 /** RabbitMQ hands a message to a waiting consumer before the disk has it, and confirms it when the disk does. */
@@ -155,18 +161,18 @@ export class Batches {
     else this.#send(batch);
   }
 
-  /** Stores a transaction after all earlier publishes. */
+  /** Stores a transaction after all earlier publishes. Rejects if a failover has left its outcome unknown. */
   commit(
     messages: readonly OutgoingMessage[],
     events: readonly OutgoingMessage[],
     acks: readonly LeaseToken[],
   ): Promise<boolean> {
     this.flush();
-    return new Promise((done) => {
+    return new Promise((done, fail) => {
       const batch = new Batch();
       batch.messages.push(...messages);
       batch.events.push(...events);
-      batch.commit = { acks, done };
+      batch.commit = { acks, done, fail };
       if (this.#held.length > 0) this.#held.push(batch);
       else this.#send(batch);
     });
@@ -271,14 +277,15 @@ export class Batches {
   }
 
   #onRefused(batch: Batch, error: BrokerError): void {
-    // A transaction that may have been stored cannot be repeated, and only the end of the connection tells its client so.
+    // A transaction that may have been stored cannot be repeated.
     const isInDoubt =
       batch.commit !== undefined &&
       this.#host.cluster?.isShared === true &&
       error.errorCode !== 'not-admitted';
     if (error.kind !== 'unavailable' || this.#isStopped || isInDoubt) {
       this.#reportRefused([...batch.messages, ...batch.events], error);
-      if (error.kind !== 'draining' && error.kind !== 'lease-lost') this.#host.onFailure(error);
+      if (isInDoubt && error.kind === 'unavailable') batch.commit?.fail(error);
+      else if (error.kind !== 'draining' && error.kind !== 'lease-lost') this.#host.onFailure(error);
       this.#discard(batch);
       return;
     }

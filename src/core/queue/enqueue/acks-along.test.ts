@@ -178,3 +178,23 @@ describe('acknowledging in the entry of a send', () => {
     },
   );
 });
+
+describe('a send that needs valid acknowledgements', () => {
+  const commit = (broker: OpenBroker, acks: readonly Delivery[]): Promise<unknown> =>
+    broker.send([message(OUT)], { acks, allOrNothing: true, needsValidAcks: true });
+  const LOST = { kind: 'lease-lost' };
+
+  it('is refused if it has one delivery twice', async () => {
+    const { broker, taken } = await withOneTaken();
+    await expect(commit(broker, [taken, taken])).rejects.toMatchObject(LOST);
+    expect(stats(broker)).toEqual(STAYED);
+  });
+
+  it('is refused while and after another send commits its delivery', async () => {
+    const { broker, taken } = await withOneTaken();
+    const outcomes = await Promise.allSettled([commit(broker, [taken]), commit(broker, [taken])]);
+    expect(outcomes).toMatchObject([{ status: 'fulfilled' }, { reason: LOST }]);
+    await expect(commit(broker, [taken])).rejects.toMatchObject(LOST);
+    expect(stats(broker)).toEqual([0, 0, 1]);
+  });
+});

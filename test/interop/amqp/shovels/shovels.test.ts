@@ -7,7 +7,7 @@ import { metricsOf, startServer } from '../../../support/broker/server.js';
 import { AdminApi } from '../../../support/clients/admin-api.js';
 import { TestAuthority, writePems } from '../../../support/harness/certificates.js';
 import { temporaryFolder } from '../../../support/harness/folder.js';
-import { startAmqpServer, type AmqpServer, type AmqpServerOptions } from '../amqp-server.js';
+import { ONE_NODE, startAmqpServer, type AmqpServer, type AmqpServerOptions } from '../amqp-server.js';
 import { call, get } from '../management-call.js';
 import { runProbes } from './probes.js';
 import recorded from './rabbitmq-4.2-answers.json' with { type: 'json' };
@@ -218,14 +218,15 @@ describe('Shovels', () => {
     expect(await metricsOf(running)).toMatch(/^polymq_shovel_waiting{.*shown.*} 1$/m);
   });
 
-  it('count each moved message once for their rate in the console', async () => {
-    const counts = () => [...here.connector.takePublishCounts!()].filter(({ id }) => id === '%2F/rated');
-    await fill(here, 'rated-from', 3);
-    await put(here, 'rated', { 'src-queue': 'rated-from', 'dest-queue': 'rated-to' });
-    await eventually(() => statusOf(here, 'rated')).toMatchObject({ forwarded: 3 });
+  it('count each moved message once for their rate in the console', ONE_NODE, async () => {
+    const own = await start();
+    onTestFinished(() => own.stop());
+    const counts = () => [...own.connector.takePublishCounts!()].filter(({ id }) => id === '%2F/rated');
+    await fill(own, 'rated-from', 3);
+    await put(own, 'rated', { 'src-queue': 'rated-from', 'dest-queue': 'rated-to' });
+    await eventually(() => statusOf(own, 'rated')).toMatchObject({ forwarded: 3 });
     expect(counts()).toEqual([{ kind: 'amqp-shovel', id: '%2F/rated', count: 3 }]);
     expect(counts()).toEqual([]);
-    await call(here, 'DELETE', 'parameters/shovel/%2F/rated');
   });
 
   it('are imported after the queues of a definitions file', async () => {

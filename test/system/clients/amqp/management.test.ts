@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { MemoryJournal } from '../../../../src/journal/memory/index.js';
 import { RawAmqp, table } from '../../../support/clients/raw-amqp.js';
 import type { AmqpServer } from '../../../interop/amqp/amqp-server.js';
-import { startAmqpServer } from '../../../interop/amqp/amqp-server.js';
+import { ONE_NODE, startAmqpServer } from '../../../interop/amqp/amqp-server.js';
 import { call, get } from '../../../interop/amqp/management-call.js';
 
 const config = { managementEnable: true, managementPort: 0 };
@@ -248,7 +248,7 @@ const HASHES = {
 };
 
 describe('definitions', () => {
-  it('of a RabbitMQ make a broker with its queues, users and permissions, for good', async () => {
+  it('of a RabbitMQ make a broker with its queues, users and permissions, for good', ONE_NODE, async () => {
     const first = await startAmqpServer({ config });
     const file = {
       ...DEFINITIONS,
@@ -279,7 +279,7 @@ describe('definitions', () => {
     await server.stop();
   });
 
-  it('are written once each, however many are of one virtual host', async () => {
+  it('are written once each, however many are of one virtual host', ONE_NODE, async () => {
     const server = await startAmqpServer({ config });
     const names = Array.from({ length: 20 }, (_, i) => `q${String(i)}`);
     const { entries } = server.journal.stats();

@@ -1,3 +1,4 @@
+import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import { dropCopy, QUEUE_DELETED } from '../../tracing/dropped-copies.js';
 import { isAppended } from '../../topology/stream-delays.js';
@@ -25,7 +26,7 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
     if (host.cluster?.isShared === true) await host.cluster.transactions.prepare(acks, publishes);
   } catch (caught) {
     channel.acknowledgements.restore(settlements);
-    throw caught;
+    throw failoverError(channel, caught, 'the transaction was rolled back');
   }
   for (const { report } of publishes) report?.();
   const orphans = publishes.flatMap(({ queues, messages }) =>
@@ -35,6 +36,8 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   let stored = false;
   try {
     stored = await host.commit(messagesOf(publishes, false), messagesOf(publishes, true), acks);
+  } catch (caught) {
+    throw failoverError(channel, caught, 'the outcome of the transaction is unknown');
   } finally {
     channel.publishEnded();
     if (!stored) channel.acknowledgements.restore(settlements);
@@ -48,6 +51,13 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
     if (returned !== undefined) channel.returnUnroutable(returned);
   }
   channel.answer('tx.commit-ok', {});
+}
+
+/** The failure of another node closes only the channel, so that the connection keeps its other consumers. */
+function failoverError({ host }: AmqpChannel, caught: unknown, outcome: string): unknown {
+  return host.cluster?.isShared === true && caught instanceof BrokerError && caught.kind === 'unavailable'
+    ? new ReplyError(406, `${outcome}: ${caught.message}`, { cause: caught })
+    : caught;
 }
 
 /** Selects the messages for queues, or with `streams` those for logs, whose target still exists. */

@@ -71,7 +71,7 @@ export function protocolOf(name: string): string {
 /** Fails while a resource alarm would block publishers. */
 function alarms(api: Api): ApiAnswer {
   const { broker, cluster } = api.context;
-  const raised = [...broker.resourceAlarms(), ...(cluster?.reports.alarms() ?? [])].map((resource) => ({
+  const raised = (cluster?.reports.alarms() ?? broker.resourceAlarms()).map((resource) => ({
     node: NODE,
     resource,
   }));

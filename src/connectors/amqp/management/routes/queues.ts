@@ -14,7 +14,7 @@ import type { Api } from '../api.js';
 import { declareQueue } from '../definitions/declarations.js';
 import { badRequest, notFound } from '../http-error.js';
 import { flagOr, read, text, textOr, wholeNumber } from '../json-input.js';
-import { consumerViews, type ConsumerFacts, type ListedClient } from '../views/clients.js';
+import { consumerViews, type ConsumerFacts, type ListedClient, type Suffice } from '../views/clients.js';
 import { listedBindings, pagedResources } from '../views/lists.js';
 import { propertiesToJson } from '../views/message-properties.js';
 import type { ApiAnswer, ApiCall, Route } from './route.js';
@@ -118,7 +118,14 @@ function soleConsumers(
 
 async function details(api: Api, call: ApiCall): Promise<Json> {
   const { vhost, queue } = queueOf(api, call);
-  const clients = (await api.clients(call.query, { queue: queue.name })).filter(
+  // The queue's leader has counted its consumers, so a silent node that has none of them need not hold up the answer.
+  const hasAllConsumers: Suffice = (others) => {
+    const found = others
+      .flatMap((one) => (one.vhost === vhost.name ? one.consumers : []))
+      .filter((one) => one.queue === queue.name);
+    return queue.consumers + found.length >= (api.context.broker.queueStats(queue.channel)?.consumers ?? 0);
+  };
+  const clients = (await api.clients(call.query, { queue: queue.name }, hasAllConsumers)).filter(
     (one) => one.vhost === vhost.name,
   );
   return {

@@ -33,6 +33,9 @@ export interface ClientFacts {
   readonly views: readonly Json[];
 }
 
+/** Whether a request can be answered with only these clients of other nodes. */
+export type Suffice = (clients: readonly ClientFacts[]) => boolean;
+
 export interface ListedClient extends ClientFacts {
   close(reason: string): Promise<unknown>;
 }

@@ -13,9 +13,12 @@ const UNLIMITED = Number.MAX_SAFE_INTEGER;
 const COUNT_MAX = 1_048_576;
 
 /** What the node uses of its memory, disk and descriptors, with the limits. */
-export async function nodeUsage({ broker, clock, config, connections }: ConnectionContext, facts: NodeFacts) {
+export async function nodeUsage(
+  { broker, clock, cluster, config, connections }: ConnectionContext,
+  facts: NodeFacts,
+) {
   const { memory, ports, storeSpace } = facts;
-  const alarms = broker.resourceAlarms();
+  const alarms = cluster?.reports.alarms() ?? broker.resourceAlarms();
   const { freeBytes = UNLIMITED, minFreeBytes = 0 } = storeSpace?.() ?? {};
   const files = (await openFiles()) ?? { used: connections.size, limit: COUNT_MAX };
   const residentBytes = process.memoryUsage.rss();
