@@ -19,11 +19,12 @@ describe.skipIf(natsMissing !== undefined)('a new route in a cluster', () => {
     onTestFinished(() => void vi.restoreAllMocks());
     const lead = Reflect.get(Serving.prototype, 'lead');
     let early: Promise<unknown> | undefined;
-    vi.spyOn(Serving.prototype, 'lead').mockImplementation(async function (this: Serving) {
+    vi.spyOn(Serving.prototype, 'lead').mockImplementation(async function (this: Serving, wanted) {
+      if (early !== undefined) return lead.call(this, wanted);
       const client = clientsAt(this.address('aws').port);
       early = client.put('default').finally(() => client.close());
       await setTimeout(HEAD_START_MS);
-      return lead.call(this);
+      return lead.call(this, wanted);
     });
     const node = await startPolymq({
       config: {
