@@ -1,5 +1,5 @@
 /** A slice of the catalog is the work of one turn of the event loop. It ends at whichever limit it reaches first. */
-export const SLICE_ENTRIES = 2_000;
+export const SLICE_ENTRIES = 500;
 const SLICE_CHARS = 256 * 1024;
 
 /** Tells where slices end. It counts work and not time, so that simulations stay repeatable. */

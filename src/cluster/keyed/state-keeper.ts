@@ -20,7 +20,7 @@ const RETRY_MS = 200;
 /** A change of leader explains a few failures, so only this one is logged. */
 const LOGGED_FAILURE = 10;
 /** All partitions of a node move their records at once, so each takes this part of a slice of the catalog. */
-const SLICE_PART = 1 / 8;
+const SLICE_PART = 1 / 2;
 /** The changes of `release` in one write. Each may be as large as a record can be. */
 const RELEASE_CHANGES_MAX = 16;
 

@@ -24,6 +24,8 @@ class Rig {
   readonly fenced: string[] = [];
   readonly log = new SimulatedStream();
   readonly #checkpoints = new SimulatedStream();
+  /** Time that has passed within turns of the event loop. */
+  workedMs = 0;
 
   open(leaderEpoch: JetStreamJournalOptions['leaderEpoch']): {
     readonly journal: Promise<Journal>;
@@ -39,7 +41,7 @@ class Rig {
       leaderEpoch,
       extentBytes: EXTENT_BYTES,
       clock: this.clock,
-      monotonicMs: () => this.clock.now(),
+      monotonicMs: () => this.clock.now() + this.workedMs,
       log: silentLog,
       onFenced: (reason) => {
         if (typeof leaderEpoch === 'number' && leaderEpoch > 1) this.fenced.push(reason);
@@ -110,6 +112,23 @@ it('stops a follower at an entry that it cannot apply, instead of skipping the e
   await rig.append(journal, ['unknown', ...Array.from({ length: 10 }, () => 'known')]);
   await rig.pass(1_000);
   expect(failure).toEqual(new RangeError('Unknown record'));
+});
+
+it('lets the other partitions of its node run while a new leader replays', async () => {
+  const rig = new Rig();
+  await rig.append((await rig.lead(1)).journal, numbered(0, 100));
+  const journal = await rig.finish(rig.open(2).journal);
+  await rig.finish(journal.checkpoint());
+  const counts: number[] = [];
+  let inThisTurn = 0;
+  const visitSlowly = () => {
+    rig.workedMs += 10;
+    counts.push(++inThisTurn);
+    setImmediate(() => (inThisTurn = 0));
+  };
+  await rig.finish(journal.replay(0, visitSlowly));
+  expect(counts).toHaveLength(100);
+  expect(Math.max(...counts)).toBe(1);
 });
 
 describe('successive leaders of the journal', () => {

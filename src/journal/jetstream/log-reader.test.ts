@@ -52,20 +52,20 @@ class Stream {
 describe('a reader of the log', () => {
   it("skips the messages that their writer's next fencing record voids", () => {
     const { reader, accepted } = new Stream().fence().group(0).group(100).fence(100).group(300, 100);
-    reader.finish();
+    while (reader.visitHeld());
     expect(accepted).toEqual([0, 300]);
     expect(reader.end).toBe(400);
   });
 
   it("does not let a fenced writer void its successor's messages", () => {
     const { reader, accepted } = new Stream().fence().group(0).fence().group(100).fence(100, 1);
-    reader.finish();
+    while (reader.visitHeld());
     expect(accepted).toEqual([0, 100]);
   });
 
   it("continues the log after a new leader's fencing record", () => {
     const { reader, accepted } = new Stream().fence().group(0).fence().group(100);
-    reader.finish();
+    while (reader.visitHeld());
     expect(accepted).toEqual([0, 100]);
   });
 
@@ -106,13 +106,13 @@ describe('a reader of the log', () => {
       .fence(undefined, 1)
       .fence(undefined, 1)
       .group(100);
-    reader.finish();
+    while (reader.visitHeld());
     expect(accepted).toEqual([0, 100]);
   });
 
   it('accepts a fencing record that names no predecessor', () => {
     const { reader, accepted } = new Stream().fence().group(0).fence(undefined, 0).group(100);
-    reader.finish();
+    while (reader.visitHeld());
     expect(accepted).toEqual([0, 100]);
   });
 

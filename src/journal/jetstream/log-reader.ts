@@ -119,9 +119,11 @@ export class LogReader {
     return true;
   }
 
-  /** Visits the messages that are still held back. Call it at the end of the replay. */
-  finish(): void {
-    for (const groups of this.#held.splice(0)) this.#visit(groups);
+  /** Visits the oldest message that is held back, or returns false if there is none. At the end of the replay, call it until then. */
+  visitHeld(): boolean {
+    const oldest = this.#held.shift();
+    if (oldest !== undefined) this.#visit(oldest);
+    return oldest !== undefined;
   }
 
   #isNext({ kind, epoch, start, prev }: GroupHeader): boolean {
@@ -138,9 +140,7 @@ export class LogReader {
     this.#parts = [];
     this.#end = end;
     this.#held.push(groups);
-    if (this.#held.length <= IN_FLIGHT_MAX) return;
-    const oldest = this.#held.shift();
-    if (oldest !== undefined) this.#visit(oldest);
+    if (this.#held.length > IN_FLIGHT_MAX) this.visitHeld();
   }
 
   /**

@@ -56,6 +56,7 @@ async function endOf(
     oldestCheckpoint: () => Promise.resolve({ position: 0, seq: 0 }),
     clock,
     log: silentLog,
+    monotonicMs: () => 0,
     onFollow: undefined,
   };
   const ended = finish(clock, new Replay(parts, reader, 1).run());
@@ -119,6 +120,7 @@ describe('a follower of an idle journal', () => {
       oldestCheckpoint: () => Promise.resolve({ position: 0, seq: 0 }),
       clock: new ProcessClock(time, { wallOffsetMs: 0, rate: 1 }),
       log: silentLog,
+      monotonicMs: () => 0,
       onFollow: undefined,
     };
     void new Replay(parts, reader, 1).run();

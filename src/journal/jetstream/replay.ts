@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import { nextTurn } from '../../base/turn.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import { GroupKind, readGroup } from './group.js';
@@ -21,6 +22,11 @@ const FOLLOW_IDLE_MS = 1_500;
  */
 const HEAD_POLLS = 60;
 const HEAD_POLL_MS = 200;
+/**
+ * How much of each turn of the event loop a new leader's replay takes, while its node serves other partitions. A fair share (`Slice`)
+ * would be too little among many busy connections. A follower has no limit, because it must keep up with its leader.
+ */
+const TURN_MS = 4;
 
 /** A leader's fencing record. `leaderEpoch` is the epoch of its leadership, and `epoch` is the record's stream sequence. */
 export interface FencingRecord {
@@ -42,6 +48,7 @@ export interface ReplayParts {
    */
   readonly oldestCheckpoint: () => Promise<{ readonly position: Position; readonly seq: number }>;
   readonly clock: Clock;
+  readonly monotonicMs: () => number;
   readonly log: Log;
   /** Called at each poll of a follower with the number of stream messages that it has not read yet. */
   readonly onFollow: ((lag: number) => void) | undefined;
@@ -59,6 +66,7 @@ export class Replay {
   #own: FencingRecord | undefined;
   /** True while the reader applies a message, and afterwards if that threw. The reader has then moved past the entry that failed. */
   #isApplying = false;
+  #resumedAt = 0;
 
   /** `from` is the first sequence to read. */
   constructor(parts: ReplayParts, reader: LogReader, from: number) {
@@ -73,10 +81,14 @@ export class Replay {
       await this.#follow();
       const record = await this.#parts.takenOver;
       this.#own = record;
+      this.#resumedAt = this.#parts.monotonicMs();
       // The fencing record is stored, so a server that has it can return everything before it.
-      await readRange(this.#parts, { from: this.#next, to: record.epoch }, (message) => this.#take(message));
+      await readRange(this.#parts, { from: this.#next, to: record.epoch }, async (message) => {
+        await this.#take(message);
+        await this.#giveWay();
+      });
       await this.#checkEnd(record);
-      this.#reader.finish();
+      while (this.#reader.visitHeld()) await this.#giveWay();
       return record;
     } catch (error) {
       // This is worth a retry, because other replicas may answer next time.
@@ -92,6 +104,13 @@ export class Replay {
       if (isInternal(error) && (await this.#pollForNewerStart())) throw fellBehind();
       throw error;
     }
+  }
+
+  async #giveWay(): Promise<void> {
+    const { monotonicMs } = this.#parts;
+    if (monotonicMs() - this.#resumedAt < TURN_MS) return;
+    await nextTurn();
+    this.#resumedAt = monotonicMs();
   }
 
   async #follow(): Promise<void> {
