@@ -111,7 +111,7 @@ describe('what people use', () => {
     const { code, out } = await run([...name.split(' '), '--help']);
     expect(code).toBe(0);
     expect(out).toContain(`Usage: polymq ${name} `);
-    expect(out).toContain('--token <jwt>');
+    expect(out).toContain('--token <token>');
   });
 });
 

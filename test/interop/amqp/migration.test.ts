@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { connect } from 'amqplib';
 import { expect, it, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
@@ -6,6 +8,7 @@ import { encodeProperties } from '../../../src/connectors/amqp/wire/properties.j
 import { runCli } from '../../support/broker/cli.js';
 import { startServer, urlOf, useServer } from '../../support/broker/server.js';
 import { table } from '../../support/clients/raw-amqp.js';
+import { TestAuthority } from '../../support/harness/certificates.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 
 const target = useServer({ connectors: ['amqp'] });
@@ -64,6 +67,50 @@ it('leaves in the source what a storage quota refuses, and names the quota', asy
   expect(out).not.toContain('Trying again');
   expect(error).toContain("queue 'limited' has 1 left in RabbitMQ: The storage quota 'team'");
   expect(await old.get('limited', { noAck: true })).toMatchObject({ fields: { redelivered: false } });
+}, 120_000);
+
+it.each([false, true])(
+  'says in the plan whether clients need TLS, with allowPlain %s',
+  async (allowPlain) => {
+    const authority = await TestAuthority.create();
+    const { certificate, key } = await authority.server();
+    const folder = temporaryFolder();
+    const ca = join(folder.path, 'ca.pem');
+    writeFileSync(ca, authority.certificate);
+    const security = { certData: certificate, keyData: key, allowPlain };
+    const running = await startServer({
+      connectors: ['amqp'],
+      alone: true,
+      config: { security, connectors: { amqp: { tlsPort: 0 } } },
+    });
+    onTestFinished(() => running.stop(0).then(() => folder.remove()));
+    const url = urlOf(source(), 'amqp-management').replace('//', '//user:hunter2@');
+    const api = urlOf(running, 'api').replace('http', 'https');
+    const { error, out } = await runCli(running, ['migrate', 'rabbitmq', url, '--api', api, '--ca', ca]);
+    expect(error).toBe('');
+    expect(out.includes('Clients must use TLS')).toBe(!allowPlain);
+  },
+  120_000,
+);
+
+it('says what differs about a user that an earlier run has moved', async () => {
+  const running = await startServer({ connectors: ['amqp'], alone: true });
+  onTestFinished(() => running.stop(0));
+  const fileWith = (value: string) =>
+    JSON.stringify({
+      users: [{ name: 'ops', password_hash: btoa(value.repeat(36)), tags: ['administrator'] }],
+      permissions: [{ user: 'ops', vhost: '/', configure: '', write: '', read: value }],
+    });
+  await step(running, 'import', { definitions: fileWith('a') });
+  const planWith = (value: string) =>
+    step(running, 'plan', { definitions: fileWith(value), connection: 'none', address: '' });
+  expect(await planWith('a')).toMatchObject({ skipped: [] });
+  expect(await planWith('b')).toMatchObject({
+    skipped: [
+      "user 'ops': Polymq already has this user, and keeps the password that it has there",
+      "permission of 'ops': Polymq already has this user, and keeps the permissions that it has there",
+    ],
+  });
 }, 120_000);
 
 const plan = (file: object) =>

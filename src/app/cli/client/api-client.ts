@@ -67,7 +67,7 @@ export function addApi(command: Command, { environment }: Terminal): Command {
   };
   return command
     .addOption(option('--api <url>', "URL of the broker's API port", 'POLYMQ_API', 'http://127.0.0.1:8080'))
-    .addOption(option('--token <jwt>', 'token, if the broker requires authentication', 'POLYMQ_TOKEN'))
+    .addOption(option('--token <token>', 'token, if the broker requires authentication', 'POLYMQ_TOKEN'))
     .addOption(
       option(
         '--client-id <name>',

@@ -28,7 +28,7 @@ export function secureCommand(program: Command, terminal: Terminal): void {
     .description('write a configuration with TLS, an administrator, and every port guarded')
     .option(
       '--host <name>',
-      'a name or IP address by which clients reach the broker; repeatable, and the first is the one that they are told',
+      'a name or IP address by which clients reach the broker; repeatable, and they are told the first that is not loopback',
       addHost,
     )
     .option(

@@ -103,9 +103,11 @@ function ofQueue({ name, type, durable, effective }: Queue): readonly (string | 
 }
 
 function ofBroker({ context, users }: Api, after: Api, file: Table): readonly (string | false)[] {
-  const { access, config, importedUsers, topology } = context;
+  const { access, config, importedUsers, tls, topology } = context;
   const hasGuest = entriesOf(file, 'users').some(({ name }) => name === 'guest');
   return [
+    tls?.allowPlain === false &&
+      `Clients must use TLS (amqps:// on port ${config.tlsPort}) and trust Polymq's certificate. SECURITY_ALLOW_PLAIN=true also admits unencrypted clients`,
     'The time to live of a moved message begins again, and its BCC keys do not move',
     config.consumerTimeoutMs === 0 &&
       'Consumers have no acknowledgement timeout. CONNECTORS_AMQP_CONSUMER_TIMEOUT_MS sets one',

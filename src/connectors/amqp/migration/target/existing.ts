@@ -47,9 +47,7 @@ export function withoutExisting(
         kind,
       );
       if (own === undefined || Object.keys(own).some((key) => !isDeepStrictEqual(own[key], entry[key])))
-        kept.push(
-          `${label}: Polymq has another ${isGrant ? 'user' : kind} of this name, which stays as it is`,
-        );
+        kept.push(`${label}: ${whyKept(kind, isGrant)}`);
       return false;
     });
   }
@@ -61,6 +59,12 @@ export function withoutExisting(
     return own === undefined;
   });
   return { file, kept };
+}
+
+function whyKept(kind: string, isGrant: boolean): string {
+  return isGrant || kind === 'user'
+    ? `Polymq already has this user, and keeps the ${isGrant ? 'permissions' : 'password'} that it has there`
+    : `Polymq has another ${kind} of this name, which stays as it is`;
 }
 
 function entriesHere(api: Api): Readonly<Record<Section, readonly Table[]>> {
