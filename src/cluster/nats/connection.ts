@@ -9,6 +9,7 @@ import {
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import { NatsUnreachable } from '../join.js';
+import './client-requests.js';
 import { handshakeOptions, type Handshake, type HandshakeOutcome } from './client-transport.js';
 import { expectsTlsFirst, isNetworkProblem, isPlaintextAnswer } from './connect-errors.js';
 import { reconnectToLeastRecent, type KnownServer } from './server-pool.js';
