@@ -10,8 +10,8 @@ setFlagsFromString('--semi-space-growth-factor=1');
 // After one disk stall, V8 would allocate short-lived objects in the old generation, where they keep messages alive (ADR-0020).
 setFlagsFromString('--no-allocation-site-pretenuring');
 
-/** The bytes of bytecode that a function runs before V8 considers optimizing it. */
-const OPTIMIZE_AFTER_BYTES = { early: 10_000, v8Default: 67_584 };
+/** The bytes of bytecode that a function runs before V8 considers optimizing it. This is a seventh of V8's default. */
+const OPTIMIZE_AFTER_BYTES = 10_000;
 /** From this version on, V8 counts calls instead of bytes. */
 const V8_COUNTS_CALLS_FROM = 12;
 
@@ -40,22 +40,13 @@ function keepHeadroom(): void {
 }
 
 let isServing = false;
-let optimizesEarly = false;
 
 /** Call this once the broker serves. From then on the heap grows with the load, and hot functions are optimized early. */
 export function growWithUse(): void {
   if (isServing) return;
   isServing = true;
   setFlagsFromString('--semi-space-growth-factor=2');
-  optimizeEarly(true);
-  keepHeadroom();
-}
-
-/** Sets whether hot functions are optimized early. It has no effect before `growWithUse`. */
-export function optimizeEarly(isOn: boolean): void {
-  if (!isServing || isOn === optimizesEarly) return;
-  optimizesEarly = isOn;
-  const { early, v8Default } = OPTIMIZE_AFTER_BYTES;
   if (Number.parseInt(process.versions.v8, 10) < V8_COUNTS_CALLS_FROM)
-    setFlagsFromString(`--interrupt-budget=${isOn ? early : v8Default}`);
+    setFlagsFromString(`--interrupt-budget=${OPTIMIZE_AFTER_BYTES}`);
+  keepHeadroom();
 }

@@ -10,9 +10,8 @@ import { DESCRIPTORS } from '../../serving/connectors.js';
 import { SETTINGS } from '../../settings.js';
 import type { Instance, RunningBroker } from '../../start.js';
 import { VERSION } from '../../version.js';
-import { watchCpuLoad } from '../../process/cpu-load.js';
 import { releaseMemoryAfterBursts } from '../../process/memory-release.js';
-import { growWithUse, optimizeEarly } from '../../process/v8-settings.js';
+import { growWithUse } from '../../process/v8-settings.js';
 import { addSettings, configOf, warningsOf } from '../options.js';
 import { shortenHelp } from '../short-help.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
@@ -89,8 +88,6 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
   });
   releaseMemoryAfterBursts(clock);
   collectNearLimit(clock);
-  // An idle cluster node would spend as much time on optimizing the code of its heartbeats as on running it.
-  if (config.store.engine === 'nats') watchCpuLoad(clock, optimizeEarly);
   process.on('SIGHUP', () => instance?.reload());
   // No timer of the broker keeps the process alive by itself, and now and then there is nothing else to wait for.
   const alive = setInterval(() => undefined, ALIVE_MS);
