@@ -1,4 +1,3 @@
-import { constants } from 'node:buffer';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { Log } from '../../base/log.js';
@@ -6,6 +5,7 @@ import type { Checkpoint, Position } from '../../core/ports/journal.js';
 import type { FileLayer } from './files/file-layer.js';
 import { readWhole, STEP_BYTES, withFile, writeWhole } from './files/files.js';
 import { checkpointName, parseCheckpointName } from './layout.js';
+import { requireReadableCheckpoint } from '../checkpoint-size.js';
 
 /**
  * A checkpoint file, little endian: 8 bytes `PMQCHKPT`, position (8), bytes of data (8), the data, CRC-32 of all before (4).
@@ -72,8 +72,7 @@ export class Checkpoints {
 
   /** Stores a checkpoint durably, then deletes all but the newest `kept`. */
   async write(position: Position, bytes: number, parts: Iterable<Uint8Array>, kept = KEPT): Promise<void> {
-    if (bytes > constants.MAX_LENGTH - HEADER_BYTES - TRAILER_BYTES)
-      throw new Error(`A checkpoint of ${bytes} bytes could not be read back. Drain the deepest queues`);
+    requireReadableCheckpoint(HEADER_BYTES + bytes + TRAILER_BYTES);
     const name = checkpointName(position);
     await writeWhole(this.#files, this.#directory, name, encode(position, bytes, parts));
     this.#known = this.#known.filter((known) => known.position !== position);

@@ -1,4 +1,3 @@
-import { constants } from 'node:buffer';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { RecordingLog } from '../../../test/support/core/disk-store.js';
@@ -17,12 +16,12 @@ describe('the checkpoint of very deep queues', () => {
     }
   });
 
-  it('is not written if no buffer could hold it, because the journal before it would be deleted', async () => {
+  it('is not written if its file would have 4 GiB, because the journal before it would be deleted', async () => {
     const disk = new SimulatedDisk(1);
     const files = disk.boot();
     await files.makeDirectory('/store');
     const checkpoints = new Checkpoints(files, '/store', new RecordingLog());
-    await expect(checkpoints.write(1, constants.MAX_LENGTH, [])).rejects.toThrow('could not be read back');
+    await expect(checkpoints.write(1, 2 ** 32 - 1, [])).rejects.toThrow('could not be read back');
     expect(await files.list('/store')).toEqual([]);
   });
 });

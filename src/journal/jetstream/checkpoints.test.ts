@@ -223,3 +223,16 @@ describe('checkpoints in a stream', () => {
     await expect(rig.newest()).rejects.toMatchObject({ kind: 'internal' });
   });
 });
+
+describe('a checkpoint of 4 GiB', () => {
+  it('is refused, because its checksum could not be verified, and the earlier one stays', async () => {
+    const rig = new Rig();
+    const checkpoints = await rig.leader(1);
+    await rig.write(checkpoints, 10);
+    // The refusal needs only the size. The index adds the last byte.
+    const part = { byteLength: 2 ** 32 - 1 } as Uint8Array;
+    const state = { position: 20, replay: START, extentBytes: 4096 };
+    await expect(checkpoints.write(state, Buffer.alloc(1), [part])).rejects.toThrow('could not be read back');
+    expect([checkpoints.oldest, await rig.newest()]).toEqual([10, 'state at 10']);
+  });
+});

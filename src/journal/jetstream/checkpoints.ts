@@ -12,6 +12,7 @@ import { PublishError, type FencedStream, type StoredMessage } from './stream.js
 import { lastOnAnyReplica } from './survey.js';
 import { byVote } from './vote.js';
 import { nextTurn } from '../../base/turn.js';
+import { requireReadableCheckpoint } from '../checkpoint-size.js';
 
 /** Two checkpoints are kept: the newest, and one to fall back to if the newest is damaged. */
 const KEPT = 2;
@@ -183,6 +184,7 @@ export class Checkpoints {
     index: Uint8Array,
     parts: readonly Uint8Array[],
   ): Promise<void> {
+    requireReadableCheckpoint(parts.reduce((sum, part) => sum + part.byteLength, index.byteLength));
     if (this.#isHeadUncertain) await this.#resolveUncertainHead();
     const hadLeftovers = this.#hasLeftovers;
     this.#hasLeftovers = true;
