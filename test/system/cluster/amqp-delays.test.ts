@@ -190,14 +190,14 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node whose cluster is late
   });
 
   it.each(['publishes', 'only acknowledges'])(
-    'closes only the channel of a commit that %s and gets no answer',
+    'closes the connection of a commit that %s and gets no answer',
     async (kind) => {
       const queue = await queueIn(1);
       const client = await clientOf(gateway);
       await publish(client, '', queue, 'work');
       const tx = await transactional(client);
       await tx.acknowledgeNext(queue);
-      const got = await collect(client, queue);
+      const got = await collect(await clientOf(gateway), queue);
       if (kind === 'publishes') {
         tx.channel.sendToQueue(queue, Buffer.from('result'));
         failSends(queue);
@@ -207,11 +207,21 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node whose cluster is late
           .mockResolvedValueOnce({ refused: [] })
           .mockRejectedValueOnce(LINK_LOST);
       }
-      await expect(tx.commit()).rejects.toThrow(/406.*outcome of the transaction is unknown/);
+      await expect(tx.commit()).rejects.toThrow();
+      await expect.poll(() => client.closed).toMatch(/506.*outcome of the transaction is unknown/);
       await expect.poll(() => got).toEqual(['work']);
-      expect(client.closed).toBeUndefined();
     },
   );
+
+  it('closes the connection of a commit that its stopping node interrupts', async () => {
+    const queue = await queueIn(1);
+    const client = await clientOf(gateway);
+    const tx = await transactional(client);
+    tx.channel.sendToQueue(queue, Buffer.from('m'));
+    failSends(queue, new BrokerError('draining', 'The broker is shutting down'));
+    await expect(tx.commit()).rejects.toThrow();
+    await expect.poll(() => client.closed).toMatch(/320.*outcome of the transaction is unknown/);
+  });
 
   it("shows the alarm of any partition in every node's management API", async () => {
     const channel = channelOf(await queueIn(2));

@@ -284,7 +284,7 @@ export class Batches {
       error.errorCode !== 'not-admitted';
     if (error.kind !== 'unavailable' || this.#isStopped || isInDoubt) {
       this.#reportRefused([...batch.messages, ...batch.events], error);
-      if (isInDoubt && error.kind === 'unavailable') batch.commit?.fail(error);
+      if (isInDoubt && (error.kind === 'unavailable' || error.kind === 'draining')) batch.commit?.fail(error);
       else if (error.kind !== 'draining' && error.kind !== 'lease-lost') this.#host.onFailure(error);
       this.#discard(batch);
       return;

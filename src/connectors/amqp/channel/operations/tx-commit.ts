@@ -7,6 +7,7 @@ import type { AmqpChannel } from '../amqp-channel.js';
 import type { HeldPublish } from '../transaction.js';
 import { isStreamDelivery, isOfDeletedQueue } from '../unacked.js';
 import { transactionOf } from '../checks.js';
+import { REPLY_OF_KIND } from '../../errors.js';
 
 /**
  * tx.commit stores all publishes and acknowledgements since the last commit atomically, in one
@@ -26,7 +27,10 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
     if (host.cluster?.isShared === true) await host.cluster.transactions.prepare(acks, publishes);
   } catch (caught) {
     channel.acknowledgements.restore(settlements);
-    throw failoverError(channel, caught, 'the transaction was rolled back');
+    // Only the channel closes, so that the connection keeps its other consumers.
+    throw caught instanceof BrokerError && caught.kind === 'unavailable'
+      ? new ReplyError(406, `the transaction was rolled back: ${caught.message}`, { cause: caught })
+      : caught;
   }
   for (const { report } of publishes) report?.();
   const orphans = publishes.flatMap(({ queues, messages }) =>
@@ -37,7 +41,7 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   try {
     stored = await host.commit(messagesOf(publishes, false), messagesOf(publishes, true), acks);
   } catch (caught) {
-    throw failoverError(channel, caught, 'the outcome of the transaction is unknown');
+    throw host.cluster?.isShared === true ? asUnknownOutcome(caught) : caught;
   } finally {
     channel.publishEnded();
     if (!stored) channel.acknowledgements.restore(settlements);
@@ -53,11 +57,12 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   channel.answer('tx.commit-ok', {});
 }
 
-/** The failure of another node closes only the channel, so that the connection keeps its other consumers. */
-function failoverError({ host }: AmqpChannel, caught: unknown, outcome: string): unknown {
-  return host.cluster?.isShared === true && caught instanceof BrokerError && caught.kind === 'unavailable'
-    ? new ReplyError(406, `${outcome}: ${caught.message}`, { cause: caught })
-    : caught;
+/** Closes the connection, because clients take a channel's 406 for a rollback, and a lost connection for an unknown outcome. */
+function asUnknownOutcome(caught: unknown): unknown {
+  if (!(caught instanceof BrokerError) || (caught.kind !== 'unavailable' && caught.kind !== 'draining'))
+    return caught;
+  const text = `the outcome of the transaction is unknown: ${caught.message}`;
+  return new ReplyError(REPLY_OF_KIND[caught.kind], text, { cause: caught });
 }
 
 /** Selects the messages for queues, or with `streams` those for logs, whose target still exists. */
