@@ -31,6 +31,7 @@ const NODE_FEATURES = [
   'admin.resources',
   'admin.typed-publish',
   'aws-admin-publish',
+  'outbox.search',
 ] as const;
 
 export type NodeFeature = (typeof NODE_FEATURES)[number];

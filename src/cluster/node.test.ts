@@ -243,6 +243,20 @@ describe('calls', () => {
 });
 
 describe('when partitions move', () => {
+  it('a deletion hold binds the next leader, and its sends keep their order', async () => {
+    const [, other, { broker, node }] = await threeNodes();
+    await broker.change(make(...ALL));
+    const channel = ALL.find((queue) => other.node.placement.owns({ queue })) as ChannelName;
+    const hold = await node.placement.holds.take([channel]);
+    await other.stop();
+    const sent = ['1', '2'].map((text) => broker.send([to(channel, text)]));
+    await broker.refresh([channel]);
+    expect(broker.queueStats(channel)?.bytes).toBe(0);
+    await Promise.all([hold.release(), ...sent, broker.send([to(channel, '3')])]);
+    expect(await texts(broker, channel)).toEqual(['1', '2', '3']);
+    await expect(broker.change([hold.end])).rejects.toMatchObject({ errorCode: 'version-conflict' });
+  });
+
   it('sends in progress all succeed, exactly once and in order', async () => {
     const [, other, { broker }] = await threeNodes();
     await broker.change(make(...ALL));

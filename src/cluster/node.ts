@@ -14,6 +14,7 @@ import { ON_CONTROLLER } from '../core/ports/placement.js';
 import type { StorageQuotas } from '../core/storage-quotas/storage-quotas.js';
 import { Catalog, knownBy } from './catalog/catalog.js';
 import { CatalogAccess } from './catalog/catalog-access.js';
+import { HeldNames } from './catalog/held-names.js';
 import type { Bus, Coordinator, MemberAbout } from './contract.js';
 import { ClusterBroker, type OwnPartitions } from './facade/cluster-broker.js';
 import { ClusterPlacement } from './facade/cluster-placement.js';
@@ -71,6 +72,12 @@ export interface NodeParts {
   readonly log: Log;
 }
 
+interface Live {
+  readonly service: LiveService;
+  readonly peers: BusLivePeers;
+  readonly scheduler: Scheduler;
+}
+
 /** One node of a cluster with several partitions: its copy of the catalog, the partitions that it leads, and its routes to the others. */
 export class ClusterNode {
   readonly broker: ClusterBroker;
@@ -80,13 +87,10 @@ export class ClusterNode {
   readonly #memory: MemoryAccount;
   readonly #parts: NodeParts;
   readonly #links: Links;
+  readonly #heldNames: HeldNames;
   readonly #routes: Routes;
   readonly #balancer: Balancer;
-  readonly #live: {
-    readonly service: LiveService;
-    readonly peers: BusLivePeers;
-    readonly scheduler: Scheduler;
-  };
+  readonly #live: Live;
   readonly #extensions: Extensions = { translators: new Map(), routers: new Map(), fanOuts: new Map() };
   readonly #unserve: () => void;
   readonly #unwatch: () => void;
@@ -97,7 +101,7 @@ export class ClusterNode {
   constructor(parts: NodeParts) {
     this.#parts = parts;
     this.#memory = parts.memory ?? new MemoryAccount(parts.clock);
-    const { coordinator, bus, leaseMs, log } = parts;
+    const { coordinator, leaseMs, log } = parts;
     const shared = { ...parts, clock: parts.clusterClock };
     const links = new Links(shared);
     this.#links = links;
@@ -120,6 +124,8 @@ export class ClusterNode {
       },
     });
     this.access = access;
+    const heldNames = new HeldNames({ ...shared, access, onEnded: () => this.#onHoldEnded() });
+    this.#heldNames = heldNames;
     access.catalog.aliasesChanged = () => this.placement.changed();
     this.#balancer = new Balancer({
       ...shared,
@@ -143,25 +149,38 @@ export class ClusterNode {
     const served = (partition: number): OwnPartition | undefined =>
       this.#hasExtensions ? own.get(partition) : undefined;
     this.#unserve = servePartitions({ links, partitionOf: served, log });
+    this.#live = this.#openLive();
+    this.broker = new ClusterBroker({ ...shared, access, routes, own, extensions, live: this.#live.service });
+    this.placement = new ClusterPlacement({
+      ...shared,
+      access,
+      routes,
+      own,
+      links,
+      heldNames,
+      broker: this.broker,
+    });
+    // This also fires when this node's lease is valid again, and its partitions can be served again.
+    this.#unwatch = coordinator.watchLeaderships(() => {
+      access.releaseIfCurrent();
+      this.placement.changed();
+    });
+  }
+
+  #openLive(): Live {
+    const parts = this.#parts;
     const [scheduler, timeouts] = [new Scheduler(parts.clock), new Timeouts()];
     scheduler.add(timeouts);
-    const peers = new BusLivePeers({ ...shared, coordinator, bus });
+    const peers = new BusLivePeers(parts);
     const service = new LiveService({
       memory: this.#memory,
       ...parts,
       scheduler,
       timeouts,
       peers,
-      resolve: (name) => access.catalog.resolve(name),
+      resolve: (name) => this.access.catalog.resolve(name),
     });
-    this.#live = { service, peers, scheduler };
-    this.broker = new ClusterBroker({ ...shared, access, routes, own, extensions, live: service });
-    this.placement = new ClusterPlacement({ ...shared, access, routes, own, links, broker: this.broker });
-    // This also fires when this node's lease is valid again, and its partitions can be served again.
-    this.#unwatch = coordinator.watchLeaderships(() => {
-      access.releaseIfCurrent();
-      this.placement.changed();
-    });
+    return { service, peers, scheduler };
   }
 
   get partitionCount(): number {
@@ -269,6 +288,7 @@ export class ClusterNode {
     } finally {
       this.#routes.close();
       this.placement.close();
+      this.#heldNames.close();
       this.#unserve();
       this.#unwatch();
       this.#live.peers.close();
@@ -282,6 +302,7 @@ export class ClusterNode {
     const changed = (): void => this.placement.changed();
     return new OwnPartition(opened, {
       access: this.access,
+      heldNames: this.#heldNames,
       extensions: this.#extensions,
       problems: this.#parts.problems,
       generation: this.#parts.generationOf?.(opened.number),
@@ -289,6 +310,10 @@ export class ClusterNode {
       clock,
       log,
     });
+  }
+
+  #onHoldEnded(): void {
+    for (const partition of this.own.all()) partition.onHoldEnded();
   }
 
   #changed(): void {

@@ -304,6 +304,10 @@ export class LocalBroker implements OpenBroker {
     return this.#outboxPort?.delivered();
   }
 
+  hasOutboxMessageFor(channel: ChannelName): boolean {
+    return this.#outboxPort?.hasMessageFor(channel) === true;
+  }
+
   subscriberLags(log: ChannelName): readonly SubscriberLag[] {
     return [...(this.#logs.find(log)?.subscriptions ?? [])].flatMap(({ lag }) => lag ?? []);
   }

@@ -16,6 +16,9 @@ export const RECORD_KINDS = { queue: 'cluster.queue', log: 'cluster.log' } as co
 /** The controller's record of `firstChannelId` after an import, for partitions that are added later. */
 export const FIRST_CHANNEL_ID = { kind: 'cluster.ids', key: 'first' } as const;
 
+/** The registry kind of deletion holds. A key is never used twice, and its value lists the held names. */
+export const HOLD_KIND = 'cluster.hold';
+
 export interface SettingsOf {
   readonly queue: QueueSettings;
   readonly log: LogSettings;

@@ -16,11 +16,13 @@ import { isOlder, upgradeAdvice } from '../features.js';
 import { HOLD_MS, pause } from '../held-calls.js';
 import { NotHere } from '../partitions/partition.js';
 import type { Links } from '../remote/links.js';
-import type { ClusterBroker, OwnPartitions } from './cluster-broker.js';
+import type { ClusterBroker } from './cluster-broker.js';
 import type { Routes } from './route.js';
 import type { IdSource } from '../../base/ids.js';
 import { KEY_SPACE, MOVE_KIND } from '../keyed/keys.js';
 import { PartitionStores } from '../keyed/partition-stores.js';
+import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
+import { clusterHolds, type ClusterHoldsParts } from './cluster-holds.js';
 
 const SERVICE = 'site';
 /** Pause before a leader that could not serve a routing target yet is asked again. */
@@ -28,11 +30,9 @@ const RETRY_MS = 10;
 /** The first byte that the serving node writes on a stream. */
 const [ACCEPTED, REFUSED] = [Uint8Array.of(1), Uint8Array.of(0)];
 
-export interface ClusterPlacementParts {
-  readonly coordinator: { readonly self: Member };
+export interface ClusterPlacementParts extends ClusterHoldsParts {
   readonly access: CatalogAccess;
   readonly broker: ClusterBroker;
-  readonly own: OwnPartitions;
   readonly routes: Routes;
   readonly links: Links;
   readonly bus: Bus;
@@ -47,6 +47,7 @@ export class ClusterPlacement implements Placement {
   leads = false;
   readonly node: string;
   readonly state: PartitionStores;
+  readonly holds: DeletionHolds;
   readonly #parts: ClusterPlacementParts;
   readonly #services = new Map<string, TargetHandlers>();
   readonly #watchers = new Set<() => void>();
@@ -56,6 +57,7 @@ export class ClusterPlacement implements Placement {
     this.#parts = parts;
     this.node = parts.coordinator.self.id;
     this.state = new PartitionStores({ ...parts, watch: (seen) => this.watch(seen) });
+    this.holds = clusterHolds(this, parts);
     this.#unserve = [
       ...[KEY_SPACE.kind, MOVE_KIND].map((kind) =>
         parts.access.catalog.registry.watch(kind, () => this.changed()),

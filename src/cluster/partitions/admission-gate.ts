@@ -3,6 +3,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Envelope } from '../../core/outbox/outbox-messages.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
+import type { HeldNames } from '../catalog/held-names.js';
 import type { ChannelKind } from '../catalog/records.js';
 import { HOLD_MS } from '../held-calls.js';
 import { knowsTarget } from './outbox-targets.js';
@@ -22,6 +23,8 @@ export interface Need {
   readonly anywhere?: boolean;
   /** The call also touches channels that it does not name, as an append does its log's fan-out targets. */
   readonly all?: boolean;
+  /** The events that a send appends to logs. */
+  readonly events?: Need['of'] | undefined;
   /** The call delivers outbox messages with these envelopes. */
   readonly outboxTargets?: readonly Envelope[];
 }
@@ -38,6 +41,7 @@ interface Waiting {
 export interface AdmissionGateParts {
   readonly partition: number;
   readonly access: CatalogAccess;
+  readonly heldNames: HeldNames;
   /** Undefined for the controller partition, whose channels always match the catalog. */
   readonly reconciler: Reconciler | undefined;
   readonly clock: Clock;
@@ -45,7 +49,7 @@ export interface AdmissionGateParts {
 
 /**
  * The admission gate: admits calls in order, once the catalog is current and their channels match it. While the controller does not
- * answer, the calls that need it step aside, and the order holds for each channel.
+ * answer, the calls that need it step aside, and the order holds for each channel. So do the calls for a channel under a deletion hold.
  */
 export class AdmissionGate {
   readonly #parts: AdmissionGateParts;
@@ -64,7 +68,7 @@ export class AdmissionGate {
   /** Whether a call with this need would run without waiting. */
   isOpen(need: Need): boolean {
     if (this.#isClosed || this.#waiting.size > 0 || !this.#parts.access.isCurrent) return false;
-    return this.#knows(need) && this.#isReconciled(need) && !this.#followsAside(need);
+    return this.#knows(need) && this.#isReconciled(need) && !this.#followsAside(need) && !this.#isHeld(need);
   }
 
   pass<T>(need: Need, call: () => Promise<T>): Promise<T> {
@@ -88,6 +92,10 @@ export class AdmissionGate {
   admitWaiting(): void {
     for (const waiting of this.#waiting) {
       if (!this.#parts.access.isCurrent) return;
+      if (this.#isHeld(waiting.need)) {
+        this.#stepAside(waiting);
+        continue;
+      }
       if (this.#needsController(waiting) || this.#followsAside(waiting.need)) {
         this.#catchUp();
         if (this.#catchingUp !== 'overdue') return;
@@ -108,6 +116,11 @@ export class AdmissionGate {
     }
   }
 
+  onHoldEnded(): void {
+    this.#lineUpAgain();
+    this.admitWaiting();
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#lineUpAgain();
@@ -116,6 +129,19 @@ export class AdmissionGate {
       reject(new NotHere());
     }
     this.#waiting.clear();
+  }
+
+  #isHeld(need: Need): boolean {
+    const { access, heldNames } = this.#parts;
+    if (heldNames.isEmpty) return false;
+    const { of, events = [], outboxTargets = [] } = need;
+    const isHeld = (name: ChannelName): boolean =>
+      heldNames.ended(access.catalog.resolve(name)) !== undefined;
+    return (
+      [...of, ...events].some(({ channel }) => isHeld(channel)) ||
+      outboxTargets.some(({ to }) => isHeld(to)) ||
+      this.#followsAside(need)
+    );
   }
 
   #needsController({ need, isCaughtUp }: Waiting): boolean {

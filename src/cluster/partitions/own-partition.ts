@@ -14,6 +14,7 @@ import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { notLeader } from '../../core/ports/leadership.js';
 import type * as queues from '../../core/queue-types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
+import type { HeldNames } from '../catalog/held-names.js';
 import type { ChannelKind } from '../catalog/records.js';
 import type { AcquiredLeadership } from '../contract.js';
 import { settleEventually } from '../held-calls.js';
@@ -32,6 +33,7 @@ import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 
 export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'> {
   readonly access: CatalogAccess;
+  readonly heldNames: HeldNames;
   readonly extensions: Extensions;
   readonly problems?: NodeProblems | undefined;
   /** Called after each reconciler round, when more channels may be ready to serve. */
@@ -103,6 +105,10 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     this.#gate.admitWaiting();
   }
 
+  onHoldEnded(): void {
+    this.#gate.onHoldEnded();
+  }
+
   /** Applies the fan-out targets that the connectors registered for a log. */
   setFanOut(log: ChannelName): void {
     if (this.broker.logStats(log)?.channel === log)
@@ -131,8 +137,9 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     messages: readonly OutgoingMessage[],
     options?: queues.SendOptions,
   ): Promise<readonly queues.SendOutcome[]> {
-    const all = options?.append !== undefined && options.append.length > 0;
-    const need: Need = { kind: 'queue', of: messages, anywhere: options?.together === true, all };
+    const events = options?.append;
+    const all = events !== undefined && events.length > 0;
+    const need: Need = { kind: 'queue', of: messages, anywhere: options?.together === true, all, events };
     return this.#gate.pass(need, () => this.broker.send(messages, options));
   }
 

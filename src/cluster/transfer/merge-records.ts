@@ -3,7 +3,7 @@ import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { INDEPENDENT_PARTITIONS, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
 import type { RegistryStore } from '../../core/registry/registry-store.js';
 import type { RegistryEntry } from '../../core/registry/types.js';
-import { FIRST_CHANNEL_ID, RECORD_KINDS } from '../catalog/records.js';
+import { FIRST_CHANNEL_ID, HOLD_KIND, RECORD_KINDS } from '../catalog/records.js';
 import { KEY_SPACE, MOVE_KIND, moveIn, partitionOfKey, routingKeyOf, type Move } from '../keyed/keys.js';
 
 /** The registry kinds that describe how a cluster is partitioned. They mean nothing to another store. */
@@ -13,6 +13,7 @@ const CLUSTER_KINDS: ReadonlySet<string> = new Set([
   FIRST_CHANNEL_ID.kind,
   KEY_SPACE.kind,
   MOVE_KIND,
+  HOLD_KIND,
 ]);
 
 /** The records of all partitions (the controller's first) as a single node stores them. Of two with the same key, the later one counts. */

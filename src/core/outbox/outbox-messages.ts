@@ -51,6 +51,11 @@ export function sealed({ to, toLog, incarnation, createMissing }: Address, handl
   return JSON.stringify(envelope);
 }
 
+/** How `sealed` begins the envelopes for a channel, so that a search need not parse them. */
+export function envelopeStart(to: Address['to']): string {
+  return JSON.stringify({ to }).slice(0, -1);
+}
+
 export function unsealed(envelope: string): Envelope {
   return JSON.parse(envelope) as Envelope;
 }

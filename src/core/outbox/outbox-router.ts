@@ -83,6 +83,10 @@ export class OutboxRouter {
     return outboxes.delivered(leaving?.then(() => outboxes.awaited()) ?? outboxes.awaited());
   }
 
+  hasMessageFor(channel: ChannelName): boolean {
+    return this.#outboxes.hasMessageFor(channel);
+  }
+
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
     const since = this.#outboxes.written;
     const addresses = this.#addresses;

@@ -7,6 +7,7 @@ import type { Channels } from '../queue/state/channels.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { Senders } from './full-queues.js';
 import { Outbox } from './outbox.js';
+import { envelopeStart } from './outbox-messages.js';
 
 /** An outbox is a queue named with this prefix and the number of its target partition. */
 const OUTBOX_PREFIX = `${INTERNAL_PREFIX}outbox.`;
@@ -71,6 +72,15 @@ export class Outboxes {
 
   hasOutboxMessagesFor(target: number): boolean {
     return this.#byTarget.get(target)?.queue.empty === false;
+  }
+
+  hasMessageFor(channel: ChannelName): boolean {
+    const { table } = this.#core.queues;
+    const start = envelopeStart(channel);
+    for (const queue of this.#byQueue.keys())
+      for (let slot = queue.front; slot >= 0; slot = table.next(slot))
+        if (table.extrasOf(slot).reRoutedFrom.startsWith(start)) return true;
+    return false;
   }
 
   /** Numbers a message. Numbers must follow journal order, so deferred ones are flushed before others. */

@@ -1,5 +1,6 @@
 import type { ChannelName } from '../channel-name.js';
 import type { PartitionRecords } from './partition-state.js';
+import type { DeletionHolds } from './deletion-holds.js';
 
 /** The routing target of the controller partition. Nodes send this value to each other, so it cannot change. */
 export const ON_CONTROLLER = 'home';
@@ -41,6 +42,7 @@ export interface Placement {
   /** This node's id. */
   readonly node: string;
   readonly state: PartitionRecords;
+  readonly holds: DeletionHolds;
   partitionOf(target: RoutingTarget): number;
   /** Whether this node serves the target now. While it does, all of `Broker` works as on a single node. */
   isHere(target: RoutingTarget): boolean;

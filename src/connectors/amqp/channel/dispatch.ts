@@ -22,7 +22,7 @@ const CHECKED = new Map(
       const running = operation.run(channel, args);
       if (running === undefined || cluster?.isShared !== true || !REPEATABLE.test(name)) return running;
       return cluster.repeatAfterFailover(running, async () =>
-        channel.closed ? undefined : operation.run(channel, args),
+        channel.closed ? undefined : runSettled(operation, channel, { name, args } as Method),
       );
     };
     return [name, { ...operation, run }];

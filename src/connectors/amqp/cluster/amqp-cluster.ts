@@ -22,6 +22,7 @@ import { Lanes } from './lanes.js';
 import { CLUSTER_LIMITS } from './limits.js';
 import { ClusterLocks } from './locks.js';
 import { isFailover, Nodes, ROSTER, type Call, type NodesParts } from './nodes.js';
+import { QueueDeletions } from './queue-deletions.js';
 import { QueueUses } from './queue-uses.js';
 import { RemoteReplies } from './remote-replies.js';
 import { Reports } from './reports.js';
@@ -37,6 +38,7 @@ export class AmqpCluster implements Sharing {
   readonly node: string;
   readonly locks: ClusterLocks;
   readonly uses: QueueUses;
+  readonly deletions: QueueDeletions;
   readonly reports: Reports;
   readonly census: Census;
   readonly transactions: Transactions;
@@ -56,10 +58,11 @@ export class AmqpCluster implements Sharing {
     this.node = nodes.self;
     this.locks = new ClusterLocks(nodes);
     this.uses = new QueueUses(nodes, this.locks);
+    this.deletions = new QueueDeletions(nodes, this.uses);
     this.reports = new Reports(nodes);
     this.census = new Census(nodes, loadApi);
     this.transactions = new Transactions(nodes);
-    this.#roster = new Roster(nodes, this.locks, this.uses);
+    this.#roster = new Roster(nodes, this.locks, this.uses, this.deletions);
     this.#bound = nodes.define('bound', (record: BindingRecord) =>
       topology.onBound?.(topology.recordedVhost(record.vhost), bindingOfRecord(record)),
     );
@@ -186,6 +189,17 @@ export class AmqpCluster implements Sharing {
 
   lastUse(vhost: Vhost, queue: Queue): Promise<number> {
     return this.uses.lastUse(vhost, queue);
+  }
+
+  expire(vhost: Vhost, queue: Queue): Promise<void> {
+    return this.deletions.expire(vhost, queue);
+  }
+
+  holdEnded(lock: string): Promise<void> | undefined {
+    const nodes = this.#nodes;
+    const ended = nodes.isStopped ? undefined : nodes.placement.holds.ended(lock);
+    // A hold lasts while the controller has no leader, which must not keep a closed channel or a stopping node waiting.
+    return ended && Promise.race([ended, nodes.pause(CLUSTER_LIMITS.tickMs)]);
   }
 
   bound(vhost: Vhost, binding: Binding): Promise<void> {

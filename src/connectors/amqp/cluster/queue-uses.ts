@@ -1,16 +1,12 @@
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { BrokerError } from '../../../core/errors.js';
-import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
-import { isEmpty } from '../../../core/queue-state.js';
 import { recount } from '../channel/remote-queue.js';
 import { lastUseOf } from '../topology/idle-queues.js';
 import { queueLock } from '../topology/lock-names.js';
 import { resourceKey, type QueueRecord } from '../topology/records.js';
 import { ON_ANOTHER_NODE, type Locks } from '../topology/sharing.js';
-import { delayQueueOf } from '../topology/stream-delays.js';
 import { consumerCount, type Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
-import type { MethodArgs } from '../wire/methods.js';
 import type { Nodes, Call } from './nodes.js';
 import { CONSUMED, consumedChange, consumedKey, TRANSIENT_QUEUES } from './transient.js';
 
@@ -23,7 +19,6 @@ interface Question {
 
 type Use = readonly [consumers: number, usedAt: number];
 type Suffice = (answers: readonly (readonly Use[])[]) => boolean;
-type Where = (queue: Queue) => boolean;
 
 /** Finds out who uses a queue. Each node knows only its own consumers, so they are asked when an answer depends on them. */
 export class QueueUses {
@@ -69,46 +64,9 @@ export class QueueUses {
     });
   }
 
-  /** The options of a client's deletion. Only the controller can check emptiness in the change itself. */
-  forDeletion(
-    vhost: Vhost,
-    queue: Queue,
-    { ifUnused, ifEmpty }: MethodArgs<'queue.delete'>,
-  ): { readonly ifEmpty: boolean; readonly prepare: () => Promise<void> } | undefined {
-    const { context, placement, roster } = this.#nodes;
-    if (roster === undefined || !(ifUnused || ifEmpty)) return undefined;
-    const waiting = queue.type === 'stream' ? delayQueueOf(queue.channel) : queue.channel;
-    return {
-      ifEmpty: ifEmpty && placement.partitionOf({ queue: waiting }) === CONTROLLER,
-      prepare: async () => {
-        if (ifUnused && !(await this.#count(vhost, [queue], false))) throw unanswered();
-        await context.broker.refresh([queue.channel, waiting]);
-        if (ifEmpty && queue.type === 'stream' && !isEmpty(context.broker.queueStats(waiting)))
-          throw new BrokerError('precondition', `Stream '${queue.name}' has delayed messages`);
-      },
-    };
-  }
-
-  /** Deletes queues that a client has left. After a failure the client goes on, and the deletion is repeated. */
-  async deleteUnused(vhost: Vhost, names: readonly string[], where: Where): Promise<void> {
-    const attempt = (): Promise<void> => this.deleteWhere(vhost, names, where);
-    await attempt().catch(() => this.#nodes.inBackground(attempt));
-  }
-
-  /** Rejects if a queue was kept only because a node, which may have consumers, did not answer. */
-  async deleteWhere(vhost: Vhost, names: readonly string[], where: Where): Promise<void> {
-    let doubtful: readonly Queue[] = [];
-    const prepare = async (): Promise<void> => {
-      const open = names
-        .flatMap((name) => vhost.queues.get(name) ?? [])
-        .filter((one) => one.autoDelete && one.exclusiveTo === undefined);
-      doubtful = open.length === 0 || (await this.#count(vhost, open, false)) ? [] : open;
-    };
-    await this.#nodes.context.topology.deleteQueues(vhost, names, {
-      prepare,
-      where: (queue) => where(queue) && !doubtful.includes(queue),
-    });
-    if (doubtful.some(where)) throw unanswered();
+  /** Fetches the other nodes' uses of queues whose locks the caller holds. Resolves with whether every node has answered. */
+  recount(vhost: Vhost, queues: readonly Queue[]): Promise<boolean> {
+    return this.#count(vhost, queues, false);
   }
 
   /** Resolves when the queues' leaders know that consumers have ended. */
@@ -172,6 +130,6 @@ export class QueueUses {
   }
 }
 
-function unanswered(): BrokerError {
+export function unanswered(): BrokerError {
   return new BrokerError('unavailable', 'A node whose clients may use the queue does not answer. Try again');
 }

@@ -8,6 +8,7 @@ import type { Vhost } from '../topology/vhost.js';
 import { CLUSTER_LIMITS } from './limits.js';
 import { WHOLE_TOPOLOGY } from './locks.js';
 import { type Nodes, ROSTER, type Call } from './nodes.js';
+import type { QueueDeletions } from './queue-deletions.js';
 import type { QueueUses } from './queue-uses.js';
 import {
   changeInParts,
@@ -25,6 +26,7 @@ export class Roster {
   readonly #nodes: Nodes;
   readonly #locks: Locks;
   readonly #uses: QueueUses;
+  readonly #deletions: QueueDeletions;
   /** The answer says whether the node is in the roster. */
   readonly #ping: Call<null, boolean>;
   readonly #leave: Call<null, null>;
@@ -37,10 +39,11 @@ export class Roster {
   #isSweepDue = true;
   #isSweeping = false;
 
-  constructor(nodes: Nodes, locks: Locks, uses: QueueUses) {
+  constructor(nodes: Nodes, locks: Locks, uses: QueueUses, deletions: QueueDeletions) {
     this.#nodes = nodes;
     this.#locks = locks;
     this.#uses = uses;
+    this.#deletions = deletions;
     this.#ping = nodes.define('ping', () => this.isListed);
     this.#leave = nodes.define('leave', (_: null, from) => {
       this.#left.add(from);
@@ -162,7 +165,7 @@ export class Roster {
         (abandoned.has(queue) && consumerCount(queue) === 0 && !context.topology.hasRoute(queue));
       const found = [...vhost.queues.values()].filter((queue) => isOrphan(queue) || abandoned.has(queue));
       for (const names of inParts(found.map(({ name }) => name)))
-        await this.#uses.deleteWhere(vhost, names, where);
+        await this.#deletions.deleteWhere(vhost, names, where);
     }
     const stale = consumed.filter(
       ({ key, value }) => this.#isUnlisted(value.node) && registry.get(CONSUMED, key) !== undefined,

@@ -31,6 +31,10 @@ export interface Sharing {
   forget(vhost: Vhost, queue: Queue): readonly Change[];
   /** Like `lastUseOf`, for the clients of all nodes. */
   lastUse(vhost: Vhost, queue: Queue): Promise<number>;
+  /** Deletes an idle queue, unless a client of any node uses it first. */
+  expire(vhost: Vhost, queue: Queue): Promise<void>;
+  /** Like `Topology.settles`, for any node's deletion that has a condition. It may resolve early, so ask again. */
+  holdEnded(lock: string): Promise<void> | undefined;
   /** Runs `Topology.onBound` on the controller's leader. */
   bound(vhost: Vhost, binding: Binding): Promise<void>;
 }

@@ -34,6 +34,7 @@ import { isDelayed } from './types.js';
 import { Vhost } from './vhost.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { ExchangeTaps } from './exchange-taps.js';
+import type { Change } from '../../../core/registry/types.js';
 
 /** The queues in which the messages of delayed exchanges wait if they have no queue yet. */
 export interface Delays {
@@ -45,13 +46,13 @@ export interface Delays {
   review(vhost: Vhost, isDeleted?: boolean): Promise<void>;
 }
 
-interface QueueDeletion {
+export interface QueueDeletion {
   /** Selects among the named queues. Evaluated again once they are locked. */
   readonly where: (queue: Queue) => boolean;
   readonly check?: (() => void) | undefined;
   readonly ifEmpty?: boolean;
-  /** Fetches what `where` and `check` need from other nodes, once the queues are locked. */
-  readonly prepare?: (() => Promise<unknown>) | undefined;
+  /** Fetches what `where` and `check` need from other nodes, once the queues are locked. Its changes join the deletion. */
+  readonly prepare?: (() => Promise<readonly Change[]>) | undefined;
 }
 
 /**
@@ -97,7 +98,7 @@ export class Topology {
       },
       onIdle: (queue) => {
         const vhost = this.#vhostOf(queue);
-        if (vhost !== undefined) supervise(this.deleteQueue(vhost, queue));
+        if (vhost !== undefined) supervise(this.#expire(vhost, queue));
       },
     });
     this.policies = new Policies({
@@ -105,6 +106,15 @@ export class Topology {
       vhost: (name) => this.recordedVhost(name),
       onChanged: (queue) => this.#idle.add(queue),
     });
+  }
+
+  async #expire(vhost: Vhost, queue: Queue): Promise<void> {
+    if (this.#sharing?.isShared !== true) return this.deleteQueue(vhost, queue);
+    try {
+      await this.#sharing.expire(vhost, queue);
+    } finally {
+      if (queue.alive) this.#idle.add(queue);
+    }
   }
 
   #vhostOf(queue: Queue): Vhost | undefined {
@@ -322,7 +332,7 @@ export class Topology {
    * is pending.
    */
   settles(lock: string): Promise<void> | undefined {
-    return this.#locks.exclusiveHolder(lock);
+    return this.#locks.exclusiveHolder(lock) ?? this.#sharing?.holdEnded(lock);
   }
 
   /**
@@ -475,10 +485,10 @@ export class Topology {
     const held = removalNames(vhost, own, removal());
     let retry: Promise<void> | undefined;
     await this.#locks.run(held, async () => {
-      if (own.prepare !== undefined) await own.prepare();
+      const prepared = own.prepare === undefined ? [] : await own.prepare();
       const gone = removal();
       if (covers(held, removalNames(vhost, own, gone))) {
-        await remove(gone);
+        await remove({ ...gone, changes: [...gone.changes, ...prepared] });
         if (gone.exchanges.some(isDelayed)) await this.delays?.review(vhost);
       } else retry = this.#remove(vhost, own, removal, remove);
     });

@@ -27,7 +27,7 @@ export async function deleteUnused(
   for (let at = 0; at < names.length; at += PART_QUEUES) {
     const part = names.slice(at, at + PART_QUEUES);
     deletions.push(
-      cluster?.uses.deleteUnused(vhost, part, where) ?? topology.deleteQueues(vhost, part, { where }),
+      cluster?.deletions.deleteUnused(vhost, part, where) ?? topology.deleteQueues(vhost, part, { where }),
     );
   }
   if (cluster?.isShared === true) deletions.push(cluster.uses.afterCancel(left));

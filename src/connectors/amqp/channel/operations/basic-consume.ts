@@ -1,6 +1,7 @@
 import { BrokerError } from '../../../../core/errors.js';
 import { erlangType } from '../../mapping/publish-properties.js';
 import { integerOf } from '../../mapping/queue-arguments.js';
+import { queueLock } from '../../topology/lock-names.js';
 import type { Queue } from '../../topology/types.js';
 import type { FieldTable } from '../../wire/field-table.js';
 import type { MethodArgs } from '../../wire/methods.js';
@@ -101,10 +102,14 @@ async function readRemote(channel: AmqpChannel, asked: Asked, args: Args): Promi
   const { grant, queue } = asked;
   await grant.refresh([queue.channel]);
   const first = await firstSequence(host, asked, (time) => searchSequenceAt(grant, queue.channel, time));
-  beginIfOpen(channel, { ...asked, streamSequence: first }, args);
+  await beginIfOpen(channel, { ...asked, streamSequence: first }, args);
 }
 
-function beginIfOpen(channel: AmqpChannel, options: ConsumerOptions, args: Args): void {
+async function beginIfOpen(channel: AmqpChannel, options: ConsumerOptions, args: Args): Promise<void> {
+  const { topology, vhost } = channel.host;
+  const lock = queueLock(vhost, options.queue.name);
+  // A deletion may have found the stream unused while the offset was looked up.
+  while (topology.settles(lock) !== undefined) await topology.settles(lock);
   if (channel.closed) return;
   if (!options.queue.alive) throw noQueue(channel, options.queue.name);
   begin(channel, options, args);

@@ -35,11 +35,9 @@ export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.
         throw notEmpty();
     };
     try {
-      await host.topology.deleteQueue(host.vhost, queue, {
-        check,
-        ifEmpty: args.ifEmpty,
-        ...host.cluster?.uses.forDeletion(host.vhost, queue, args),
-      });
+      if (host.cluster?.isShared === true && (args.ifUnused || args.ifEmpty))
+        await host.cluster.deletions.deleteIf(host.vhost, queue, args, check);
+      else await host.topology.deleteQueue(host.vhost, queue, { check, ifEmpty: args.ifEmpty });
       noteChange(host, 'queue.delete', name);
     } catch (caught) {
       // `precondition` means that messages arrived between the check and the deletion.

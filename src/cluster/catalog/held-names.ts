@@ -1,0 +1,90 @@
+import type { Clock, Timer } from '../../base/clock.js';
+import { deferred, type Deferred } from '../../base/deferred.js';
+import type { IdSource } from '../../base/ids.js';
+import type { DeletionHold } from '../../core/ports/deletion-holds.js';
+import type { CatalogAccess } from './catalog-access.js';
+import { HOLD_KIND } from './records.js';
+
+/** Any node ends a hold that it has seen for this long. A holder that is only slow then has to check again. */
+const HOLD_AGE_MS_MAX = 5_000;
+
+interface HeldNamesParts {
+  readonly access: CatalogAccess;
+  readonly clock: Clock;
+  readonly ids: IdSource;
+  readonly onEnded: () => void;
+}
+
+interface Hold {
+  readonly names: readonly string[];
+  readonly ended: Deferred<void>;
+  timer: Timer;
+}
+
+/** Follows the catalog's deletion holds. Because they are records, they also bind a partition's next leader. See `DeletionHolds`. */
+export class HeldNames {
+  readonly #parts: HeldNamesParts;
+  readonly #byKey = new Map<string, Hold>();
+  readonly #byName = new Map<string, readonly Hold[]>();
+  readonly #unwatch: () => void;
+
+  /** The catalog must still be empty. */
+  constructor(parts: HeldNamesParts) {
+    this.#parts = parts;
+    this.#unwatch = parts.access.catalog.registry.watch(HOLD_KIND, (key, entry) => {
+      if (entry === undefined) {
+        this.#forget(key);
+        // The other watchers of this change go first.
+        queueMicrotask(parts.onEnded);
+      } else if (!this.#byKey.has(key)) this.#add(key, entry.value as string[]);
+    });
+  }
+
+  get isEmpty(): boolean {
+    return this.#byKey.size === 0;
+  }
+
+  ended(name: string): Promise<void> | undefined {
+    return this.#byName.get(name)?.[0]?.ended.promise;
+  }
+
+  async take(names: readonly string[]): Promise<DeletionHold> {
+    const key = this.#parts.ids.uuid();
+    await this.#parts.access.change([{ do: 'put', kind: HOLD_KIND, key, value: names }]);
+    return { end: { do: 'remove', kind: HOLD_KIND, key, expected: 1 }, release: () => this.#release(key) };
+  }
+
+  close(): void {
+    this.#unwatch();
+    for (const key of this.#byKey.keys()) this.#forget(key);
+  }
+
+  async #release(key: string): Promise<void> {
+    if (this.#byKey.has(key))
+      await this.#parts.access.change([{ do: 'remove', kind: HOLD_KIND, key }]).catch(() => undefined);
+  }
+
+  #add(key: string, names: readonly string[]): void {
+    const releaseLater = (): Timer =>
+      this.#parts.clock.after(HOLD_AGE_MS_MAX, () => {
+        hold.timer = releaseLater();
+        void this.#release(key);
+      });
+    const hold: Hold = { names, ended: deferred(), timer: releaseLater() };
+    this.#byKey.set(key, hold);
+    for (const name of names) this.#byName.set(name, [...(this.#byName.get(name) ?? []), hold]);
+  }
+
+  #forget(key: string): void {
+    const hold = this.#byKey.get(key);
+    if (hold === undefined) return;
+    this.#byKey.delete(key);
+    for (const name of hold.names) {
+      const others = this.#byName.get(name)?.filter((one) => one !== hold) ?? [];
+      if (others.length === 0) this.#byName.delete(name);
+      else this.#byName.set(name, others);
+    }
+    hold.timer.cancel();
+    hold.ended.resolve();
+  }
+}

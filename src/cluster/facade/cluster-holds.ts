@@ -1,0 +1,56 @@
+import type { ChannelName } from '../../core/channel-name.js';
+import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
+import { notLeader } from '../../core/ports/leadership.js';
+import type { Placement } from '../../core/ports/placement.js';
+import { jsonOf } from '../catalog/frames.js';
+import type { HeldNames } from '../catalog/held-names.js';
+import type { Coordinator } from '../contract.js';
+import { announces, type NodeFeature } from '../features.js';
+import type { OwnPartitions } from './cluster-broker.js';
+
+const SERVICE: NodeFeature = 'outbox.search';
+
+export interface ClusterHoldsParts {
+  readonly coordinator: Pick<Coordinator, 'self' | 'members'>;
+  readonly heldNames: HeldNames;
+  readonly own: OwnPartitions;
+  readonly partitions: number;
+}
+
+interface Search {
+  readonly partition: number;
+  readonly channels: readonly ChannelName[];
+}
+
+export function clusterHolds(
+  placement: Pick<Placement, 'call' | 'serve'>,
+  { coordinator, heldNames, own, partitions }: ClusterHoldsParts,
+): DeletionHolds {
+  const searchHere = async ({ partition, channels }: Search): Promise<boolean> => {
+    const led = own.get(partition);
+    await Promise.all(channels.flatMap((channel) => led?.broker.pendingDeadLetters(channel) ?? []));
+    if (led?.leadership.held !== true) throw notLeader();
+    return channels.some((channel) => led.broker.hasOutboxMessageFor(channel));
+  };
+  const search = async (question: Search): Promise<boolean> => {
+    const { partition } = question;
+    const answer = await placement.call(SERVICE, { partition }, Buffer.from(JSON.stringify(question)));
+    return answer === 'here' ? searchHere(question) : answer[0] === 1;
+  };
+  placement.serve(SERVICE, {
+    call: async (body) => Uint8Array.of(Number(await searchHere(jsonOf(body) as Search))),
+  });
+  return {
+    take: (names) => heldNames.take(names),
+    ended: (name) => heldNames.ended(name),
+    async hasMessagesOnTheirWay(channels) {
+      // An older node cannot be asked, and deletions must keep working during an upgrade.
+      const others = coordinator
+        .members()
+        .filter(({ id, about }) => id !== coordinator.self.id && about !== undefined);
+      if (!others.every((member) => announces(member, SERVICE))) return false;
+      const searches = Array.from({ length: partitions }, (_, partition) => search({ partition, channels }));
+      return (await Promise.all(searches)).includes(true);
+    },
+  };
+}

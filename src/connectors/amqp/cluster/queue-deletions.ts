@@ -1,0 +1,127 @@
+import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { DeletionHold } from '../../../core/ports/deletion-holds.js';
+import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
+import { isEmpty } from '../../../core/queue-state.js';
+import { queueLock } from '../topology/lock-names.js';
+import { delayQueueOf } from '../topology/stream-delays.js';
+import type { QueueDeletion } from '../topology/topology.js';
+import type { Queue } from '../topology/types.js';
+import type { Vhost } from '../topology/vhost.js';
+import type { MethodArgs } from '../wire/methods.js';
+import type { Nodes } from './nodes.js';
+import { unanswered, type QueueUses } from './queue-uses.js';
+
+type Where = QueueDeletion['where'];
+
+interface Conditional extends Omit<QueueDeletion, 'prepare'> {
+  /** Fetches from the other nodes what `where` and `check` read. */
+  readonly refresh: () => Promise<void>;
+  /** What must be held so that a queue's condition stays true: its lock against new uses, its channels against new messages. */
+  readonly namesToHold: (queue: Queue) => readonly string[];
+}
+
+/** Deletes queues under a condition that the clients of other nodes could make false. See docs/adr/0086. */
+export class QueueDeletions {
+  readonly #nodes: Nodes;
+  readonly #uses: QueueUses;
+
+  constructor(nodes: Nodes, uses: QueueUses) {
+    this.#nodes = nodes;
+    this.#uses = uses;
+  }
+
+  /** A client's deletion with `if-unused` or `if-empty`. It rejects like `Topology.deleteQueue`. */
+  deleteIf(
+    vhost: Vhost,
+    queue: Queue,
+    { ifUnused, ifEmpty }: MethodArgs<'queue.delete'>,
+    check: () => void,
+  ): Promise<void> {
+    const { context, placement } = this.#nodes;
+    const waiting: ChannelName = queue.type === 'stream' ? delayQueueOf(queue.channel) : queue.channel;
+    const channels = [...new Set([queue.channel, waiting])];
+    return this.#delete(vhost, [queue.name], {
+      where: (found) => found === queue,
+      check,
+      ifEmpty: ifEmpty && placement.partitionOf({ queue: waiting }) === CONTROLLER,
+      namesToHold: () => [queueLock(vhost, queue.name), ...(ifEmpty ? channels : [])],
+      refresh: async () => {
+        // The outboxes come first, because a message leaves one only when its queue has it.
+        const isAwaited = ifEmpty && (await placement.holds.hasMessagesOnTheirWay(channels));
+        await context.broker.refresh(channels);
+        if (isAwaited || (ifEmpty && queue.type === 'stream' && !isEmpty(context.broker.queueStats(waiting))))
+          throw new BrokerError('precondition', `Queue '${queue.name}' has messages that have yet to arrive`);
+        if (ifUnused && !(await this.#uses.recount(vhost, [queue]))) throw unanswered();
+      },
+    });
+  }
+
+  /** Deletes queues that a client has left. After a failure the client goes on, and the deletion is repeated. */
+  async deleteUnused(vhost: Vhost, names: readonly string[], where: Where): Promise<void> {
+    const attempt = (): Promise<void> => this.deleteWhere(vhost, names, where);
+    await attempt().catch(() => this.#nodes.inBackground(attempt));
+  }
+
+  /** Rejects if a queue was kept only because a node, which may have consumers, did not answer. */
+  async deleteWhere(vhost: Vhost, names: readonly string[], where: Where): Promise<void> {
+    const isOpenToAll = (queue: Queue): boolean => queue.autoDelete && queue.exclusiveTo === undefined;
+    const doubtful = new Set<Queue>();
+    await this.#delete(vhost, names, {
+      where: (queue) => where(queue) && !doubtful.has(queue),
+      namesToHold: (queue) => (isOpenToAll(queue) ? [queueLock(vhost, queue.name)] : []),
+      refresh: async () => {
+        const open = names.flatMap((name) => vhost.queues.get(name) ?? []).filter(isOpenToAll);
+        if (open.length > 0 && !(await this.#uses.recount(vhost, open)))
+          for (const queue of open) doubtful.add(queue);
+      },
+    });
+    if ([...doubtful].some(where)) throw unanswered();
+  }
+
+  /** See `Sharing.expire`. */
+  expire(vhost: Vhost, queue: Queue): Promise<void> {
+    const idleSince = queue.usedAt;
+    let lastUse = idleSince;
+    return this.#delete(vhost, [queue.name], {
+      where: (found) => found === queue && Math.max(lastUse, queue.usedAt) <= idleSince,
+      namesToHold: () => [queueLock(vhost, queue.name)],
+      refresh: async () => {
+        lastUse = await this.#uses.lastUse(vhost, queue);
+      },
+    });
+  }
+
+  /** Checks, holds and checks again. The first check spares a busy queue the hold. */
+  async #delete(
+    vhost: Vhost,
+    names: readonly string[],
+    { refresh, namesToHold, ...deletion }: Conditional,
+  ): Promise<void> {
+    const { context, placement } = this.#nodes;
+    const holds: DeletionHold[] = [];
+    const spared = new Set<Queue>();
+    const where: Where = (queue) => !spared.has(queue) && deletion.where(queue);
+    const prepare: QueueDeletion['prepare'] = async () => {
+      await refresh();
+      const queues = names.flatMap((name) => vhost.queues.get(name) ?? []);
+      for (const queue of queues) if (!where(queue)) spared.add(queue);
+      const held = queues.filter(where).flatMap(namesToHold);
+      if (held.length === 0 || this.#nodes.roster === undefined) return [];
+      deletion.check?.();
+      holds.push(await placement.holds.take(held));
+      await refresh();
+      return holds.map(({ end }) => end);
+    };
+    try {
+      await context.topology.deleteQueues(vhost, names, { ...deletion, where, prepare });
+    } catch (caught) {
+      if (!(caught instanceof BrokerError) || caught.errorCode !== 'version-conflict') throw caught;
+      throw new BrokerError('unavailable', 'The check before deleting the queue took too long. Try again', {
+        cause: caught,
+      });
+    } finally {
+      await Promise.all(holds.map((hold) => hold.release()));
+    }
+  }
+}
