@@ -26,6 +26,7 @@ export type ErrorKind =
  * - `missing-service`: the other node has no such service, because it is older or still starting.
  * - `no-room`: a transfer does not fit into a queue: now (`limit`), or even if that were empty (`invalid-argument`). `detail` may name the queue.
  * - `not-admitted`: a resource alarm or a backlog has refused the call, so it has certainly had no effect (`unavailable`).
+ * - `queue-deleted`: the queue of some outbox messages is gone. `detail` lists their numbers.
  * - `queue-full`: a partition has no room for some outbox messages. `detail` lists their numbers.
  * - `storage-quota`: a send would reach a channel whose storage quota is used up (`unavailable`).
  * - `unexpected`: something other than a BrokerError was thrown.
@@ -37,6 +38,7 @@ export type ErrorCode =
   | 'missing-service'
   | 'no-room'
   | 'not-admitted'
+  | 'queue-deleted'
   | 'queue-full'
   | 'storage-quota'
   | 'unexpected'

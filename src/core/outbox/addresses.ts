@@ -28,7 +28,7 @@ import { dropsHead } from '../queue/state/bounds.js';
  * partition but not yet created wait in the partition's outbox to itself.
  */
 export class Addresses implements OutboxPort {
-  /** Collects the messages of the next send that a full queue may refuse. */
+  /** Collects the messages of the next send that go through an outbox. */
   refusable: RemoteMessage[] | undefined;
   readonly #core: CoreContext;
   readonly #peerPartitions: PeerPartitions;
@@ -74,6 +74,12 @@ export class Addresses implements OutboxPort {
     return directory.byName.has(queue) || directory.groupedQueueOf(queue) !== undefined;
   }
 
+  /** Whether the queue that a send was bound to is gone. */
+  isDeleted({ to, incarnation }: Pick<Address, 'to' | 'incarnation'>): boolean {
+    const place = this.#peerPartitions.queueAt(to);
+    return place === undefined || place.incarnation !== incarnation;
+  }
+
   #isHere(queue: ChannelName, partition: number): boolean {
     return partition === this.#peerPartitions.partition && this.isMade(queue);
   }
@@ -115,7 +121,7 @@ export class Addresses implements OutboxPort {
         if (hasRoom && dropsHead(place.settings) && this.#outboxes.isOverdue(place.address.outbox))
           throw new BrokerError('unavailable', "Earlier messages have yet to reach the target's partition");
         const remote = new RemoteMessage(this, place, message, hasRoom);
-        if (remote.mayBeRefused) refusable?.push(remote);
+        refusable?.push(remote);
         outcomes[i] = remote;
       }
     });

@@ -1,10 +1,8 @@
-// Only a queue's own partition knows whether it is full, and only the sender's partition knows whether the sender can still be refused.
-// So the target returns a batch that does not fit, the source refuses the senders that still wait, and sends the batch again.
 import { isTapName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
 import { exceeds } from '../queue/state/bounds.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
-import { unsealed, type Envelope } from './outbox-messages.js';
+import type { Envelope } from './outbox-messages.js';
 
 /** Whether a queue refuses further messages. A tap takes all that was confirmed. */
 export function isFull(
@@ -27,7 +25,7 @@ export interface Candidate {
   readonly sender: Envelope['sender'];
 }
 
-/** At the target: throws `queue-full` if a message whose sender still waits does not fit into its queue. */
+/** At the target: throws `queue-full` if a message whose sender still waits does not fit into its queue. See `Senders`. */
 export function requireRoom(candidates: readonly Candidate[]): void {
   const taken = new Map<Queue, { readonly messages: number; readonly bytes: number }>();
   const refused: number[] = [];
@@ -43,39 +41,4 @@ export function requireRoom(candidates: readonly Candidate[]): void {
     errorCode: 'queue-full',
     detail: refused.join(),
   });
-}
-
-/** At the source: the senders of one outbox's messages that a full queue may refuse, by the message's number. */
-export class Senders {
-  readonly #waiting = new Map<number, () => void>();
-  readonly #refused = new Set<number>();
-
-  /** Returns the function to call when the sender is answered. From then on the queue must take the message. */
-  wait(number: number, refuse: () => void): () => void {
-    this.#waiting.set(number, refuse);
-    return () => void this.#waiting.delete(number);
-  }
-
-  /** Adds the state of its sender to a message's envelope. */
-  envelopeOf(number: number, envelope: string): string {
-    if (!this.#refused.has(number) && !this.#waiting.has(number)) return envelope;
-    const sender = this.#refused.has(number) ? 'refused' : 'waits';
-    return JSON.stringify({ ...unsealed(envelope), sender } satisfies Envelope);
-  }
-
-  /** Refuses the waiting senders that the target's error names. Returns false for any other error. */
-  refuse(error: unknown): boolean {
-    if (!(error instanceof BrokerError) || error.errorCode !== 'queue-full') return false;
-    for (const number of (error.detail ?? '').split(',').map(Number)) {
-      const refuse = this.#waiting.get(number);
-      if (refuse === undefined) continue;
-      this.#refused.add(number);
-      refuse();
-    }
-    return true;
-  }
-
-  delivered(upTo: number): void {
-    for (const number of this.#refused) if (number <= upTo) this.#refused.delete(number);
-  }
 }

@@ -63,9 +63,25 @@ export class Intake {
     const missing = this.#peerPartitions.partition === CONTROLLER ? this.#missing(opened) : [];
     if (missing.length > 0) await this.#peerPartitions.createOnController(missing);
     this.#admit();
+    this.#requireTargets(opened);
     const incoming = opened.flatMap((outboxMessage) => this.#placed(outboxMessage) ?? []);
     if (incoming.some(({ envelope }) => envelope.sender === 'waits')) requireRoom(this.#candidates(incoming));
     await this.#write(incoming, { source: String(source), before: highWaterMark, after: last.number });
+  }
+
+  /** Throws `queue-deleted` if the queue of a message whose sender still waits is gone. See `Senders`. */
+  #requireTargets(outboxMessages: readonly Opened[]): void {
+    const orphans = outboxMessages.filter(
+      ({ envelope }) =>
+        envelope.sender !== undefined &&
+        envelope.sender !== 'refused' &&
+        this.#parts.addresses.isDeleted(envelope),
+    );
+    if (orphans.length === 0) return;
+    throw new BrokerError('not-found', 'The queue of forwarded messages was deleted', {
+      errorCode: 'queue-deleted',
+      detail: orphans.map(({ number }) => number).join(),
+    });
   }
 
   #candidates(incoming: readonly Incoming[]): Candidate[] {

@@ -12,8 +12,11 @@ const OUTBOX_MESSAGE_BYTES = 40;
 /** An outbox message's address and options. The outbox stores it in the message's `reRoutedFrom` field. */
 export type Envelope = Omit<Address, 'outbox'> &
   Handling & {
-    /** Sent but never stored. Without it, the sender has been told that the message is accepted. */
-    readonly sender?: 'waits' | 'refused' | undefined;
+    /**
+     * Sent but never stored. Without it, the sender has been told that the message is accepted. One that `waits` is refused if the queue is
+     * full or deleted, and one that `has-room` only if it is deleted.
+     */
+    readonly sender?: 'waits' | 'has-room' | 'refused' | undefined;
   };
 
 export interface OutboxMessage {

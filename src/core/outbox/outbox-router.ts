@@ -2,6 +2,7 @@ import type { TakeOutcome, TakeRequest } from '../browse-types.js';
 import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
 import type { Commit, CommitResult } from '../commit-types.js';
 import type { CoreContext } from '../core-context.js';
+import { BrokerError } from '../errors.js';
 import type { LogService } from '../log/log-service.js';
 import type { AppendResult } from '../log-types.js';
 import type { OutgoingMessage } from '../message.js';
@@ -14,6 +15,7 @@ import { Addresses } from './addresses.js';
 import { Intake, HIGH_WATER_MARKS } from './intake.js';
 import { Outboxes } from './outboxes.js';
 import type { RemoteMessage } from './remote-message.js';
+import type { Refusal } from './senders.js';
 
 /** Estimated memory of an outbox message's envelope, with names of typical length. */
 const ENVELOPE_BYTES = 160;
@@ -94,27 +96,47 @@ export class OutboxRouter {
     addresses.refusable = refusable;
     try {
       const answer = this.#after(this.#queues.send(messages, options), since);
-      // A batch that was accepted as a whole cannot be refused in part.
-      if (refusable.length === 0 || options.allOrNothing === true) return answer;
-      return this.#withRefusals(answer, refusable);
+      // A batch that was accepted as a whole cannot be refused in part. A worker's single message can still be dead-lettered.
+      const isWhole = options.allOrNothing === true;
+      if (refusable.length === 0 || (isWhole && (messages.length > 1 || options.onlyAsLeader !== true)))
+        return answer;
+      return this.#withRefusals(answer, refusable, isWhole);
     } finally {
       addresses.refusable = undefined;
     }
   }
 
-  /** Lets full queues on other partitions refuse these messages until the answer is given. */
+  /** Lets full and deleted queues on other partitions refuse these messages until the answer is given. */
   async #withRefusals(
     answer: Promise<readonly SendOutcome[]>,
     refusable: readonly RemoteMessage[],
+    hasRoom: boolean,
   ): Promise<readonly SendOutcome[]> {
     const refusals = new Map<SendOutcome, SendOutcome>();
+    const refuse = (message: RemoteMessage, refusal: Refusal): void => {
+      const { channel } = message;
+      const error =
+        refusal === 'queue-full'
+          ? queueIsFull(channel)
+          : new BrokerError('not-found', `Queue '${channel}' was deleted`);
+      refusals.set(message, { ok: false, error });
+    };
     const waits = refusable.map((message) =>
-      this.#outboxes.sendersOf(message.queue).wait(message.number, () => {
-        refusals.set(message, { ok: false, error: queueIsFull(message.channel) });
+      this.#outboxes.sendersOf(message.queue).wait(message.number, {
+        state: message.mayBeRefused && !hasRoom ? 'waits' : 'has-room',
+        refuse: (refusal) => refuse(message, refusal),
       }),
     );
     try {
-      return (await answer).map((outcome) => refusals.get(outcome) ?? outcome);
+      const outcomes = await answer;
+      // The catalog shows a deletion even if the queue's partition has not answered.
+      for (const message of refusable)
+        if (
+          !this.#outboxes.isDelivered(message.queue, message.number) &&
+          this.#addresses.isDeleted(message.address)
+        )
+          refuse(message, 'queue-deleted');
+      return outcomes.map((outcome) => refusals.get(outcome) ?? outcome);
     } finally {
       for (const end of waits) end();
     }

@@ -4,7 +4,7 @@ import { notLeader } from '../ports/leadership.js';
 import { Bodies } from '../queue/state/bodies.js';
 import { Effects } from '../queue/state/effects.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
-import { Senders } from './full-queues.js';
+import { Senders } from './senders.js';
 import { encodeBatch, type OutboxMessage } from './outbox-messages.js';
 
 /** Limits per batch: messages, and bytes of contents and envelopes. A single message always fits. */

@@ -5,7 +5,7 @@ import type { PeerPartitions } from '../ports/peer-partitions.js';
 import { blankEnqueueRecord } from '../queue/enqueue/enqueue-record.js';
 import type { Channels } from '../queue/state/channels.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
-import type { Senders } from './full-queues.js';
+import type { Senders } from './senders.js';
 import { Outbox } from './outbox.js';
 import { envelopeStart } from './outbox-messages.js';
 
@@ -98,6 +98,10 @@ export class Outboxes {
 
   sendersOf(queue: Queue): Senders {
     return (this.#byQueue.get(queue) as Outbox).senders;
+  }
+
+  isDelivered(queue: Queue, number: number): boolean {
+    return (this.#byQueue.get(queue) as Outbox).isPast(number);
   }
 
   isOverdue(queue: Queue): boolean {

@@ -11,7 +11,7 @@ import { delayAt } from '../queue/enqueue/enqueue-record.js';
 /** A sent message that goes through an outbox. Its sequence stays 0, and its times are its target queue's. */
 export class RemoteMessage extends Acceptance implements OutboxAcceptance {
   readonly #outboxPort: OutboxPort;
-  readonly #address: Address;
+  readonly address: Address;
   readonly #settings: QueueSettings;
   readonly #message: OutgoingMessage;
   readonly #refusable: true | undefined;
@@ -26,14 +26,14 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
   ) {
     super(place.address.outbox, message);
     this.#outboxPort = outboxPort;
-    this.#address = place.address;
+    this.address = place.address;
     this.#settings = place.settings;
     this.#message = message;
     this.#refusable = hasRoom ? undefined : true;
   }
 
   override get channel(): ChannelName {
-    return this.#address.to;
+    return this.address.to;
   }
 
   override get id(): string {
@@ -48,7 +48,7 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
   enter(now: number): EnqueueRecord {
     const { policy, priority, dedupId, provenance } = this.#message;
     const enqueued = this.#outboxPort.enter(
-      this.#address,
+      this.address,
       { policy, priority, dedupId, refusable: this.#refusable, provenance },
       now,
     );

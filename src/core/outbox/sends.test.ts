@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { CUT, message, named, Partitions, WORKING } from '../../../test/support/core/peer-brokers.js';
 import { channelNameProblem } from '../channel-name.js';
 import type { SendResult } from '../queue-types.js';
@@ -272,5 +272,40 @@ describe('partitions of one cluster', () => {
     expect([p.at(1).resourceAlarms(), p.at(1).stats().memoryBytes]).toEqual([['memory'], own]);
     other.memoryBytes--;
     expect(await p.at(1).send([message('q', 'm')])).toMatchObject([{ ok: true }]);
+  });
+});
+
+describe('a message whose queue is deleted while it is on its way', () => {
+  async function onItsWay() {
+    const p = await Partitions.open();
+    for (const name of ['going', 'staying']) await p.queue(name, 2);
+    p.link = CUT;
+    const sending = p.at(1).send([message('going', 'a'), message('staying', 'b')]);
+    await p.pass();
+    return { p, sending, countDrops: vi.spyOn(p.events, 'countDrops') };
+  }
+
+  it.each([
+    ['answers', WORKING],
+    ['is silent', CUT],
+  ])('is refused to its waiting sender if the target %s', async (_, link) => {
+    const { p, sending, countDrops } = await onItsWay();
+    p.queues.delete('going');
+    p.link = link;
+    await p.pass(DELIVERY_WAIT_MS);
+    expect(await sending).toMatchObject([{ ok: false, error: { kind: 'not-found' } }, { ok: true }]);
+    p.link = WORKING;
+    await p.pass(1000);
+    expect([await p.bodies('staying'), countDrops.mock.calls]).toEqual([['b'], [['deleted', 1]]]);
+  });
+
+  it('goes with the queue if it was confirmed before', async () => {
+    const { p, sending, countDrops } = await onItsWay();
+    await p.pass(DELIVERY_WAIT_MS);
+    expect(await sending).toMatchObject([{ ok: true }, { ok: true }]);
+    p.queues.delete('going');
+    p.link = WORKING;
+    await p.pass(1000);
+    expect([await p.bodies('staying'), countDrops.mock.calls]).toEqual([['b'], [['deleted', 1]]]);
   });
 });

@@ -1,3 +1,4 @@
+import { EventBridge } from '@aws-sdk/client-eventbridge';
 import { CreateTopicCommand, SNSClient } from '@aws-sdk/client-sns';
 import {
   ChangeMessageVisibilityCommand,
@@ -11,7 +12,11 @@ import {
   StartMessageMoveTaskCommand,
   type Message,
 } from '@aws-sdk/client-sqs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { deferred } from '../../../src/base/deferred.js';
+import { OwnPartition } from '../../../src/cluster/partitions/own-partition.js';
+import { ledgerChannel, queueChannel } from '../../../src/connectors/aws/names.js';
+import { Outboxes } from '../../../src/core/outbox/outboxes.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { bodies, CREDENTIALS, Queues, refusal } from '../../interop/aws/aws-server.js';
 import { confirm, Hook, queueArn, Topics } from '../../interop/aws/sns-rig.js';
@@ -104,6 +109,91 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
     expect(await one.counts('declared')).toEqual([0, 0]);
     expect(await one.queues.create({}, 'named')).toBe(`${one.url}/000000000000/named`);
     expect(await two.queues.create({}, 'named')).toBe(`${two.url}/000000000000/named`);
+  });
+
+  describe('with a queue that is deleted while its copy is on its way', () => {
+    const placeOf = (name: string) => nodes.leader.placement?.partitionOf({ queue: queueChannel(name) });
+
+    /** Two queues in different partitions. The first that an outbox message is about to reach is deleted. */
+    async function vanishingQueues(prefix: string): Promise<readonly string[]> {
+      const names: string[] = [];
+      for (let i = 0; names.length < 2 && i < 50; i++) {
+        const name = `${prefix}${i}`;
+        await one.queues.create({}, name);
+        if (names.every((other) => placeOf(other) !== placeOf(name))) names.push(name);
+      }
+      // The sender waits for the delivery, however slow this machine is.
+      const delivered = Reflect.get(Outboxes.prototype, 'delivered');
+      const deleted = deferred<undefined>();
+      vi.spyOn(Outboxes.prototype, 'delivered').mockImplementation(function (this: Outboxes, awaited) {
+        return deleted.promise.then(() => delivered.call(this, awaited));
+      });
+      const accept = Reflect.get(OwnPartition.prototype, 'acceptOutboxMessages');
+      const left = new Set(names);
+      vi.spyOn(OwnPartition.prototype, 'acceptOutboxMessages').mockImplementation(async function (
+        this: OwnPartition,
+        batch,
+      ) {
+        const QueueUrl = [...left].find((name) => placeOf(name) === this.number);
+        if (QueueUrl !== undefined) {
+          left.clear();
+          await one.sqs.send(new DeleteQueueCommand({ QueueUrl }));
+          deleted.resolve(undefined);
+        }
+        return accept.call(this, batch);
+      });
+      return names;
+    }
+
+    it("uses the subscription's dead-letter queue", async () => {
+      const dead = 'dead-copies';
+      await one.queues.create({}, dead);
+      const topic = await one.topics.create({}, 'vanishing');
+      const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: queueArn(dead) });
+      for (const name of await vanishingQueues('subscribed'))
+        await one.topics.subscribe(topic, queueArn(name), { ...RAW, RedrivePolicy });
+      await one.topics.publish(topic, 'm');
+      expect(bodies(await one.take(dead, 1))).toEqual(['m']);
+    });
+
+    it("uses the subscription's dead-letter queue in a replay", async () => {
+      const dead = 'dead-replays';
+      await one.queues.create({}, dead);
+      const ArchivePolicy = '{"MessageRetentionPeriod":"1"}';
+      const topic = await one.topics.create({ FifoTopic: 'true', ArchivePolicy }, 'replayed');
+      const StartingPoint = new Date().toISOString();
+      await one.topics.publish(topic, 'm', { MessageGroupId: 'g', MessageDeduplicationId: 'd' });
+      const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: queueArn(dead) });
+      const ReplayPolicy = JSON.stringify({ PointType: 'Timestamp', StartingPoint });
+      const names = await vanishingQueues('replaying');
+      const ledger = nodes.leader.placement?.partitionOf({ queue: ledgerChannel('replayed.fifo') });
+      const far = names.find((name) => placeOf(name) !== ledger)!;
+      await one.topics.subscribe(topic, queueArn(far), { ...RAW, RedrivePolicy, ReplayPolicy });
+      expect(bodies(await one.take(dead, 1))).toEqual(['m']);
+    });
+
+    it("uses the EventBridge target's dead-letter queue, and archives the event once", async () => {
+      const events = new EventBridge({
+        endpoint: one.url,
+        region: 'us-east-1',
+        credentials: { ...CREDENTIALS },
+      });
+      const dead = 'dead-events';
+      await one.queues.create({}, dead);
+      const { Arn: EventSourceArn } = await events.describeEventBus({});
+      await events.createArchive({ ArchiveName: 'kept', EventSourceArn });
+      const log = nodes.broker.logs('').find((name) => name.includes('kept'))!;
+      const names = await vanishingQueues('target');
+      const Id = names.find((name) => placeOf(name) !== nodes.leader.placement?.partitionOf({ log }))!;
+      await events.putRule({ Name: 'all', EventPattern: '{"source":["shop"]}' });
+      await events.putTargets({
+        Rule: 'all',
+        Targets: [{ Id, Arn: queueArn(Id), Input: '1', DeadLetterConfig: { Arn: queueArn(dead) } }],
+      });
+      await events.putEvents({ Entries: [{ Source: 'shop', DetailType: 't', Detail: '{}' }] });
+      expect(await one.take(dead, 1)).toHaveLength(1);
+      expect(await nodes.broker.readLog({ channel: log, fromSequence: 1, max: 9 })).toHaveLength(1);
+    });
   });
 
   it('deletes on one node what was received on the other', async () => {

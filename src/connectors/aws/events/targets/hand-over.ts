@@ -137,8 +137,8 @@ async function store(
     if (!hasDeliveryQueue(broker, direct.queue)) await ensureDeliveryQueue(broker, direct.queue);
     refused.push(queued(services, direct));
   }
-  const isStored = outcomes.some(({ ok }) => ok);
-  requireStored(await broker.send(refused, isStored ? {} : options));
+  // The acks and events are stored even if every message was refused.
+  requireStored(await broker.send(refused, { isMove: acks.length > 0 }));
 }
 
 function requireStored(outcomes: readonly SendOutcome[]): void {

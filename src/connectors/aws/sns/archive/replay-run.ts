@@ -10,7 +10,8 @@ import { archiveChannel, replayChannel } from '../../names.js';
 import { AwsError } from '../../wire/error.js';
 import { subscriptionMandate } from '../subscriptions/owner.js';
 import { archivedContent } from './archive.js';
-import { copyOrDeadLetter } from '../publishing/fan-out.js';
+import { copyOrDeadLetter, type Copy } from '../publishing/copies.js';
+import { handleRefused } from '../publishing/store-copies.js';
 import { FilterValues, FILTER_STEPS_MAX } from '../filters/filter-values.js';
 import { isUnderWay, replaySpan } from './replay-policy.js';
 import type { ReplayStatus } from './replay-policy.js';
@@ -170,21 +171,22 @@ export class ReplayRun {
       return true;
     }
     // The cursor goes first, so a cluster writes the entry on its partition and routes the copies as usual.
-    await broker.send([this.#cursorMessage(last.sequence), ...copies], {
-      together: true,
-      onlyAsLeader: true,
-    });
+    const [, ...outcomes] = await broker.send(
+      [this.#cursorMessage(last.sequence), ...copies.map(({ message }) => message)],
+      {
+        together: true,
+        onlyAsLeader: true,
+      },
+    );
     this.#position = last.sequence;
+    await handleRefused(this.#services, broker, copies, outcomes);
     return true;
   }
 
   /** Undefined if a message is too costly to match against the subscription's filter. */
-  async #copies(
-    subscription: Subscription,
-    events: readonly LogEvent[],
-  ): Promise<OutgoingMessage[] | undefined> {
+  async #copies(subscription: Subscription, events: readonly LogEvent[]): Promise<Copy[] | undefined> {
     const { from, until = Infinity } = this.#span(subscription);
-    const copies: OutgoingMessage[] = [];
+    const copies: Copy[] = [];
     const slice = new Slice();
     for (const { message } of events) {
       if (slice.isSpent()) await slice.next();
@@ -204,7 +206,7 @@ export class ReplayRun {
         return undefined;
       }
       const copy = copyOrDeadLetter(this.#services, subscription, content);
-      if (copy !== undefined) copies.push(copy);
+      if (copy !== undefined) copies.push({ message: copy, subscription, content });
     }
     return copies;
   }

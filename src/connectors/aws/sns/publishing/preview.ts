@@ -7,7 +7,7 @@ import { ledgerChannel, queueChannel, topicArn } from '../../names.js';
 import type { AwsServices } from '../../operation.js';
 import { TO_PUBLISH } from '../access.js';
 import type { Topic } from '../topics/topic-registry.js';
-import { plannedFor } from './fan-out.js';
+import { plannedFor } from './copies.js';
 import { readPublication, type Publication } from './publication.js';
 import { publishInput } from './publish-input.js';
 

@@ -1,0 +1,274 @@
+// Decides what each subscription gets of a publication, and builds those messages.
+import { runAtOnce, type Steps } from '../../../../base/slices.js';
+import type { Drop } from '../../../../core/drop-reasons.js';
+import type { OutgoingMessage } from '../../../../core/message.js';
+import { endpointName } from '../../../../transport/outgoing/post-events.js';
+import { deliveryChannel, topicArn } from '../../names.js';
+import type { AwsServices } from '../../operation.js';
+import { ATTRIBUTES_MAX } from '../../sqs/messages/message-attributes.js';
+import { webhookCopy } from '../../webhooks/webhook-copy.js';
+import { md5Hex } from '../../wire/md5.js';
+import { attributeSize } from '../../wire/message-attributes.js';
+import { recipientProblem } from '../capture/capture.js';
+import type { CapturedCopy } from '../capture/capture.js';
+import { contentBytes, isLegalForSqs } from './content-bytes.js';
+import { textFor } from './publication.js';
+import type { Content, Publication } from './publication.js';
+import {
+  provenanceOf,
+  reportCopyDrop,
+  reportMissed,
+  reportPublished,
+  reportTopicDrop,
+} from './publish-events.js';
+import { deliveredBytes, queueCopy, signatureFor } from './queue-copy.js';
+import type { QueueDraft } from './queue-copy.js';
+import type { Subscription } from '../subscriptions/subscription.js';
+import type { Topic } from '../topics/topic-registry.js';
+import { isTapName } from '../../../../core/channel-name.js';
+import { topicResource } from '../../access/requirements.js';
+import { SNS_POINTS } from '../strict-points.js';
+import { senderRefusal } from '../../sqs/queues/sender-policy.js';
+
+export const COPIES_PER_STEP = 8;
+
+/** The copy of a message for one subscription. */
+export interface Copy {
+  readonly message: OutgoingMessage;
+  readonly subscription: Subscription;
+  readonly content: Content;
+}
+
+/** A copy before it is built. A `QueueDraft` still needs its checksum; a webhook message is complete. */
+export interface Planned {
+  readonly draft: QueueDraft | OutgoingMessage;
+  readonly subscription: Subscription;
+  readonly content: Content;
+}
+
+export type CopyServices = Omit<AwsServices, 'webhooks' | 'replays'>;
+
+const NOT_LIVE = 'the subscription takes no new messages, because of its replay policy';
+
+export function* buildCopies(
+  services: AwsServices,
+  topic: Topic,
+  publications: readonly Publication[],
+  captured: CapturedCopy[],
+): Steps<readonly Copy[]> {
+  const planned: Planned[] = [];
+  for (const publication of publications)
+    yield* addCopies(services, topic, publication, { planned, captured });
+  return yield* written(services, planned);
+}
+
+/** Adds a publication's copies for the subscriptions of its topic. */
+export function* addCopies(
+  services: AwsServices,
+  topic: Topic,
+  publication: Publication,
+  { planned: into, captured }: { readonly planned: Planned[]; readonly captured: CapturedCopy[] },
+): Steps {
+  // Shared by the subscriptions, except in the rare case that a protocol has its own text.
+  let content: Content | undefined;
+  const served = services.topics.mayHaveDuplicates(topic.name) ? new Set<string>() : undefined;
+  const { isObserved } = services.events;
+  const { messageId } = publication;
+  let count = 0;
+  if (isObserved) reportPublished(services, topic.name, publication);
+  for (const subscription of [...services.topics.subscriptionsOf(topic.name)]) {
+    if (++count % COPIES_PER_STEP === 0) yield;
+    if (!subscription.confirmed || !subscription.live) {
+      const reason = subscription.confirmed ? NOT_LIVE : 'the subscription is not confirmed';
+      reportCopyDrop(services, subscription, messageId, { dropReason: 'inactive-subscriber', reason });
+      continue;
+    }
+    const text = textFor(publication, subscription.structureKey);
+    if (subscription.filter !== undefined && !publication.values.passes(subscription.filter, text)) {
+      services.counters.fanOutFiltered++;
+      if (isObserved) {
+        const reason = publication.values.explain(subscription.filter, text);
+        reportMissed(services, subscription, messageId, { event: 'filtered', reason });
+      }
+      continue;
+    }
+    if (served !== undefined && subscription.queueName !== undefined) {
+      // A queue that is subscribed twice gets one copy in each format.
+      const copy = `${subscription.queueName} ${String(subscription.raw)}`;
+      if (served.has(copy)) continue;
+      served.add(copy);
+    }
+    if (content?.text !== text) content = contentOf(publication, text);
+    if (subscription.captured && recipientProblem(services, subscription.record) === undefined) {
+      captured.push({ subscription, content, isStructured: publication.structured !== undefined });
+      continue;
+    }
+    const draft = draftOrDeadLetter(services, subscription, content);
+    if (draft !== undefined) into.push({ draft, subscription, content });
+  }
+  if (count === 0)
+    reportTopicDrop(services, topic.name, messageId, {
+      dropReason: 'unrouted',
+      reason: 'the topic has no subscriptions',
+    });
+}
+
+/** The subscriptions that get a copy or a dead letter of a publication, each with the queue that it goes to, if any. */
+export function plannedFor(
+  services: AwsServices,
+  topic: Topic,
+  publication: Publication,
+): readonly {
+  readonly subscription: Subscription;
+  readonly queue?: string | undefined;
+  readonly bytes?: number;
+}[] {
+  const planned: Planned[] = [];
+  const captured: CapturedCopy[] = [];
+  runAtOnce(addCopies(services, topic, publication, { planned, captured }));
+  return [
+    ...planned.map(({ subscription, draft }) => ({
+      subscription,
+      queue: isDraft(draft) ? draft.queue.name : undefined,
+      bytes: draft.body.length,
+    })),
+    ...captured,
+  ];
+}
+
+/** Builds the planned copies. Raw copies of one message share its body, which is hashed only once. */
+export function* written(services: CopyServices, planned: readonly Planned[]): Steps<readonly Copy[]> {
+  let hashed: Buffer | undefined;
+  let md5 = '';
+  const copies: Copy[] = [];
+  for (const { draft, subscription, content } of planned) {
+    if (isDraft(draft) && draft.body !== hashed) md5 = md5Hex((hashed = draft.body));
+    const message = isDraft(draft) ? queueCopy(services, draft, md5) : draft;
+    if (copies.push({ message, subscription, content }) % COPIES_PER_STEP === 0) yield;
+  }
+  return copies;
+}
+
+function isDraft(draft: QueueDraft | OutgoingMessage): draft is QueueDraft {
+  return 'queue' in draft;
+}
+
+/** The copy or dead letter to store for a subscription. Undefined if neither has a queue to go to. */
+export function copyOrDeadLetter(
+  services: CopyServices,
+  subscription: Subscription,
+  content: Content,
+): OutgoingMessage | undefined {
+  const draft = draftOrDeadLetter(services, subscription, content);
+  return draft !== undefined && isDraft(draft) ? queueCopy(services, draft, md5Hex(draft.body)) : draft;
+}
+
+function draftOrDeadLetter(
+  services: CopyServices,
+  subscription: Subscription,
+  content: Content,
+): QueueDraft | OutgoingMessage | undefined {
+  const draft = draftFor(services, subscription, content);
+  if (!('dropReason' in draft)) return draft;
+  const deadLetter = deadLetterDraft(services, subscription, content, draft.reason);
+  if (deadLetter !== undefined) return deadLetter;
+  services.counters.fanOutDropped++;
+  reportCopyDrop(services, subscription, content.messageId, draft);
+  return undefined;
+}
+
+export function contentOf(publication: Publication, text: string): Content {
+  const { messageId, timestamp, subject, attributes, senderId } = publication;
+  const { groupId, dedupId, traceHeader, sequenceNumber: number } = publication;
+  return {
+    messageId,
+    timestamp,
+    subject,
+    text,
+    attributes,
+    senderId,
+    groupId,
+    dedupId,
+    traceHeader,
+    sequenceNumber: number,
+    note: publication.note,
+  };
+}
+
+/** The message for one subscription, or the reason why it cannot get it. */
+function draftFor(
+  services: CopyServices,
+  subscription: Subscription,
+  content: Content,
+): QueueDraft | OutgoingMessage | Drop {
+  const { queueName, raw, key, record } = subscription;
+  if (subscription.captured)
+    return {
+      dropReason: 'inactive-subscriber',
+      reason: recipientProblem(services, record) ?? 'the endpoint takes no messages',
+    };
+  if (queueName === undefined) {
+    const copy = webhookCopy(deliveryChannel(key), services.config, record.topic, content);
+    const provenance = provenanceOf(services, subscription, content);
+    return provenance === undefined
+      ? copy
+      : { ...copy, provenance: { ...provenance, consumer: endpointName(record.endpoint) } };
+  }
+  const queue = services.queues.find(queueName);
+  if (queue === undefined)
+    return { dropReason: 'target-missing', reason: `the subscribed queue '${queueName}' does not exist` };
+  const refusal = senderRefusal(services, queue, topicArn(services.config, record.topic));
+  if (refusal !== undefined) return { dropReason: 'undeliverable', reason: refusal };
+  if (raw && content.attributes.length > ATTRIBUTES_MAX && !isTapName(queueName))
+    return {
+      dropReason: 'undeliverable',
+      reason: `a raw delivery may have ${ATTRIBUTES_MAX} attributes, and the message has ${content.attributes.length}`,
+    };
+  if (raw && !isLegalForSqs(content) && !isTapName(queueName)) {
+    const reason = `a raw message has characters that the queue '${queueName}' does not allow`;
+    const problem = `AWS would not deliver a message of the topic '${record.topic}': ${reason}.`;
+    const point = SNS_POINTS['sns-raw-characters'];
+    if (services.strict.applies(point, topicResource(record.topic), problem))
+      return { dropReason: 'undeliverable', reason: reason + services.strict.label(point) };
+  }
+  const body = queueBody(services, subscription, content);
+  let bytes = body.length;
+  if (raw) for (const attribute of content.attributes) bytes += attributeSize(attribute);
+  const plainBody = raw && contentBytes(content).plain;
+  return bytes <= queue.messageBytesMax
+    ? { queue, subscription, content, body, plainBody }
+    : {
+        dropReason: 'undeliverable',
+        reason: `its ${bytes} bytes exceed the queue's MaximumMessageSize of ${queue.messageBytesMax}`,
+      };
+}
+
+/** Queue deliveries are signed only if configured, because signing costs more than everything else. */
+function queueBody(services: CopyServices, subscription: Subscription, content: Content): Buffer {
+  const sign =
+    services.config.signQueueDeliveries && !subscription.raw && content.sequenceNumber === undefined;
+  const signed = sign ? signatureFor(services, subscription, content) : undefined;
+  return deliveredBytes(services, subscription, content, signed);
+}
+
+/** The message for a subscription's dead-letter queue. Undefined if that queue is unset or missing. */
+export function deadLetterDraft(
+  services: CopyServices,
+  subscription: Subscription,
+  content: Content,
+  reason: string,
+): QueueDraft | undefined {
+  const { deadLetterQueue } = subscription;
+  const queue = deadLetterQueue === undefined ? undefined : services.queues.find(deadLetterQueue);
+  if (queue === undefined) return undefined;
+  services.counters.fanOutDeadLettered++;
+  if (services.events.isObserved)
+    reportMissed(services, subscription, content.messageId, {
+      event: 'dead-lettered',
+      reason,
+      target: queue.channel,
+      attempt: 0,
+    });
+  const failure = { reason, attempts: 0 };
+  return { queue, subscription, content, body: queueBody(services, subscription, content), failure };
+}
