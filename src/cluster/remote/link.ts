@@ -183,8 +183,14 @@ export class Link {
   }
 
   #over(cause: unknown): void {
+    // A node that cannot be reached is tried many times a second, and those calls have had no effect.
+    const hasCallsInDoubt =
+      this.#parts.handlerOf === undefined && this.#seenUpTo > 0 && this.#sessions.size > 0;
     if (cause instanceof BrokerError)
-      this.#parts.log.debug('Lost the link to another node', { reason: cause.message });
+      this.#parts.log[hasCallsInDoubt && cause.kind !== 'draining' ? 'warn' : 'debug'](
+        'Lost the link to another node',
+        { reason: cause.message },
+      );
     else if (cause !== undefined)
       this.#parts.log.error('Internal error on the link to another node', { error: textOf(cause) });
     this.#parts.gone();

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { LinkedWorld, quiet, type LinkedNode } from '../../../test/support/cluster/linked-nodes.js';
 import { deferred } from '../../base/deferred.js';
 import { BrokerError } from '../../core/errors.js';
@@ -93,6 +93,19 @@ describe('calls over links', () => {
     caller.abort();
     expect(await waiting).toBe('gave up');
     expect(await call('wait', '', caller.signal)).toBe('gave up');
+  });
+
+  it('warn once of a link that breaks under them, and not of one that cannot be opened', async () => {
+    const { a, b, call } = pair();
+    const warn = vi.spyOn(a.log, 'warn');
+    serveWaits(b);
+    const waiting = [call('wait'), call('wait')].map(failureOf);
+    await quiet();
+    a.cut();
+    await Promise.all(waiting);
+    await b.links.close();
+    await failureOf(call('echo'));
+    expect(warn.mock.calls.map(([message]) => message)).toEqual(['Lost the link to another node']);
   });
 
   it('reject as unavailable when the link breaks, and the next call opens a new link', async () => {
