@@ -2,13 +2,8 @@ import type { Coordinator, Member } from '../../cluster/contract.js';
 import { announces, upgradeAdvice } from '../../cluster/features.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import { BrokerError } from '../../core/errors.js';
-import { featuresInUse, INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
-import type { RegistryView } from '../../core/registry/types.js';
+import { isFinalized, INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
 import type { ClusterStatus, FinalizeOutcome } from '../../ops/cluster-status.js';
-
-export function isFinalized(registry: Pick<RegistryView, 'list'>): boolean {
-  return featuresInUse(registry).includes(INDEPENDENT_PARTITIONS);
-}
 
 /** A node without a current catalog cannot know whether the cluster is finalized, and says nothing. */
 export function pendingUpgradeOf(

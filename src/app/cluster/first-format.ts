@@ -6,9 +6,8 @@ import { KEY_SPACE, keySpaceOf } from '../../cluster/keyed/keys.js';
 import type { ReplayedState } from '../../core/broker-types.js';
 import { openBroker, type BrokerOptions, type OpenBroker } from '../../core/broker.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
+import { isFinalized, INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
 import type { RegistryView } from '../../core/registry/types.js';
-import { isFinalized } from './finalize.js';
 import type { Cluster } from './join.js';
 
 type Parts = Pick<Cluster, 'inventory' | 'coordinator'> & { readonly partitions: number };

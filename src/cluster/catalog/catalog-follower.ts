@@ -3,7 +3,7 @@ import type { Log } from '../../base/log.js';
 import { runInTurns } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { featuresInUse, INDEPENDENT_PARTITIONS } from '../../core/ports/store-features.js';
+import { isFinalized } from '../../core/ports/store-features.js';
 import type { Bus, BusStream, Coordinator, Member } from '../contract.js';
 import { announces } from '../features.js';
 import { leadershipNameOf } from '../partitions/leadership-name.js';
@@ -226,7 +226,7 @@ export class CatalogFollower {
   }
 
   #claim(connection: Connection): void {
-    if (!featuresInUse(this.#parts.catalog.registry).includes(INDEPENDENT_PARTITIONS)) return;
+    if (!isFinalized(this.#parts.catalog.registry)) return;
     const claim = this.standing.claim();
     if (claim === undefined) return;
     connection.hasClaimed = true;

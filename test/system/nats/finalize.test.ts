@@ -1,7 +1,6 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { isFinalized } from '../../../src/app/cluster/finalize.js';
 import { openRecords } from '../../../src/app/cluster/inventory/records.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { keySpaceOf } from '../../../src/cluster/keyed/keys.js';
@@ -10,6 +9,7 @@ import { runCli } from '../../support/broker/cli.js';
 import { runWithSettings } from '../../support/broker/store-command.js';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { isFinalized } from '../../../src/core/ports/store-features.js';
 
 const PATIENT = { timeout: 60_000 };
 const BUCKET = 'polymq-cluster';

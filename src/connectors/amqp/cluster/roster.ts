@@ -1,6 +1,6 @@
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import { featuresInUse, INDEPENDENT_PARTITIONS } from '../../../core/ports/store-features.js';
+import { isFinalized } from '../../../core/ports/store-features.js';
 import { isDurable } from '../topology/channel-settings.js';
 import type { Locks } from '../topology/sharing.js';
 import { consumerCount, type Queue } from '../topology/types.js';
@@ -63,7 +63,7 @@ export class Roster {
       await dropTransient(context);
       for (const vhost of context.topology.vhosts) forgetIfUnrecorded(context, vhost);
       // The declared queues are then spread too. No node is listed until they exist.
-      if (this.#isFinalized) await this.#share([]);
+      if (isFinalized(context.broker.registry)) await this.#share([]);
     } else await restoreChannels(context);
   }
 
@@ -90,16 +90,12 @@ export class Roster {
     const { context, isStopped, peers, roster } = this.#nodes;
     for (const node of this.#left)
       if (roster?.includes(node) !== true && !peers.members().includes(node)) this.#left.delete(node);
-    if (!this.#isLeading || isStopped || !this.#isFinalized) return;
+    if (!this.#isLeading || isStopped || !isFinalized(context.broker.registry)) return;
     await (this.#updating ??= this.#update()
       .catch((error: unknown) =>
         context.log.debug('Failed to update the list of nodes that serve AMQP', { error }),
       )
       .finally(() => (this.#updating = undefined)));
-  }
-
-  get #isFinalized(): boolean {
-    return featuresInUse(this.#nodes.context.broker.registry).includes(INDEPENDENT_PARTITIONS);
   }
 
   #share(listed: readonly string[]): Promise<void> {

@@ -1,8 +1,8 @@
 import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { RoutedService, TargetOf } from '../../kit/forwarding/grpc/methods.js';
 import { subscriptionChannel } from '../names/resource-names.js';
-import { isFinalized } from '../../kit/delivery/work-placement.js';
 import type { Catalog } from '../registry/catalog.js';
+import { isFinalized } from '../../../core/ports/store-features.js';
 
 /** The partition that stores a subscription's messages. Its leader holds the subscription's in-memory state. */
 export function subscriptionTarget(id: string): RoutingTarget {

@@ -9,8 +9,9 @@ import { removalOf } from './subscription-changes.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { lastUsedAt } from '../../../core/queue-state.js';
 import { subscriptionChannel } from '../names/resource-names.js';
-import { isFinalized, progressStore } from '../../kit/delivery/work-placement.js';
+import { progressStore } from '../../kit/delivery/work-placement.js';
 import type { PartitionStore, RecordChange } from '../../../core/ports/partition-state.js';
+import { isFinalized } from '../../../core/ports/store-features.js';
 
 /**
  * The last use of a subscription is stored at most this often, so a restart can forget this much.

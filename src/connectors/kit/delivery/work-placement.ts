@@ -2,7 +2,7 @@
 import type { PartitionStore } from '../../../core/ports/partition-state.js';
 import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
 import { ON_CONTROLLER, type Placement, type RoutingTarget } from '../../../core/ports/placement.js';
-import { INDEPENDENT_PARTITIONS, STORE_FEATURE_KIND } from '../../../core/ports/store-features.js';
+import { isFinalized, STORE_FEATURE_KIND } from '../../../core/ports/store-features.js';
 import { CHANNEL_NAMES, type RegistryView } from '../../../core/registry/types.js';
 
 export interface WorkParts {
@@ -13,10 +13,6 @@ export interface WorkParts {
 /** Whether every node runs workers. Until then, only a single node or the controller's leader starts any. */
 export function isWorkSpread({ broker, placement }: WorkParts): boolean {
   return placement !== undefined && isFinalized(broker.registry);
-}
-
-export function isFinalized(registry: RegistryView): boolean {
-  return registry.get(STORE_FEATURE_KIND, INDEPENDENT_PARTITIONS) !== undefined;
 }
 
 /** Calls `start` if the work is spread, and when it becomes so. It may be called again. Returns the function that stops watching. */

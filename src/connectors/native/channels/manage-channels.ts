@@ -9,7 +9,7 @@ import { CHANNEL_KIND, channelKey, KIND_OF, isChannelType, type ChannelType } fr
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { CHANNEL_RIGHTS } from '../rights.js';
-import { isFinalized } from '../../kit/delivery/work-placement.js';
+import { isFinalized } from '../../../core/ports/store-features.js';
 
 /** Queries to this channel are answered by the broker itself. */
 export const MANAGEMENT_CHANNEL = 'kubemq.cluster.internal.requests';

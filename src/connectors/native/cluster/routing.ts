@@ -12,8 +12,8 @@ import type { SubscribeToStore } from '../service.js';
 import { Sessions } from '../sessions.js';
 import type { Request, Subscribe } from '../wire/messages.js';
 import { FollowingSubscriber, type ReadAtLeader } from './following-subscriber.js';
-import { isFinalized } from '../../kit/delivery/work-placement.js';
 import type { RegistryView } from '../../../core/registry/types.js';
+import { isFinalized } from '../../../core/ports/store-features.js';
 
 /** The method that nodes use to read an Events Store channel on its leader. */
 const READ_PATH = '/polymq/ReadEventsStore';

@@ -17,7 +17,7 @@ import {
 import { ENTITY_KIND } from './names.js';
 import { isInUse, lastUsedAt } from '../../../core/queue-state.js';
 import { UseReports } from './use-reports.js';
-import { isFinalized } from '../../kit/delivery/work-placement.js';
+import { isFinalized } from '../../../core/ports/store-features.js';
 
 /** How often idle entities are looked for. */
 export const SWEEP_MS = 10_000;
