@@ -157,7 +157,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     }
     const { exchanges, queues, bindings, definitionsFile, inlineDefinitions, initialVhost } =
       this.#shared.config;
-    if (initialVhost !== '') await this.#shared.topology.createVhost(initialVhost);
+    if (initialVhost !== '') await this.#shared.topology.vhosts.create(initialVhost);
     if (definitionsFile !== '' || inlineDefinitions.length > 0) {
       const { importAtStart } = await import('./management/definitions/definitions.js');
       await importAtStart(this.#shared, this.#local);
@@ -295,7 +295,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
 
   *takePublishCounts(): Iterable<{ kind: string; id: string; count: number }> {
     yield* this.#shared.shovels.takePublishCounts();
-    for (const vhost of this.#shared.topology.vhosts) {
+    for (const vhost of this.#shared.topology.vhosts.all) {
       for (const exchange of vhost.exchanges.values()) {
         const { name, published: count } = exchange;
         exchange.published = 0;

@@ -41,7 +41,7 @@ export const stored: StoredData<{
       withOperations(
         amqpResources(
           amqp,
-          withChannelQueues(broker, amqp, () => topologyOf(broker).vhosts),
+          withChannelQueues(broker, amqp, () => topologyOf(broker).vhosts.all),
         ),
         undefined,
         {

@@ -77,12 +77,12 @@ export class ExchangeEnd implements BridgedExchange, Outlet {
   }
 
   subscribersChanged(): void {
-    const vhost = this.#context.topology.knownVhost(this.vhost);
+    const vhost = this.#context.topology.vhosts.known(this.vhost);
     if (vhost !== undefined) vhost.version++;
   }
 
   countPublish(): void {
-    const exchange = this.#context.topology.knownVhost(this.vhost)?.exchanges.get(this.#name);
+    const exchange = this.#context.topology.vhosts.known(this.vhost)?.exchanges.get(this.#name);
     if (exchange !== undefined) exchange.published++;
   }
 
@@ -132,7 +132,7 @@ export class ExchangeEnd implements BridgedExchange, Outlet {
     const { topology } = this.#context;
     let vhost: Vhost;
     try {
-      vhost = topology.knownVhost(this.vhost) ?? topology.openVhost(this.vhost);
+      vhost = topology.vhosts.known(this.vhost) ?? topology.vhosts.open(this.vhost);
     } catch (caught) {
       if (!(caught instanceof ReplyError)) throw caught;
       return `the virtual host in CONNECTORS_MQTT_VHOST cannot be opened: ${caught.message}`;

@@ -64,10 +64,10 @@ export class AmqpCluster implements Sharing {
     this.transactions = new Transactions(nodes);
     this.#roster = new Roster(nodes, this.locks, this.uses, this.deletions);
     this.#bound = nodes.define('bound', (record: BindingRecord) =>
-      topology.onBound?.(topology.recordedVhost(record.vhost), bindingOfRecord(record)),
+      topology.onBound?.(topology.vhosts.recorded(record.vhost), bindingOfRecord(record)),
     );
     this.#reviewDelays = nodes.define('delays', ([name, isDeleted]: readonly [string, boolean]) =>
-      topology.delays?.review(topology.knownVhost(name) ?? new Vhost(name), isDeleted),
+      topology.delays?.review(topology.vhosts.known(name) ?? new Vhost(name), isDeleted),
     );
     replies.remote = new RemoteReplies(nodes);
     limits.onChanged = () => this.reports.sendSoon();
@@ -227,7 +227,9 @@ export class AmqpCluster implements Sharing {
     const [uri] = plan.source.uris;
     const isLocal = uri.remote === undefined && plan.deleteAfter === 'never';
     const queue = isLocal
-      ? this.#context.topology.knownVhost(uri.vhost)?.queues.get(record.copyQueue ?? plan.source.queue ?? '')
+      ? this.#context.topology.vhosts
+          .known(uri.vhost)
+          ?.queues.get(record.copyQueue ?? plan.source.queue ?? '')
       : undefined;
     // A stream's reader would lose its position in a move.
     return queue === undefined || queue.type === 'stream'

@@ -61,12 +61,12 @@ export class Census {
 
   #noteClients(clients: readonly ClientFacts[]): void {
     const { topology } = this.#nodes.context;
-    for (const vhost of topology.vhosts) {
+    for (const vhost of topology.vhosts.all) {
       vhost.elsewhere = { connections: 0, channels: 0 };
       for (const queue of vhost.queues.values()) queue.consumersElsewhere = 0;
     }
     for (const client of clients) {
-      const vhost = topology.knownVhost(client.vhost);
+      const vhost = topology.vhosts.known(client.vhost);
       if (vhost === undefined) continue;
       vhost.elsewhere.connections++;
       vhost.elsewhere.channels += client.channelCount;
@@ -108,7 +108,7 @@ export class Census {
 /** Creates the counters that are `needed`, because a queue or an exchange gets them only when it is used. */
 function* countersIn(topology: Topology, needed: Figures['counters']): Iterable<readonly [string, Counters]> {
   const entry = (name: string, counters: object): readonly [string, Counters] => [name, counters as Counters];
-  for (const vhost of topology.vhosts) {
+  for (const vhost of topology.vhosts.all) {
     const place = resourceKey(vhost.name, '');
     yield entry(`vhost ${place}`, vhost.counts);
     yield entry(`churn ${place}`, vhost.churn);

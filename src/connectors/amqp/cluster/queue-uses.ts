@@ -120,7 +120,7 @@ export class QueueUses {
 
   async #answer({ vhost: vhostName, names, waits }: Question): Promise<readonly Use[]> {
     const { topology } = this.#nodes.context;
-    const vhost = topology.knownVhost(vhostName);
+    const vhost = topology.vhosts.known(vhostName);
     if (vhost === undefined) return [];
     if (waits) await Promise.all(names.flatMap((name) => topology.settles(queueLock(vhost, name)) ?? []));
     return names.map((name) => {

@@ -92,7 +92,7 @@ export class RemoteReplies {
   /** Returns whether the requester is there. */
   #take(reply: Reply): boolean {
     const { replies, topology } = this.#nodes.context;
-    const vhost = topology.knownVhost(reply.vhost);
+    const vhost = topology.vhosts.known(reply.vhost);
     const requester = vhost && replies.find(vhost, reply.name);
     const [route, properties, body, sections] = reply.parts?.map((text) => Buffer.from(text, 'base64')) ?? [];
     if (requester === undefined) this.#drop(reply, 'inactive-subscriber', 'has left');

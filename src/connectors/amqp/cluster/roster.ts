@@ -61,7 +61,7 @@ export class Roster {
     const { context } = this.#nodes;
     if (!this.isListed && !(await this.#nodes.patiently(() => this.#hasSurvivor()).catch(() => true))) {
       await dropTransient(context);
-      for (const vhost of context.topology.vhosts) forgetIfUnrecorded(context, vhost);
+      for (const vhost of context.topology.vhosts.all) forgetIfUnrecorded(context, vhost);
       // The declared queues are then spread too. No node is listed until they exist.
       if (isFinalized(context.broker.registry)) await this.#share([]);
     } else await restoreChannels(context);
@@ -152,9 +152,9 @@ export class Roster {
       .list<ConsumedRecord>(CONSUMED)
       .filter(({ value }) => this.#isUnlisted(value.node));
     const abandoned = new Set(
-      consumed.map(({ value }) => context.topology.knownVhost(value.vhost)?.queues.get(value.name)),
+      consumed.map(({ value }) => context.topology.vhosts.known(value.vhost)?.queues.get(value.name)),
     );
-    for (const vhost of context.topology.vhosts) {
+    for (const vhost of context.topology.vhosts.all) {
       const isOrphan = (queue: Queue): boolean => !isDurable(queue) && this.#isOrphan(vhost, queue);
       const where = (queue: Queue): boolean =>
         isOrphan(queue) ||

@@ -53,7 +53,7 @@ export function consumedChange(value: ConsumedRecord): Change {
 
 /** Writes the definitions that only this node knows. The caller holds `WHOLE_TOPOLOGY`. */
 export async function publishTransient(context: ConnectionContext, node: string): Promise<void> {
-  const changes = context.topology.vhosts.flatMap((vhost) => {
+  const changes = context.topology.vhosts.all.flatMap((vhost) => {
     const exchanges = [...vhost.exchanges.values()];
     const queues = [...vhost.queues.values()];
     const bindings = exchanges.flatMap(({ name }) => [...vhost.bindingsFrom(name)]);
@@ -92,7 +92,7 @@ export async function dropTransient(context: ConnectionContext): Promise<void> {
 /** A transient queue from before the sharing had its channel in the memory of the controller's former leader. Its clients may still be connected. */
 export function restoreChannels(context: ConnectionContext): Promise<void> {
   const { broker, cluster: sharing, topology } = context;
-  const changes = topology.vhosts.flatMap(({ name, queues }) =>
+  const changes = topology.vhosts.all.flatMap(({ name, queues }) =>
     [...queues.values()]
       .filter(
         (one) =>

@@ -12,13 +12,13 @@ export function followSharedVhosts(nodes: Nodes): void {
   const { context } = nodes;
   const { topology, broker } = context;
   const take = ({ name, tracedBy }: TransientVhost): void => {
-    const isNew = topology.knownVhost(name) === undefined;
-    const vhost = topology.recordedVhost(name);
+    const isNew = topology.vhosts.known(name) === undefined;
+    const vhost = topology.vhosts.recorded(name);
     vhost.tracer = tracedBy && (vhost.tracer ?? new Firehose(context, vhost, tracedBy));
     if (isNew) vhost.reportExchanges();
   };
   const onRemoved = (key: string): void => {
-    const vhost = topology.knownVhost(percentDecode(key) ?? key);
+    const vhost = topology.vhosts.known(percentDecode(key) ?? key);
     if (vhost === undefined) return;
     vhost.tracer = undefined;
     // The rest of the change may remove what else it has.
@@ -43,7 +43,7 @@ export function forgetIfUnrecorded({ broker, connections, topology }: Connection
     vhost.queues.size + vhost.policies.all('user').length + vhost.policies.all('operator').length > 0 ||
     [...vhost.exchanges.keys()].some((name) => !name.startsWith('amq.') || vhost.bindingsFrom(name).size > 0);
   if (isKnown) return;
-  topology.forgetVhost(vhost);
+  topology.vhosts.forget(vhost);
   for (const connection of connections.values())
     if (connection.info()?.session.vhost === vhost)
       connection.closeConnection(new ReplyError(320, `vhost '${vhost.name}' is deleted`), undefined);

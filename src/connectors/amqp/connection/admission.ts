@@ -15,7 +15,7 @@ export function admitToVhost(
 ): Vhost {
   if (!access.mayOpen(identity, name))
     throw new ReplyError(530, `access to vhost '${name}' refused for user '${identity.user}'`);
-  if (name !== '/' && topology.knownVhost(name) === undefined) {
+  if (name !== '/' && topology.vhosts.known(name) === undefined) {
     // A name that is refused anyway is no point of strict mode.
     topology.mapping.vhostSegment(name);
     strict.hit(
@@ -32,5 +32,5 @@ export function admitToVhost(
     throw caught instanceof QuotaExceeded ? new ReplyError(530, caught.message) : caught;
   }
   // This creates the virtual host, so it comes after the checks.
-  return topology.openVhost(name);
+  return topology.vhosts.open(name);
 }

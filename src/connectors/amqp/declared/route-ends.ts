@@ -17,7 +17,7 @@ export function withAmqpRouteEnds(
     'amqp-queue': { reader, writer },
     'amqp-exchange': {
       // This reports the queues too.
-      watch: (seen) => topology.watch(seen),
+      watch: (seen) => topology.vhosts.watch(seen),
       find(channel) {
         // A channel ends with its exchange's name, which may be percent-encoded. The virtual host may contain dots.
         for (let at = channel.indexOf('.'); at >= 0; at = channel.indexOf('.', at + 1)) {

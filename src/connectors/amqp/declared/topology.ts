@@ -66,7 +66,7 @@ export function declareTopology(context: ConnectionContext): Promise<void> {
 
 /** The resources of the running connector. AMQP has no method that changes one, so there are no updates. */
 export function runningResources(context: ConnectionContext): ConnectorResources {
-  const known = (): readonly VhostView[] => context.topology.vhosts;
+  const known = (): readonly VhostView[] => context.topology.vhosts.all;
   const guessed = withChannelQueues(context.broker, context.config, known);
   const publish = publisherOf(context);
   const preview = previewerOf(context);
@@ -147,7 +147,7 @@ function bindingOperations(context: ConnectionContext): ResourceOperations<Decla
     idOf(one) {
       // A client may have created an equal binding whose arguments have other number types.
       const wanted = bindingOf(one);
-      return bindingKey(one.vhost, context.topology.knownVhost(one.vhost)?.findBinding(wanted) ?? wanted);
+      return bindingKey(one.vhost, context.topology.vhosts.known(one.vhost)?.findBinding(wanted) ?? wanted);
     },
     create: async (actor, one) => call(await clientOf(context, actor, one.vhost), 'bind', bindingOf(one)),
     async delete(actor, resource) {
@@ -232,12 +232,12 @@ async function clientOf(
   const { topology, access: all } = context;
   const prefix = topology.mapping.ruleChannel(name, '');
   // A request that is going to be refused must not leave a virtual host behind.
-  if (topology.knownVhost(name) === undefined && client?.reaches(prefix) === false)
+  if (topology.vhosts.known(name) === undefined && client?.reaches(prefix) === false)
     client.require('queue', 'manage', prefix);
   // A virtual host of the configuration is stored. Any other exists from its first use, as when a client connects.
   const vhost =
-    topology.knownVhost(name) ??
-    (client === undefined ? await topology.createVhost(name) : topology.openVhost(name));
+    topology.vhosts.known(name) ??
+    (client === undefined ? await topology.vhosts.create(name) : topology.vhosts.open(name));
   const access = client === undefined ? FREE_ACCESS : rulesOnly(all);
   return new InProcessClient({ ...context, access }, vhost, {
     user: client?.clientId ?? senderId,

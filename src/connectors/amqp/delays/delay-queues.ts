@@ -49,7 +49,7 @@ export class DelayQueues implements Delays {
 
   async start(): Promise<void> {
     this.#isStarted = true;
-    await Promise.all(this.#context.topology.vhosts.map((vhost) => this.review(vhost)));
+    await Promise.all(this.#context.topology.vhosts.all.map((vhost) => this.review(vhost)));
   }
 
   async stop(): Promise<void> {

@@ -56,7 +56,7 @@ export class Api {
         cluster?.census.clients(new URLSearchParams(), {}),
         recount(
           broker,
-          topology.vhosts.flatMap(({ queues }) => Array.from(queues.values(), ({ channel }) => channel)),
+          topology.vhosts.all.flatMap(({ queues }) => Array.from(queues.values(), ({ channel }) => channel)),
         ),
       ]);
     return this.#history.start(() => (cluster?.isShared === true ? fetch().then(list) : list()), supervise);
@@ -110,14 +110,14 @@ export class Api {
 
   /** A virtual host: 404 when there is none, or when the user may not see it. */
   vhost(name: string | undefined, identity: Identity): Vhost {
-    const vhost = name === undefined ? undefined : this.context.topology.knownVhost(name);
+    const vhost = name === undefined ? undefined : this.context.topology.vhosts.known(name);
     if (vhost === undefined || !this.sees(vhost, identity)) throw notFound();
     return vhost;
   }
 
   /** The virtual hosts a user may see. */
   vhosts(identity: Identity): readonly Vhost[] {
-    return this.context.topology.vhosts.filter((vhost) => this.sees(vhost, identity));
+    return this.context.topology.vhosts.all.filter((vhost) => this.sees(vhost, identity));
   }
 
   /** Fetches from other nodes the counts that the answer for a path shows. */

@@ -46,7 +46,7 @@ export function permissionsSeenBy(api: Api, { identity }: Caller): readonly Perm
   const isGiven = (user: string, vhost: string): boolean =>
     given.some((one) => one.user === user && one.vhost === vhost);
   const others = free.flatMap((user) =>
-    context.topology.vhosts
+    context.topology.vhosts.all
       .filter(({ name }) => !isGiven(user, name))
       .map(({ name }) => ({ user, vhost: name, ...EVERYTHING })),
   );
@@ -100,8 +100,8 @@ export async function keepVhost(
   { identity }: Caller,
   { name, ...about }: VhostRecord,
 ): Promise<Vhost> {
-  const known = context.topology.knownVhost(name) !== undefined;
-  const vhost = await context.topology.createVhost(name, about);
+  const known = context.topology.vhosts.known(name) !== undefined;
+  const vhost = await context.topology.vhosts.create(name, about);
   const { user } = identity;
   const isStoredUser = context.importedUsers.standing === 'open' || isImported(identity);
   if (!known && isStoredUser && users.needsPermissions(user))

@@ -76,7 +76,7 @@ function checkEnds(
 ): void {
   const allow = parseAllowList(config.shovelAllow);
   for (const { shown, vhost, remote } of [...plan.source.uris, ...plan.destination.uris]) {
-    if (remote === undefined && topology.knownVhost(vhost) === undefined)
+    if (remote === undefined && topology.vhosts.known(vhost) === undefined)
       throw new InvalidShovel(`user "${nameOf(owner ?? '')}" may not connect to vhost "${vhost}"`);
     if (remote !== undefined && isIP(remote.host) > 0 && allow?.allowsAddress(remote.host) !== true)
       throw new InvalidShovel(`The host of ${shown} is not allowed by CONNECTORS_AMQP_SHOVEL_ALLOW`);

@@ -65,7 +65,7 @@ export class Cycles {
   #placesReached(uri: ShovelUri, { exchange, routingKey, properties }: Routable): readonly string[] {
     if (exchange === '') return [placeOf(uri, '', routingKey)];
     if (uri.remote !== undefined) return [routingKey, '#'].map((key) => placeOf(uri, exchange, key));
-    const vhost = this.#topology.knownVhost(uri.vhost);
+    const vhost = this.#topology.vhosts.known(uri.vhost);
     const found = vhost?.exchanges.get(exchange);
     const queues = found && vhost?.route(found, [routingKey], () => decodeProperties(properties));
     return queues?.map(({ name }) => placeOf(uri, '', name)) ?? [];

@@ -203,7 +203,7 @@ export class LocalSession implements Session {
   /** Ends the session if its virtual host has been deleted. */
   #requireVhost(): boolean {
     const { topology, vhost } = this.#connection.session;
-    if (topology.knownVhost(vhost.name) === vhost) return true;
+    if (topology.vhosts.known(vhost.name) === vhost) return true;
     this.#end(`vhost '${vhost.name}' was deleted`);
     void this.close();
     return false;

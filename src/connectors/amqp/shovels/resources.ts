@@ -121,7 +121,7 @@ function requireAdministrator({ client }: Actor): void {
 function operationsOf(context: ConnectionContext): ResourceOperations<v.InferOutput<typeof DEFINITION>> {
   const put = async ({ client }: Actor, definition: v.InferOutput<typeof DEFINITION>): Promise<void> => {
     try {
-      context.topology.openVhost(definition.vhost);
+      context.topology.vhosts.open(definition.vhost);
       await putShovel(context, { ...definition, owner: client?.principal });
     } catch (caught) {
       throw caught instanceof InvalidShovel

@@ -84,7 +84,7 @@ export class RunningShovels {
       const entry = this.#entryOf(key);
       if (entry === undefined) return;
       // A virtual host that a client created by connecting is not stored.
-      this.#context().topology.openVhost(entry.value.vhost);
+      this.#context().topology.vhosts.open(entry.value.vhost);
       const shovel: Shovel = new Shovel(this.#context(), entry.value, () => void this.#finish(shovel, entry));
       this.#running.set(key, shovel);
       await shovel.prepared;

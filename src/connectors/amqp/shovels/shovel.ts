@@ -291,7 +291,7 @@ export class Shovel {
   async #deleteCopyQueue(): Promise<void> {
     const { copyQueue: queue, vhost, name } = this.record;
     const { uri } = this.#source;
-    if (queue === undefined || (uri.remote ?? this.#context.topology.knownVhost(uri.vhost)) === undefined)
+    if (queue === undefined || (uri.remote ?? this.#context.topology.vhosts.known(uri.vhost)) === undefined)
       return;
     const timeout = new AbortController();
     const timer = this.#clock.after(SHOVEL_LIMITS.stopStepMs, () => timeout.abort());

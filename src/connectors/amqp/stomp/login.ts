@@ -73,7 +73,7 @@ export async function logIn(
 function vhostOf({ amqp, config }: StompContext, host: string): string {
   if (host === '') return config.defaultVhost;
   const isAddress = isIP(host) !== 0 || isLoopbackHost(host) || host === hostname();
-  if (!isAddress || amqp.topology.knownVhost(host) !== undefined) return host;
+  if (!isAddress || amqp.topology.vhosts.known(host) !== undefined) return host;
   amqp.strict.hit(
     AMQP_POINTS['rabbitmq-unknown-vhost'],
     host,

@@ -59,7 +59,7 @@ function routed(
   deadLetter: DeadLetter,
   parts: MessageParts,
 ): Routed {
-  const vhost = topology.knownVhost(route.vhost);
+  const vhost = topology.vhosts.known(route.vhost);
   const exchange = vhost?.exchanges.get(route.exchange);
   if (vhost === undefined || (exchange === undefined && route.exchange !== ''))
     return { queues: [], origin: NO_ORIGIN };

@@ -25,11 +25,11 @@ interface RunningClients {
 
 /** Notes the exchanges, queues and bindings of all virtual hosts, because the registry holds only the durable ones. */
 export function saveTopology(topology: Topology, clients: RunningClients): SavedResources {
-  const exclusive = topology.vhosts
+  const exclusive = topology.vhosts.all
     .flatMap(({ queues }) => [...queues.values()])
     .filter(({ exclusiveTo }) => exclusiveTo !== undefined);
   const exclusiveChannels = new Set(exclusive.map(({ channel }) => channel));
-  const saved = new Map(topology.vhosts.map((vhost) => [vhost.name, save(vhost)]));
+  const saved = new Map(topology.vhosts.all.map((vhost) => [vhost.name, save(vhost)]));
   const keptChannels = new Set<string>();
   /** By kind and key. */
   const keptEntries = new Set<string>();
@@ -46,18 +46,18 @@ export function saveTopology(topology: Topology, clients: RunningClients): Saved
     async restore() {
       keptChannels.clear();
       keptEntries.clear();
-      for (const vhost of topology.vhosts.filter(({ name }) => !saved.has(name))) {
+      for (const vhost of topology.vhosts.all.filter(({ name }) => !saved.has(name))) {
         await restoreVhost(vhost, save(new Vhost(vhost.name)));
         if (!clients.isInUse(vhost.name)) await topology.deleteVhost(vhost);
       }
       for (const [name, wanted] of saved)
-        await restoreVhost(topology.knownVhost(name) ?? topology.openVhost(name), wanted);
+        await restoreVhost(topology.vhosts.known(name) ?? topology.vhosts.open(name), wanted);
     },
     revise: (kind, key, values) => (keptEntries.has(`${kind} ${key}`) ? values.current : values.saved),
     keeps: (channel) => keptChannels.has(channel),
     isClientQueue: (channel) => exclusiveChannels.has(channel),
     cutsOff(channel) {
-      for (const vhost of topology.vhosts)
+      for (const vhost of topology.vhosts.all)
         for (const queue of vhost.queues.values())
           if (queue.channel === channel)
             return cutsOff(queue, vhost, saved.get(vhost.name) ?? save(new Vhost(vhost.name)), clients);

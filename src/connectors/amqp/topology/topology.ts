@@ -1,12 +1,9 @@
-import { percentEncode } from '../../../base/percent.js';
 import type { Clock } from '../../../base/clock.js';
 import { silentLog, type Log } from '../../../base/log.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { IgnoredSettings } from '../mapping/ignored-settings.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { hasRoute } from '../../../core/queue-state.js';
-import { AMQP_LIMITS } from '../config.js';
-import { ReplyError } from '../wire/reply.js';
 import { creationOf, deletionOf, isDurable, deadLetterUpdateOf, updateOf } from './channel-settings.js';
 import { IdleQueues, lastUseOf } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
@@ -24,15 +21,13 @@ import {
   QUEUE_KIND,
   queueChange,
   resourceKey,
-  VHOST_KIND,
-  type VhostRecord,
 } from './records.js';
 import { recorded, type Sharing } from './sharing.js';
 import { delayQueueChanges } from './stream-delays.js';
 import type { Binding, Exchange, ExchangeDefinition, Outlet, Queue, QueueDefinition } from './types.js';
 import { isDelayed } from './types.js';
-import { Vhost } from './vhost.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+import type { Vhost } from './vhost.js';
+import { Vhosts } from './vhosts.js';
 import type { ExchangeTaps } from './exchange-taps.js';
 import type { Change } from '../../../core/registry/types.js';
 
@@ -62,10 +57,9 @@ export interface QueueDeletion {
 export class Topology {
   readonly #broker: Broker;
   readonly mapping: QueueChannelMapping;
-  readonly #vhosts = new Map<string, Vhost>();
+  readonly vhosts: Vhosts;
   readonly #locks = new NameLocks();
   readonly #unwatch: (() => void)[] = [];
-  readonly #watchers = new Set<(channel: ChannelName) => void>();
 
   readonly #idle: IdleQueues;
   readonly policies: Policies;
@@ -78,7 +72,6 @@ export class Topology {
   awaitedBindings: ((vhost: Vhost, exchange: ExchangeDefinition) => readonly Binding[]) | undefined;
   /** A binding is confirmed when this has resolved. */
   onBound: ((vhost: Vhost, binding: Binding) => Promise<void>) | undefined;
-  #quorumDeliveryLimit = -1;
   #sharing: Sharing | undefined;
 
   /** `supervise` tracks background work that no caller awaits. */
@@ -90,20 +83,21 @@ export class Topology {
   ) {
     this.#broker = broker;
     this.mapping = mapping;
+    this.vhosts = new Vhosts(broker, this);
     this.#idle = new IdleQueues({
       clock,
       lastUse: (queue) => {
-        const vhost = this.#sharing?.isShared === true ? this.#vhostOf(queue) : undefined;
+        const vhost = this.#sharing?.isShared === true ? this.vhosts.of(queue) : undefined;
         return (vhost && this.#sharing?.lastUse(vhost, queue)) ?? lastUseOf(broker, queue);
       },
       onIdle: (queue) => {
-        const vhost = this.#vhostOf(queue);
+        const vhost = this.vhosts.of(queue);
         if (vhost !== undefined) supervise(this.#expire(vhost, queue));
       },
     });
     this.policies = new Policies({
       broker,
-      vhost: (name) => this.recordedVhost(name),
+      vhost: (name) => this.vhosts.recorded(name),
       onChanged: (queue) => this.#idle.add(queue),
     });
   }
@@ -117,13 +111,9 @@ export class Topology {
     }
   }
 
-  #vhostOf(queue: Queue): Vhost | undefined {
-    return this.vhosts.find((one) => one.queues.get(queue.name) === queue);
-  }
-
   /** Call it before `start`. No queue then expires until `lead`. */
   share(sharing: Sharing): void {
-    this.#sharing = sharing;
+    this.#sharing = this.vhosts.sharing = sharing;
     this.#locks.outer = this.policies.locks.outer = sharing.locks;
     if (this.taps !== undefined) this.taps.sharing = sharing;
     this.#idle.isActive = false;
@@ -131,21 +121,21 @@ export class Topology {
 
   lead(): void {
     this.#idle.isActive = true;
-    for (const { queues } of this.vhosts) for (const queue of queues.values()) this.#idle.add(queue);
+    for (const { queues } of this.vhosts.all) for (const queue of queues.values()) this.#idle.add(queue);
   }
 
   /** Reads the registry and follows it from then on. `quorumDeliveryLimit` is the default of quorum queues; -1 means none. */
   start(quorumDeliveryLimit = -1, log: Log = silentLog): void {
     this.ignored = new IgnoredSettings(log);
-    this.#quorumDeliveryLimit = quorumDeliveryLimit;
+    this.vhosts.quorumDeliveryLimit = quorumDeliveryLimit;
     const { registry } = this.#broker;
-    this.#unwatch.push(...followVhosts(registry, (name) => this.recordedVhost(name)));
-    this.recordedVhost('/');
+    this.#unwatch.push(...followVhosts(registry, (name) => this.vhosts.recorded(name)));
+    this.vhosts.recorded('/');
     this.#unwatch.push(
       ...this.policies.start(log, this.ignored),
       ...followResources(registry, {
         node: this.#sharing?.node,
-        vhost: (name) => this.recordedVhost(name),
+        vhost: (name) => this.vhosts.recorded(name),
         putQueue: (vhost, definition) => this.#putQueue(vhost, definition),
         removeQueue: (vhost, name) => this.#removeQueue(vhost, name),
       }),
@@ -157,7 +147,7 @@ export class Topology {
    * one can be deleted by its channel name.
    */
   async completeStreams(): Promise<void> {
-    const streams = this.vhosts
+    const streams = this.vhosts.all
       .flatMap((vhost) => [...vhost.queues.values()])
       .filter(({ type }) => type === 'stream');
     const lacking = streams
@@ -168,7 +158,7 @@ export class Topology {
 
   /** Updates the dead-letter settings of stored quorum queues: the at-least-once strategy and the default delivery limit. */
   async completeStrategies(): Promise<void> {
-    const updates = this.vhosts
+    const updates = this.vhosts.all
       .flatMap(({ name, queues }) =>
         [...queues.values()].map((queue) => deadLetterUpdateOf(this.#broker, name, queue)),
       )
@@ -181,54 +171,8 @@ export class Topology {
     for (const unwatch of this.#unwatch.splice(0)) unwatch();
   }
 
-  /**
-   * Returns the virtual host that a client connects to, and creates it on first use. Throws 402 or
-   * 530 if it is refused.
-   */
-  openVhost(name: string): Vhost {
-    this.mapping.vhostSegment(name);
-    if (!this.#vhosts.has(name) && this.#vhosts.size >= AMQP_LIMITS.vhosts) {
-      throw new ReplyError(
-        530,
-        `vhost ${name} not found: limit of ${AMQP_LIMITS.vhosts} virtual hosts is reached`,
-      );
-    }
-    if (this.#vhosts.has(name)) return this.recordedVhost(name);
-    this.mapping.noteNew(name);
-    const vhost = this.recordedVhost(name);
-    this.taps?.attachBuiltIn(vhost);
-    return vhost;
-  }
-
   hasRoute({ channel }: Queue): boolean {
     return hasRoute(this.#broker, channel);
-  }
-
-  /** See `Vhost.onChanged`. Returns the function that stops watching. */
-  watch(seen: (channel: ChannelName) => void): () => void {
-    this.#watchers.add(seen);
-    return () => void this.#watchers.delete(seen);
-  }
-
-  get vhosts(): readonly Vhost[] {
-    return [...this.#vhosts.values()];
-  }
-
-  /** The stored metadata of a virtual host. */
-  aboutVhost(name: string): Omit<VhostRecord, 'name'> {
-    return this.#broker.registry.get<VhostRecord>(VHOST_KIND, percentEncode(name))?.value ?? {};
-  }
-
-  /**
-   * Stores a virtual host, so that it survives a restart even when empty. Metadata that `about`
-   * omits is left unchanged.
-   */
-  async createVhost(name: string, about: Omit<VhostRecord, 'name'> = {}): Promise<Vhost> {
-    const vhost = this.openVhost(name);
-    if (this.#sharing !== undefined) await vhost.opening;
-    const value: VhostRecord = { ...this.aboutVhost(name), ...about, name };
-    await this.#broker.change([{ do: 'put', kind: VHOST_KIND, key: percentEncode(name), value }]);
-    return vhost;
   }
 
   /** Deletes a virtual host with all its queues and exchanges. `/` is emptied only. */
@@ -240,38 +184,14 @@ export class Topology {
     for (const side of ['user', 'operator'] as const) {
       for (const { name } of vhost.policies.all(side)) await this.policies.remove(vhost, side, name);
     }
-    // The other nodes learn of the deletion from this record, which a virtual host may lack after a restart.
-    if (this.#sharing?.isShared === true) await this.#sharing.announce(vhost, () => []);
-    const removal = { do: 'remove', kind: VHOST_KIND, key: percentEncode(vhost.name) } as const;
-    await this.#broker.change([removal, ...recorded(this.#sharing, false, removal)]);
+    await this.vhosts.removeRecord(vhost);
     await this.delays?.review(vhost, true);
-    this.forgetVhost(vhost);
-  }
-
-  forgetVhost(vhost: Vhost): void {
-    if (vhost.name !== '/' && this.#vhosts.get(vhost.name) === vhost) this.#vhosts.delete(vhost.name);
-    vhost.reportExchanges();
+    this.vhosts.forget(vhost);
   }
 
   /** Records a use of the queue, which restarts its `x-expires` idle time. */
   touch(queue: Queue): void {
     this.#idle.touch(queue);
-  }
-
-  knownVhost(name: string): Vhost | undefined {
-    return this.#vhosts.get(name);
-  }
-
-  /** The virtual host that a record names. */
-  recordedVhost(name: string): Vhost {
-    let vhost = this.#vhosts.get(name);
-    if (vhost !== undefined) return vhost;
-    this.#vhosts.set(name, (vhost = new Vhost(name, this.#quorumDeliveryLimit)));
-    vhost.onChanged = (changed) => {
-      for (const seen of this.#watchers) seen(this.mapping.ruleChannel(name, changed));
-    };
-    if (this.outlet?.vhost === name) vhost.outlet = this.outlet;
-    return vhost;
   }
 
   /** The channel of a queue; 406 when the name cannot be mapped. */

@@ -96,7 +96,11 @@ async function declare(channel: AmqpChannel, asked: Args): Promise<Queue> {
 /** Returns the definition of a new queue. Throws 406 if its name or arguments are invalid. */
 function definitionOf({ host }: AmqpChannel, name: string, args: Args): QueueDefinition {
   const context = { vhost: host.vhost.name, queue: name };
-  const channel = unusedChannel(host.broker, host.topology.vhosts, host.topology.channelOf(host.vhost, name));
+  const channel = unusedChannel(
+    host.broker,
+    host.topology.vhosts.all,
+    host.topology.channelOf(host.vhost, name),
+  );
   if ((host.broker.queueStats(channel) ?? host.broker.logStats(channel)) !== undefined)
     AMQP_RIGHTS['queue.declare'].each.existingChannel(host, name);
   checkQueueArguments(args.arguments, context);

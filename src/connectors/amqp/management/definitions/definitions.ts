@@ -112,7 +112,7 @@ function head(api: Api): Json {
 
 function exportAll(api: Api): Json {
   const { limits, topology } = api.context;
-  const parts = topology.vhosts.map((vhost) => partsOf(api, vhost, true));
+  const parts = topology.vhosts.all.map((vhost) => partsOf(api, vhost, true));
   const joined = (name: keyof Parts): readonly Json[] => parts.flatMap((part) => part[name]);
   return {
     ...head(api),
@@ -126,8 +126,8 @@ function exportAll(api: Api): Json {
         tags: [...tags],
         limits: limits.of('user', name)?.values ?? {},
       })),
-    vhosts: topology.vhosts.map(({ name }) => {
-      const about = aboutJson(topology.aboutVhost(name));
+    vhosts: topology.vhosts.all.map(({ name }) => {
+      const about = aboutJson(topology.vhosts.about(name));
       return { name, ...about, metadata: about };
     }),
     permissions: api.users.permissions,

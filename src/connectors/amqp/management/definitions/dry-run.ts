@@ -26,8 +26,8 @@ export function dryRunOf({ context, listeners }: Api): Api {
   topology.start(config.quorumDeliveryLimit);
   for (const part of [limits, users]) part.start();
   // Transient queues and exchanges are not in the registry.
-  for (const { name, exchanges, queues } of context.topology.vhosts) {
-    const copy = topology.knownVhost(name) ?? topology.openVhost(name);
+  for (const { name, exchanges, queues } of context.topology.vhosts.all) {
+    const copy = topology.vhosts.known(name) ?? topology.vhosts.open(name);
     for (const exchange of exchanges.values()) copy.putExchange(exchange);
     for (const queue of queues.values()) copy.putQueue(queue);
   }

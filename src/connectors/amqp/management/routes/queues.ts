@@ -111,7 +111,7 @@ function soleConsumers(
     clients.flatMap(({ vhost, consumers }) =>
       consumers
         .filter(({ sole }) => sole !== undefined)
-        .map(({ queue, sole }) => [context.topology.knownVhost(vhost)?.queues.get(queue), sole] as const),
+        .map(({ queue, sole }) => [context.topology.vhosts.known(vhost)?.queues.get(queue), sole] as const),
     ),
   );
 }

@@ -31,8 +31,8 @@ export function vhostRoutes(api: Api): readonly Route[] {
     })),
     adminRoute('PUT', 'vhosts/:', async (call) => {
       const [name = ''] = call.parameters;
-      const known = api.context.topology.knownVhost(name) !== undefined;
-      const isTracing = api.context.topology.knownVhost(name)?.tracer !== undefined;
+      const known = api.context.topology.vhosts.known(name) !== undefined;
+      const isTracing = api.context.topology.vhosts.known(name)?.tracer !== undefined;
       const { tracing } = read(call.body, { tracing: flagOr(isTracing) });
       const vhost = await keepVhost(api, call, { name, ...aboutOf(api, call.body) });
       vhost.tracer = tracing ? (vhost.tracer ?? new Firehose(api.context, vhost, call.identity)) : undefined;
@@ -120,7 +120,7 @@ function vhostView(api: Api, call: ApiCall, options: { isList: boolean }): (vhos
   const { statistics } = api.viewsFor(call.query, options);
   const totalsOf = totalsSeenBy(api, call.identity);
   return (vhost) => {
-    const about = api.context.topology.aboutVhost(vhost.name);
+    const about = api.context.topology.vhosts.about(vhost.name);
     const totals = totalsOf(vhost);
     return {
       name: vhost.name,

@@ -152,7 +152,7 @@ export function* allFigures(
   { broker, topology }: ConnectionContext,
   connections: readonly ConnectionInfo[],
 ): Iterable<Figures | undefined> {
-  const { vhosts } = topology;
+  const vhosts = topology.vhosts.all;
   const byVhost = connectionsByVhost(connections);
   for (const vhost of vhosts) yield yield* vhostSteps(broker, vhost, byVhost.get(vhost) ?? []);
   for (const { queues } of vhosts) for (const queue of queues.values()) yield queueFigures(broker, queue);

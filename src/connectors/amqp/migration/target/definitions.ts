@@ -27,8 +27,8 @@ export async function planImport(
   const differences = await differencesOf(api, result, values);
   if (hasDeliveryLimit(values))
     for (const vhost of entriesOf(values, 'vhosts'))
-      result.context.topology
-        .knownVhost(textOf(vhost, 'name'))
+      result.context.topology.vhosts
+        .known(textOf(vhost, 'name'))
         ?.limitDeliveries(RABBITMQ_4_DEFAULTS.quorumDeliveryLimit);
   const held = await reviewHeldMessages(api, result, values);
   return {
@@ -59,7 +59,7 @@ export async function importPart(
 /** An argument would make the applications' declarations fail, and a policy would hide theirs. So the virtual host gets the default. */
 async function limitDeliveries({ context: { topology } }: Api, vhosts: readonly Table[]): Promise<void> {
   const { quorumDeliveryLimit } = RABBITMQ_4_DEFAULTS;
-  for (const vhost of vhosts) await topology.createVhost(textOf(vhost, 'name'), { quorumDeliveryLimit });
+  for (const vhost of vhosts) await topology.vhosts.create(textOf(vhost, 'name'), { quorumDeliveryLimit });
   if (vhosts.length > 0) await topology.completeStrategies();
 }
 

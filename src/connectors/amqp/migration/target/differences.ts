@@ -43,7 +43,7 @@ export async function differencesOf(before: Api, after: Api, file: Table): Promi
   const moving = new Set(keysOf('queues'));
   const policies = new Set([...keysOf('policies'), ...keysOf('parameters')]);
   const limited = new Set(hasDeliveryLimit(file) ? entriesOf(file, 'vhosts').map(({ name }) => name) : []);
-  for (const { name: vhost, queues } of after.context.topology.vhosts) {
+  for (const { name: vhost, queues } of after.context.topology.vhosts.all) {
     await inSlices([...queues.values()], (queue) => {
       const { name, type, effective } = queue;
       const label = labelOf({ vhost, name });
@@ -56,7 +56,7 @@ export async function differencesOf(before: Api, after: Api, file: Table): Promi
           );
         return;
       }
-      const own = before.context.topology.knownVhost(vhost)?.queues.get(name);
+      const own = before.context.topology.vhosts.known(vhost)?.queues.get(name);
       note(
         own &&
           !sameTable(own.effective, effective) &&

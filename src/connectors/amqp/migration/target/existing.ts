@@ -53,7 +53,7 @@ export function withoutExisting(
   }
   file['vhosts'] = entriesOf(given, 'vhosts').filter((entry) => {
     const name = textOf(entry, 'name');
-    const own = api.context.topology.aboutVhost(name).defaultQueueType;
+    const own = api.context.topology.vhosts.about(name).defaultQueueType;
     if (own !== undefined && own !== (aboutOf(api, entry).defaultQueueType ?? 'classic'))
       kept.push(`the default queue type of vhost '${name}': it stays ${own} in Polymq`);
     return own === undefined;
@@ -75,8 +75,8 @@ function entriesHere(api: Api): Readonly<Record<Section, readonly Table[]>> {
       .map(({ name, passwordHash }) => ({ name, password_hash: passwordHash })),
     permissions: api.users.permissions.map((one) => ({ ...one })),
     topic_permissions: api.users.topics.all.map((one) => ({ ...one })),
-    policies: topology.vhosts.flatMap((vhost) => policiesOf(vhost, 'user')),
-    parameters: topology.vhosts.flatMap((vhost) => parametersOf(api, vhost)),
+    policies: topology.vhosts.all.flatMap((vhost) => policiesOf(vhost, 'user')),
+    parameters: topology.vhosts.all.flatMap((vhost) => parametersOf(api, vhost)),
     global_parameters: globalParameters(api),
   };
 }

@@ -33,12 +33,12 @@ export async function reviewHeldMessages(
   );
   const existing: string[] = [];
   const conflicts: string[] = [];
-  for (const { name: vhost, queues } of after.context.topology.vhosts) {
+  for (const { name: vhost, queues } of after.context.topology.vhosts.all) {
     await broker.refresh(Array.from(queues.values(), ({ channel }) => channel));
     await inSlices([...queues.values()], (queue) => {
       const { name } = queue;
       // Another protocol may have filled the channel of a queue that is not declared yet.
-      const own = before.context.topology.knownVhost(vhost)?.queues.get(name);
+      const own = before.context.topology.vhosts.known(vhost)?.queues.get(name);
       const count = countMessages(broker, queue);
       const holding = `${labelOf({ vhost, name })} holds ${count} ${count === 1 ? 'message' : 'messages'}`;
       if (moving.has(resourceKey(vhost, name)) && (own !== undefined || count > 0)) existing.push(holding);

@@ -127,7 +127,7 @@ export class Intake {
   }
 
   async #find({ vhost, name }: QueueName): Promise<Queue | undefined> {
-    const { queues, outlet } = this.#context.topology.knownVhost(vhost) ?? {};
+    const { queues, outlet } = this.#context.topology.vhosts.known(vhost) ?? {};
     const queue = queues?.get(name) ?? (outlet?.queue.name === name ? outlet.queue : undefined);
     if (queue !== undefined) await this.#broker.refresh([queue.channel]);
     return queue;

@@ -53,7 +53,7 @@ export class Subscribers {
     const routeNames = new Map(
       this.#registry.list<StoredRoute>(ROUTE_KIND).map(({ key, value }) => [value.id, key]),
     );
-    for (const vhost of this.#topology.vhosts)
+    for (const vhost of this.#topology.vhosts.all)
       await inSlices([...vhost.queues.values()], (queue) => {
         subscribers.push(this.#ofQueue(vhost, queue, routeNames));
       });

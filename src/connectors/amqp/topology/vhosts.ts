@@ -1,0 +1,112 @@
+import { percentEncode } from '../../../base/percent.js';
+import type { Broker } from '../../../core/broker-api.js';
+import type { QueueChannelMapping } from '../mapping/queue-channel.js';
+import { AMQP_LIMITS } from '../config.js';
+import { ReplyError } from '../wire/reply.js';
+import { VHOST_KIND, type VhostRecord } from './records.js';
+import { recorded, type Sharing } from './sharing.js';
+import type { Outlet, Queue } from './types.js';
+import { Vhost } from './vhost.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { ExchangeTaps } from './exchange-taps.js';
+
+/** Read whenever a virtual host is created. */
+interface VhostParts {
+  readonly mapping: QueueChannelMapping;
+  readonly outlet: Outlet | undefined;
+  readonly taps: ExchangeTaps | undefined;
+}
+
+/** The virtual hosts that this node knows, and their records. */
+export class Vhosts {
+  /** The default of quorum queues; -1 means none. */
+  quorumDeliveryLimit = -1;
+  sharing: Sharing | undefined;
+  readonly #broker: Broker;
+  readonly #parts: VhostParts;
+  readonly #byName = new Map<string, Vhost>();
+  readonly #watchers = new Set<(channel: ChannelName) => void>();
+
+  constructor(broker: Broker, parts: VhostParts) {
+    this.#broker = broker;
+    this.#parts = parts;
+  }
+
+  known(name: string): Vhost | undefined {
+    return this.#byName.get(name);
+  }
+
+  /** The virtual host that a record names. */
+  recorded(name: string): Vhost {
+    let vhost = this.#byName.get(name);
+    if (vhost !== undefined) return vhost;
+    this.#byName.set(name, (vhost = new Vhost(name, this.quorumDeliveryLimit)));
+    vhost.onChanged = (changed) => {
+      for (const seen of this.#watchers) seen(this.#parts.mapping.ruleChannel(name, changed));
+    };
+    if (this.#parts.outlet?.vhost === name) vhost.outlet = this.#parts.outlet;
+    return vhost;
+  }
+
+  of(queue: Queue): Vhost | undefined {
+    return this.all.find((one) => one.queues.get(queue.name) === queue);
+  }
+
+  /**
+   * Returns the virtual host that a client connects to, and creates it on first use. Throws 402 or
+   * 530 if it is refused.
+   */
+  open(name: string): Vhost {
+    this.#parts.mapping.vhostSegment(name);
+    if (!this.#byName.has(name) && this.#byName.size >= AMQP_LIMITS.vhosts) {
+      throw new ReplyError(
+        530,
+        `vhost ${name} not found: limit of ${AMQP_LIMITS.vhosts} virtual hosts is reached`,
+      );
+    }
+    if (this.#byName.has(name)) return this.recorded(name);
+    this.#parts.mapping.noteNew(name);
+    const vhost = this.recorded(name);
+    this.#parts.taps?.attachBuiltIn(vhost);
+    return vhost;
+  }
+
+  /** See `Vhost.onChanged`. Returns the function that stops watching. */
+  watch(seen: (channel: ChannelName) => void): () => void {
+    this.#watchers.add(seen);
+    return () => void this.#watchers.delete(seen);
+  }
+
+  get all(): readonly Vhost[] {
+    return [...this.#byName.values()];
+  }
+
+  /** The stored metadata of a virtual host. */
+  about(name: string): Omit<VhostRecord, 'name'> {
+    return this.#broker.registry.get<VhostRecord>(VHOST_KIND, percentEncode(name))?.value ?? {};
+  }
+
+  /**
+   * Stores a virtual host, so that it survives a restart even when empty. Metadata that `about`
+   * omits is left unchanged.
+   */
+  async create(name: string, about: Omit<VhostRecord, 'name'> = {}): Promise<Vhost> {
+    const vhost = this.open(name);
+    if (this.sharing !== undefined) await vhost.opening;
+    const value: VhostRecord = { ...this.about(name), ...about, name };
+    await this.#broker.change([{ do: 'put', kind: VHOST_KIND, key: percentEncode(name), value }]);
+    return vhost;
+  }
+
+  async removeRecord(vhost: Vhost): Promise<void> {
+    // The other nodes learn of the deletion from this record, which a virtual host may lack after a restart.
+    if (this.sharing?.isShared === true) await this.sharing.announce(vhost, () => []);
+    const removal = { do: 'remove', kind: VHOST_KIND, key: percentEncode(vhost.name) } as const;
+    await this.#broker.change([removal, ...recorded(this.sharing, false, removal)]);
+  }
+
+  forget(vhost: Vhost): void {
+    if (vhost.name !== '/' && this.#byName.get(vhost.name) === vhost) this.#byName.delete(vhost.name);
+    vhost.reportExchanges();
+  }
+}
