@@ -53,6 +53,20 @@ async function queue(
 }
 
 describe('why a message waits', () => {
+  it("does not take a lease from before a restart for a new consumer's", async () => {
+    const q = await queue();
+    await q.send('q', 'a');
+    await q.receive();
+    expect(await q.receivers()).toMatchObject([{ unacknowledged: 1 }]);
+    await q.p.leader(1).broker.checkpoint();
+    await q.p.restart(1);
+    const broker = q.p.at(1);
+    const dispatchMode = { kind: 'lease', leaseMs: 1000 } as const;
+    await broker.receive({ channel, consumer: 'other', connection, max: 1, waitMs: 0, dispatchMode });
+    const { receivers } = await broker.inspect({ channel, withReceivers: true });
+    expect(receivers).toMatchObject([{ consumer: 'other', unacknowledged: 0 }]);
+  });
+
   it("explains a locked group and a parked message in the protocol's terms", async () => {
     const q = await queue(GROUPS);
     const groupIdOf = (encoded: string): string => encoded.toUpperCase();

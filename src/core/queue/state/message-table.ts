@@ -42,6 +42,7 @@ export class Chunk {
   readonly enqueuedAt: Float64Array;
   readonly length: Uint32Array;
   readonly next: Int32Array;
+  /** A message in flight is in no list, and has its holder here. */
   readonly prev: Int32Array;
   readonly queue: Uint32Array;
   /** Time of the first delivery, in ms after `enqueuedAt`; 0 = never delivered. */
@@ -51,8 +52,6 @@ export class Chunk {
   readonly priority: Uint8Array;
   /** The body's part of `length`, which byte limits count. Last, because older checkpoints lack it. */
   readonly bodyBytes: Uint32Array;
-  /** Who got each message last (see `Receivers`). It is made at the first lease, and is not part of a checkpoint. */
-  holders: Uint32Array | undefined;
   /** See `MessageTable.beforeNextUse`. */
   readonly watchers = new Set<() => void>();
 
@@ -302,11 +301,12 @@ export class MessageTable {
 
   /** For a message in flight, the number of its receiver within its queue; 0 = not known. */
   holder(slot: number): number {
-    return this.chunk(slot).holders?.[slot & MASK] ?? 0;
+    return (this.chunk(slot).prev[slot & MASK] as number) >>> 0;
   }
 
+  /** Only for a message in flight. */
   setHolder(slot: number, holder: number): void {
-    (this.chunk(slot).holders ??= new Uint32Array(CHUNK_SLOTS))[slot & MASK] = holder;
+    this.chunk(slot).prev[slot & MASK] = holder;
   }
 
   setState(slot: number, state: number): void {

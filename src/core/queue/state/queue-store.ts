@@ -424,8 +424,9 @@ export class QueueStore {
     if (leaseEndsAt > 0) this.deadlines.set(slot, leaseEndsAt);
   }
 
-  /** Counts a slot whose state is in flight. */
+  /** Counts a slot whose state is in flight. Its holder is unknown, also if a checkpoint has that of an earlier process. */
   addInFlight(queue: Queue, slot: number): void {
+    this.table.setHolder(slot, 0);
     const sequence = this.table.sequence(slot);
     queue.inFlight++;
     queue.groupedQueue.inFlight.set(sequence, slot);

@@ -103,10 +103,13 @@ export class BlockCache {
   /** Forgets the blocks of a segment that is gone. */
   forget(segment: Segment, end: Position): void {
     const last = this.numberOf(end - 1);
-    for (let number = this.numberOf(segment.start); number <= last; number++) {
-      const block = this.#blocks.get(number);
-      if (block !== undefined) this.#evict(block);
-    }
+    for (let number = this.numberOf(segment.start); number <= last; number++) this.drop(number);
+  }
+
+  /** Evicts a block, if it is cached. */
+  drop(number: number): void {
+    const block = this.#blocks.get(number);
+    if (block !== undefined) this.#evict(block);
   }
 
   /** Frees the blocks that were not used since the last call, and the spare buffers. */

@@ -96,6 +96,13 @@ describe("the reader's cache", () => {
     expect(await journal.read(unused, ENTRY_BYTES)).toHaveLength(ENTRY_BYTES);
   });
 
+  it('keeps only a few blocks behind a single sequential reader', async () => {
+    for (const position of positions) await journal.read(position, ENTRY_BYTES);
+    expect(journal.peek(positions[2500]!, ENTRY_BYTES)).toBeUndefined();
+    expect(journal.peek(positions[8000]!, ENTRY_BYTES)).toBeDefined();
+    expect(await journal.read(positions[2500]!, ENTRY_BYTES)).toHaveLength(ENTRY_BYTES);
+  });
+
   it('prefetches for several interleaved sequential readers', async () => {
     const places = 4;
     let misses = 0;

@@ -14,6 +14,8 @@ const STREAM_OVERLAP_BYTES = 64 << 10;
 const STREAM_BLOCKS_MAX = 32;
 /** Blocks prefetched for a sequential reader. */
 const AHEAD = 3;
+/** Blocks kept behind a sequential reader while there is no other. Without a limit, draining a queue fills the cache to no purpose. */
+const BEHIND = 6;
 /** Block size for scattered reads, as when many queues were filled and are drained concurrently. */
 const CHUNK_BYTES = 64 << 10;
 const CHUNK_OVERLAP_BYTES = 4 << 10;
@@ -33,6 +35,8 @@ export class Reader {
   readonly #streamLoadsMax: number;
   /** The last large block used, which a sequential reader probably needs again. */
   #last: Block | undefined;
+  /** How many large blocks before it were used in order. */
+  #streamRun = 0;
   /** The last small block that was read, and the length of the run of consecutive blocks up to it. */
   #lastChunk = -1;
   #run = 0;
@@ -163,6 +167,8 @@ export class Reader {
 
   #use(block: Block): void {
     if (block === this.#last) return;
+    this.#streamRun = this.#last?.number === block.number - 1 ? this.#streamRun + 1 : 0;
+    if (this.#streamRun > BEHIND) this.#streams.drop(block.number - BEHIND - 1);
     this.#last = block;
     for (let next = block.number + 1; next <= block.number + AHEAD; next++) this.#streams.prefetch(next);
   }
