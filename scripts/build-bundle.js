@@ -26,6 +26,9 @@ const START = [
   Object.fromEntries(CONNECTORS.map((name) => [name, [`connectors/${name}/protocol`]])),
 ];
 
+/** What at least this many connectors import is small, and loads faster as one chunk than as one for each combination. */
+const COMMON_FROM = 3;
+
 /** These change V8's flags, or import what does. They share no chunk with code that a test broker might load into its host's process. */
 const OWN_CHUNKS = {
   'app/process/node-modules': 'v8-settings',
@@ -60,6 +63,7 @@ function startChunks(graph) {
 
 /** A connector's chunk holds only its own folder. Otherwise a feature that shares one function with it would load all of it. */
 function chunkName(file, parts) {
+  if (parts.length >= COMMON_FROM) return 'connectors-common';
   const name = parts.join('-');
   const isShared =
     CONNECTORS.includes(name) && !normalize(file).startsWith(join(dist, 'connectors', name) + sep);
@@ -88,8 +92,12 @@ const requireNodeModules = {
   name: 'require-node-modules',
   renderChunk(code) {
     const required = code.replace(
-      /^import (\{[^}]*\}) from ("node:[\w/]+");$/gm,
-      (_, names, name) => `const ${names.replaceAll(' as ', ': ')} = requireNode(${name});`,
+      /^import (?:(\w+),? )?(?:(\{[^}]*\}) )?from ("node:[\w/]+");$/gm,
+      (_, whole, names, name) =>
+        [whole, names?.replaceAll(' as ', ': ')]
+          .filter(Boolean)
+          .map((target) => `const ${target} = requireNode(${name});`)
+          .join('\n'),
     );
     if (required === code) return undefined;
     return `import { Module as NodeModule } from "node:module";

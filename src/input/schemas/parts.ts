@@ -15,6 +15,17 @@ export interface Part {
 
 /** The parts of a schema, from the innermost to the outermost. */
 export function partsOf(part: Part): readonly Part[] {
-  if (part.pipe !== undefined) return part.pipe.flatMap(partsOf);
-  return part.wrapped === undefined ? [part] : [...partsOf(part.wrapped), part];
+  const parts: Part[] = [];
+  collectParts(part, parts);
+  return parts;
+}
+
+/** Every start does this for each setting, so it makes no list for each level. */
+function collectParts(part: Part, parts: Part[]): void {
+  if (part.pipe !== undefined) {
+    for (const inner of part.pipe) collectParts(inner, parts);
+    return;
+  }
+  if (part.wrapped !== undefined) collectParts(part.wrapped, parts);
+  parts.push(part);
 }
