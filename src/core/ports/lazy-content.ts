@@ -5,14 +5,16 @@ export type ContentDecoder = (encoded: Uint8Array) => MessageContent;
 
 /** Content that an observer can keep as bytes, and decode when somebody asks for it. Most traced messages are never looked at. */
 export abstract class LazyContent implements MessageContent {
+  /** The trace store notes here which of its events has the bytes, so that the message's further events can share them. */
+  keptAt = -1;
   #content: MessageContent | undefined;
 
-  /** Roughly the number of bytes that `encode` gives. */
+  /** Roughly the number of bytes that `encode` writes. */
   abstract readonly size: number;
   /** Many messages share it, so it must not refer to this one. */
   abstract readonly decoder: ContentDecoder;
-  /** The caller must copy the result. `scratch` is empty, and may be used for it. */
-  abstract encode(scratch: ByteWriter): Uint8Array;
+  /** Appends the bytes that `decoder` reads. */
+  abstract encode(writer: ByteWriter): void;
   protected abstract read(): MessageContent;
 
   get body(): MessageContent['body'] {

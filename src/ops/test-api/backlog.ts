@@ -68,10 +68,7 @@ export class Backlog {
     if (event === 'dead-lettered' && target !== undefined)
       this.#deadLetterWays.set(`${resource} ${target}`, true);
     const isDeadLetter =
-      source !== undefined &&
-      (isSideCopy ??
-        this.#deadLetterWays.get(`${source} ${resource}`) ??
-        this.#deadLetterPublications.get(String(publication))) === true;
+      source !== undefined && (isSideCopy ?? this.#followsDeadLetter(source, resource, publication));
     if (event === 'published' && isDeadLetter) this.#deadLetterPublications.set(String(publication), true);
     if (queueSlot === undefined) {
       const isBulkRemoval = messageId === '' && (event === 'purged' || event === 'dropped');
@@ -124,6 +121,14 @@ export class Backlog {
       this.#tracer.rules.every(({ enable }) => enable) &&
       !this.#workAt.includes(queue)
     );
+  }
+
+  #followsDeadLetter(source: string, resource: string, publication: number | undefined): boolean {
+    const ways = this.#deadLetterWays;
+    const publications = this.#deadLetterPublications;
+    // Building the keys would slow every fan-out.
+    if (ways.isEmpty && publications.isEmpty) return false;
+    return ways.get(`${source} ${resource}`) ?? publications.get(String(publication)) ?? false;
   }
 }
 

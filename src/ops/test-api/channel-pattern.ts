@@ -81,8 +81,11 @@ export class ChannelPattern {
 
 /** The views of a channel's aliases, apart from its own view. */
 export function aliasViewsOf(channel: ChannelName, { aliases, viewOf }: Naming): readonly ProtocolView[] {
-  const views = new Set(aliases(channel).map(({ alias }) => viewOf(alias)));
-  if (views.size > 0) views.delete(viewOf(channel));
+  const found = aliases(channel);
+  // This runs for every traced event with content, and most channels have no alias.
+  if (found.length === 0) return [];
+  const views = new Set(found.map(({ alias }) => viewOf(alias)));
+  views.delete(viewOf(channel));
   return [...views];
 }
 

@@ -8,6 +8,10 @@ export class RecentIds<T> {
   #newer = new Map<string, T>();
   #older = new Map<string, T>();
 
+  get isEmpty(): boolean {
+    return this.#newer.size === 0;
+  }
+
   get(id: string | undefined): T | undefined {
     return id === undefined ? undefined : (this.#newer.get(id) ?? this.#older.get(id));
   }

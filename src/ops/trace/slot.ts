@@ -79,7 +79,7 @@ export type Slot = { -readonly [Field in keyof TraceEntry]-?: TraceEntry[Field] 
   properties: PropertyTexts;
   details: ContentDetails | undefined;
   aliased: KeptContent['aliased'];
-  /** What the content counts as. It is 0 if the next slot shares the content, and so has to release it. */
+  /** What the content counts as. It is 0 if a later slot shares the content, and so has to release it. */
   contentBytes: number;
   /** What the rest of the event counts as. */
   bytes: number;
@@ -167,6 +167,21 @@ export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
     names +
     (slot.connection === undefined ? 0 : CONNECTION_BYTES) +
     (event.missed === undefined ? 0 : event.missed.retain() + lengthOf(event.routingKey));
+}
+
+/** Gives `slot` the content of an earlier one. It is forgotten last, so it takes over the count and the release. */
+export function shareContent(earlier: Slot, slot: Slot): void {
+  slot.chunk = earlier.chunk;
+  slot.decoder = earlier.decoder;
+  slot.bodyStart = earlier.bodyStart;
+  slot.bodyEnd = earlier.bodyEnd;
+  slot.bodyBytes = earlier.bodyBytes;
+  slot.attributes = earlier.attributes;
+  slot.properties = earlier.properties;
+  slot.details = earlier.details;
+  slot.aliased = earlier.aliased;
+  slot.contentBytes = earlier.contentBytes;
+  earlier.contentBytes = 0;
 }
 
 /** A copy of the event, without what only the store and its readers need. */

@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../core/channel-name.js';
 import { NO_TAGS } from '../../core/message.js';
 import type { MessageContent, MessageEvent, ProtocolView } from '../../core/ports/observer.js';
-import { BodyChunks } from './body-chunks.js';
+import { BodyChunks, type Chunk } from './body-chunks.js';
 import { EventLinks } from './event-links.js';
 import { ForgottenIndex } from './forgotten-index.js';
 import {
@@ -12,13 +12,13 @@ import {
   newSlot,
   NO_PROPERTIES,
   propertiesOf,
+  shareContent,
   type KeptContent,
   type Slot,
   type TraceEntry,
   type TracedEvent,
 } from './slot.js';
 import { LazyContent } from '../../core/ports/lazy-content.js';
-import { ByteWriter } from '../../base/bytes.js';
 
 export type { KeptContent, TraceEntry, TracedEvent };
 
@@ -45,6 +45,7 @@ const BODY_SHARE_MAX = 1 / 8;
 const CUT_BODY_BYTES_MAX = 64 * 1024;
 /** A larger message is decoded at once, which then costs less than a second copy of its body. */
 const ENCODED_BYTES_MAX = 64 * 1024;
+const NO_VIEWS: readonly ProtocolView[] = [];
 
 /**
  * The newest message events, in a ring. Recording is frequent and queries are rare, so the slots are reused and there is no index:
@@ -53,7 +54,6 @@ const ENCODED_BYTES_MAX = 64 * 1024;
 export class TraceStore {
   readonly #options: TraceStoreOptions;
   readonly #followers = new Set<() => void>();
-  readonly #scratch = new ByteWriter();
   #links = this.#newLinks();
   #forgottenIndex = new ForgottenIndex();
   #slots: Slot[] = [];
@@ -68,7 +68,7 @@ export class TraceStore {
   #keepsContent: boolean;
   /** What the newest event with content gave. It is only compared. */
   #lastContent: MessageContent | undefined;
-  #aliasViewsOf: (resource: ChannelName) => readonly ProtocolView[] = () => [];
+  #aliasViewsOf: (resource: ChannelName) => readonly ProtocolView[] = () => NO_VIEWS;
 
   constructor(options: TraceStoreOptions) {
     this.#options = options;
@@ -215,18 +215,8 @@ export class TraceStore {
     const views = this.#aliasViewsOf(slot.resource);
     const hasSameViews = views.length === 0 || previous?.resource === slot.resource;
     if (previous?.chunk !== undefined && previous.messageId === slot.messageId && hasSameViews) {
-      slot.chunk = previous.chunk;
-      slot.decoder = previous.decoder;
-      slot.bodyStart = previous.bodyStart;
-      slot.bodyEnd = previous.bodyEnd;
-      slot.bodyBytes = previous.bodyBytes;
-      slot.attributes = previous.attributes;
-      slot.properties = previous.properties;
-      slot.details = previous.details;
-      slot.aliased = previous.aliased;
-      slot.contentBytes = previous.contentBytes;
+      shareContent(previous, slot);
       slot.contentAt = previous.contentAt;
-      previous.contentBytes = 0;
       return;
     }
     const bytesMax = this.#options.memoryMaxBytes * BODY_SHARE_MAX;
@@ -235,29 +225,42 @@ export class TraceStore {
       views.length === 0 &&
       content.size <= Math.min(bytesMax, ENCODED_BYTES_MAX)
     ) {
-      this.#scratch.length = 0;
-      this.#copy(slot, content.encode(this.#scratch), content.decoder);
-      slot.contentBytes = slot.bodyEnd - slot.bodyStart;
+      this.#keepEncoded(slot, content);
     } else {
       const kept = content.body.length <= bytesMax ? content : cut(content, bytesMax);
-      this.#copy(slot, kept.body, undefined);
+      attach(slot, this.#chunks.add(kept.body), undefined);
       slot.bodyBytes = content.bodyBytes ?? content.body.length;
       if (kept.attributes.size > 0) slot.attributes = new Map(kept.attributes);
       slot.properties = propertiesOf(kept);
       slot.details = kept.details;
       slot.contentBytes = bytesOf(kept, slot.properties);
       if (views.length > 0) keepAliased(slot, kept, views);
+      this.#bytes += slot.contentBytes;
     }
-    this.#bytes += slot.contentBytes;
   }
 
-  #copy(slot: Slot, bytes: Uint8Array, decoder: Slot['decoder']): void {
-    slot.chunk = this.#chunks.add(bytes);
-    slot.decoder = decoder;
-    slot.bodyEnd = slot.chunk.end;
-    slot.bodyStart = slot.bodyEnd - bytes.length;
-    slot.contentAt = slot.sequence;
+  /** A topic reports all publishes of a batch before their copies, so the event that has the bytes may be further back. */
+  #keepEncoded(slot: Slot, content: LazyContent): void {
+    const earlier = this.at(content.keptAt) && this.#slot(content.keptAt);
+    content.keptAt = slot.sequence;
+    if (earlier?.messageId === slot.messageId && earlier.contentBytes > 0) {
+      shareContent(earlier, slot);
+      slot.contentAt = slot.sequence;
+      return;
+    }
+    attach(slot, this.#chunks.encode(content), content.decoder);
+    slot.contentBytes = slot.bodyEnd - slot.bodyStart;
+    this.#bytes += slot.contentBytes;
   }
+}
+
+/** Gives a slot the newest body of a chunk. */
+function attach(slot: Slot, chunk: Chunk, decoder: Slot['decoder']): void {
+  slot.chunk = chunk;
+  slot.decoder = decoder;
+  slot.bodyStart = chunk.start;
+  slot.bodyEnd = chunk.end;
+  slot.contentAt = slot.sequence;
 }
 
 function cut(

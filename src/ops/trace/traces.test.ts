@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { ByteWriter } from '../../base/bytes.js';
 import { channelName } from '../../core/channel-name.js';
+import { LazyContent } from '../../core/ports/lazy-content.js';
 import { MessageEvents, type MessageEvent } from '../../core/ports/observer.js';
 import type { Peers } from '../peers.js';
 import type { TraceStore } from './store.js';
@@ -53,6 +55,30 @@ function withContent(store: TraceStore) {
     const content = store.contentOf(event);
     return { event: { ...event }, content: content && { ...content, body: Buffer.from(content.body) } };
   });
+}
+
+class EncodedBody extends LazyContent {
+  readonly size: number;
+  readonly #bytes: number;
+  readonly decoder = (body: Uint8Array) => ({ body, attributes: new Map<string, string>() });
+  readonly id: string;
+  encodings = 0;
+
+  constructor(id: string, bytes = 10_000, size = bytes) {
+    super();
+    this.size = size;
+    this.#bytes = bytes;
+    this.id = id;
+  }
+
+  encode(writer: ByteWriter) {
+    this.encodings++;
+    writer.bytes(Buffer.alloc(this.#bytes, this.id));
+  }
+
+  protected read() {
+    return this.decoder(Buffer.alloc(this.#bytes, this.id));
+  }
 }
 
 const steps = ({ events }: { events: readonly { event: string; resource: string }[] }) =>
@@ -169,6 +195,42 @@ describe('the store', () => {
         emit(kind, 'q', `m${i}`, { content: () => message });
     }
     expect(withContent(store).filter(({ event }) => event.event === 'enqueued')).toHaveLength(9);
+  });
+
+  it.each([
+    { batchSize: 20, encodings: 1 },
+    { batchSize: 150, encodings: 3 },
+  ])(
+    'shares the bodies of a batch of $batchSize with its copies while it has them',
+    ({ batchSize, encodings }) => {
+      const { store, emit } = node({ memoryMaxBytes: 1_000_000 }, 'a', true);
+      for (let round = 0; round < 10; round++) {
+        const batch = Array.from({ length: batchSize }, (_, i) => new EncodedBody(`${round}.${i},`));
+        for (const resource of ['t', 'q1', 'q2'])
+          for (const body of batch)
+            emit(resource === 't' ? 'published' : 'enqueued', resource, body.id, { content: () => body });
+        expect(new Set(batch.map((body) => body.encodings))).toEqual(new Set([encodings]));
+      }
+      const kept = withContent(store);
+      expect(kept.length).toBeGreaterThan(90);
+      expect(new Set(kept.map(({ event }) => event.messageId)).size).toBeLessThan(100);
+      for (const { event, content } of kept)
+        expect(content?.body.equals(Buffer.alloc(10_000, event.messageId))).toBe(true);
+    },
+  );
+
+  it.each([
+    { bytes: 15_000, size: 1 },
+    { bytes: 300_000, size: 1 },
+    { bytes: 50_000, size: 50_000 },
+  ])('keeps encodings of $bytes bytes that were estimated at $size', ({ bytes, size }) => {
+    const { store, emit } = node({ memoryMaxBytes: 1_000_000 }, 'a', true);
+    for (let i = 0; i < 100; i++)
+      emit('published', 't', `${i},`, { content: () => new EncodedBody(`${i},`, bytes, size) });
+    const kept = withContent(store);
+    expect(kept).toHaveLength(Math.floor(1_000_000 / (bytes + 260)));
+    for (const { event, content } of kept)
+      expect(content?.body.equals(Buffer.alloc(bytes, event.messageId))).toBe(true);
   });
 
   it('has forgotten nothing after it is cleared', async () => {

@@ -101,11 +101,10 @@ export class PublishContent extends LazyContent {
     this.#body = body;
   }
 
-  encode(scratch: ByteWriter): Uint8Array {
-    scratch.block(this.#route);
-    scratch.block(this.#properties);
-    scratch.bytes(this.#body);
-    return scratch.buffer.subarray(0, scratch.length);
+  encode(writer: ByteWriter): void {
+    writer.block(this.#route);
+    writer.block(this.#properties);
+    writer.bytes(this.#body);
   }
 
   protected read(): MessageContent {

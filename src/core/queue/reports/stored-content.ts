@@ -52,12 +52,14 @@ export class StoredContent extends LazyContent {
     return this.#message instanceof MessageView || this.#message.hasOwnId ? asStored : withMintedId;
   }
 
-  encode(scratch: ByteWriter): Uint8Array {
-    if (this.#message instanceof MessageView) return this.#message.payload;
+  encode(writer: ByteWriter): void {
+    if (this.#message instanceof MessageView) {
+      writer.bytes(this.#message.payload);
+      return;
+    }
     const { id, message } = this.#message;
     const { channel, body, clientId, metadata, tags, policy, priority, origin } = message;
-    encodeMessage(scratch, { channel, body, id, clientId, metadata, tags, policy, priority, origin }, 0, 0);
-    return scratch.buffer.subarray(0, scratch.length);
+    encodeMessage(writer, { channel, body, id, clientId, metadata, tags, policy, priority, origin }, 0, 0);
   }
 
   protected read(): MessageContent {

@@ -1,4 +1,4 @@
-import { NumberMap } from '../../../base/number-map.js';
+import { PagedMap } from '../../../base/paged-map.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { ConsumerConnection } from '../../ports/observer.js';
 
@@ -28,7 +28,7 @@ export class Tracked {
 /** The messages that were enqueued or delivered while events were observed, by slot. An entry ends with its slot. */
 export class TrackedMessages {
   /** A message that only waits has just its id here, so that a backlog gives the garbage collector less to do. */
-  readonly #bySlot = new NumberMap<Tracked | string>();
+  readonly #bySlot = new PagedMap<Tracked | string>();
   /** Told of each tracked message that is removed, during a purge or the deletion of a queue. */
   onRelease: ((tracked: Tracked, slot: number) => void) | undefined;
 
@@ -51,7 +51,7 @@ export class TrackedMessages {
   /** Starts a new entry. It is not kept if there is no room. */
   track(slot: number, id: string): Tracked {
     const tracked = new Tracked(id);
-    if (this.size < TRACKED_MAX || this.#bySlot.has(slot)) this.#bySlot.set(slot, tracked);
+    if (this.size < TRACKED_MAX || this.#bySlot.get(slot) !== undefined) this.#bySlot.set(slot, tracked);
     return tracked;
   }
 

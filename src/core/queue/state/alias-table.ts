@@ -15,6 +15,7 @@ export class AliasTable {
 
   /** All aliases, or only those that are called `name` or point to it. */
   list(name?: ChannelName): readonly { readonly alias: ChannelName; readonly channel: ChannelName }[] {
+    if (this.#channels.size === 0) return [];
     const aliases =
       name === undefined ? [...this.#channels.keys()] : [name, ...(this.#aliasesByChannel.get(name) ?? [])];
     return aliases.flatMap((alias) => {
