@@ -113,6 +113,75 @@ it('says what differs about a user that an earlier run has moved', async () => {
   });
 }, 120_000);
 
+async function startManaged(): Promise<RunningBroker> {
+  const amqp = { managementEnable: true, managementPort: 0 };
+  const running = await startServer({ connectors: ['amqp'], alone: true, config: { connectors: { amqp } } });
+  onTestFinished(() => running.stop(0));
+  return running;
+}
+
+async function manage(running: RunningBroker, method: string, path: string, body?: object): Promise<void> {
+  const answer = await fetch(`${urlOf(running, 'amqp-management')}/api/${path}`, {
+    method,
+    headers: { authorization: `Basic ${btoa('ops:secret')}`, 'content-type': 'application/json' },
+    body: body ? JSON.stringify(body) : null,
+  });
+  expect(answer.ok, await answer.text()).toBe(true);
+}
+
+it('names in a later plan what was deleted on only one of the brokers', async () => {
+  const old = await startManaged();
+  const running = await startManaged();
+  const vhost = '/';
+  const names = ['ops', 'gone', 'revoked'];
+  const policy = { vhost, name: 'cap', pattern: '^kept$', definition: { 'max-length': 5 } };
+  await manage(old, 'POST', 'definitions', {
+    users: names.map((name) => ({ name, password: 'secret', tags: ['administrator'] })),
+    permissions: names.map((user) => ({ user, vhost, configure: '.*', write: '.*', read: '.*' })),
+    exchanges: [{ vhost, name: 'events', type: 'topic', durable: true }],
+    queues: ['kept', 'jobs'].map((name) => ({ vhost, name, durable: true })),
+    bindings: ['a', 'b'].map((key) => ({
+      vhost,
+      source: 'amq.topic',
+      destination: 'kept',
+      destination_type: 'queue',
+      routing_key: key,
+    })),
+    policies: [policy],
+    parameters: [{ vhost, name: 'cap', component: 'operator_policy', value: policy }],
+  });
+  const command = ['migrate', 'rabbitmq', urlOf(old, 'amqp-management').replace('//', '//ops:secret@')];
+  const silent = { code: 0, out: expect.not.stringMatching(/Missing in/) };
+  expect(await runCli(running, [...command, '--apply'])).toMatchObject(silent);
+  await manage(running, 'PUT', 'users/own', { password: 'secret', tags: '' });
+  expect(await runCli(running, command)).toMatchObject(silent);
+
+  for (const path of ['users/gone', 'permissions/%2F/revoked']) await manage(old, 'DELETE', path);
+  for (const path of [
+    'exchanges/%2F/events',
+    'queues/%2F/jobs',
+    'bindings/%2F/e/amq.topic/q/kept/a',
+    'policies/%2F/cap',
+    'operator-policies/%2F/cap',
+  ])
+    await manage(running, 'DELETE', path);
+  const { out } = await runCli(running, command);
+  const listed = (heading: string) =>
+    out
+      .split('\n\n')
+      .find((part) => part.startsWith(heading))
+      ?.split('\n  - ')
+      .slice(1);
+  expect(listed('Missing in Polymq')).toEqual([
+    "queue 'jobs'",
+    "exchange 'events'",
+    "binding 'a' from exchange 'amq.topic' to queue 'kept'",
+    "policy 'cap'",
+    "operator_policy 'cap'",
+  ]);
+  expect(listed('Missing in RabbitMQ')).toEqual(["user 'gone'", "permission of 'revoked'"]);
+}, 120_000);
+
 const plan = (file: object) =>
   step(target(), 'plan', { definitions: JSON.stringify(file), connection: 'none', address: '' });
 

@@ -64,11 +64,21 @@ export interface Subscriber extends QueueName {
   readonly bindings: readonly SubscriberBinding[];
 }
 
+/** A user that a migration has brought, with the virtual hosts in which it has permissions here. */
+export interface MigratedUser {
+  readonly name: string;
+  readonly vhosts: readonly string[];
+}
+
 export interface Answers {
   /** `existing` describes the queues that both brokers have, and `users` the users that are new here. */
   readonly plan: Readonly<
     Record<'conflicts' | 'skipped' | 'differences' | 'existing' | 'users', readonly string[]>
-  >;
+  > & {
+    /** What a later run adds. Older brokers send neither this nor `migrated`. */
+    readonly additions?: readonly string[];
+    readonly migrated?: readonly MigratedUser[];
+  };
   readonly import: object;
   /** `position` is the number of messages that a queue has ever stored. For a stream, it is RabbitMQ's offset to go on from. */
   readonly room: { readonly room: number; readonly position: number; readonly refusal?: string };

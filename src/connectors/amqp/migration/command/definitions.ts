@@ -6,7 +6,7 @@ import { entriesOf, textOf } from '../../management/definitions/entries.js';
 import { SHOVEL_COMPONENT } from '../../shovels/records.js';
 import { resourceKey } from '../../topology/records.js';
 import { MIGRATION_LIMITS } from '../limits.js';
-import { labelOf } from '../steps.js';
+import { labelOf, type MigratedUser } from '../steps.js';
 import { CATCH_PREFIX } from './catch-queue.js';
 import type { SourceQueue } from './source-api.js';
 
@@ -65,6 +65,21 @@ export function selectDefinitions(
   for (const section of SECTIONS)
     definitions[section] = definitions[section].filter((one) => !imported.has(JSON.stringify(one)));
   return { definitions, skipped };
+}
+
+/** Names the migrated users, and their permissions, that RabbitMQ's complete definitions lack. */
+export function describeRevoked(file: Table, migrated: readonly MigratedUser[]): readonly string[] {
+  const users = new Set(entriesOf(file, 'users').map(({ name }) => name));
+  const permissions = new Set(
+    entriesOf(file, 'permissions').map((one) => resourceKey(textOf(one, 'vhost'), textOf(one, 'user'))),
+  );
+  return migrated.flatMap(({ name, vhosts }) =>
+    users.has(name)
+      ? vhosts
+          .filter((vhost) => !permissions.has(resourceKey(vhost, name)))
+          .map((vhost) => labelOf({ vhost, name }, 'permission of'))
+      : `user '${name}'`,
+  );
 }
 
 export function entryTexts(definitions: Definitions): readonly string[] {

@@ -5,7 +5,7 @@ import { MIGRATION_LIMITS } from '../limits.js';
 import { labelOf } from '../steps.js';
 import type { Migration, Survey } from './migration.js';
 import { idlePauseMs, takeTurns } from './move.js';
-import { leftoversOf, printClients, printList } from './report.js';
+import { leftoversOf, printClients, printList, printRevoked } from './report.js';
 
 const { patienceMs, staleCountsMs, surveyMs } = MIGRATION_LIMITS;
 
@@ -104,6 +104,7 @@ export class Drain {
       queues.map((one) => labelOf(one)),
     );
     printList(this.#run, 'Added these users', plan.users);
+    printRevoked(this.#run, plan);
     const differences = plan.differences.filter((line) => queues.some((one) => line.includes(labelOf(one))));
     printList(this.#run, 'Will behave differently', differences);
     printList(this.#run, 'Cannot move', plan.skipped);

@@ -10,7 +10,7 @@ import type { RemoteBroker } from '../../shovels/uri.js';
 import { resourceKey } from '../../topology/records.js';
 import { labelOf, type Answers, type CallStep, type QueueName, type Subscriber } from '../steps.js';
 import { CATCH_PREFIX, CatchQueue, catchQueueName } from './catch-queue.js';
-import { entryTexts, partsOf, selectDefinitions, type Definitions } from './definitions.js';
+import { describeRevoked, entryTexts, partsOf, selectDefinitions, type Definitions } from './definitions.js';
 import { Link } from './link.js';
 import { describeMissingBindings } from './missing-bindings.js';
 import type { Ends, Move } from './move.js';
@@ -20,6 +20,7 @@ import { StreamCopy } from './stream-copy.js';
 import { TWIN_PREFIX } from './twins.js';
 
 export type Plan = Answers['plan'] & {
+  readonly revoked: readonly string[];
   readonly definitions: Definitions;
   readonly queues: readonly SourceQueue[];
 };
@@ -115,7 +116,8 @@ export class Migration implements Ends {
   /** Plans the move of these queues, and of the definitions that are not imported yet. It changes nothing. */
   async plan(queues: readonly SourceQueue[]): Promise<Plan> {
     const byKey = new Map([...this.#present].filter(([key]) => !this.staying.has(key)));
-    const { definitions, skipped } = selectDefinitions(await this.#api.definitions(), byKey, this.#imported);
+    const file = await this.#api.definitions();
+    const { definitions, skipped } = selectDefinitions(file, byKey, this.#imported);
     const unreachable: string[] = [];
     for (const vhost of new Set(queues.map((one) => one.vhost)))
       await this.#checkLink(vhost).catch((caught: unknown) => unreachable.push(reasonOf(caught)));
@@ -125,7 +127,8 @@ export class Migration implements Ends {
       address: `${this.#remote.host}:${this.#remote.port}`,
     });
     const conflicts = [...unreachable, ...answer.conflicts];
-    return { ...answer, conflicts, skipped: [...skipped, ...answer.skipped], definitions, queues };
+    const revoked = describeRevoked(file, answer.migrated ?? []);
+    return { ...answer, conflicts, revoked, skipped: [...skipped, ...answer.skipped], definitions, queues };
   }
 
   async apply({ definitions, queues, conflicts }: Plan): Promise<void> {

@@ -34,6 +34,10 @@ export function printClients(run: MigrationRun, clients: readonly string[]): voi
   if (clients.length === 0) run.print('No client uses RabbitMQ.');
 }
 
+export function printRevoked(run: MigrationRun, { revoked }: Plan): void {
+  printList(run, 'Missing in RabbitMQ, but valid in Polymq until you remove them', revoked);
+}
+
 export function printPlan(
   run: MigrationRun,
   { title, staying }: Migration,
@@ -52,7 +56,9 @@ export function printPlan(
     return reason === undefined ? [] : `${labelOf(queue)}: ${reason}`;
   });
   printList(run, "Already in Polymq, and will get RabbitMQ's messages too", plan.existing);
+  printList(run, 'Missing in Polymq, and will be added even if you deleted them there', plan.additions ?? []);
   printList(run, 'Will add these users', plan.users);
+  printRevoked(run, plan);
   printList(run, 'Will behave differently', plan.differences);
   printList(run, 'Cannot move', [...queues, ...plan.skipped]);
   printClients(run, survey.clients);

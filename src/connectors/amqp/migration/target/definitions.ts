@@ -9,10 +9,11 @@ import type { Caller } from '../../management/known-users.js';
 import { planOf } from '../../shovels/plan.js';
 import { SHOVEL_KIND, type ShovelRecord } from '../../shovels/records.js';
 import { labelOf, type Answers, type Requests } from '../steps.js';
+import { describeAdditions } from './additions.js';
 import { differencesOf, hasDeliveryLimit } from './differences.js';
 import { withoutExisting } from './existing.js';
 import { reviewHeldMessages } from './held-messages.js';
-import { describeAddedUsers, rememberUsers } from './users.js';
+import { describeAddedUsers, migratedUsers, rememberUsers } from './users.js';
 
 /** Says what an import would do, and changes nothing. */
 export async function planImport(
@@ -31,12 +32,17 @@ export async function planImport(
         .known(textOf(vhost, 'name'))
         ?.limitDeliveries(RABBITMQ_4_DEFAULTS.quorumDeliveryLimit);
   const held = await reviewHeldMessages(api, result, values);
+  const migrated = migratedUsers(api);
+  // A first run adds everything, so its counts say enough.
+  const mayBeLaterRun = migrated.length > 0 || held.existing.length > 0;
   return {
     conflicts: [...conflicts, ...held.conflicts, ...shovelsInto(api, request.address)],
     skipped: [...kept, ...skipped.map((one) => `${labelOf(one, one.kind)}: ${one.reason}`)],
     differences,
     existing: held.existing,
     users: describeAddedUsers(result, file),
+    additions: mayBeLaterRun ? await describeAdditions(api, result, file) : [],
+    migrated,
   };
 }
 

@@ -4,6 +4,7 @@ import type { Change } from '../../../../core/registry/types.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import type { Api } from '../../management/api.js';
 import { entriesOf, textOf } from '../../management/definitions/entries.js';
+import type { MigratedUser } from '../steps.js';
 
 /** Has the name of each migrated user, and outlives that user. */
 const MIGRATED_KIND = 'amqp.migrated-user';
@@ -20,6 +21,13 @@ export function removedUsers(api: Api, file: Table): ReadonlySet<string> {
   return new Set(
     namesIn(file).filter((name) => api.users.user(name) === undefined && wasMigrated(api, name)),
   );
+}
+
+export function migratedUsers(api: Api): readonly MigratedUser[] {
+  const byName = new Map<string, string[]>();
+  for (const { name } of api.users.users) if (wasMigrated(api, name)) byName.set(name, []);
+  for (const { user, vhost } of api.users.permissions) byName.get(user)?.push(vhost);
+  return Array.from(byName, ([name, vhosts]) => ({ name, vhosts }));
 }
 
 /** `after` is the broker as the import of `file` would leave it. */
