@@ -190,14 +190,14 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node whose cluster is late
   });
 
   it.each(['publishes', 'only acknowledges'])(
-    'closes the connection of a commit that %s and gets no answer',
+    'closes only the channel of a commit that %s and gets no answer',
     async (kind) => {
       const queue = await queueIn(1);
       const client = await clientOf(gateway);
       await publish(client, '', queue, 'work');
       const tx = await transactional(client);
       await tx.acknowledgeNext(queue);
-      const got = await collect(await clientOf(gateway), queue);
+      const got = await collect(client, queue);
       if (kind === 'publishes') {
         tx.channel.sendToQueue(queue, Buffer.from('result'));
         failSends(queue);
@@ -207,9 +207,9 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node whose cluster is late
           .mockResolvedValueOnce({ refused: [] })
           .mockRejectedValueOnce(LINK_LOST);
       }
-      await expect(tx.commit()).rejects.toThrow();
-      await expect.poll(() => client.closed).toMatch(/506.*outcome of the transaction is unknown/);
+      await expect(tx.commit()).rejects.toThrow(/406.*outcome of the transaction is unknown/);
       await expect.poll(() => got).toEqual(['work']);
+      expect(client.closed).toBeUndefined();
     },
   );
 

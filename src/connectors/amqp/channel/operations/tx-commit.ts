@@ -7,7 +7,6 @@ import type { AmqpChannel } from '../amqp-channel.js';
 import type { HeldPublish } from '../transaction.js';
 import { isStreamDelivery, isOfDeletedQueue } from '../unacked.js';
 import { transactionOf } from '../checks.js';
-import { REPLY_OF_KIND } from '../../errors.js';
 
 /**
  * tx.commit stores all publishes and acknowledgements since the last commit atomically, in one
@@ -27,10 +26,7 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
     if (host.cluster?.isShared === true) await host.cluster.transactions.prepare(acks, publishes);
   } catch (caught) {
     channel.acknowledgements.restore(settlements);
-    // Only the channel closes, so that the connection keeps its other consumers.
-    throw caught instanceof BrokerError && caught.kind === 'unavailable'
-      ? new ReplyError(406, `the transaction was rolled back: ${caught.message}`, { cause: caught })
-      : caught;
+    throw failoverError(channel, caught, 'the transaction was rolled back');
   }
   for (const { report } of publishes) report?.();
   const orphans = publishes.flatMap(({ queues, messages }) =>
@@ -41,7 +37,7 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   try {
     stored = await host.commit(messagesOf(publishes, false), messagesOf(publishes, true), acks);
   } catch (caught) {
-    throw host.cluster?.isShared === true ? asUnknownOutcome(caught) : caught;
+    throw failoverError(channel, caught, 'the outcome of the transaction is unknown');
   } finally {
     channel.publishEnded();
     if (!stored) channel.acknowledgements.restore(settlements);
@@ -57,12 +53,13 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   channel.answer('tx.commit-ok', {});
 }
 
-/** Closes the connection, because clients take a channel's 406 for a rollback, and a lost connection for an unknown outcome. */
-function asUnknownOutcome(caught: unknown): unknown {
-  if (!(caught instanceof BrokerError) || (caught.kind !== 'unavailable' && caught.kind !== 'draining'))
-    return caught;
-  const text = `the outcome of the transaction is unknown: ${caught.message}`;
-  return new ReplyError(REPLY_OF_KIND[caught.kind], text, { cause: caught });
+/** The failure of another node closes only the channel, so that the connection keeps its other consumers. */
+function failoverError({ host }: AmqpChannel, caught: unknown, outcome: string): unknown {
+  if (host.cluster?.isShared !== true || !(caught instanceof BrokerError)) return caught;
+  if (caught.kind !== 'unavailable' && caught.kind !== 'draining') return caught;
+  return new ReplyError(caught.kind === 'draining' ? 320 : 406, `${outcome}: ${caught.message}`, {
+    cause: caught,
+  });
 }
 
 /** Selects the messages for queues, or with `streams` those for logs, whose target still exists. */
