@@ -311,40 +311,46 @@ export class MessageView implements StoredMessage {
   }
 }
 
-let knownClient = '';
-let knownClientBytes = new Uint8Array(0);
-const KNOWN_CLIENT_BYTES_MAX = 256;
+const REPEATED_TEXT_BYTES_MAX = 256;
 
-/** Messages in a row mostly have one sender: bytes like the ones before give the text made of those. */
-function readClientId(r: ByteReader): string {
-  const start = r.at;
-  const size = r.varint();
-  const from = r.at;
-  if (size === knownClientBytes.length && from + size <= r.end) {
-    let i = 0;
-    while (i < size && r.buffer[from + i] === knownClientBytes[i]) i++;
-    if (i === size) {
-      r.at = from + size;
-      return knownClient;
+/** Reads a text that messages in a row mostly share, and decodes it only if its bytes differ from the previous ones. */
+class RepeatedText {
+  #text = '';
+  #bytes = new Uint8Array(0);
+
+  read(r: ByteReader): string {
+    const start = r.at;
+    const size = r.varint();
+    const from = r.at;
+    if (size === this.#bytes.length && from + size <= r.end) {
+      let i = 0;
+      while (i < size && r.buffer[from + i] === this.#bytes[i]) i++;
+      if (i === size) {
+        r.at = from + size;
+        return this.#text;
+      }
     }
+    r.at = start;
+    const text = r.text();
+    if (size <= REPEATED_TEXT_BYTES_MAX) {
+      this.#text = text;
+      this.#bytes = new Uint8Array(r.buffer.subarray(from, from + size));
+    }
+    return text;
   }
-  r.at = start;
-  const clientId = r.text();
-  if (size <= KNOWN_CLIENT_BYTES_MAX) {
-    knownClient = clientId;
-    knownClientBytes = new Uint8Array(r.buffer.subarray(from, from + size));
-  }
-  return clientId;
 }
 
+const senders = new RepeatedText();
+const protocols = new RepeatedText();
+
 function readParts(r: ByteReader, flags: number): Parts {
-  const sender = (flags & HAS_CLIENT) !== 0 ? readClientId(r) : '';
+  const sender = (flags & HAS_CLIENT) !== 0 ? senders.read(r) : '';
   const metadata = (flags & HAS_METADATA) !== 0 ? r.text() : '';
   const tagsAt = r.at;
   if ((flags & HAS_TAGS) !== 0) for (let left = r.varint() * 2; left > 0; left--) r.skipBlock();
   const policy = (flags & HAS_POLICY) !== 0 ? readPolicy(r) : NO_POLICY;
   const priority = (flags & HAS_PRIORITY) !== 0 ? r.u8() : 0;
-  const origin = (flags & HAS_ORIGIN) !== 0 ? { protocol: r.text(), bytes: r.block() } : undefined;
+  const origin = (flags & HAS_ORIGIN) !== 0 ? { protocol: protocols.read(r), bytes: r.block() } : undefined;
   return { sender, metadata, tagsAt, policy, priority, origin };
 }
 

@@ -3,6 +3,7 @@ import type { BodyClaim } from '../../../base/body-budget.js';
 import { GrowingBuffer } from '../../../base/growing-buffer.js';
 import { CLASS_BASIC, CONTENT_HEADER_FIXED_BYTES } from './frames.js';
 import type { FrameSink } from './frame-parser.js';
+import { readLong, readLongLong, readShort } from './integers.js';
 import { decodeMethod } from './method-codec.js';
 import type { Method, MethodArgs } from './methods.js';
 import { shapeOf } from './methods.js';
@@ -143,7 +144,7 @@ export class CommandReader implements FrameSink {
     if (this.#pending.size > 0) this.#refuseMethodInContent(channel);
     if (
       end - start >= 4 &&
-      buffer.readUInt32BE(start) === PUBLISH_ID &&
+      readLong(buffer, start) === PUBLISH_ID &&
       channel !== 0 &&
       this.#host?.running !== false
     ) {
@@ -174,12 +175,12 @@ export class CommandReader implements FrameSink {
     }
     if (end - start < CONTENT_HEADER_FIXED_BYTES + 2)
       throw new ReplyError(501, 'content header frame too short');
-    const classId = buffer.readUInt16BE(start);
+    const classId = readShort(buffer, start);
     if (classId !== CLASS_BASIC) {
       throw outOfOrder(`expected content header for class 60, got one for class ${String(classId)} instead`);
     }
-    if (buffer.readUInt16BE(start + 2) !== 0) throw outOfOrder('content header has a non-zero weight field');
-    pending.size = buffer.readUInt32BE(start + 4) * 0x1_0000_0000 + buffer.readUInt32BE(start + 8);
+    if (readShort(buffer, start + 2) !== 0) throw outOfOrder('content header has a non-zero weight field');
+    pending.size = readLongLong(buffer, start + 4);
     pending.properties = this.#propertyBytes(buffer, start + CONTENT_HEADER_FIXED_BYTES, end);
     if (pending.size === 0) this.#complete(channel, pending, pending.properties, Buffer.alloc(0));
     else if (this.#pending.size > 1) this.#chargeBudget(pending);

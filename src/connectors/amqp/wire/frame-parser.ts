@@ -12,6 +12,7 @@ import {
   FRAME_OVERHEAD,
   METHOD_ID_BYTES,
 } from './frames.js';
+import { readLong, readShort } from './integers.js';
 import { ReplyError } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
@@ -74,10 +75,10 @@ export class FrameParser {
     if (this.#headFilled > 0 || this.#partial !== undefined || this.#inBody) at = this.#resume(chunk);
     const end = chunk.length;
     while (end - at >= FRAME_HEADER_BYTES && !this.#isInterrupted) {
-      const type = chunk.readUInt8(at);
+      const type = chunk[at] as number;
       if (type === FRAME_METHOD && at > 0 && slice?.mustQueue() === true) return at;
-      const channel = chunk.readUInt16BE(at + 1);
-      const size = chunk.readUInt32BE(at + 3);
+      const channel = readShort(chunk, at + 1);
+      const size = readLong(chunk, at + 3);
       const next = at + size + FRAME_OVERHEAD;
       if (next > end) {
         this.#begin(type, channel, size);

@@ -1,5 +1,7 @@
 import { WireWriter } from './bytes.js';
 import {
+  ACK_BYTES,
+  ACK_ID,
   CLASS_BASIC,
   CONTENT_HEADER_FIXED_BYTES,
   FRAME_BODY,
@@ -9,6 +11,7 @@ import {
   FRAME_METHOD,
   FRAME_OVERHEAD,
 } from './frames.js';
+import { writeLong, writeShort } from './integers.js';
 import { writeMethod } from './method-codec.js';
 import type { MethodArgs, MethodName } from './methods.js';
 
@@ -24,7 +27,6 @@ const BUFFER_BYTES_MAX = 256 * 1024;
 const NO_BUFFER = Buffer.alloc(0);
 
 const DELIVER_ID = 0x003c003c;
-const ACK_ID = 0x003c0050;
 const NACK_ID = 0x003c0078;
 const RETURN_ID = 0x003c0032;
 const GET_OK_ID = 0x003c0047;
@@ -109,7 +111,7 @@ export class FrameWriter {
     let at = this.#tag(this.#frameStart(FRAME_METHOD, channel, size, GET_OK_ID), deliveryTag);
     this.#buffer[at] = redelivered ? 1 : 0;
     this.#buffer.set(content.route, at + 1);
-    at = this.#buffer.writeUInt32BE(messageCount, at + 1 + content.route.length);
+    at = writeLong(this.#buffer, messageCount, at + 1 + content.route.length);
     this.#buffer[at] = FRAME_END;
     this.#content(channel, content);
   }
@@ -119,7 +121,7 @@ export class FrameWriter {
     const text = Buffer.from(replyText, 'latin1');
     const size = 4 + 2 + 1 + text.length + content.route.length;
     let at = this.#frameStart(FRAME_METHOD, channel, size, RETURN_ID);
-    at = this.#buffer.writeUInt16BE(replyCode, at);
+    at = writeShort(this.#buffer, replyCode, at);
     this.#buffer[at] = text.length;
     this.#buffer.set(text, at + 1);
     at += 1 + text.length;
@@ -149,7 +151,7 @@ export class FrameWriter {
   }
 
   #confirm(channel: number, id: number, deliveryTag: number, multiple: boolean): void {
-    const at = this.#tag(this.#frameStart(FRAME_METHOD, channel, 13, id), deliveryTag);
+    const at = this.#tag(this.#frameStart(FRAME_METHOD, channel, ACK_BYTES, id), deliveryTag);
     this.#buffer[at] = multiple ? 1 : 0;
     this.#buffer[at + 1] = FRAME_END;
   }
@@ -158,9 +160,9 @@ export class FrameWriter {
     const size = CONTENT_HEADER_FIXED_BYTES + content.properties.length;
     let at = this.#head(FRAME_HEADER, channel, size);
     const bodySize = content.body.length;
-    at = this.#buffer.writeUInt32BE(CLASS_BASIC << 16, at);
-    at = this.#buffer.writeUInt32BE(0, at);
-    at = this.#buffer.writeUInt32BE(bodySize, at);
+    at = writeLong(this.#buffer, CLASS_BASIC << 16, at);
+    at = writeLong(this.#buffer, 0, at);
+    at = writeLong(this.#buffer, bodySize, at);
     this.#buffer.set(content.properties, at);
     this.#buffer[at + content.properties.length] = FRAME_END;
     const payloadMax = this.#frameMax - FRAME_OVERHEAD;
@@ -201,19 +203,19 @@ export class FrameWriter {
 
   #writeHead(at: number, type: number, channel: number, size: number): number {
     this.#buffer[at] = type;
-    this.#buffer.writeUInt16BE(channel, at + 1);
-    return this.#buffer.writeUInt32BE(size, at + 3);
+    writeShort(this.#buffer, channel, at + 1);
+    return writeLong(this.#buffer, size, at + 3);
   }
 
   #frameStart(type: number, channel: number, size: number, methodId: number): number {
     // Reserve the room first, because that may replace the buffer.
     const at = this.#head(type, channel, size);
-    return this.#buffer.writeUInt32BE(methodId, at);
+    return writeLong(this.#buffer, methodId, at);
   }
 
   #tag(at: number, deliveryTag: number): number {
-    this.#buffer.writeUInt32BE(Math.floor(deliveryTag / 0x1_0000_0000), at);
-    return this.#buffer.writeUInt32BE(deliveryTag % 0x1_0000_0000, at + 4);
+    writeLong(this.#buffer, Math.floor(deliveryTag / 0x1_0000_0000), at);
+    return writeLong(this.#buffer, deliveryTag % 0x1_0000_0000, at + 4);
   }
 
   #room(count: number): number {

@@ -28,6 +28,10 @@ export const CONTENT_HEADER_FIXED_BYTES = 12;
 
 export const CLASS_BASIC = 60;
 
+/** The class and method id of basic.ack, and the size of its payload. */
+export const ACK_ID = 0x003c0050;
+export const ACK_BYTES = 13;
+
 export const PROTOCOL_HEADER: Buffer = Buffer.from('AMQP\x00\x00\x09\x01', 'latin1');
 
 /** A whole heartbeat frame. */

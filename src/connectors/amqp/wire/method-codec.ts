@@ -2,7 +2,8 @@ import { EndOfBytes, WireReader, WireWriter } from './bytes.js';
 import type { FieldTable } from './field-table.js';
 import { readTable, writeTable } from './field-table.js';
 import type { FieldType, Method, MethodArgs, MethodName } from './methods.js';
-import { METHOD_ID_BYTES } from './frames.js';
+import { ACK_BYTES, ACK_ID, METHOD_ID_BYTES } from './frames.js';
+import { readLong, readLongLong } from './integers.js';
 import { methodNamed, shapeOf } from './methods.js';
 import { ReplyError } from './reply.js';
 
@@ -11,6 +12,11 @@ import { ReplyError } from './reply.js';
  * 502 for a malformed field table.
  */
 export function decodeMethod(buffer: Buffer, start: number, end: number): Method {
+  // Most consumers send one for each message, so it skips the table.
+  if (end - start === ACK_BYTES && readLong(buffer, start) === ACK_ID) {
+    const deliveryTag = readLongLong(buffer, start + METHOD_ID_BYTES);
+    return { name: 'basic.ack', args: { deliveryTag, multiple: ((buffer[end - 1] as number) & 1) === 1 } };
+  }
   const classId = buffer.readUInt16BE(start);
   const methodId = buffer.readUInt16BE(start + 2);
   const name = methodNamed(classId, methodId);
