@@ -82,9 +82,7 @@ export const kafkaBatches: FuzzCase = (m) => {
     : whole;
   if (batch.length > AT.attributes) updateCrc(batch);
   const parts = attempt(KafkaError, () => splitBatches(batch));
-  const valid = attempt(KafkaError, () =>
-    validateBatch(batch, { decompressedBytesMax: DECOMPRESSED_BYTES_MAX }),
-  );
+  const valid = attempt(KafkaError, () => validateBatch(batch, {}, DECOMPRESSED_BYTES_MAX));
   if (valid instanceof KafkaError) {
     ok(m.isDamaged, valid);
     return false;

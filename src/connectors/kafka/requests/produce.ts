@@ -45,10 +45,24 @@ const REFUSALS: Readonly<Record<BatchRefusal, readonly [code: number, message: s
 export const produce: Handler<'Produce'> = {
   versions: [0, 11],
   isPipelined: true,
-  async handle(request, anyCall) {
-    // The spread comes last: on Node.js 20, a property behind a leading spread makes a new hidden class for every request.
-    const call = { budget: budgetOf(request), largeBatches: 0, ...anyCall };
-    const responses = await Promise.all(await startBatches(request, call));
+  async handle(request, { version, clientId, connection, shared, client, rights }) {
+    // This file copies objects without spreads, which V8 runs property by property.
+    const call = {
+      version,
+      clientId,
+      connection,
+      shared,
+      client,
+      rights,
+      budget: budgetOf(request),
+      largeBatches: 0,
+    };
+    const results = await produceAll(request, call);
+    let next = 0;
+    const responses = request.topicData.map(({ name, partitionData }) => ({
+      name,
+      partitionResponses: results.slice(next, (next += partitionData.length)),
+    }));
     if (request.acks !== 0) return { responses, throttleTimeMs: call.connection.throttleTimeMs };
     // Closing the connection is the only way to tell such a producer that something is wrong.
     if (
@@ -61,39 +75,31 @@ export const produce: Handler<'Produce'> = {
   },
 };
 
-/** Checks the batches and begins to store them, in order. If that takes several turns, the connection's later requests wait. */
-async function startBatches(
-  request: ProduceRequest,
-  call: ProduceCall,
-): Promise<Promise<{ name: string; partitionResponses: ProduceResponsePartition[] }>[]> {
+/** Checks and stores the batches in order. If it takes several turns to begin them all, the connection's later requests wait. */
+async function produceAll(request: ProduceRequest, call: ProduceCall): Promise<ProduceResponsePartition[]> {
   const { slice, produceGate } = call.connection;
-  const topics = [];
+  const responses = [];
   const pause = call.client.quota && call.connection.pauseBeforeProduce(call.client.quota);
   let release = pause && produceGate.hold();
   if (pause !== undefined) await pause;
-  let count = 0;
   for (const { name, partitionData } of request.topicData) {
-    const partitions = [];
     for (const data of partitionData) {
-      if (count++ > 0 && slice.isSpent()) {
+      if (responses.length > 0 && slice.isSpent()) {
         release ??= produceGate.hold();
         await slice.next();
       }
       const largeBefore = call.largeBatches;
       const response = produceTo(name, data, request, call);
-      // The caller sees a rejection only after the last batch has begun.
+      // A rejection is passed on only after the last batch has begun.
       const ended = response.catch(() => undefined);
-      partitions.push(response);
+      responses.push(response);
       if (call.largeBatches === largeBefore) continue;
       release ??= produceGate.hold();
       await ended;
     }
-    const topic = Promise.all(partitions).then((partitionResponses) => ({ name, partitionResponses }));
-    topic.catch(() => undefined);
-    topics.push(topic);
   }
   release?.();
-  return topics;
+  return Promise.all(responses);
 }
 
 async function produceTo(
@@ -115,7 +121,7 @@ async function produceTo(
     }
     if (connection.hasFailedBatch)
       throw new KafkaError(CODES.unavailable, 'An earlier batch was not stored.');
-    const batch = { channel, ...checkedBatch(records, valid, rules, call) };
+    const batch = checkedBatch({ channel, body: records as Uint8Array }, valid, rules, call);
     checkStrictly(name, valid, rules, { strict: shared.strict, clock: connection.context.clock });
     connection.mute(client.quota?.charge({ messages: batch.count, bytes: batch.body.length }) ?? 0);
     const place = { transactionalId: request.transactionalId, topic: name, partition: index };
@@ -165,22 +171,27 @@ function validate(
   rules: TopicRules,
   { connection, budget }: ProduceCall,
 ): ValidBatch | Promise<ValidBatch> {
+  const { timestampMin = -Infinity, timestampMax = Infinity } = timestampRangeOf(
+    rules,
+    connection.context.clock,
+  );
   return validateInSlices(records, {
     batchBytesMax: rules.batchBytesMax,
     requiresKeys: rules.isCompacted,
     budget,
     report: budget,
-    ...timestampRangeOf(rules, connection.context.clock),
+    timestampMin,
+    timestampMax,
   });
 }
 
 /** Checks the header of valid records and corrects their timestamps in place. They are stored as they came, still compressed. */
 function checkedBatch(
-  records: Uint8Array | null,
+  { channel, body }: Pick<NewBatch, 'channel' | 'body'>,
   { header, maxTimestamp }: ValidBatch,
   { usesLogAppendTime }: TopicRules,
   { version, client, connection }: ProduceCall,
-): Omit<NewBatch, 'channel'> {
+): NewBatch {
   if (header.compression === 'zstd' && version < FIRST_VERSION_WITH_ZSTD)
     throw new KafkaError(
       ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
@@ -193,11 +204,11 @@ function checkedBatch(
       : header.isTransactional
   )
     throw new KafkaError(ErrorCode.INVALID_RECORD, 'The record batch has an invalid producer id or epoch.');
-  const body = records as Uint8Array;
   const time = usesLogAppendTime ? connection.context.clock.now() : maxTimestamp;
   if (usesLogAppendTime) setLogAppendTime(body, time);
   else setMaxTimestamp(body, time);
   return {
+    channel,
     kind: header.isTransactional ? 'transactional' : 'records',
     body,
     count: header.recordCount,

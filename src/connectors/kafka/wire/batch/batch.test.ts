@@ -161,9 +161,7 @@ describe('decompression', () => {
     const batch = javaBytes(compression);
     const cut = withPayload(batch, compression, batch.subarray(BATCH_HEADER_BYTES, -1));
     expect(outcomeOf(() => validateBatch(cut))).toBe('INVALID_RECORD');
-    expect(outcomeOf(() => validateBatch(batch, { decompressedBytesMax: 2 ** 16 }))).toBe(
-      'MESSAGE_TOO_LARGE',
-    );
+    expect(outcomeOf(() => validateBatch(batch, {}, 2 ** 16))).toBe('MESSAGE_TOO_LARGE');
   });
 
   it('refuses an LZ4 frame with any one byte changed, if it has checksums', () => {

@@ -20,7 +20,6 @@ let lastLargeBatch: Promise<unknown> = Promise.resolve();
 export interface BatchRules {
   /** The topic's `max.message.bytes`. */
   readonly batchBytesMax?: number;
-  readonly decompressedBytesMax?: number;
   /** The decompression that is left for a whole request. A batch that cannot be decompressed uses up all that it was allowed. */
   readonly budget?: { bytesLeft: number };
   /** How many invalid records a whole response may still name. The first of each batch is always named. */
@@ -32,7 +31,7 @@ export interface BatchRules {
   readonly timestampMax?: number;
 }
 
-type BudgetedRules = Omit<BatchRules, 'decompressedBytesMax'> & Required<Pick<BatchRules, 'budget'>>;
+type BudgetedRules = BatchRules & Required<Pick<BatchRules, 'budget'>>;
 
 export interface ValidBatch {
   readonly header: BatchHeader;
@@ -90,19 +89,22 @@ function checkHeader(batch: Uint8Array, header: BatchHeader, batchBytesMax: numb
  * Checks the `records` of one partition in a Produce request, which must be exactly one batch. Throws a `KafkaError` for the
  * response, and changes nothing.
  */
-export function validateBatch(batch: Uint8Array | null, rules: BatchRules = {}): ValidBatch {
+export function validateBatch(
+  batch: Uint8Array | null,
+  rules: BatchRules = {},
+  decompressedBytesMax = DECOMPRESSED_BYTES_MAX,
+): ValidBatch {
   if (batch === null || batch.length === 0) throw invalidRecord("The partition's records hold no batch.");
   const header = readBatchHeader(batch);
   checkHeader(batch, header, rules.batchBytesMax ?? Infinity);
   const payload = asBuffer(batch).subarray(BATCH_HEADER_BYTES);
-  const { budget = { bytesLeft: Infinity }, decompressedBytesMax = DECOMPRESSED_BYTES_MAX } = rules;
+  const { budget = { bytesLeft: Infinity } } = rules;
   const isCompressed = header.compression !== 'none';
   const allowed = isCompressed ? Math.min(decompressedBytesMax, budget.bytesLeft) : 0;
   budget.bytesLeft -= allowed;
   const bytes = decompress(header.compression, payload, allowed, 'borrow');
   if (isCompressed) budget.bytesLeft += allowed - bytes.length;
-  const cursor = new RecordCursor(bytes, header.recordCount);
-  return { header, ...runAtOnce(checkRecords(cursor, header, rules)), decompressedBytes: bytes.length };
+  return runAtOnce(checkRecords(bytes, header, rules));
 }
 
 /** Like `validateBatch`, but a batch that expands to much is checked over several turns of the event loop. */
@@ -113,7 +115,7 @@ export function validateInSlices(
   const { budget } = rules;
   const { bytesLeft } = budget;
   try {
-    return validateBatch(batch, { decompressedBytesMax: BYTES_PER_STEP, ...rules });
+    return validateBatch(batch, rules, BYTES_PER_STEP);
   } catch (error) {
     const isTooLarge = error instanceof KafkaError && error.code === ErrorCode.MESSAGE_TOO_LARGE;
     if (!isTooLarge || budget.bytesLeft !== bytesLeft - BYTES_PER_STEP) throw error;
@@ -137,15 +139,11 @@ async function validateLarge(batch: Uint8Array, rules: BudgetedRules): Promise<V
     allowed,
   );
   rules.budget.bytesLeft += allowed - bytes.length;
-  const times = await slice.run(checkRecords(new RecordCursor(bytes, header.recordCount), header, rules));
-  return { header, ...times, decompressedBytes: bytes.length };
+  return slice.run(checkRecords(bytes, header, rules));
 }
 
-function* checkRecords(
-  cursor: RecordCursor,
-  { baseTimestamp }: BatchHeader,
-  rules: BatchRules,
-): Steps<Pick<ValidBatch, 'maxTimestamp' | 'maxTimestampOffsetDelta'>> {
+function* checkRecords(bytes: Buffer, header: BatchHeader, rules: BatchRules): Steps<ValidBatch> {
+  const cursor = new RecordCursor(bytes, header.recordCount);
   const { requiresKeys = false, timestampMin = -Infinity, timestampMax = Infinity } = rules;
   const { report = { recordErrorsLeft: Infinity } } = rules;
   let maxTimestamp = NO_TIMESTAMP;
@@ -158,7 +156,7 @@ function* checkRecords(
       yield;
     }
     const { index } = cursor;
-    const timestamp = baseTimestamp + cursor.timestampDelta;
+    const timestamp = header.baseTimestamp + cursor.timestampDelta;
     if (timestamp > maxTimestamp) {
       maxTimestamp = timestamp;
       maxTimestampOffsetDelta = index;
@@ -177,5 +175,5 @@ function* checkRecords(
     if (--report.recordErrorsLeft <= 0) break;
   }
   if (error !== undefined) throw error;
-  return { maxTimestamp, maxTimestampOffsetDelta };
+  return { header, maxTimestamp, maxTimestampOffsetDelta, decompressedBytes: bytes.length };
 }
