@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib';
+import { ByteReader } from '../../base/bytes.js';
 import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
 import type { Position } from '../../core/ports/journal.js';
 
@@ -85,6 +86,8 @@ export function restampEntry(
   epoch: number,
   syncedBelow: Position,
 ): void {
+  // Most writes begin before another commit has ended, and a second checksum would then change nothing.
+  if (new ByteReader(entry, 8).u32() === position - syncedBelow) return;
   const kind = (((entry[18] as number) >>> 5) & 7) as EntryKind;
   stampKind(entry, { position, epoch, syncedBelow, kind });
 }
