@@ -9,7 +9,6 @@ import { LogService } from './log/log-service.js';
 import type { OutboxRouter } from './outbox/outbox-router.js';
 import { isFarBehind } from './queue/state/backlog.js';
 import { readCheckpoint } from './recovery/checkpoint.js';
-import { correctFutureLeases } from './recovery/future-leases.js';
 import { Housekeeping } from './recovery/housekeeping.js';
 import { startMetering } from './recovery/metering.js';
 import { LiveExtents } from './records/live-extents.js';
@@ -150,7 +149,6 @@ export class BrokerLife {
     });
     if (afterReplay !== undefined) await afterReplay();
     recovery.finish();
-    correctFutureLeases(this.core);
     if (crashed) directory.passOverLost();
     if (journal.position > 0) {
       // These timings explain a slow start.

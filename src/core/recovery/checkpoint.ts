@@ -23,8 +23,8 @@ import { assertCounts } from './checkpoint-counts.js';
 
 /*
  * Checkpoint layout: magic, version, length of the description, the description (channels, settings, lists,
- * extras, deadlines, registry, aliases, shared extents, next sequences of deleted queues, batch logs, group states, index pages,
- * the start of the latest lease), padding to eight bytes, then the message table chunk by chunk in its in-memory layout. The last chunk holds only the used
+ * extras, deadlines, registry, aliases, shared extents, next sequences of deleted queues, batch logs, group states, index pages),
+ * padding to eight bytes, then the message table chunk by chunk in its in-memory layout. The last chunk holds only the used
  * part of each column. Lists are linked through the table, so their order needs no separate encoding and
  * loading takes one read.
  */
@@ -74,17 +74,17 @@ export function writeCheckpoint(
   w.varint(end);
   writeShared(w, core);
   writeRetired(w, core);
-  writeBatchLogs(w, logs, tables);
-  writeGroupStates(w, core.queues);
+  const hasPages = logs.pages.pagedLogs.size > 0;
+  writeBatchLogs(w, logs, tables, hasPages || core.queues.groupStates.count > 0);
+  writeGroupStates(w, core.queues, hasPages);
   writePagedLogs(w, logs);
-  w.u64(core.queues.latestLeaseAt);
   const description = tables.partsOf(w);
   const length = description.reduce((sum, part) => sum + part.length, 0);
   const head = new ByteWriter(HEAD_BYTES);
   head.u32(MAGIC);
   const pending = [...core.pendingFormats].map(({ format }) => format);
   // Only the controller partition has the registry.
-  if (logs.pages.pagedLogs.size > 0) pending.push(formatFor([INDEX_PAGES]));
+  if (hasPages) pending.push(formatFor([INDEX_PAGES]));
   head.u32(Math.max(VERSION, formatFor(featuresInUse(registry)), ...pending));
   head.u64(length);
   const padding = new Uint8Array((8 - (length % 8)) % 8);
@@ -241,7 +241,6 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = 
   readBatchLogs(r, logs);
   readGroupStates(r, core.queues);
   readPagedLogs(r, logs);
-  if (!r.done) core.queues.latestLeaseAt = r.u64();
 }
 
 function readGroupedQueue(r: ByteReader, core: CoreContext): void {

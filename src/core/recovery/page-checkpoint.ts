@@ -3,8 +3,9 @@ import type { EventLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
 import { StoredPage } from '../log/pages/stored-page.js';
 
-/** A part of a checkpoint's description, which older versions may leave out. For each log with index pages: its id, first key and summaries. */
+/** A part of a checkpoint's description, which is absent if no log has index pages. For each that has: its id, first key and summaries. */
 export function writePagedLogs(w: ByteWriter, { pages: { pagedLogs } }: LogService): void {
+  if (pagedLogs.size === 0) return;
   w.varint(pagedLogs.size);
   for (const { id, firstKey, pages } of pagedLogs) {
     w.u32(id);

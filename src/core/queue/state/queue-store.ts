@@ -62,8 +62,6 @@ export class QueueStore {
    * pending entry while its next message was being enqueued.
    */
   keepsEmpty = false;
-  /** The latest time at which a lease began. See `correctFutureLeases`. */
-  latestLeaseAt = 0;
   /** Messages and events that were set aside because their stored bytes are damaged. */
   damaged = 0;
 
@@ -420,7 +418,6 @@ export class QueueStore {
     }
     queue.picked--;
     this.addInFlight(queue, slot);
-    if (at > this.latestLeaseAt) this.latestLeaseAt = at;
     if (leaseEndsAt > 0) this.deadlines.set(slot, leaseEndsAt);
   }
 
