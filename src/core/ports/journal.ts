@@ -123,8 +123,11 @@ export interface Journal {
    */
   append(entry: Uint8Array, synced: boolean): Position;
 
-  /** The bytes at [position, position + length) when they are in memory, else undefined. The view is read-only. */
-  peek(position: Position, length: number): Uint8Array | undefined;
+  /**
+   * The bytes at [position, position + length) when they are in memory, else undefined. The view is read-only. With `isBorrowed`, the
+   * caller copies it at once, so the journal may reuse its memory.
+   */
+  peek(position: Position, length: number, isBorrowed?: boolean): Uint8Array | undefined;
   /**
    * Reads from the store, and reads ahead for `peek`. Never returns bytes that are known to be damaged. With `isStreaming`, the
    * caller will soon need a good part of the megabyte that follows.

@@ -156,8 +156,8 @@ export class GuardedJournal implements Journal {
     return this.#inner.replay(from, visit);
   }
 
-  peek(position: Position, length: number): Uint8Array | undefined {
-    return this.#inner.peek(position, length);
+  peek(position: Position, length: number, isBorrowed?: boolean): Uint8Array | undefined {
+    return this.#inner.peek(position, length, isBorrowed);
   }
 
   read(position: Position, length: number, isStreaming?: boolean): Promise<Uint8Array> {

@@ -160,6 +160,33 @@ describe('reading', () => {
     expect(Buffer.from(await open.journal.read(positions[0]!, 3)).toString()).toBe('bbb');
   });
 
+  it('reuses the memory of blocks that were only borrowed, and never that of bytes which it has given away', async () => {
+    store = new TestStore({ extentBytes: 64 << 20, freshBytesMax: 1, readCacheBytesMax: 8 << 20 });
+    const { journal } = await store.open();
+    const bodyOf = (index: number): string => `${index}`.padEnd(16_000, 'b');
+    const positions = Array.from({ length: 2000 }, (_, i) => journal.append(entryOf(bodyOf(i)), true));
+    await journal.flush();
+    const given = new Map<number, Uint8Array>();
+    const blocksOf = new Map<ArrayBufferLike, Set<number>>();
+    for (const [i, position] of positions.entries()) {
+      const borrowed = journal.peek(position, 16_000, true);
+      if (borrowed === undefined) given.set(i, await journal.read(position, 16_000, true));
+      else {
+        expect(Buffer.from(borrowed).toString()).toBe(bodyOf(i));
+        blocksOf.set(
+          borrowed.buffer,
+          (blocksOf.get(borrowed.buffer) ?? new Set<number>()).add(position >> 20),
+        );
+        if (i === 200) given.set(i, journal.peek(position, 16_000)!);
+      }
+    }
+    // A block overlaps the next one, so only numbers further apart show that its memory was used again.
+    expect([...blocksOf.values()].some((numbers) => Math.max(...numbers) - Math.min(...numbers) > 1)).toBe(
+      true,
+    );
+    for (const [i, bytes] of given) expect(Buffer.from(bytes).toString()).toBe(bodyOf(i));
+  });
+
   it('loads old entries in blocks, and then finds the adjacent ones in memory', async () => {
     store = new TestStore({ extentBytes: 4 << 20, freshBytesMax: 1 << 20 });
     const open = await store.open();

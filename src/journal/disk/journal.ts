@@ -202,8 +202,8 @@ export class DiskJournal implements Journal {
     return this.#writer.append(entry, needsSync);
   }
 
-  peek(position: Position, length: number): Uint8Array | undefined {
-    return this.#reader.peek(position, length);
+  peek(position: Position, length: number, isBorrowed?: boolean): Uint8Array | undefined {
+    return this.#reader.peek(position, length, isBorrowed);
   }
 
   read(position: Position, length: number, isStreaming?: boolean): Promise<Uint8Array> {

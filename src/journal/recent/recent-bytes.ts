@@ -89,8 +89,8 @@ export class RecentBytes {
     return buffers;
   }
 
-  /** Returns the bytes at [position, position + length) if they lie within one run. The caller may keep them. */
-  view(position: Position, length: number): Uint8Array | undefined {
+  /** Returns the bytes at [position, position + length) if they lie within one run. The caller may keep them unless `isBorrowed`. */
+  view(position: Position, length: number, isBorrowed = false): Uint8Array | undefined {
     let run = this.#hint;
     if (position < run.start || position >= endOf(run)) {
       if (position < (this.#runs[this.#first]?.start ?? Infinity)) return undefined;
@@ -98,7 +98,7 @@ export class RecentBytes {
     }
     if (position + length > endOf(run)) return undefined;
     const offset = run.offset + position - run.start;
-    if (run.use !== undefined) {
+    if (run.use !== undefined && !isBorrowed) {
       if (isCopied(length) || isWorthCopying(run.use, length)) return copyOf(run.memory, offset, length);
       run.use.shared = true;
     }

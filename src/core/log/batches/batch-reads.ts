@@ -93,7 +93,7 @@ async function readPart(
     const length = index.length(sequence);
     if (length === 0) continue;
     const position = index.position(sequence);
-    let payload: Uint8Array | DamagedBytes | undefined = core.journal.peek(position, length);
+    let payload: Uint8Array | DamagedBytes | undefined = core.journal.peek(position, length, true);
     if (payload === undefined) {
       payload = await readOrDamage(core, position, length, isDense(part, sequence, end));
       if (log.deleted) throw new BrokerError('not-found', `Log '${log.name}' was deleted`);

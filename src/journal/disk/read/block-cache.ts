@@ -174,10 +174,16 @@ function holds(block: Block, position: Position, length: number): boolean {
   return at >= 0 && at + length <= block.bytes.length;
 }
 
-/** The bytes at [position, position + length), if the block holds them all. The caller may keep them. */
-export function view(block: Block, position: Position, length: number): Uint8Array | undefined {
+/** The bytes at [position, position + length), if the block holds them all. The caller may keep them unless `isBorrowed`. */
+export function view(
+  block: Block,
+  position: Position,
+  length: number,
+  isBorrowed = false,
+): Uint8Array | undefined {
   if (!holds(block, position, length)) return undefined;
   const at = position - block.start;
+  if (isBorrowed) return block.bytes.subarray(at, at + length);
   if (isCopied(length)) return copyOf(block.memory, block.offset + at, length);
   block.shared = true;
   return block.bytes.subarray(at, at + length);

@@ -4,6 +4,7 @@ import type { Position } from '../../../core/ports/journal.js';
 import { BlockCache, view } from './block-cache.js';
 import type { Block } from './block-cache.js';
 import type { RecentBytes } from '../../recent/recent-bytes.js';
+import { copyOf } from '../../recent/views.js';
 import type { Segment } from '../segments.js';
 import { PAGE_BYTES } from './segment-verifier.js';
 import type { VerifiedReads } from './verified-reads.js';
@@ -66,12 +67,12 @@ export class Reader {
     });
   }
 
-  peek(position: Position, length: number): Uint8Array | undefined {
-    const last = this.#last === undefined ? undefined : view(this.#last, position, length);
+  peek(position: Position, length: number, isBorrowed = false): Uint8Array | undefined {
+    const last = this.#last === undefined ? undefined : view(this.#last, position, length, isBorrowed);
     if (last !== undefined) return last;
-    const recent = this.#recent.view(position, length);
+    const recent = this.#recent.view(position, length, isBorrowed);
     if (recent !== undefined) return recent;
-    return this.#cached(position, length);
+    return this.#cached(position, length, isBorrowed);
   }
 
   async read(position: Position, length: number, isStreaming = false): Promise<Uint8Array> {
@@ -96,11 +97,12 @@ export class Reader {
     const cache = walks ? this.#streams : this.#chunks;
     if (!cache.canProvide(position, length)) return this.#source.read(segment, position, length);
     const block = await cache.load(walks ? stream : chunk, segment);
-    const bytes = view(block, position, length);
+    const bytes = view(block, position, length, isStreaming);
     // The range is in or after a damaged entry, or the block was read while its segment was shorter.
     if (bytes === undefined) return this.#source.read(segment, position, length);
     if (walks) this.#use(block);
-    return bytes;
+    // A view would keep the whole block from being reused, although a streaming caller only borrows the rest of it.
+    return isStreaming ? copyOf(bytes.buffer, bytes.byteOffset, length) : bytes;
   }
 
   /** See `Journal.scan`. */
@@ -136,16 +138,16 @@ export class Reader {
     this.#scanned = undefined;
   }
 
-  #cached(position: Position, length: number): Uint8Array | undefined {
+  #cached(position: Position, length: number, isBorrowed: boolean): Uint8Array | undefined {
     const block = this.#streams.find(position, length);
     if (block !== undefined) {
       this.#use(block);
-      return view(block, position, length);
+      return view(block, position, length, isBorrowed);
     }
     const chunk = this.#chunks.find(position, length);
     if (chunk === undefined) return undefined;
     if (!chunk.entered) this.#enter(chunk);
-    return view(chunk, position, length);
+    return view(chunk, position, length, isBorrowed);
   }
 
   /** Prefetches for one of several interleaved readers, recognized by the cached blocks just before it. */

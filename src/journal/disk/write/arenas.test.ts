@@ -102,6 +102,17 @@ describe('reused arenas', () => {
     scene.check();
   });
 
+  it('stay few if large messages are only borrowed', () => {
+    const scene = new Scene();
+    for (let i = 0; i < 100; i++) {
+      scene.append(0, 300_000, false);
+      const { position, length, hash: written } = scene.entries[i]!;
+      expect(hash(scene.recent.view(position, length, true)!)).toBe(written);
+      scene.commit();
+    }
+    expect(scene.memory.size).toBeLessThan(RECENT_BYTES / ARENA_BYTES + 12);
+  });
+
   it('exclude an arena in which a lost entry follows a written one', () => {
     const arenas = new Arenas();
     const recent = new RecentBytes(0, arenas);
