@@ -20,14 +20,14 @@ const STALLED_MS_MAX = 60_000;
 interface Figures {
   readonly restMiB: number;
   readonly killedMs: number;
-  readonly stoppedMs: number;
-  readonly drainingMiB: number;
+  readonly stoppedMs?: number;
+  readonly drainingMiB?: number;
 }
 
 /** What a crash and a drain cost Polymq with five million queued messages. */
 export async function measureDeepQueue(id: string, options: BenchOptions) {
   const messages = Math.ceil(5_000_000 * options.scale);
-  const ours = await measure(polymq, messages);
+  const ours = await measure(polymq, messages, 'drain');
   const rows: Row[] = [
     {
       id,
@@ -55,8 +55,8 @@ export async function measureDeepQueue(id: string, options: BenchOptions) {
 export async function compareDeepQueues(id: string, options: BenchOptions) {
   const messages = Math.ceil(2_000_000 * options.scale);
   const absent = wanted(rabbitmq, options) ? rabbitmq.absent() : 'not among the peers';
-  const ours = await measure(polymq, messages);
-  const theirs = absent === undefined ? await measure(rabbitmq, messages) : undefined;
+  const ours = await measure(polymq, messages, 'crash');
+  const theirs = absent === undefined ? await measure(rabbitmq, messages, 'crash') : undefined;
   const row = (what: string, unit: string, figure: keyof Figures): Row => ({
     id,
     measure: title(what, messages),
@@ -74,7 +74,11 @@ function title(what: string, messages: number): string {
   return `${what}, ${messages.toLocaleString('en-US')} queued messages`;
 }
 
-async function measure(contender: Contender, messages: number): Promise<Figures> {
+async function measure(
+  contender: Contender,
+  messages: number,
+  lastStep: 'crash' | 'drain',
+): Promise<Figures> {
   const first = await contender.start();
   let server = first;
   const restart = async (signal: NodeJS.Signals): Promise<number> => {
@@ -89,6 +93,7 @@ async function measure(contender: Contender, messages: number): Promise<Figures>
     await sleep(REST_MS);
     const restMiB = residentMiB(server.pid);
     const killedMs = await restart('SIGKILL');
+    if (lastStep === 'crash') return { restMiB, killedMs };
     const stoppedMs = await restart('SIGTERM');
     return { restMiB, killedMs, stoppedMs, drainingMiB: await drain(server, messages) };
   } finally {
