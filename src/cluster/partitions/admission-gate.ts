@@ -76,12 +76,7 @@ export class AdmissionGate {
     if (this.#isClosed) return Promise.reject(new NotHere());
     if (this.#waiting.size + this.#aside.size >= WAITING_MAX) return Promise.reject(notNow());
     return new Promise((resolve, reject) => {
-      const timer = this.#parts.clock.after(HOLD_MS, () => {
-        this.#waiting.delete(waiting);
-        this.#aside.delete(waiting);
-        reject(notNow());
-        this.admitWaiting();
-      });
+      const timer = this.#parts.clock.after(HOLD_MS, () => this.#timeOut(waiting));
       const waiting: Waiting = { need, run: () => resolve(call()), reject, timer, isCaughtUp: false };
       this.#waiting.add(waiting);
       if (this.#waiting.size === 1) this.admitWaiting();
@@ -131,14 +126,27 @@ export class AdmissionGate {
     this.#waiting.clear();
   }
 
+  /** A hold can outlast a call. All calls aside then fail in order, or a later one would overtake the retry of this one. */
+  #timeOut(waiting: Waiting): void {
+    const isHeld = this.#aside.has(waiting) && !this.#parts.heldNames.isEmpty;
+    for (const one of isHeld ? this.#aside : [waiting]) {
+      this.#waiting.delete(one);
+      this.#aside.delete(one);
+      one.timer.cancel();
+      one.reject(notNow());
+    }
+    if (isHeld) this.#asideChannels.clear();
+    this.admitWaiting();
+  }
+
   #isHeld(need: Need): boolean {
     const { access, heldNames } = this.#parts;
     if (heldNames.isEmpty) return false;
-    const { of, events = [], outboxTargets = [] } = need;
+    const { outboxTargets = [] } = need;
     const isHeld = (name: ChannelName): boolean =>
       heldNames.ended(access.catalog.resolve(name)) !== undefined;
     return (
-      [...of, ...events].some(({ channel }) => isHeld(channel)) ||
+      channelsOf(need).some(({ channel }) => isHeld(channel)) ||
       outboxTargets.some(({ to }) => isHeld(to)) ||
       this.#followsAside(need)
     );
@@ -174,14 +182,15 @@ export class AdmissionGate {
   #stepAside(waiting: Waiting): void {
     this.#waiting.delete(waiting);
     this.#aside.add(waiting);
-    for (const { channel } of waiting.need.of)
+    for (const { channel } of channelsOf(waiting.need))
       this.#asideChannels.add(this.#parts.access.catalog.resolve(channel));
   }
 
-  #followsAside({ of }: Need): boolean {
+  #followsAside(need: Need): boolean {
     const { catalog } = this.#parts.access;
     return (
-      this.#aside.size > 0 && of.some(({ channel }) => this.#asideChannels.has(catalog.resolve(channel)))
+      this.#aside.size > 0 &&
+      channelsOf(need).some(({ channel }) => this.#asideChannels.has(catalog.resolve(channel)))
     );
   }
 
@@ -222,6 +231,10 @@ export class AdmissionGate {
       })
     );
   }
+}
+
+function channelsOf({ of, events }: Need): Need['of'] {
+  return events === undefined ? of : [...of, ...events];
 }
 
 function notNow(): BrokerError {

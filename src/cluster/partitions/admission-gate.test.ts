@@ -1,0 +1,63 @@
+import { describe, expect, it } from 'vitest';
+import { ManualClock } from '../../base/clock.js';
+import { silentLog } from '../../base/log.js';
+import { nextTurn } from '../../base/turn.js';
+import { channelName } from '../../core/channel-name.js';
+import type { CatalogAccess } from '../catalog/catalog-access.js';
+import { Catalog } from '../catalog/catalog.js';
+import type { HeldNames } from '../catalog/held-names.js';
+import { HOLD_MS } from '../held-calls.js';
+import { AdmissionGate } from './admission-gate.js';
+
+const channels = (names: string[]) => names.map((name) => ({ channel: channelName(name) }));
+
+/** The controller's gate, with a deletion hold on these names. */
+function gateHolding(...names: string[]) {
+  const held = new Set(names);
+  const clock = new ManualClock();
+  const access = { isCurrent: true, isController: true, catalog: new Catalog(silentLog) } as CatalogAccess;
+  const heldNames = {
+    get isEmpty() {
+      return held.size === 0;
+    },
+    ended: (name: string) => (held.has(name) ? Promise.resolve() : undefined),
+  } as HeldNames;
+  const gate = new AdmissionGate({ partition: 0, access, heldNames, reconciler: undefined, clock });
+  const outcomes: string[] = [];
+  return {
+    clock,
+    send(id: string, queues: string[], logs: string[] = []): void {
+      gate
+        .pass({ kind: 'queue', of: channels(queues), events: channels(logs) }, async () => outcomes.push(id))
+        .catch(() => outcomes.push(`${id} rejected`));
+    },
+    async endHold(): Promise<string[]> {
+      await nextTurn();
+      held.clear();
+      gate.onHoldEnded();
+      return outcomes;
+    },
+  };
+}
+
+describe('the admission gate under a deletion hold', () => {
+  it("keeps the order of a log's events when one is in a held batch", async () => {
+    const gate = gateHolding('held');
+    gate.send('first', ['held'], ['log']);
+    gate.send('second', [], ['log']);
+    gate.send('unrelated', [], ['other']);
+    expect(await gate.endHold()).toEqual(['unrelated', 'first', 'second']);
+  });
+
+  it('rejects the calls behind one that times out, so that none overtakes its retry', async () => {
+    const gate = gateHolding('held');
+    gate.send('first', ['held']);
+    gate.clock.advance(HOLD_MS - 1);
+    gate.send('second', ['held', 'free']);
+    gate.send('third', ['free']);
+    gate.clock.advance(1);
+    gate.send('retry', ['held']);
+    expect(await gate.endHold()).toEqual(['first rejected', 'second rejected', 'third rejected', 'retry']);
+    expect(gate.clock.pending).toBe(0);
+  });
+});
