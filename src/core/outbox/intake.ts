@@ -73,7 +73,7 @@ export class Intake {
   #requireTargets(outboxMessages: readonly Opened[]): void {
     const orphans = outboxMessages.filter(
       ({ envelope }) =>
-        envelope.sender !== undefined &&
+        envelope.knowsDeleted === true &&
         envelope.sender !== 'refused' &&
         this.#parts.addresses.isDeleted(envelope),
     );

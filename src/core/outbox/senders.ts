@@ -24,7 +24,9 @@ export class Senders {
   /** Adds the state of its sender to a message's envelope, without parsing that. */
   envelopeOf(number: number, envelope: string): string {
     const state = this.#refused.has(number) ? 'refused' : this.#waiting.get(number)?.state;
-    return state === undefined ? envelope : `${envelope.slice(0, -1)},"sender":"${state}"}`;
+    return state === undefined
+      ? envelope
+      : `${envelope.slice(0, -1)},"sender":"${state}","knowsDeleted":true}`;
   }
 
   /** Refuses the waiting senders that the target's error names. Returns false for any other error. */
