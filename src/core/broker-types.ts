@@ -91,7 +91,7 @@ export interface OpenBroker extends OwnBroker {
   /** Resolves when the current outbox messages are delivered, or on a timeout. Undefined if none wait. */
   outboxesDelivered(): Promise<void> | undefined;
   /** Whether an outbox has a message for the queue or log with this real name. */
-  hasOutboxMessageFor(channel: ChannelName): boolean;
+  hasOutboxMessageFor(channel: ChannelName): Promise<boolean>;
   /** Every entry of the registry, of all kinds. */
   records(): Iterable<RegistryEntry>;
   /** The id of a channel, by its real name. A channel that is created again gets a new id. */

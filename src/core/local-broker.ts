@@ -304,8 +304,8 @@ export class LocalBroker implements OpenBroker {
     return this.#outboxPort?.delivered();
   }
 
-  hasOutboxMessageFor(channel: ChannelName): boolean {
-    return this.#outboxPort?.hasMessageFor(channel) === true;
+  hasOutboxMessageFor(channel: ChannelName): Promise<boolean> {
+    return this.#outboxPort?.hasMessageFor(channel) ?? Promise.resolve(false);
   }
 
   subscriberLags(log: ChannelName): readonly SubscriberLag[] {

@@ -5,8 +5,10 @@ import type { DeletionHold } from '../../core/ports/deletion-holds.js';
 import type { CatalogAccess } from './catalog-access.js';
 import { HOLD_KIND } from './records.js';
 
-/** Any node ends a hold that it has seen for this long. A holder that is only slow then has to check again. */
-const HOLD_AGE_MS_MAX = 5_000;
+export const HOLD_LIMITS: { readonly ageMs: number } = {
+  /** Any node ends a hold that it has seen for this long. A holder that is only slow then has to check again. */
+  ageMs: 5_000,
+};
 
 interface HeldNamesParts {
   readonly access: CatalogAccess;
@@ -66,7 +68,7 @@ export class HeldNames {
 
   #add(key: string, names: readonly string[]): void {
     const releaseLater = (): Timer =>
-      this.#parts.clock.after(HOLD_AGE_MS_MAX, () => {
+      this.#parts.clock.after(HOLD_LIMITS.ageMs, () => {
         hold.timer = releaseLater();
         void this.#release(key);
       });

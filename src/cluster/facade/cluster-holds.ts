@@ -29,8 +29,11 @@ export function clusterHolds(
   const searchHere = async ({ partition, channels }: Search): Promise<boolean> => {
     const led = own.get(partition);
     await Promise.all(channels.flatMap((channel) => led?.broker.pendingDeadLetters(channel) ?? []));
+    const found = await Promise.all(
+      channels.flatMap((channel) => led?.broker.hasOutboxMessageFor(channel) ?? []),
+    );
     if (led?.leadership.held !== true) throw notLeader();
-    return channels.some((channel) => led.broker.hasOutboxMessageFor(channel));
+    return found.includes(true);
   };
   const search = async (question: Search): Promise<boolean> => {
     const { partition } = question;

@@ -55,6 +55,10 @@ export class Addresses implements OutboxPort {
     return this.#peerPartitions.logAt(this.#peerPartitions.resolve(name)) !== undefined;
   }
 
+  isBeingDeleted(name: ChannelName): boolean {
+    return this.#peerPartitions.isBeingDeleted?.(this.#peerPartitions.resolve(name)) === true;
+  }
+
   requireHere(queue: ChannelName, log: ChannelName | undefined): void {
     const peerPartitions = this.#peerPartitions;
     const places = [
@@ -193,6 +197,13 @@ export class Addresses implements OutboxPort {
       return { ...this.#address(real, partition), createMissing: createMissing || undefined };
     // Do not overtake messages that entered the outbox before the queue was created.
     return this.#outboxes.hasOutboxMessagesFor(partition) ? this.#address(real, partition) : undefined;
+  }
+
+  afterDeletion(queue: ChannelName): Address | undefined {
+    if (!this.isBeingDeleted(queue)) return undefined;
+    const real = this.#peerPartitions.resolve(queue);
+    const place = this.#peerPartitions.queueAt(real);
+    return place === undefined ? undefined : { ...this.#address(real, place.partition), createMissing: true };
   }
 
   forCopies(queue: ChannelName, refusable: boolean): Address | undefined {

@@ -133,6 +133,15 @@ describe('dead letters for other partitions', () => {
     expect(p.at(2).logStats(named('log'))?.events).toBe(1);
   });
 
+  it('are found in the outbox even if they are still being written', async () => {
+    const p = await Partitions.open();
+    await Promise.all([p.queue('q', 1, deadLettersTo('dead')), p.queue('dead', 2)]);
+    await p.at(1).send([message('q', 'a')]);
+    p.link = CUT;
+    void p.at(1).settle({ tokens: await p.take('q'), settlement: { kind: 'reject' } });
+    expect(await p.at(1).hasOutboxMessageFor(named('dead'))).toBe(true);
+  });
+
   it('result from refused sends, overflow and expiry', async () => {
     const p = await Partitions.open();
     await p.queue('door', 1, { ...deadLettersTo('dead'), maxLength: 1, overflow: 'reject-dead-letter' });

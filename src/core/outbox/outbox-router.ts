@@ -85,7 +85,12 @@ export class OutboxRouter {
     return outboxes.delivered(leaving?.then(() => outboxes.awaited()) ?? outboxes.awaited());
   }
 
-  hasMessageFor(channel: ChannelName): boolean {
+  async hasMessageFor(channel: ChannelName): Promise<boolean> {
+    // A dead letter that has left its queue is in the outbox only once it is durable.
+    const { pendingDeadLetters } = this.#queues;
+    await Promise.all(
+      this.#outboxes.queues.flatMap(({ groupedQueue }) => pendingDeadLetters.awaited(groupedQueue) ?? []),
+    );
     return this.#outboxes.hasMessageFor(channel);
   }
 

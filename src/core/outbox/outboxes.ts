@@ -74,6 +74,10 @@ export class Outboxes {
     return this.#byTarget.get(target)?.queue.empty === false;
   }
 
+  get queues(): readonly Queue[] {
+    return [...this.#byQueue.keys()];
+  }
+
   hasMessageFor(channel: ChannelName): boolean {
     const { table } = this.#core.queues;
     const start = envelopeStart(channel);

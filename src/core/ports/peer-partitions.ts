@@ -22,6 +22,8 @@ export interface PeerPartitions {
   /** Locates the queue with this real name, or the queue of this message group, if there is one. */
   queueAt(name: ChannelName): (Place & { readonly settings: QueueSettings }) | undefined;
   logAt(name: ChannelName): Place | undefined;
+  /** Whether the channel with this real name is under a deletion hold. See `DeletionHolds`. */
+  isBeingDeleted?(name: ChannelName): boolean;
   /** The lowest id for a new channel. Imported messages may have ids derived from lower channel ids. */
   firstChannelId(): number;
   /** Calls `acceptOutboxMessages` on a partition, possibly this one. Rejects unless known to be durable there. */

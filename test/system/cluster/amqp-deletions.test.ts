@@ -1,7 +1,8 @@
-import type { Options } from 'amqplib';
+import type { GetMessage, Options } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { deferred } from '../../../src/base/deferred.js';
+import { HOLD_LIMITS } from '../../../src/cluster/catalog/held-names.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { OwnPartition } from '../../../src/cluster/partitions/own-partition.js';
 import { ClusterLocks } from '../../../src/connectors/amqp/cluster/locks.js';
@@ -23,6 +24,9 @@ import { natsMissing, startNats, type NatsServers } from '../../support/cluster/
 import { balanced } from '../../support/cluster/test-cluster.js';
 
 const EXPIRES_MS = 1_000;
+const LONGER_THAN_A_TEST_MS = 3_600_000;
+
+const channelOf = (queue: string) => channelName(`amqp.default.${queue}`);
 
 /** Stops the next call of a method. */
 function pauseNext(prototype: object, method: string, isMeant = (_args: unknown[]) => true) {
@@ -31,9 +35,11 @@ function pauseNext(prototype: object, method: string, isMeant = (_args: unknown[
   const reached = deferred<unknown[]>();
   const resumed = deferred<undefined>();
   const ended = deferred<undefined>();
+  let isReached = false;
   const spy = vi.spyOn(methods, method).mockImplementation(async function (this: unknown, ...args) {
     if (!isMeant(args)) return original.apply(this, args);
     spy.mockRestore();
+    isReached = true;
     reached.resolve(args);
     await resumed.promise;
     return original.apply(this, args).finally(() => ended.resolve(undefined));
@@ -43,11 +49,15 @@ function pauseNext(prototype: object, method: string, isMeant = (_args: unknown[
     return ended.promise;
   };
   onTestFinished(() => void resume());
-  return { reached: reached.promise, resume };
+  return { reached: reached.promise, isReached: () => isReached, resume };
 }
 
-const pauseAfterCheck = () =>
-  pauseNext(ClusterBroker.prototype, 'change', (args) => JSON.stringify(args).includes('delete-queue'));
+function pauseAfterCheck(holdMs = LONGER_THAN_A_TEST_MS) {
+  vi.spyOn(HOLD_LIMITS, 'ageMs', 'get').mockReturnValue(holdMs);
+  return pauseNext(ClusterBroker.prototype, 'change', (args) =>
+    JSON.stringify(args).includes('delete-queue'),
+  );
+}
 
 describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread queue', () => {
   const clock = new ManualClock(Date.now());
@@ -76,7 +86,7 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
   async function queueIn(partition: number, options?: Options.AssertQueue): Promise<string> {
     for (;;) {
       const { queue } = await admin.channel.assertQueue(`q${++names}`, options);
-      const channel = channelName(`amqp.default.${queue}`);
+      const channel = channelOf(queue);
       const places = [{ queue: channel }, { log: channel }].map((one) => leader.placement?.partitionOf(one));
       if (places.includes(partition)) return queue;
     }
@@ -85,6 +95,15 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
   /** Another queue of the partition goes on. An earlier request that did not wait has been answered by then. */
   async function useNeighbour(): Promise<void> {
     for (let i = 0; i < 4; i++) await publish(bystander, '', neighbour, 'm');
+  }
+
+  /** One step may not suffice: a queue's idle time starts again if a node answers late. */
+  async function advanceUntil(isDone: () => boolean | Promise<boolean>): Promise<void> {
+    await vi.waitUntil(async () => {
+      if (await isDone()) return true;
+      clock.advance(EXPIRES_MS);
+      return false;
+    }, PATIENTLY);
   }
 
   const deleteIfEmpty = async (queue: string) =>
@@ -113,7 +132,7 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
 
   it('lets the queue go on if its node stalls, and then checks again', async () => {
     const queue = await queueIn(1);
-    const pause = pauseAfterCheck();
+    const pause = pauseAfterCheck(HOLD_LIMITS.ageMs);
     const outcome = deleteIfEmpty(queue).catch(String);
     await pause.reached;
     await publish(await clientOf(gateway), '', queue, 'm');
@@ -133,7 +152,69 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
     await expect(deleteIfEmpty(queue)).rejects.toThrow('not empty');
   });
 
-  const UNUSED: [string, Options.AssertQueue, (queue: string) => Promise<unknown>][] = [
+  it('refuses a queue with messages without waiting for other partitions', async () => {
+    const queue = await queueIn(1);
+    await publish(admin, '', queue, 'm');
+    const search = vi.spyOn(leader.placement!.holds, 'hasMessagesOnTheirWay');
+    await expect(deleteIfEmpty(queue)).rejects.toThrow('not empty');
+    expect(search).not.toHaveBeenCalled();
+    await admin.channel.purgeQueue(queue);
+    await deleteIfEmpty(queue);
+    expect(search).toHaveBeenCalled();
+  });
+
+  /** Rejects a message of `source` between the check and the deletion of `queue`. */
+  async function rejectDuringDeletion(source: string, queue: string): Promise<void> {
+    await publish(admin, '', source, 'dead');
+    const pause = pauseAfterCheck();
+    const deleting = deleteIfEmpty(queue);
+    await pause.reached;
+    admin.channel.reject((await admin.channel.get(source)) as GetMessage, false);
+    await useNeighbour();
+    await Promise.all([pause.resume(), deleting]);
+    await useNeighbour();
+  }
+
+  describe.each([
+    ['its own', 1],
+    ['another', 2],
+  ])('with a dead letter from %s partition after the check', (_, partition) => {
+    it('leaves an at-least-once dead letter in its source', async () => {
+      const queue = await queueIn(1);
+      const source = await queueIn(partition, {
+        deadLetterExchange: '',
+        deadLetterRoutingKey: queue,
+        arguments: {
+          'x-queue-type': 'quorum',
+          'x-overflow': 'reject-publish',
+          'x-dead-letter-strategy': 'at-least-once',
+        },
+      });
+      await rejectDuringDeletion(source, queue);
+      await admin.channel.assertQueue(queue);
+      const bodies = await collect(admin, queue);
+      await advanceUntil(() => bodies.length > 0);
+      expect(bodies).toEqual(['dead']);
+    });
+
+    it('lets a dead letter that names its channel create that again', async () => {
+      const queue = await queueIn(1);
+      const source = await queueIn(partition);
+      const channel = channelOf(queue);
+      const settings = { deadLetter: { target: { channel }, reasons: ['rejected'] } } as const;
+      await leader.broker.change([{ do: 'update-queue', channel: channelOf(source), settings }]);
+      await rejectDuringDeletion(source, queue);
+      const peek = () => leader.broker.peek(channel, 2).catch(() => []);
+      await advanceUntil(async () => (await peek()).length > 0);
+      expect(await peek()).toHaveLength(1);
+    });
+  });
+
+  const UNUSED: [
+    string,
+    Options.AssertQueue,
+    (queue: string, isChecked: () => boolean) => Promise<unknown>,
+  ][] = [
     [
       'if-unused',
       {},
@@ -148,7 +229,7 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
         await last.channel.close();
       },
     ],
-    ['x-expires', { expires: EXPIRES_MS }, async () => clock.advance(EXPIRES_MS)],
+    ['x-expires', { expires: EXPIRES_MS }, (_, isChecked) => advanceUntil(isChecked)],
   ];
 
   it.each(UNUSED)(
@@ -156,7 +237,7 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
     async (_, options, remove) => {
       const { queue } = await admin.channel.assertQueue(`q${++names}`, options);
       const pause = pauseAfterCheck();
-      const deleting = remove(queue);
+      const deleting = remove(queue, pause.isReached);
       await pause.reached;
       const outcome = collect(await clientOf(gateway), queue).catch(String);
       await useNeighbour();
@@ -168,12 +249,10 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
   it('keeps an expired queue that is used before it is locked, and expires it later', async () => {
     const { queue } = await admin.channel.assertQueue('late', { expires: EXPIRES_MS });
     const pause = pauseNext(ClusterLocks.prototype, 'run');
-    clock.advance(EXPIRES_MS);
-    await pause.reached;
+    await advanceUntil(pause.isReached);
     await bystander.channel.get(queue);
     await pause.resume();
     expect(await hasQueue(leader, queue)).toBe(true);
-    clock.advance(EXPIRES_MS);
-    await expect.poll(() => hasQueue(leader, queue), PATIENTLY).toBe(false);
+    await advanceUntil(async () => !(await hasQueue(leader, queue)));
   });
 });

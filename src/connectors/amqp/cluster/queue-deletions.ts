@@ -47,12 +47,16 @@ export class QueueDeletions {
       ifEmpty: ifEmpty && placement.partitionOf({ queue: waiting }) === CONTROLLER,
       namesToHold: () => [queueLock(vhost, queue.name), ...(ifEmpty ? channels : [])],
       refresh: async () => {
-        // The outboxes come first, because a message leaves one only when its queue has it.
-        const isAwaited = ifEmpty && (await placement.holds.hasMessagesOnTheirWay(channels));
         await context.broker.refresh(channels);
-        if (isAwaited || (ifEmpty && queue.type === 'stream' && !isEmpty(context.broker.queueStats(waiting))))
-          throw new BrokerError('precondition', `Queue '${queue.name}' has messages that have yet to arrive`);
         if (ifUnused && !(await this.#uses.recount(vhost, [queue]))) throw unanswered();
+        if (!ifEmpty || !queue.alive) return;
+        // A refusal must not wait for the search, which needs every partition.
+        check();
+        const isAwaited = await placement.holds.hasMessagesOnTheirWay(channels);
+        // A message that has left its outbox meanwhile is in the queue now.
+        await context.broker.refresh(channels);
+        if (isAwaited || (queue.type === 'stream' && !isEmpty(context.broker.queueStats(waiting))))
+          throw new BrokerError('precondition', `Queue '${queue.name}' has messages that have yet to arrive`);
       },
     });
   }

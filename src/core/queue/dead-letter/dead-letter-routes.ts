@@ -140,7 +140,10 @@ export class DeadLetterRoutes {
     const copies = routed.filter(({ channel }) => letter.delivered?.has(channel) !== true);
     if (this.#core.storageQuotas?.holdsBack(copies) === true)
       return this.#waits(from, letter, 'a storage quota is used up');
-    for (const copy of copies) if (this.#refusing(copy, view) !== undefined) full.add(copy.channel);
+    const isBeingDeleted = ({ channel }: DeadLetterCopy): boolean =>
+      this.#channels.outboxPort?.isBeingDeleted(channel) === true;
+    for (const copy of copies)
+      if (isBeingDeleted(copy) || this.#refusing(copy, view) !== undefined) full.add(copy.channel);
     const free = copies.filter(({ channel }) => !full.has(channel));
     if (free.length === copies.length) {
       this.#core.queues.pick(queue, letter.slot);
@@ -158,7 +161,12 @@ export class DeadLetterRoutes {
     if (early.length > 0 && this.#trying(undefined, () => this.#mover.resend(view, early, undefined)))
       for (const { channel } of early) (letter.delivered ??= new Set()).add(channel);
     const blocked = copies.find(({ channel }) => full.has(channel));
-    return blocked === undefined ? 'waits' : this.#waits(from, letter, `${blocked.channel} is full`);
+    if (blocked === undefined) return 'waits';
+    return this.#waits(
+      from,
+      letter,
+      `${blocked.channel} is ${isBeingDeleted(blocked) ? 'being deleted' : 'full'}`,
+    );
   }
 
   /** Reports why a held dead letter waits, unless that is the same as at its last attempt. */

@@ -87,7 +87,8 @@ export class Mover {
    */
   move(queue: Queue, slot: number, given: MoveOrder): Promise<void> | undefined {
     const place = given.isExactTarget === true ? given.target : this.#placeIn(queue, given.target);
-    const address = this.#channels.outboxPort?.forMove(place, given.createMissing);
+    const { outboxPort } = this.#channels;
+    const address = outboxPort?.afterDeletion(place) ?? outboxPort?.forMove(place, given.createMissing);
     const target = address?.outbox ?? this.#channels.forEnqueue(place, given.createMissing);
     const provenance = isReporting(this.#core) ? this.#report(queue, slot, given) : undefined;
     const order: Move = { ...given, address, provenance };

@@ -57,6 +57,8 @@ export interface OutboxPort {
   /** The settings of a queue in any partition. */
   settingsOf(queue: ChannelName): QueueSettings | undefined;
   hasLog(name: ChannelName): boolean;
+  /** Whether a deletion may already have found the channel empty, so that a new message would be deleted with it. */
+  isBeingDeleted(name: ChannelName): boolean;
   /** Throws `precondition` when one of them is in another partition. */
   requireHere(queue: ChannelName, log: ChannelName | undefined): void;
   /** Sets the outcomes of messages for other partitions. Throws `unavailable` if an outbox is full. With `hasRoom`, a full queue takes them too. */
@@ -66,6 +68,8 @@ export interface OutboxPort {
   sortEvents(events: readonly OutgoingMessage[], refusable: boolean): PartedEvents | undefined;
   /** The address for a moved message. A missing queue throws `not-found` unless `createMissing`. */
   forMove(queue: ChannelName, createMissing: boolean): Address | undefined;
+  /** The address for a message that is moved to a queue that `isBeingDeleted`. It waits for the outcome, and creates the queue if that is gone. */
+  afterDeletion(queue: ChannelName): Address | undefined;
   /** The address for fan-out copies. If `refusable`, a full outbox throws `unavailable`. */
   forCopies(queue: ChannelName, refusable: boolean): Address | undefined;
   /** The address of a message group, in the same outbox. Throws `invalid-argument`. */
