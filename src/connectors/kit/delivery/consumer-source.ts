@@ -92,7 +92,14 @@ export class ConsumerSource implements Source<Delivery> {
     // A broker that shuts down ends the lease itself.
     if (error.kind === 'draining') return;
     this.#options.onAttemptError(error);
-    await this.#options.broker.settle({ tokens: [delivery], settlement: requeue(false, RECOVERY_MS) });
+    try {
+      await this.#options.broker.settle({ tokens: [delivery], settlement: requeue(false, RECOVERY_MS) });
+    } catch (refusal) {
+      // The message still returns: its leader applies the requeue later (see `UnansweredSettlements`), or the message lease ends
+      // with the leadership or with the link to the leader.
+      const { kind } = BrokerError.from(refusal);
+      if (kind !== 'unavailable' && kind !== 'draining') throw refusal;
+    }
   }
 
   finished({ message }: Delivery): void {

@@ -3,7 +3,9 @@ import { ManualClock } from '../../../base/clock.js';
 import { silentLog } from '../../../base/log.js';
 import { openBroker, type OpenBroker } from '../../../core/broker.js';
 import type { ChannelName } from '../../../core/channel-name.js';
+import { NOT_HELD_RETRY_MS } from '../../../core/core-context.js';
 import { BrokerError } from '../../../core/errors.js';
+import { UNCONTESTED } from '../../../core/ports/leadership.js';
 import type { Delivery, QueueSettings, SettleRequest } from '../../../core/queue-types.js';
 import { createMemoryJournal } from '../../../journal/memory/index.js';
 import { BatchSource, type BatchJob, type MessageBatch } from './batch-source.js';
@@ -59,9 +61,13 @@ class Rig {
     this.clock = clock;
   }
 
-  static async with(bodies: readonly string[], settings: Partial<QueueSettings> = {}): Promise<Rig> {
+  static async with(
+    bodies: readonly string[],
+    settings: Partial<QueueSettings> = {},
+    leadership = UNCONTESTED,
+  ): Promise<Rig> {
     const clock = new ManualClock();
-    const broker = await openBroker({ journal: createMemoryJournal(), clock, log: silentLog });
+    const broker = await openBroker({ journal: createMemoryJournal(), clock, log: silentLog, leadership });
     cleanups.push(() => broker.close());
     const rig = new Rig(broker, clock);
     await broker.change([{ do: 'create-queue', channel: QUEUE, settings }]);
@@ -306,12 +312,12 @@ describe('the delivery loop', () => {
     },
   );
 
-  it('reports a failure to requeue as an internal error, and goes on', async () => {
+  it('reports an unexpected failure to requeue as an internal error, and goes on', async () => {
     const rig = await Rig.with(['a', 'b']);
-    const settle = (): Promise<never> => Promise.reject(new BrokerError('unavailable', 'no leader'));
+    const settle = (): Promise<never> => Promise.reject(new Error('another bug'));
     await rig.consume({ broker: { consume: rig.broker.consume.bind(rig.broker), settle } });
     await rig.end(0, new Error('bug'));
-    expect(rig.errors).toEqual(['attempt: internal', 'internal: unavailable']);
+    expect(rig.errors).toEqual(['attempt: internal', 'internal: internal']);
     expect(rig.labels).toEqual(['a#1', 'b#1']);
   });
 });
@@ -360,6 +366,27 @@ describe('a consumer source', () => {
     await rig.advance(1);
     expect(rig.labels).toEqual(['a#1', 'a#1']);
     expect(rig.errors).toEqual(['attempt: internal']);
+  });
+
+  it('repeats an attempt that failed while the leadership was in doubt, and reports it once', async () => {
+    const leadership = { held: true };
+    const rig = await Rig.with(['a'], {}, leadership);
+    await rig.consume();
+    leadership.held = false;
+    await rig.end(0, new BrokerError('unavailable', 'no leader'));
+    leadership.held = true;
+    await rig.advance(NOT_HELD_RETRY_MS);
+    await rig.advance(RECOVERY_MS);
+    expect(rig.labels).toEqual(['a#1', 'a#1']);
+    expect(rig.errors).toEqual(['attempt: unavailable']);
+  });
+
+  it('reports no internal error when the node shuts down while a requeue waits', async () => {
+    const rig = await Rig.with(['a']);
+    const settle = (): Promise<never> => Promise.reject(new BrokerError('draining', 'shutting down'));
+    await rig.consume({ broker: { consume: rig.broker.consume.bind(rig.broker), settle } });
+    await rig.end(0, new BrokerError('unavailable', 'no leader'));
+    expect(rig.errors).toEqual(['attempt: unavailable']);
   });
 
   it('prepares again after a failure and after its queue is deleted, and keeps to the window', async () => {
