@@ -21,6 +21,8 @@ import {
 } from './records.js';
 import { ServedStream, ServedUnary, type ServedParts } from './served-calls.js';
 
+const CALLER_GONE = 'The node that forwarded the call has disconnected';
+
 export interface LeaderServerOptions {
   readonly routing: RoutingOptions;
   readonly placement: Placement;
@@ -88,10 +90,9 @@ export class LeaderServer implements ForwardedHandlers {
       throw caught;
     }
     await this.#options.placement.current();
-    signal.throwIfAborted();
+    if (signal.aborted) throw new BrokerError('unavailable', CALLER_GONE);
     return new Promise((resolve) => {
-      const giveUp = (): void =>
-        call.cut(this.#unavailable('The node that forwarded the call has disconnected'));
+      const giveUp = (): void => call.cut(this.#unavailable(CALLER_GONE));
       const call = new ServedUnary(parts, (answer) => {
         this.#unaries.delete(call);
         signal.removeEventListener('abort', giveUp);

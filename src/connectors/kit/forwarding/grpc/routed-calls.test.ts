@@ -11,6 +11,7 @@ import type { CallMetadata } from '../../../../transport/grpc/handlers.js';
 import { NO_IDENTITY, type Identity } from '../../access/identity.js';
 import { RoutedCalls } from './index.js';
 import { ROUTED_LIMITS, type Bidi, type Unary } from './methods.js';
+import { encodeHead, joinRecords, Kind } from './records.js';
 
 const text = {
   encode: (value: string) => Buffer.from(value),
@@ -177,6 +178,18 @@ describe('a unary call', () => {
     refuse(new BrokerError('unavailable', 'behind'));
     await turns();
     expect([served, client.outcome]).toEqual([[], { ...UNAVAILABLE, details: 'behind' }]);
+  });
+
+  it('is refused as unavailable when its node disconnects while the leader waits for the catalog', async () => {
+    const { placements, served } = await twoNodes();
+    const site = { queue: channelName('q') };
+    const head = encodeHead({ path: '/t/ask', site, peerName: 'peer', connection: undefined, fields: {} });
+    const request = joinRecords([Kind.head, head], [Kind.message, text.encode('first')]);
+    const link = new AbortController();
+    placements.current = turns().then(() => link.abort());
+    const answer = placements.placementOf('near').call('test', site, request, link.signal);
+    await expect(answer).rejects.toMatchObject({ kind: 'unavailable' });
+    expect(served).toEqual([]);
   });
 
   it('leaves its node only when its token is good', async () => {
