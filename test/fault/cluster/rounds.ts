@@ -15,12 +15,13 @@ import type { SideLoad } from './side-load.js';
 const LEASE_MS = 10_000;
 /** After this many rounds, all messages are received and the queues must be empty. */
 const DRAIN_EVERY = 10;
+const INTERNAL_ERROR = /"message":"Internal error/;
 /** Output lines that are worth noting in a round's summary. */
 const NOTES = [
   [/new stream leader for .*(-journal-|KV_)/, 'NATS chose its last leader'],
   [/Resetting stream cluster state/, 'NATS reset a stream'],
   [/returned a missing or different copy of a stored message/, 'a node met replicas that differ'],
-  [/"message":"Internal error/, 'a node logged an internal error'],
+  [INTERNAL_ERROR, 'a node logged an internal error'],
 ] as const;
 
 export interface Round {
@@ -69,6 +70,7 @@ export async function playRounds(
   for (const program of cluster.programs) {
     program.on('line', (line) => {
       keep(program.name, line);
+      if (INTERNAL_ERROR.test(line)) log(`${program.name}: ${line}`);
       for (const [pattern, note] of NOTES) if (pattern.test(line)) notedAt.set(note, performance.now());
     });
   }
