@@ -12,7 +12,7 @@ import type { Fact } from './facts.js';
 import { Frame, jsonOf } from './frames.js';
 
 const RECORDS = 10_000;
-const SLICE = 2_000;
+const SLICE = 500;
 const queue = channelName('queue');
 const alias = channelName('alias');
 const put = (key: string, value: unknown = 0): Change => ({ do: 'put', kind: 'k', key, value });
