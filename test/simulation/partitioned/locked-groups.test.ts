@@ -38,7 +38,9 @@ describe(
         for (let seed = 1; seed <= SEEDS_OF_A_BUG; seed++)
           await new PartitionedWorld({ seed, withLocks: true }).run();
       };
-      await expect(seeds().finally(() => bug.mockRestore())).rejects.toThrow('but the states have');
+      // A group then has an older state, whose bytes may already be discarded.
+      const symptoms = /but the states have|^state of .* the journal does not contain that range/;
+      await expect(seeds().finally(() => bug.mockRestore())).rejects.toThrow(symptoms);
     });
   },
 );
