@@ -296,7 +296,7 @@ describe('resource alarms', () => {
     await slow.consume('slow', 't', { noAck: true });
     slow.socket.pause();
     await new Promise((resolve) => setTimeout(resolve, 300));
-    const waiting = server.broker.queueStats('amqp.default.slow' as ChannelName)?.ready ?? 0;
+    const waiting = Number((await raw.declare('slow', { passive: true })).split(' ')[2]);
     expect(waiting).toBeGreaterThan(200);
     slow.socket.resume();
     const got = await slow.rest(500);

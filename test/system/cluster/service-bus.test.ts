@@ -163,7 +163,8 @@ describe.skipIf(natsMissing !== undefined)('Service Bus in a cluster', () => {
       ];
     };
     await expect.poll(existing).toEqual(['peeked-0', 'peeked-1', 'peeked-2', 'sent-0', 'sent-1', 'sent-2']);
-    await advance(5 * MINUTE_MS);
+    // A report of the last use may have reached the leader only after the jump, and counts for one more minute.
+    await advance(7 * MINUTE_MS);
     await expect.poll(existing).toEqual([]);
   });
 });

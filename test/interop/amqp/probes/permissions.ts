@@ -53,7 +53,8 @@ export const PERMISSIONS_PROBES: Readonly<Record<string, Probe>> = {
       () => bob.bind('p.other', 'mine.x', 'k'),
       bindX('mine.x', 'p.otherx'),
       bindX('p.otherx', 'mine.x'),
-      () => published(bob, 'k', { exchange: 'mine.x' }),
+      // The next refusal closes the channel, and only this channel's methods wait for its publish.
+      () => published(bob, 'k', { exchange: 'mine.x' }).finally(() => bob.declare('mine.q')),
       () => published(bob, 'k', { exchange: 'p.otherx' }),
       () => published(bob, 'mine.q'),
       () => bob.get('mine.q'),
