@@ -3,9 +3,7 @@ import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import { nextTurn } from '../../base/turn.js';
 import { channelName } from '../../core/channel-name.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
 import { Catalog } from '../catalog/catalog.js';
-import type { HeldNames } from '../catalog/held-names.js';
 import { HOLD_MS } from '../held-calls.js';
 import { AdmissionGate } from './admission-gate.js';
 
@@ -15,13 +13,18 @@ const channels = (names: string[]) => names.map((name) => ({ channel: channelNam
 function gateHolding(...names: string[]) {
   const held = new Set(names);
   const clock = new ManualClock();
-  const access = { isCurrent: true, isController: true, catalog: new Catalog(silentLog) } as CatalogAccess;
+  const access = {
+    isCurrent: true,
+    isController: true,
+    catalog: new Catalog(silentLog),
+    caughtUp: () => Promise.resolve(),
+  };
   const heldNames = {
     get isEmpty() {
       return held.size === 0;
     },
     ended: (name: string) => (held.has(name) ? Promise.resolve() : undefined),
-  } as HeldNames;
+  };
   const gate = new AdmissionGate({ partition: 0, access, heldNames, reconciler: undefined, clock });
   const outcomes: string[] = [];
   return {

@@ -40,8 +40,8 @@ interface Waiting {
 
 export interface AdmissionGateParts {
   readonly partition: number;
-  readonly access: CatalogAccess;
-  readonly heldNames: HeldNames;
+  readonly access: Pick<CatalogAccess, 'catalog' | 'caughtUp' | 'isController' | 'isCurrent'>;
+  readonly heldNames: Pick<HeldNames, 'ended' | 'isEmpty'>;
   /** Undefined for the controller partition, whose channels always match the catalog. */
   readonly reconciler: Reconciler | undefined;
   readonly clock: Clock;
