@@ -64,7 +64,7 @@ export const QUEUE_LIMITS_PROBES: Readonly<Record<string, Probe>> = {
     one.publish('p.gbc', 'a');
     answers.push(await one.answer());
     one.publish('p.gbc', 'b');
-    await wait(50);
+    await one.declare('p.gbc', { passive: true });
     one.send(1, 'basic.reject', { deliveryTag: 1, requeue: true });
     answers.push(await one.answer());
     await wait(50);
