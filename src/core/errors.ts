@@ -78,6 +78,13 @@ export function kindForClient({ kind, errorCode }: BrokerError): ErrorKind {
   return errorCode === 'storage-quota' ? 'limit' : kind;
 }
 
+/** Whether the error only means that this node cannot serve now, so that the client should try again, here or on another node. */
+export function isOutage(caught: unknown): boolean {
+  return (
+    caught instanceof BrokerError && (kindForClient(caught) === 'unavailable' || caught.kind === 'draining')
+  );
+}
+
 /** A `limit` that the request exceeds by itself, so that it fails however long the client waits. Clients must not be told to retry it. */
 export class TooLarge extends BrokerError {
   constructor(message: string, options?: BrokerErrorOptions) {

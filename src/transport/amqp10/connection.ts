@@ -17,6 +17,7 @@ import { endingValue, openValue, readOpen, type Open } from './frames/performati
 import { FieldReader } from './frames/traffic.js';
 import { DEFAULT_LIMITS, type Limits } from './limits.js';
 import { readDescriptor } from './message/sections.js';
+import { refusalOf } from './refusal.js';
 import { CODES } from './types/composite.js';
 import { AmqpError, CONDITIONS, type ErrorInfo } from './types/errors.js';
 import { TransactionParts } from './transaction-parts.js';
@@ -171,7 +172,8 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   }
 
   errorOf(thrown: unknown): ErrorInfo {
-    if (thrown instanceof AmqpError) return thrown;
+    const refusal = refusalOf(thrown);
+    if (refusal !== undefined) return refusal;
     this.#log.error('Internal error while serving an AMQP 1.0 connection', { error: thrown });
     return { condition: CONDITIONS.internalError, description: "Internal error; see the broker's log" };
   }

@@ -191,7 +191,13 @@ const REFUSAL =
   /HTTP 40[13]|unauthenticated|authori[sz]ed|denied|access.refused|SASL|Bad (User|CONNECT)|signature|security token|Closed connection/i;
 
 /** 'in', 'refused', or the text of any other error. */
-export async function attempt(
+export async function attempt(...given: Parameters<typeof answerTo>): Promise<string> {
+  const said = await answerTo(...given);
+  return REFUSAL.test(said) ? 'refused' : said;
+}
+
+/** 'in', or the text of the error. */
+export async function answerTo(
   running: RunningBroker,
   { listeners, shows, use }: Entrance,
   person: Person | undefined,
@@ -205,7 +211,6 @@ export async function attempt(
     );
     return 'in';
   } catch (error) {
-    const said = [error, ...((error as { errors?: unknown[] }).errors ?? [])].map(String).join(' ');
-    return REFUSAL.test(said) ? 'refused' : said;
+    return [error, ...((error as { errors?: unknown[] }).errors ?? [])].map(String).join(' ');
   }
 }

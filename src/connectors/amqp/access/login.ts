@@ -4,7 +4,7 @@ import { passwordToken, type Identity as LoginService } from '../../kit/access/i
 import { prove } from '../../kit/access/logins.js';
 import type { Credentials, Identity } from './access-policy.js';
 import type { LocalAccess } from './local-access.js';
-import { BrokerError } from '../../../core/errors.js';
+import { isOutage } from '../../../core/errors.js';
 import type { ImportedUsers } from './imported-users.js';
 
 /** The protocol in the origin of a connection to the port that other connectors share. */
@@ -67,7 +67,7 @@ async function checkPassword(
     { peerName: undefined, origin: countedOrigin(credentials, origin) },
   ).catch((error: unknown) => {
     // Clients do not retry a refused login, so a login that could not be checked must not look like one.
-    if (BrokerError.from(error).kind === 'unavailable') throw error;
+    if (isOutage(error)) throw error;
     return undefined;
   });
   return principal === undefined ? undefined : { user: nameOf(principal), principal, tags: [], origin };

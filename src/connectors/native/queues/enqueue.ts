@@ -1,5 +1,5 @@
 import type { OutgoingMessage } from '../../../core/message.js';
-import { TooLarge, BrokerError, kindForClient } from '../../../core/errors.js';
+import { TooLarge, BrokerError, isOutage } from '../../../core/errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { outgoingQueueMessage, sendFailure, sendResult } from '../queue-message-mapping.js';
 import { queueMessageProblem } from '../rules.js';
@@ -58,7 +58,7 @@ export async function sendQueueMessages(
     if (place === undefined || message === undefined) continue;
     if (!outcome.ok) reportRefused(service, message, outcome.error);
     // A transient error for a single message fails the call, so that the client retries.
-    if (!outcome.ok && messages.length === 1 && isTransient(outcome.error)) throw outcome.error;
+    if (!outcome.ok && messages.length === 1 && isOutage(outcome.error)) throw outcome.error;
     if (outcome.ok) service.counters.messages_sent++;
     results[place] = sendResult(message, outcome);
   }
@@ -72,8 +72,4 @@ function refusalOf({ client }: NativeService, message: QueueMessage): BrokerErro
   } catch (caught) {
     return BrokerError.from(caught);
   }
-}
-
-function isTransient(error: BrokerError): boolean {
-  return kindForClient(error) === 'unavailable' || error.kind === 'draining';
 }

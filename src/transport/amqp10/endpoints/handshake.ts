@@ -1,3 +1,4 @@
+import { isOutage } from '../../../core/errors.js';
 import type { Sasl } from '../dialect.js';
 import {
   AMQP_HEADER,
@@ -71,18 +72,21 @@ export class Handshake {
   }
 
   async #authenticate(mechanism: string, response: Buffer): Promise<void> {
-    let code: number = SASL_CODES.auth;
     try {
-      if (this.#sasl.mechanisms.includes(mechanism) && (await this.#sasl.authenticate(mechanism, response)))
-        code = SASL_CODES.ok;
+      if (!this.#sasl.mechanisms.includes(mechanism) || !(await this.#sasl.authenticate(mechanism, response)))
+        throw new AmqpError(CONDITIONS.unauthorizedAccess, 'The SASL login failed');
     } catch (error) {
-      if (!(error instanceof AmqpError)) code = SASL_CODES.system;
+      // rhea gives up after any failed outcome, even `sys-temp`, but connects again if the connection just ends.
+      if (!isOutage(error))
+        this.#sendOutcome(error instanceof AmqpError ? SASL_CODES.auth : SASL_CODES.system);
       throw error;
-    } finally {
-      this.#send(CODES.saslOutcome, [of.ubyte(code), NULL]);
     }
-    if (code !== SASL_CODES.ok) throw new AmqpError(CONDITIONS.unauthorizedAccess, 'The SASL login failed');
+    this.#sendOutcome(SASL_CODES.ok);
     this.#expects = 'header-after-sasl';
+  }
+
+  #sendOutcome(code: number): void {
+    this.#send(CODES.saslOutcome, [of.ubyte(code), NULL]);
   }
 
   #send(code: number, fields: readonly Value[]): void {

@@ -1,9 +1,11 @@
 import type { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.js';
+import { isOutage } from '../../../core/errors.js';
 import { peerNameOf, type TlsSource } from '../../net/tls-gate.js';
 import { serveConnection, type TransportContext } from '../connection.js';
 import type { Connection, Dialect, Link, OpenAnswer, OpenRequest, Sasl } from '../dialect.js';
 import { LIMITS_BEFORE_LOGIN } from '../limits.js';
+import { refusalOf } from '../refusal.js';
 import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.js';
 import type { NodeName } from './description.js';
 import { openAnswerOf, userAgentOf } from './greeting.js';
@@ -100,7 +102,7 @@ class Choice implements Dialect {
     const { address = '', dynamic = false, capabilities = [] } = terminus ?? {};
     if (this.#withTokens?.tokens?.isNode(address) === true) this.#sole = this.#withTokens;
     if (this.#sole === undefined && this.#refusal !== undefined) {
-      this.#connection.close(this.#refusal instanceof AmqpError ? this.#refusal : loginRequired());
+      this.#connection.close(refusalOf(this.#refusal) ?? loginRequired());
       return;
     }
     this.#deadline?.cancel();
@@ -218,7 +220,12 @@ class Choice implements Dialect {
         `This port checks the logins of the dialect '${this.#default.name}', which do not apply to '${description.name}'. Turn on AUTHENTICATION_ENABLE, or give that dialect its own port`,
       );
     }
-    if (!(await this.#logIn(dialect))) throw loginRequired();
+    const isAdmitted = await this.#logIn(dialect).catch((caught: unknown) => {
+      // A dialect checks the login only once, so the client needs a new connection to try again.
+      if (isOutage(caught)) this.#connection.close(refusalOf(caught));
+      throw caught;
+    });
+    if (!isAdmitted) throw loginRequired();
     await dialect.open(this.#request as OpenRequest);
     return dialect;
   }

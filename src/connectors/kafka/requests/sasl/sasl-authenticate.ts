@@ -1,6 +1,6 @@
+import { isOutage } from '../../../../core/errors.js';
 import { failureOf } from '../../session/failures.js';
 import type { OpenHandler } from '../../session/handler.js';
-import { QuotaExceeded } from '../../../kit/quotas/quota.js';
 
 export const saslAuthenticate: OpenHandler<'SaslAuthenticate'> = {
   versions: [0, 2],
@@ -10,7 +10,7 @@ export const saslAuthenticate: OpenHandler<'SaslAuthenticate'> = {
     } catch (caught) {
       call.connection.isClosing = true;
       // Clients give up after an error in this response, but retry when the connection closes.
-      if (caught instanceof QuotaExceeded) return undefined;
+      if (isOutage(caught)) return undefined;
       return failureOf(caught, call);
     }
   },
