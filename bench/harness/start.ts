@@ -36,7 +36,7 @@ export async function measureStart({ id }: { readonly id: string }, options: Ben
     if (absent === undefined) node = fauxqsNode();
     const failure = absent === undefined ? undefined : `skipped: ${absent}`;
     const launchOn = (port: number): Launch => fauxqsLaunch(port, 'memory');
-    others.push({ name: fauxqs.name, launchOn, timesMs: [], failure, ratioMax: 1 });
+    others.push({ name: fauxqs.name, launchOn, timesMs: [], failure, ratioMax: 0.75 });
   }
   if (options.baseline !== undefined)
     others.push({ ...polymqStarter(BASELINE, productMain(options.baseline), SERVE_ALL), ratioMax: 0.5 });

@@ -25,7 +25,7 @@ export const PLAIN: Workload = {
   title: '1 KiB',
   load: { records: 400_000, recordBytes: BODY_BYTES, compression: 'none' },
   producedAtLeast: 1,
-  consumedAtLeast: 0.8,
+  consumedAtLeast: 1,
   synced: { records: 100_000, producedAtLeast: 3 },
 };
 

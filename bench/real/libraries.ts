@@ -25,6 +25,8 @@ interface Library {
   readonly peers: readonly Contender[];
   /** The titles of the phases that a round times. */
   readonly phases: readonly string[];
+  /** For each phase, the target for Polymq's rate divided by the peer's. */
+  readonly atLeast?: readonly number[];
 }
 
 export const AWS_SDK: Library = {
@@ -39,6 +41,7 @@ export const GOOGLE_CLIENT: Library = {
   listener: 'gcp',
   peers: [emulator],
   phases: ["Google's Node client, publish", "Google's Node client, subscribe"],
+  atLeast: [1.1, 1.5],
 };
 
 /** It has no peer, because Microsoft's emulator needs SQL Server. */
@@ -76,12 +79,14 @@ export async function measureLibrary(id: string, library: Library, options: Benc
     const ours = phaseOf(polymq, phase);
     const base = { id, measure, unit: 'msg/s', ours: ours.usage?.perSecond };
     if (peers.length === 0) return [{ ...base, against: '', other: undefined, note: ours.note }];
+    const value = library.atLeast?.[phase];
     return peers.map((peer): Row => {
       const theirs = phaseOf(peer, phase);
       return {
         ...base,
         against: peer.name,
         other: theirs.usage?.perSecond,
+        target: value === undefined ? undefined : { kind: 'at-least', value },
         cpuMicros: {
           ours: ours.usage && microsPerMessage(ours.usage),
           other: theirs.usage && microsPerMessage(theirs.usage),
