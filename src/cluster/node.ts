@@ -342,6 +342,7 @@ export class ClusterNode {
       hasLostData: (this.#parts.generationOf?.(partition) ?? 0) > 0,
       ...knownBy(access.catalog),
       isBeingDeleted: (name) => this.#heldNames.ended(name) !== undefined,
+      isStale: () => !access.isCurrent,
       deliver: (target, batch) => this.#routes.run(target, (one) => one.acceptOutboxMessages(batch)),
       createOnController: async (queues) => {
         await access.change(

@@ -26,6 +26,7 @@ export function clusterHolds(
   placement: Pick<Placement, 'call' | 'serve'>,
   { coordinator, heldNames, own, partitions }: ClusterHoldsParts,
 ): DeletionHolds {
+  // The placement serves a call only with a current catalog, so this node knows the caller's hold.
   const searchHere = async ({ partition, channels }: Search): Promise<boolean> => {
     const led = own.get(partition);
     await Promise.all(channels.flatMap((channel) => led?.broker.pendingDeadLetters(channel) ?? []));

@@ -59,6 +59,10 @@ export class Addresses implements OutboxPort {
     return this.#peerPartitions.isBeingDeleted?.(this.#peerPartitions.resolve(name)) === true;
   }
 
+  isStale(): boolean {
+    return this.#peerPartitions.isStale?.() === true;
+  }
+
   requireHere(queue: ChannelName, log: ChannelName | undefined): void {
     const peerPartitions = this.#peerPartitions;
     const places = [

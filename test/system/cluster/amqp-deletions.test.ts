@@ -163,6 +163,17 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
     expect(search).toHaveBeenCalled();
   });
 
+  /** An exchange that is bound to `queue`, and the messages that reach its alternate exchange. */
+  async function exchangeWithAlternate(queue: string) {
+    const { channel } = admin;
+    const spare = await queueIn(2);
+    await channel.assertExchange(spare, 'fanout');
+    await channel.bindQueue(spare, spare, '');
+    const { exchange } = await channel.assertExchange(queue, 'fanout', { alternateExchange: spare });
+    await channel.bindQueue(queue, exchange, '');
+    return { exchange, bodies: await collect(admin, spare) };
+  }
+
   /** Rejects a message of `source` between the check and the deletion of `queue`. */
   async function rejectDuringDeletion(source: string, queue: string): Promise<void> {
     await publish(admin, '', source, 'dead');
@@ -193,6 +204,14 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
       await rejectDuringDeletion(source, queue);
       await admin.channel.assertQueue(queue);
       const bodies = await collect(admin, queue);
+      await advanceUntil(() => bodies.length > 0);
+      expect(bodies).toEqual(['dead']);
+    });
+
+    it('routes an at-most-once dead letter to the alternate exchange', async () => {
+      const queue = await queueIn(1);
+      const { exchange, bodies } = await exchangeWithAlternate(queue);
+      await rejectDuringDeletion(await queueIn(partition, { deadLetterExchange: exchange }), queue);
       await advanceUntil(() => bodies.length > 0);
       expect(bodies).toEqual(['dead']);
     });

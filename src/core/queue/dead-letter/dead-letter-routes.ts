@@ -64,26 +64,35 @@ interface PartedCopies {
   readonly toLogs: readonly DeadLetterCopy[];
 }
 
+/** The ways to leave a picked dead letter in its queue. */
+interface Sources {
+  /** For one that cannot be moved now. */
+  readonly keep: (from: DeadLetterPlace) => void;
+  /** See `HeldDeadLetterRetries.postpone`. */
+  readonly postpone: (from: DeadLetterPlace, death: Death, isInDoubt: boolean) => boolean;
+}
+
 /** Moves dead letters to the targets of a route: queues, logs or both. */
 export class DeadLetterRoutes {
   readonly #core: CoreContext;
   readonly #channels: Channels;
   readonly #mover: Mover;
   readonly #underWay: PendingDeadLetters;
-  readonly #keep: (from: DeadLetterPlace) => void;
+  readonly #keep: Sources['keep'];
+  readonly #postpone: Sources['postpone'];
   logs: DeadLetterLogs | undefined;
 
-  /** `keep` is called with picked dead letters that cannot be moved now. */
   constructor(
     core: CoreContext,
     parts: { channels: Channels; mover: Mover; underWay: PendingDeadLetters },
-    keep: (from: DeadLetterPlace) => void,
+    { keep, postpone }: Sources,
   ) {
     this.#core = core;
     this.#channels = parts.channels;
     this.#mover = parts.mover;
     this.#underWay = parts.underWay;
     this.#keep = keep;
+    this.#postpone = postpone;
   }
 
   /** Routes a picked dead letter. Returns a promise if its copies for queues are written later. */
@@ -97,10 +106,49 @@ export class DeadLetterRoutes {
       this.#keep(from);
       return undefined;
     }
+    if (this.#postpone(from, routable, this.#isInDoubt(copies))) return undefined;
+    return this.#sendOnce(from, routable, copies);
+  }
+
+  /** Routes a held dead letter of a queue that does not ask for at-least-once. */
+  release(
+    queue: Queue,
+    letter: HeldDeadLetter,
+    { route, body }: { route: string; body: Uint8Array },
+  ): Forwarding {
+    const from = { queue, slot: letter.slot };
+    const routable = this.#routable(from, letter, body);
+    const copies = this.#resolve(route, routable);
+    if (copies === undefined || this.#core.storageQuotas?.holdsBack(copies) === true) return 'waits';
+    if (this.#isInDoubt(copies)) return 'unavailable';
+    this.#core.queues.pick(queue, letter.slot);
+    return this.#outcomeOf(from, this.#sendOnce(from, routable, copies));
+  }
+
+  /** Whether a target may be gone or about to go, so that the route would give other targets. */
+  #isInDoubt(copies: readonly DeadLetterCopy[]): boolean {
+    const { outboxPort } = this.#channels;
+    if (outboxPort === undefined) return false;
+    return outboxPort.isStale() || copies.some(({ channel }) => outboxPort.isBeingDeleted(channel));
+  }
+
+  /** A dead letter whose move has failed is held again. */
+  #outcomeOf({ queue, slot }: DeadLetterPlace, leaving: Promise<void> | undefined): Forwarding {
+    if (leaving !== undefined) this.#underWay.leavesAfter(leaving);
+    return this.#core.queues.heldDeadLetters.of(queue.groupedQueue)?.bySlot.has(slot) === true
+      ? 'waits'
+      : 'left';
+  }
+
+  #sendOnce(
+    from: DeadLetterPlace,
+    routable: Routable,
+    copies: readonly DeadLetterCopy[],
+  ): Promise<void> | undefined {
     const reported = this.#reported(from, routable, copies);
     if (copies.length === 0)
       reportDrop(this.#core, from, 'dead-letter-unrouted', () =>
-        lostDeadLetter(this.#core, from, letter.reason, 'its dead-letter exchange routed it to no queue'),
+        lostDeadLetter(this.#core, from, routable.reason, 'its dead-letter exchange routed it to no queue'),
       );
     return this.#leave(from, routable.view, this.#withinBounds(routable.view, reported, from.queue));
   }
@@ -133,7 +181,7 @@ export class DeadLetterRoutes {
     const from = { queue, slot: letter.slot };
     const routable = this.#routable(from, letter, body);
     const routed = this.#resolve(route, routable);
-    if (routed === undefined) return 'unavailable';
+    if (routed === undefined || this.#channels.outboxPort?.isStale() === true) return 'unavailable';
     if (routed.length === 0 && letter.delivered === undefined)
       return this.#waits(from, letter, 'its dead-letter exchange routes it to no queue');
     const { view } = routable;
@@ -147,11 +195,7 @@ export class DeadLetterRoutes {
     const free = copies.filter(({ channel }) => !full.has(channel));
     if (free.length === copies.length) {
       this.#core.queues.pick(queue, letter.slot);
-      const leaving = this.#leave(from, view, this.#reported(from, routable, copies));
-      if (leaving !== undefined) this.#underWay.leavesAfter(leaving);
-      return this.#core.queues.heldDeadLetters.of(queue.groupedQueue)?.bySlot.has(letter.slot) === true
-        ? 'waits'
-        : 'left';
+      return this.#outcomeOf(from, this.#leave(from, view, this.#reported(from, routable, copies)));
     }
     // A write to a log may fail later, so logs get their copy in the last step.
     const early = this.#reported(from, routable, parted(free).toQueues).map((copy) => ({

@@ -65,14 +65,20 @@ export class DeadLetters {
     this.#bodies = parts.bodies;
     this.#mover = parts.mover;
     this.#underWay = parts.underWay;
-    this.#routes = new DeadLetterRoutes(core, parts, ({ queue, slot }) => this.#keep(queue, slot));
+    this.#routes = new DeadLetterRoutes(core, parts, {
+      keep: ({ queue, slot }) => this.#keep(queue, slot),
+      postpone: (from, death, isInDoubt) => this.#held.postpone(from, death, isInDoubt),
+    });
     this.#held = new HeldDeadLetterRetries(core, {
       ...parts,
       routes: this.#routes,
-      release: (queue, { slot, reason }) => {
+      release: (queue, letter, body) => {
+        const { slot, reason } = letter;
         const target = this.#targetOf(queue, slot, reason);
         if (target === undefined) this.#dropWithoutTarget(queue, slot, reason);
-        else void this.#sendTo(target, queue, slot, reason);
+        else if ('channel' in target) void this.#send(queue, slot, target.channel, reason);
+        else return this.#routes.release(queue, letter, { route: target.route, body });
+        return 'left';
       },
     });
   }

@@ -8,7 +8,7 @@ import type { Bodies } from '../state/bodies.js';
 import type { Effects } from '../state/effects.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { heldUntil, isHeld, type Death, type HeldDeadLetter } from './held-dead-letters.js';
-import type { Forwarding, DeadLetterRoutes } from './dead-letter-routes.js';
+import type { Forwarding, DeadLetterPlace, DeadLetterRoutes } from './dead-letter-routes.js';
 
 /** Pause between two rounds of retries. It doubles while nothing can be forwarded. */
 const RETRY_MS_MIN = 10;
@@ -26,8 +26,8 @@ interface Parts {
   readonly effects: Effects;
   readonly bodies: Bodies;
   readonly routes: DeadLetterRoutes;
-  /** Dead-letters a message without holding it, for a queue that no longer asks for at-least-once. */
-  readonly release: (queue: Queue, letter: HeldDeadLetter) => void;
+  /** Dead-letters a held message of a queue that does not ask for at-least-once. */
+  readonly release: (queue: Queue, letter: HeldDeadLetter, body: Uint8Array) => Forwarding;
 }
 
 /** The retry state of one queue. */
@@ -35,13 +35,15 @@ interface Retries {
   pauseMs: number;
   /** Targets that were full since the last round began. Later messages must not overtake the ones that wait for them. */
   readonly full: Set<ChannelName>;
+  /** The messages that were postponed since the last round began. Undefined until the first one. */
+  postponed?: number;
   /** Where the search behind the oldest messages continues. */
   cursor: Iterator<HeldDeadLetter> | undefined;
   /** The last attempt that waits for a body. Later attempts run after it. */
   reading: Promise<Forwarding> | undefined;
 }
 
-/** At-least-once dead-lettering: holds each dead letter in its source queue, and retries until its targets have taken it. */
+/** Holds dead letters in their source queue and retries: at-least-once ones until their targets take them, others until their route is certain. */
 export class HeldDeadLetterRetries {
   readonly #core: CoreContext;
   readonly #parts: Parts;
@@ -57,14 +59,36 @@ export class HeldDeadLetterRetries {
   hold(queue: Queue, slot: number, death: Death): Promise<void> | undefined {
     const store = this.#core.queues;
     const { groupedQueue } = queue;
-    const delayedTo = heldUntil(death);
-    const sequences = [store.table.sequence(slot)];
-    this.#parts.effects.requeue(groupedQueue, { sequences, newSequence: 0, delayedTo, uncounted: false });
+    const delayedTo = this.#record({ queue, slot }, death);
     store.pick(queue, slot);
     store.putDelayed(queue, slot, delayedTo);
     const letter = store.heldDeadLetters.of(groupedQueue)?.bySlot.get(slot) as HeldDeadLetter;
     const attempt = this.#attempt(groupedQueue, this.#watch(groupedQueue, RETRY_MS_MIN), letter);
     return typeof attempt === 'string' ? undefined : attempt.then(() => undefined);
+  }
+
+  /** Holds a picked at-most-once dead letter if its route is in doubt, or if it would overtake such a one. Otherwise returns false. */
+  postpone(from: DeadLetterPlace, death: Death, isInDoubt: boolean): boolean {
+    const { queue, slot } = from;
+    const isBehind = this.#retries.get(queue.groupedQueue)?.postponed !== undefined;
+    if (queue.deleted || !(isInDoubt || isBehind)) return false;
+    this.#core.queues.putDelayed(queue, slot, this.#record(from, death));
+    const retries = this.#watch(queue.groupedQueue, RETRY_MS_MIN);
+    retries.postponed = (retries.postponed ?? 0) + 1;
+    return true;
+  }
+
+  /** Writes to the journal that a message is held, and returns the end of its delay. */
+  #record({ queue, slot }: DeadLetterPlace, death: Death): number {
+    const delayedTo = heldUntil(death);
+    const sequences = [this.#core.queues.table.sequence(slot)];
+    this.#parts.effects.requeue(queue.groupedQueue, {
+      sequences,
+      newSequence: 0,
+      delayedTo,
+      uncounted: false,
+    });
+    return delayedTo;
   }
 
   /** Holds a picked message again whose forwarding failed. Returns false when it was not a held one. */
@@ -134,7 +158,10 @@ export class HeldDeadLetterRetries {
     failuresMax: number,
   ): Promise<{ progress: boolean; end: 'last' | 'failures' | 'paused' }> {
     let progress = false;
-    for (let work = 0, failures = 0; work < ROUND_MESSAGES_MAX;) {
+    // The rounds must gain on a busy queue, whose new dead letters line up behind the postponed ones.
+    const workMax = ROUND_MESSAGES_MAX + (retries.pauseMs === RETRY_MS_MIN ? (retries.postponed ?? 0) : 0);
+    retries.postponed &&= 0;
+    for (let work = 0, failures = 0; work < workMax;) {
       const next = letters.next();
       if (next.done === true) return { progress, end: 'last' };
       const cost = 1 + next.value.bodyBytes / BYTES_PER_MESSAGE;
@@ -195,8 +222,7 @@ export class HeldDeadLetterRetries {
     const settings = groupedQueue.settings.deadLetter;
     if (settings?.atLeastOnce === true && 'route' in settings.target)
       return this.#parts.routes.sendHeld(queue, letter, { route: settings.target.route, body, full });
-    this.#parts.release(queue, letter);
-    return 'left';
+    return this.#parts.release(queue, letter, body);
   }
 
   /** False once it was purged, forwarded or deleted with its queue: its slot may be another message's by then. */

@@ -59,6 +59,8 @@ export interface OutboxPort {
   hasLog(name: ChannelName): boolean;
   /** Whether a deletion may already have found the channel empty, so that a new message would be deleted with it. */
   isBeingDeleted(name: ChannelName): boolean;
+  /** See `PeerPartitions.isStale`. */
+  isStale(): boolean;
   /** Throws `precondition` when one of them is in another partition. */
   requireHere(queue: ChannelName, log: ChannelName | undefined): void;
   /** Sets the outcomes of messages for other partitions. Throws `unavailable` if an outbox is full. With `hasRoom`, a full queue takes them too. */
