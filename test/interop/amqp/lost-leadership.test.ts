@@ -1,4 +1,7 @@
-import { expect, it } from 'vitest';
+import { connect } from 'amqplib';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { BrokerError } from '../../../src/core/errors.js';
+import { Subscription } from '../../../src/core/log/subscription.js';
 import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import { startAmqpServer } from './amqp-server.js';
 
@@ -18,4 +21,21 @@ it('an acknowledgement on a node that lost its leadership closes the connection,
   expect(server.logged).toEqual([]);
   leadership.held = true;
   await server.stop();
+});
+
+it('a stream that cannot be read at the moment closes the connection instead of cancelling its consumer', async () => {
+  const server = await startAmqpServer({ alone: true });
+  onTestFinished(() => server.stop());
+  const connection = await connect(server.url);
+  const channel = await connection.createChannel();
+  await channel.assertQueue('s', { arguments: { 'x-queue-type': 'stream' } });
+  await channel.prefetch(1);
+  const next = vi.spyOn(Subscription.prototype, 'next');
+  onTestFinished(() => next.mockRestore());
+  next.mockRejectedValueOnce(new BrokerError('unavailable', 'Not now'));
+  const outcome = await new Promise((resolve) => {
+    connection.on('error', resolve);
+    channel.consume('s', resolve).catch(() => undefined);
+  });
+  expect(outcome).toMatchObject({ code: 506 });
 });

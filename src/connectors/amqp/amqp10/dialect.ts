@@ -126,6 +126,10 @@ class RabbitMqDialect implements Dialect {
         throw new AmqpError(CONDITIONS.notImplemented, 'Transactions not supported');
       if (receiverSettleMode === 'second' && senderSettleMode !== 'settled')
         throw new AmqpError(CONDITIONS.notImplemented, 'rcv-settle-mode second not supported');
+      // The management node waits at each request, so that its two links are always attached in order.
+      const behind = address === MANAGEMENT_ADDRESS ? undefined : this.#context.cluster?.catchUp();
+      if (behind !== undefined) await behind;
+      if (link.isEnded) return;
       if (address === MANAGEMENT_ADDRESS) attachManagement(connection, link, this.#nodes);
       else if (link.direction === 'incoming') await attachPublisher(connection, link);
       else await attachConsumer(connection, link);

@@ -1,5 +1,6 @@
 import type { Link } from '../../../transport/amqp10/dialect.js';
 import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
+import { needsReconnect } from '../../kit/reconnect.js';
 import { isTransient, replyErrorOf } from '../errors.js';
 import type { TranslatedConnection } from '../translated/connection.js';
 import type { ReplyCode, ReplyError } from '../wire/reply.js';
@@ -23,8 +24,9 @@ export function forcedClose(reason: string, mayBeRabbitMqPython: boolean): AmqpE
   return new AmqpError(condition, `Connection forced: ${reason}`);
 }
 
-export function amqpErrorOf({ code, message }: ReplyError, mayBeRabbitMqPython = false): AmqpError {
-  if (code === 320) return forcedClose(message, mayBeRabbitMqPython);
+export function amqpErrorOf({ code, message, cause }: ReplyError, mayBeRabbitMqPython = false): AmqpError {
+  if (code === 320 || (code === 506 && needsReconnect(cause)))
+    return forcedClose(message, mayBeRabbitMqPython);
   return new AmqpError(CONDITION_OF_CODE[code] ?? CONDITIONS.internalError, message);
 }
 

@@ -1,5 +1,5 @@
 import { within } from '../../../base/within.js';
-import { BrokerError } from '../../../core/errors.js';
+import { BrokerError, isOutage } from '../../../core/errors.js';
 import type { Consumer as BrokerConsumer, Delivery, ConsumeRequest } from '../../../core/queue-types.js';
 import { refusedPermission } from '../access/refused.js';
 import { AMQP_LIMITS } from '../config.js';
@@ -158,12 +158,7 @@ export class AmqpChannel implements AckedChannel {
       credit,
       creditBytes: AMQP_LIMITS.consumerWindowBytes,
       onDeliveries: (deliveries: readonly Delivery[]) => this.#onDeliveries(consumer, deliveries),
-      onCancel: (reason: BrokerError) => {
-        if (consumer.trial !== undefined) consumer.trial.refusal = reason;
-        // Only a queue on another node reports this refusal after the consumer has started.
-        else if (reason.kind === 'forbidden') this.fail(inExclusiveUse(queue, this.host.vhost.name));
-        else this.#onConsumerGone(consumer, reason);
-      },
+      onCancel: (reason: BrokerError) => this.#onCancel(consumer, reason),
     };
     if (queue.type === 'stream') {
       const unacknowledged = this.host.faults && ((): number => consumer.unacked);
@@ -184,6 +179,17 @@ export class AmqpChannel implements AckedChannel {
       early: true,
       ...this.selector,
     });
+  }
+
+  #onCancel(consumer: Consumer, reason: BrokerError): void {
+    if (consumer.trial !== undefined) consumer.trial.refusal = reason;
+    // A consumer that has started gets this refusal from a queue on another node, or after a pause.
+    else if (reason.kind === 'forbidden')
+      this.fail(inExclusiveUse(consumer.options.queue, this.host.vhost.name));
+    // With several partitions, an outage ends a consumer only on a stopping node, which closes the connection after its confirms.
+    else if (reason.kind === 'unavailable' && this.host.placement === undefined)
+      this.fail(replyErrorOf(reason));
+    else this.#onConsumerGone(consumer, reason);
   }
 
   /** Ends a consumer; its unacknowledged deliveries stay with the channel. */
@@ -225,7 +231,17 @@ export class AmqpChannel implements AckedChannel {
   /** Starts or tops up every consumer as far as prefetch allows. */
   runConsumers(): void {
     // Iterates over a copy, because a consumer that gets a delivery moves to the end of the map.
-    for (const consumer of [...this.consumers.values()]) this.#run(consumer);
+    for (const consumer of [...this.consumers.values()]) this.#resume(consumer);
+  }
+
+  /** The broker does not know a paused consumer, so its queue may have been deleted or taken meanwhile. */
+  #resume(consumer: Consumer): void {
+    try {
+      this.#run(consumer);
+    } catch (caught) {
+      if (!(caught instanceof BrokerError)) throw caught;
+      this.#onCancel(consumer, caught);
+    }
   }
 
   #run(consumer: Consumer): void {
@@ -368,7 +384,7 @@ export class AmqpChannel implements AckedChannel {
     consumer.end();
     this.consumers.delete(tag);
     queue.consumers--;
-    if (this.closed || reason.kind === 'draining' || !this.host.capabilities.consumerCancelNotify) return;
+    if (this.closed || isOutage(reason) || !this.host.capabilities.consumerCancelNotify) return;
     // Deferred, so that basic.cancel follows the answer if a command on this channel caused it.
     const notify = (): void => {
       if (this.closed) return;
@@ -386,7 +402,7 @@ export class AmqpChannel implements AckedChannel {
       if (this.#hasHeadStart || this.#giveHeadStart()) return;
       this.runConsumers();
     }
-    this.#run(consumer);
+    this.#resume(consumer);
   }
 
   /** A queue on another node would lose every race for the shared prefetch, so the others wait while it has its turn. */
@@ -396,7 +412,7 @@ export class AmqpChannel implements AckedChannel {
     const [next] = this.consumers.values();
     if (next === undefined) return false;
     const isParked = next.credit === 0;
-    this.#run(next);
+    this.#resume(next);
     const answered = isParked ? recount(broker, [next.options.queue.channel]) : undefined;
     this.#serveLast(next);
     if (answered === undefined) return false;

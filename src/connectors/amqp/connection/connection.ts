@@ -386,7 +386,11 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       );
       this.#login.begin(session.secret);
     } else if (method.name === 'connection.update-secret') {
-      this.context.supervise(this.#onNewSecret(method.args.newSecret));
+      this.context.supervise(
+        this.#onNewSecret(method.args.newSecret).catch((caught: unknown) =>
+          this.onError(caught, method.name),
+        ),
+      );
     } else {
       throw new ReplyError(504, 'unexpected method in connection state running');
     }

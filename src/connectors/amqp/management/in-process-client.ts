@@ -15,6 +15,7 @@ import { HeldBytes } from '../channel/transaction.js';
 import type { AmqpCluster } from '../cluster/amqp-cluster.js';
 import type { AmqpConfig } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
+import { isTransient, replyErrorOf } from '../errors.js';
 import { Publisher } from '../publishing/publisher.js';
 import type { PublisherHost } from '../publishing/publisher.js';
 import { encodeRoute } from '../mapping/message-origin.js';
@@ -162,6 +163,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   }
 
   onFailure(error: unknown): void {
-    this.#context.log.error('Internal error while serving an AMQP client', { error });
+    if (!isTransient(replyErrorOf(error)))
+      this.#context.log.error('Internal error while serving an AMQP client', { error });
   }
 }

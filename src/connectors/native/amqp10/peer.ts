@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { Connection } from '../../../transport/amqp10/dialect.js';
+import type { Connection, Link } from '../../../transport/amqp10/dialect.js';
 import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
 import type { CallMetadata } from '../../../transport/grpc/handlers.js';
 import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
@@ -10,6 +10,7 @@ import type { NativeService } from '../service.js';
 import type { Amqp10Config } from './config.js';
 import type { DynamicNodes } from './dynamic-nodes.js';
 import type { Identity } from '../../kit/access/identity.js';
+import { needsReconnect } from '../../kit/reconnect.js';
 import { kubeMqCode } from '../error-texts.js';
 import type { OtherNodes } from './other-nodes.js';
 
@@ -54,6 +55,22 @@ export function refusalOf({ connection, service }: Peer, caught: unknown): AmqpE
   const { code, details, dropsConnection } = nativeStatus(caught);
   if (dropsConnection === true) connection.destroy();
   return new AmqpError(CONDITION_OF_STATUS[code] ?? conditionOfText(details), details);
+}
+
+/** Clients attach their receivers again after a forced close, but not after a detach. So an outage ends the connection instead of the link. */
+export function endReceiver(peer: Peer, link: Link, caught: unknown): void {
+  const { connection, service } = peer;
+  const error = refusalOf(peer, caught);
+  // A stopping broker closes the connection once its sends have their outcomes.
+  if (link.isEnded || service.sessions.draining) return;
+  const hasLostLeader =
+    caught instanceof CallError &&
+    service.placement !== undefined &&
+    caught.status.code === status.UNAVAILABLE &&
+    caught.status.errorCode === undefined;
+  if (hasLostLeader || needsReconnect(caught))
+    connection.close(new AmqpError(CONDITIONS.connectionForced, error.message));
+  else link.detach(error);
 }
 
 /** Clients would retry bad input if it were reported as an internal error. */

@@ -7,7 +7,7 @@ import type { OutgoingDelivery, OutgoingLink, Sender } from '../../../transport/
 import { NATIVE_LIMITS } from '../limits.js';
 import { requeueUnsettled } from '../queues/requeue.js';
 import { encode, fromNative } from './messages.js';
-import { refusalOf, type Peer } from './peer.js';
+import { endReceiver, type Peer } from './peer.js';
 
 const RECEIVE = { messagesMax: 256, bytesMax: 1024 * 1024, waitMs: 60_000 } as const;
 const ACK: Settlement = { kind: 'ack' };
@@ -64,7 +64,7 @@ export class QueueLink {
     this.#isPumping = true;
     const pumping = this.#pump(sender).catch((caught: unknown) => {
       if (caught instanceof InjectedFault) requeueUnsettled(this.#peer.service, caught.deliveries);
-      if (!this.#link.isEnded) this.#link.detach(refusalOf(this.#peer, caught));
+      if (!this.#link.isEnded) endReceiver(this.#peer, this.#link, caught);
     });
     this.#peer.service.sessions.supervise(pumping);
   }
@@ -143,7 +143,7 @@ export class QueueLink {
         (caught: unknown) => {
           // These leases never expire, so a settlement that has failed must give them back.
           requeueUnsettled(service, tokens);
-          this.#link.detach(refusalOf(this.#peer, caught));
+          endReceiver(this.#peer, this.#link, caught);
         },
       );
       service.sessions.supervise(settling);

@@ -17,7 +17,7 @@ import {
 } from '../wire/messages.js';
 import type { ChannelAddress } from './address.js';
 import { encode, fromNative } from './messages.js';
-import { refusalOf, type Peer } from './peer.js';
+import { endReceiver, refusalOf, type Peer } from './peer.js';
 import { contentOf, requestMessage } from './requests.js';
 import { durableName, groupOf, startOf } from './subscription.js';
 
@@ -147,7 +147,7 @@ class SubscriberCall implements ServerStreamCall<Subscribe, EventReceive | Outgo
   }
 
   fail(answer: GrpcStatus): void {
-    this.#link.detach(refusalOf(this.#peer, new CallError(answer)));
+    endReceiver(this.#peer, this.#link, new CallError(answer));
   }
 
   cut(answer: GrpcStatus): void {

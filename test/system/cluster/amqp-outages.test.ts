@@ -1,0 +1,97 @@
+import { once } from 'node:events';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { silentLog, type Log } from '../../../src/base/log.js';
+import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
+import { ConnectorAccess } from '../../../src/connectors/amqp/access/connector-access.js';
+import { AmqpCluster } from '../../../src/connectors/amqp/cluster/amqp-cluster.js';
+import { InProcessClient } from '../../../src/connectors/amqp/management/in-process-client.js';
+import { BrokerError } from '../../../src/core/errors.js';
+import { LinkClient } from '../../support/clients/amqp10-links.js';
+import { RawStomp } from '../../support/clients/raw-stomp.js';
+import {
+  clientOf,
+  manage,
+  startLocalNode,
+  type AmqpClient,
+  type LocalNode,
+} from '../../support/cluster/amqp-nodes.js';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { balanced } from '../../support/cluster/test-cluster.js';
+
+const NOT_NOW = new BrokerError('unavailable', 'Not now');
+
+describe.skipIf(natsMissing !== undefined)('AMQP on a node that is cut off', () => {
+  const errors: string[] = [];
+  const log: Log = { ...silentLog, error: (message) => void errors.push(message), child: () => log };
+  let nats: NatsServers;
+  let node: LocalNode;
+  let admin: AmqpClient;
+  beforeAll(async () => {
+    nats = await startNats();
+    node = await startLocalNode({ log, nats: { url: nats.url } });
+    await balanced([node]);
+    admin = await clientOf(node);
+  });
+  afterEach(() => {
+    vi.restoreAllMocks();
+    expect(errors.splice(0)).toEqual([]);
+  });
+  afterAll(async () => {
+    await node.stop(0);
+    await nats.stop();
+  });
+
+  describe.each<[string, (client: LinkClient, path: string) => Promise<unknown>]>([
+    ['sender', (client, path) => client.sender(path)],
+    ['receiver', (client, path) => client.receiver(path)],
+    ['request', async (client, path) => expect((await client.manage('GET', path)).status).toBe('200')],
+  ])('an AMQP 1.0 %s', (name, use) => {
+    async function connect(): Promise<LinkClient> {
+      const client = await LinkClient.connect(node.port('amqp'));
+      onTestFinished(() => client.wire.destroy());
+      await client.manage('GET', '/queues/missing');
+      return client;
+    }
+
+    it('finds a queue of which the node learns while it catches up', async () => {
+      const client = await connect();
+      vi.spyOn(AmqpCluster.prototype, 'catchUp').mockImplementationOnce(async () => {
+        await admin.channel.assertQueue(name);
+      });
+      await use(client, `/queues/${name}`);
+    });
+
+    it('is told to reconnect if the node cannot catch up', async () => {
+      const client = await connect();
+      vi.spyOn(AmqpCluster.prototype, 'catchUp').mockRejectedValueOnce(NOT_NOW);
+      await expect(use(client, '/queues/missing')).rejects.toThrow(/^connection amqp:connection:forced/);
+    });
+  });
+
+  it('closes a connection whose new secret it cannot check', async () => {
+    const { connection } = await clientOf(node);
+    vi.spyOn(ConnectorAccess.prototype, 'refresh').mockRejectedValueOnce(NOT_NOW);
+    const failed = once(connection, 'error');
+    connection.updateSecret(Buffer.from('guest'), 'renewed').catch(() => undefined);
+    expect(await failed).toMatchObject([{ code: 506 }]);
+  });
+
+  it("logs no internal error for the management API's client", async () => {
+    const call = vi.spyOn(InProcessClient.prototype, 'call');
+    await manage(node, 'queues/%2F/managed', 'PUT', {});
+    (call.mock.contexts[0] as InProcessClient).onFailure(NOT_NOW);
+    expect(errors).toEqual([]);
+  });
+
+  it("does not cancel a subscription that loses its queue's leader while the node stops", async () => {
+    const stomp = await RawStomp.open(node.port('stomp'));
+    onTestFinished(() => void stomp.socket.destroy());
+    await stomp.call('CONNECT', ['accept-version:1.2']);
+    const consume = vi.spyOn(ClusterBroker.prototype, 'consume');
+    await stomp.call('SUBSCRIBE', ['id:1', 'destination:/queue/jobs']);
+    consume.mock.calls[0]![0].onCancel(NOT_NOW);
+    await nextTurn();
+    expect((await stomp.call('BEGIN', ['transaction:1'])).command).toBe('RECEIPT');
+  });
+});
