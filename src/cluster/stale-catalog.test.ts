@@ -50,20 +50,28 @@ async function twoNodes(atLeastOnce = false) {
   };
   const send = (texts: string[]) =>
     broker.send(texts.map((text) => ({ channel: source, body: Buffer.from(text) })));
-  return { cluster, broker, holds: node.placement.holds, other, isolate, send, expire, arrivedIn };
+  return { cluster, broker, holds: node.placement.holds, other, source, isolate, send, expire, arrivedIn };
 }
 
-it.each([
-  ['at-least-once', true],
-  ['at-most-once', false],
-])('routes no %s dead letter to a queue whose deletion the node has missed', async (_, atLeastOnce) => {
-  const { broker, other, isolate, send, expire, arrivedIn } = await twoNodes(atLeastOnce);
+it('routes no at-least-once dead letter to a queue whose deletion the node has missed', async () => {
+  const { broker, other, isolate, send, expire, arrivedIn } = await twoNodes(true);
   await send(['1', '2']);
   await isolate();
   await broker.change([{ do: 'delete-queue', channel: target }]);
   await expire(2);
   other.bus.isIsolated = false;
   expect(await arrivedIn(alternate, 2)).toEqual(['1', '2']);
+});
+
+it('lets an at-most-once dead letter leave, so that it is not deleted with its source', async () => {
+  const { broker, other, source, isolate, send, expire, arrivedIn } = await twoNodes();
+  await send(['1', '2']);
+  await isolate();
+  await expire(2);
+  await broker.change([{ do: 'delete-queue', channel: source }]);
+  other.bus.isIsolated = false;
+  await vi.waitUntil(() => !other.broker.queues('').includes(source), PATIENTLY);
+  expect(await arrivedIn(target, 2)).toEqual(['1', '2']);
 });
 
 it('keeps the order of dead letters that waited for a deletion which did not happen', async () => {

@@ -125,11 +125,14 @@ export class DeadLetterRoutes {
     return this.#outcomeOf(from, this.#sendOnce(from, routable, copies));
   }
 
-  /** Whether a target may be gone or about to go, so that the route would give other targets. */
+  /**
+   * Whether a target may be about to go, so that the route would give other targets. A stale catalog does not count: it comes with many
+   * failovers, and a source that expires during the wait would take its dead letters along.
+   */
   #isInDoubt(copies: readonly DeadLetterCopy[]): boolean {
     const { outboxPort } = this.#channels;
     if (outboxPort === undefined) return false;
-    return outboxPort.isStale() || copies.some(({ channel }) => outboxPort.isBeingDeleted(channel));
+    return copies.some(({ channel }) => outboxPort.isBeingDeleted(channel));
   }
 
   /** A dead letter whose move has failed is held again. */
