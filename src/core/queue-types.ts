@@ -316,7 +316,10 @@ export interface Consumer {
   readonly active: boolean;
   /** True while messages that were picked for it are read from the disk. Absent for a queue on another node. */
   readonly isLoading?: boolean | undefined;
-  /** Adds credit, typically after the consumer has settled or written out its deliveries. */
+  /**
+   * Adds credit, typically after the consumer has settled or written out its deliveries. A negative number of messages takes credit back,
+   * but deliveries that are under way still arrive.
+   */
   grant(messages: number, bytes?: number): void;
   /** Stops dispatch at once. Existing leases stay valid. Idempotent. */
   cancel(): void;

@@ -287,8 +287,9 @@ export class AmqpChannel implements AckedChannel {
     consumer.took(deliveries.length, bytes);
     if (this.#sharedPrefetch > 0) this.#serveLast(consumer);
     if (consumer.requestCredit()) this.host.creditDue(consumer);
-    if (over) this.host.flushSettlements();
+    // Parking comes first, or the returned messages would come straight back.
     if (this.#sharedRoom() <= 0) this.#parkConsumers();
+    if (over) this.host.flushSettlements();
     this.host.flushSoon();
   }
 

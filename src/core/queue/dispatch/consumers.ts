@@ -90,7 +90,7 @@ export class Consumers {
       grant: (messages, bytes) => {
         consumer.credit += messages;
         consumer.creditBytes += bytes ?? 0;
-        if (groupedQueue.ready === 0 || consumer.cancelled) return;
+        if (messages < 0 || groupedQueue.ready === 0 || consumer.cancelled) return;
         this.#core.queues.touch(groupedQueue);
         this.#serveDirty();
       },

@@ -221,7 +221,6 @@ class ConsumerLink {
       sender.finishDrain();
       return;
     }
-    // Credit at the broker can only be taken back by starting again.
     if (consumer.credit > sender.credit) consumer.park();
     this.#channel.model.refillCredit(consumer);
     if (sender.isDraining && this.#poll === undefined) this.#pollDrain(0);

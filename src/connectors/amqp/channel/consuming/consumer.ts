@@ -135,9 +135,14 @@ export class Consumer {
     return this.options.exclusive || this.options.single || this.trial !== undefined;
   }
 
-  /** Stops dispatch until the next `run`, unless the consumer must stay registered. */
+  /** Stops dispatch until the next `run`. A consumer that must stay registered only gives its credit back. */
   park(): void {
+    const credit = this.#credit;
     if (!this.#keepsPlace) this.stop();
+    else if (credit > 0) {
+      this.#credit = 0;
+      this.#brokerConsumer?.grant(-credit);
+    }
   }
 
   /**
