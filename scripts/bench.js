@@ -17,7 +17,7 @@ const entryPoints = ['bench', 'src'].flatMap((folder) =>
 // The minimal AMQP 1.0 and Kafka clients are those of the tests.
 for (const name of ['amqp10-wire.ts', 'amqp10-links.ts', 'kafka-wire.ts'])
   entryPoints.push(join(root, 'test/support/clients', name));
-entryPoints.push(join(root, 'scripts/build-release.ts'));
+entryPoints.push(join(root, 'scripts/build-release.ts'), join(root, 'test/support/harness/free-port.ts'));
 const outdir = join(root, '.cache/bench/build');
 await build({ entryPoints, outdir, outbase: root, format: 'esm', platform: 'node', target: 'node20' });
 await stop();

@@ -1,6 +1,6 @@
 /** A client that uses this much of its core limits the rate. */
 const SATURATED_CORES = 0.9;
-const REASON_CHARACTERS_MAX = 400;
+const REASON_CHARACTERS_MAX = 800;
 
 export interface Usage {
   readonly perSecond: number;
@@ -23,8 +23,10 @@ export function usageNote(usage: Usage): string {
   );
 }
 
-/** An error as one line of a note. */
+/** An error as one line of a note. A long one loses its middle, because a server's output ends with the cause. */
 export function reasonOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error);
-  return text.replaceAll(/[\s;]+/g, ' ').slice(0, REASON_CHARACTERS_MAX);
+  const line = text.replaceAll(/[\s;]+/g, ' ');
+  const half = REASON_CHARACTERS_MAX / 2;
+  return line.length <= REASON_CHARACTERS_MAX ? line : `${line.slice(0, half)} … ${line.slice(-half)}`;
 }
