@@ -56,7 +56,6 @@ export interface WireMeasure {
 const ownSns: Contender = { ...polymqSigned, name: 'own-sns' };
 
 const TRACED_RATIO_MIN = 0.75;
-const TRACED_BODIES_RATIO_MIN = 0.7;
 
 /** A load with every message traced, compared with the same load untraced. Bodies are kept when they are sent, in the first phase. */
 function traced(load: string, wire: string, phases: readonly [string, ...string[]]): WireMeasure {
@@ -69,7 +68,7 @@ function traced(load: string, wire: string, phases: readonly [string, ...string[
     variant: {
       contender: polymqTracedContent,
       title: `${phases[0]}, traced with bodies`,
-      atLeast: TRACED_BODIES_RATIO_MIN,
+      atLeast: TRACED_RATIO_MIN,
     },
     against: phases.map((_, phase) => ({ contender: untraced, phase, atLeast: TRACED_RATIO_MIN })),
   };

@@ -13,7 +13,7 @@ import { addressOf, defined, Inbox, Lifetime, mapValues, toBuffer, toSeconds } f
 const START_AT_SEQUENCE = 4;
 const TAKE_MAX = 1000;
 const TRANSIENT =
-  /no longer the leader|does not lead|cannot reach|at the moment|leadership is moving|the other node|link to another node|waiting for another node|nearly full|cannot keep up|is overloaded|not responding|NATS server did not answer|too few NATS servers|(NATS|JetStream) request failed|server is shutting down|after ending it|shutdown mode|closed|ended|(connected|connection) to NATS|between nodes|(left|member of) the cluster|did not reply|opening a stream|newer leader|the journal|loading the store|being loaded|does not provide service|is not served|try again|unavailable|space/i;
+  /no longer the leader|does not lead|cannot reach|at the moment|leadership is moving|the other node|link to another node|waiting for another node|nearly full|cannot keep up|is overloaded|not responding|(NATS|JetStream) request failed|server is shutting down|after ending it|shutdown mode|closed|ended|(connected|connection) to NATS|between nodes|(left|member of) the cluster|did not reply|opening a stream|newer leader|the journal|loading the store|being loaded|does not provide service|is not served|try again|unavailable|space/i;
 /** A transaction ends when its partition's leader or the link to it fails. Its messages are then redelivered. */
 const ENDED_TRANSACTION = /invalid ack sequence/;
 
