@@ -12,6 +12,7 @@ export default {
     'test/**/*.test.ts',
     'test/**/*.contract.ts',
     'test/{fault,cross,fuzz,image,interop,upgrade}/**/*.ts',
+    'test/compare/*/suite.ts',
     'test/conformance/support/record-modules.ts',
     'test/support/harness/stalls.setup.ts',
     'test/system/clients/service-bus/vendor/*.ts',

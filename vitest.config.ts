@@ -125,6 +125,7 @@ export default defineConfig({
         isolate: false,
       },
       { name: 'system:explorer', ...real, include: ['test/explorer/**/*.test.ts'] },
+      { name: 'system:compare', ...real, include: ['test/compare/**/*.test.ts'] },
       { name: 'system:rights', ...real, include: ['test/rights/**/*.test.ts'] },
       { name: 'system:mocked', ...real, include: [MOCKED] },
       {

@@ -1,9 +1,10 @@
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { natsMissing } from '../support/cluster/nats-server.js';
+import { formatScript } from '../support/harness/scripts.js';
 import { scaled, seedOr } from '../support/harness/switches.js';
 import { nativeClient } from './clients/native.js';
 import { Explorer, formatFailure } from './explorer.js';
-import { formatScript, type Message, type Script } from './script.js';
+import type { Message, Script } from './script.js';
 
 vi.setConfig({ testTimeout: 600_000 });
 

@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
+import { formatScript } from '../support/harness/scripts.js';
 import { Violation, type Verdict } from './compare.js';
 import { Scripts } from './generate/scripts.js';
 import { awaitInvariants, toViolation } from './invariants.js';
 import { KNOWN_FAULTS, type KnownFault } from './known-faults.js';
 import { predict } from './model/steps.js';
 import { perform } from './perform.js';
-import { formatScript, type Script } from './script.js';
+import type { Script } from './script.js';
 import { Broker } from './world/broker.js';
 import { deleteEverything } from './world/resources.js';
 import { World } from './world/world.js';

@@ -1,14 +1,12 @@
 /* `npm run explore`. README.md in this folder describes it. */
-import { randomInt } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { Command, InvalidArgumentError } from 'commander';
+import { readFileSync } from 'node:fs';
+import { Command } from 'commander';
+import { parseBuild, parseNumber, randomSeed, saveScript } from '../support/harness/scripts.js';
 import { Explorer, formatFailure, type Failure } from './explorer.js';
 import { conversationSeeds } from './generate/compose.js';
 import { SEEDS_PER_SETUP } from './generate/scripts.js';
 import { KNOWN_FAULTS } from './known-faults.js';
-import { formatScript, MINUTE_MS, type Script } from './script.js';
+import { MINUTE_MS, type Script } from './script.js';
 
 interface Flags {
   readonly seed?: number;
@@ -21,18 +19,6 @@ interface Flags {
   readonly keepGoing?: boolean;
   readonly shrinkSeconds?: number;
   readonly patienceSeconds?: number;
-}
-
-function parseNumber(text: string): number {
-  if (!/^\d{1,9}(\.\d+)?$/.test(text))
-    throw new InvalidArgumentError('It must be a number from 0 to 999999999.');
-  return Number(text);
-}
-
-function parseBuild(folder: string): string {
-  if (!existsSync(join(folder, 'dist/app/main.js')))
-    throw new InvalidArgumentError('It has no dist/app/main.js.');
-  return resolve(folder);
 }
 
 const command = new Command('npm run explore --');
@@ -73,7 +59,7 @@ const minutes = flags.replay === undefined ? (flags.minutes ?? (flags.seed === u
 const explorers = Array.from({ length: minutes === 0 || flags.cluster ? 1 : 2 }, () => new Explorer(options));
 const counts = { passed: 0, failed: 0, steps: 0 };
 const end = performance.now() + minutes * MINUTE_MS;
-let nextSeed = flags.seed ?? randomInt(900_000_000);
+let nextSeed = flags.seed ?? randomSeed();
 // Conversations check the most for their time, so a timed run takes them out of turn.
 const early = explorers.length > 1 ? conversationSeeds(nextSeed) : [];
 const waiting = [...early];
@@ -101,11 +87,7 @@ async function report(explorer: Explorer, found: Failure): Promise<void> {
   if (seconds > 0)
     console.log(`Shrinking seed ${found.script.seed} (${found.verdict}) for up to ${seconds} s`);
   const failure = seconds > 0 ? await explorer.shrink(found, seconds * 1000) : found;
-  const folder = join(tmpdir(), 'polymq-explorer');
-  const file = join(folder, `${failure.script.seed}.json`);
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(file, `${formatScript(failure.script)}\n`);
-  console.log(`${formatFailure(failure)}\nTo run it again, add: --replay ${file}\n`);
+  console.log(`${formatFailure(failure)}\n${saveScript('polymq-explorer', failure.script)}\n`);
 }
 
 async function explore(explorer: Explorer): Promise<void> {

@@ -227,9 +227,3 @@ export function fromBytes(bytes: Uint8Array | string): string {
     .toString('latin1')
     .replace(/\.{100}\.*/, (dots) => `<${dots.length} dots>`);
 }
-
-/** JSON with one step on each line. */
-export function formatScript({ steps, ...head }: Script): string {
-  const lines = steps.map((step) => `  ${JSON.stringify(step)}`).join(',\n');
-  return `${JSON.stringify(head).slice(0, -1)},"steps":[\n${lines}\n]}`;
-}

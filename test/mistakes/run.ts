@@ -77,7 +77,7 @@ async function measure(
 }
 
 async function measureSet(workspace: Workspace): Promise<void> {
-  const mistakes = readSet(options.set, options.only);
+  const mistakes = readSet(join(import.meta.dirname, `set-${options.set}.json`), options.only);
   const modules = await compileModules(workspace);
   const unchanged = await build(workspace, modules);
   for (const mistake of mistakes) {

@@ -19,12 +19,12 @@ export interface Mistake extends v.InferOutput<typeof mistakeShape> {
 }
 
 /** Reads a set, or its named mistakes. Throws unless each one's text occurs exactly once in its file. */
-export function readSet(set: number, only: readonly string[] | undefined): readonly Mistake[] {
-  const json = readFileSync(join(import.meta.dirname, `set-${set}.json`), 'utf8');
+export function readSet(file: string, only: readonly string[] | undefined): readonly Mistake[] {
+  const json = readFileSync(file, 'utf8');
   const all = v.parse(v.pipe(v.array(mistakeShape), v.nonEmpty()), JSON.parse(json));
   const problems = (only ?? [])
     .filter((name) => !all.some((one) => one.name === name))
-    .map((name) => `Set ${set} has no mistake named '${name}'.`);
+    .map((name) => `${file} has no mistake named '${name}'.`);
   const mistakes: Mistake[] = [];
   for (const one of all.filter(({ name }) => only?.includes(name) ?? true)) {
     const parts = readFileSync(join(ROOT, one.file), 'utf8').split(one.text);

@@ -1,4 +1,5 @@
 import { Arbitrary, Stream, Value, type Random } from 'fast-check';
+import { shorter, withoutOneField } from '../../support/harness/scripts.js';
 import type { KnownFault } from '../known-faults.js';
 import type { Message, Script, Send, Step } from '../script.js';
 import { compose } from './compose.js';
@@ -6,18 +7,6 @@ import { Plan } from './plan.js';
 
 /** Neighbouring seeds agree on the broker's settings, so that they can share one. */
 export const SEEDS_PER_SETUP = 24;
-
-/** The list without one stretch of it: long stretches first, and the end first. */
-function* shorter<T>(items: readonly T[]): Generator<T[]> {
-  for (let size = items.length >> 1; size > 0; size >>= 1)
-    for (let end = items.length; end > 0; end -= size)
-      yield items.filter((_, i) => i < end - size || i >= end);
-}
-
-function* withoutOneField<T extends object>(value: T, required: readonly string[]): Generator<T> {
-  for (const field of Object.keys(value))
-    if (!required.includes(field)) yield { ...value, [field]: undefined };
-}
 
 function* simplerMessages(message: Message): Generator<Message> {
   yield* withoutOneField(message, ['body']);

@@ -1,0 +1,177 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { randomFrom } from '../support/harness/random.js';
+import { formatScript, shorter } from '../support/harness/scripts.js';
+import { startPolymq } from './polymq.js';
+import type { AnyStep, Outcome, Protocol, Script, Server, Session, Suite } from './suite.js';
+import { differingObservers, formatViews } from './views.js';
+
+interface Pace {
+  /** The wait after each step, before the first comparison. */
+  readonly pauseMs: number;
+  /** How often two views that differ are taken again. The waits between them double, up to `POLL_MS_MAX`. */
+  readonly polls: number;
+}
+
+const FAST: Pace = { pauseMs: 0, polls: 7 };
+/** A difference counts only if it shows at each of these paces too. */
+const SLOWER: readonly Pace[] = [
+  { pauseMs: 30, polls: 9 },
+  { pauseMs: 150, polls: 13 },
+];
+const POLL_MS_MIN = 2;
+const POLL_MS_MAX = 500;
+
+export interface Failure extends Outcome {
+  /** It ends with the step that showed the difference. */
+  readonly script: Script;
+}
+
+export interface Result {
+  readonly failure?: Failure;
+  /** How many steps were compared. */
+  readonly steps: number;
+  /** The names of the intended differences that it met. */
+  readonly listed: ReadonlySet<string>;
+  /** Whether an intended difference ended it early. */
+  readonly isCutShort?: boolean;
+  /** Whether it differed at first, but not in a slower replay. */
+  readonly wasRace?: boolean;
+}
+
+/** Runs scripts on a reference and on Polymq, one step at a time on both. Several scripts can run at once. */
+export class Comparison {
+  readonly #protocol: Protocol;
+  readonly #suite: Suite;
+  readonly #isCluster: boolean;
+  #reference: Server | undefined;
+  #polymq: Server | undefined;
+  #runs = 0;
+
+  /** With `isCluster`, one Polymq node is the reference for three. */
+  constructor(protocol: Protocol, suite: Suite, isCluster: boolean) {
+    this.#protocol = protocol;
+    this.#suite = suite;
+    this.#isCluster = isCluster;
+  }
+
+  /** Starts both servers, or replaces Polymq if they run. `build` is the folder of another built checkout. */
+  async start(build?: string): Promise<void> {
+    const { environment } = this.#suite;
+    await this.#polymq?.stop();
+    this.#reference ??= await (this.#isCluster
+      ? startPolymq(environment, false, build)
+      : this.#suite.startReference());
+    this.#polymq = await startPolymq(environment, this.#isCluster, build);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#reference?.stop(), this.#polymq?.stop()]);
+    this.#reference = this.#polymq = undefined;
+  }
+
+  generate(seed: number): Script {
+    const steps = this.#suite.generate(randomFrom(seed), this.#isCluster);
+    return { protocol: this.#protocol, seed, isCluster: this.#isCluster, steps };
+  }
+
+  /** Rejects if a server has crashed or logged an internal error. */
+  async run(script: Script): Promise<Result> {
+    let result = await this.#play(script, FAST);
+    for (const pace of SLOWER) {
+      if (result.failure === undefined) break;
+      result = await this.#play(script, pace);
+      if (result.failure === undefined) return { ...result, wasRace: true };
+    }
+    return result;
+  }
+
+  /** The shortest script that can be found in this time, and still differs after a step of the same kind. */
+  async shrink(failure: Failure, timeMs: number): Promise<Failure> {
+    const end = performance.now() + timeMs;
+    const tried = new Set<string>();
+    const found = [failure];
+    let skipped = 0;
+    for (let index = 0, isProgress = false; performance.now() < end; index++) {
+      const steps = this.#candidates(found.at(-1)!.steps)[index];
+      if (steps === undefined) {
+        if (!isProgress) break;
+        [index, isProgress] = [-1, false];
+        continue;
+      }
+      if (tried.size === tried.add(JSON.stringify(steps)).size) continue;
+      const next = (await this.#play({ ...failure.script, steps }, FAST)).failure;
+      if (next?.steps.at(-1)?.do !== failure.steps.at(-1)?.do) continue;
+      found.push(next!);
+      // The candidates before this one have just failed in a longer form, so they wait for the next pass.
+      [index, isProgress] = [index - 1, true];
+    }
+    // A candidate may have differed through a race, so go back to one that the slower replays confirm.
+    for (let at = found.length - 1; at > 0; at -= ++skipped) {
+      const confirmed = (await this.run(found[at]!.script)).failure;
+      if (confirmed) return confirmed;
+    }
+    return failure;
+  }
+
+  format({ script, ...outcome }: Failure): string {
+    const names = this.#isCluster
+      ? (['One node', 'The cluster'] as const)
+      : ([this.#suite.referenceName, 'Polymq'] as const);
+    return `Seed ${script.seed} differs after its last step:\n${formatScript(script)}\n${formatViews(outcome, names)}`;
+  }
+
+  #candidates(steps: readonly AnyStep[]): (readonly AnyStep[])[] {
+    return [
+      ...[...shorter(steps.slice(0, -1))].map((kept) => [...kept, steps.at(-1)!]),
+      ...steps.flatMap((step, i) => [...this.#suite.simpler(step)].map((simpler) => steps.with(i, simpler))),
+    ];
+  }
+
+  async #play(script: Script, pace: Pace): Promise<Result> {
+    const servers = [this.#reference!, this.#polymq!];
+    const options = { name: `run${++this.#runs}x`, isSlow: pace !== FAST };
+    const sessions: Session<AnyStep>[] = [];
+    const throwProblems = (): void => {
+      const problems = servers.flatMap((server) => server.problems?.() ?? []);
+      if (problems.length > 0) throw new Error(`Seed ${script.seed}: ${problems.join('\n')}`);
+    };
+    try {
+      for (const server of servers) sessions.push(await this.#suite.open(server, options));
+      return await this.#compareSteps(script, sessions, pace);
+    } finally {
+      await Promise.all(sessions.map((session) => session.close())).finally(throwProblems);
+    }
+  }
+
+  async #compareSteps(script: Script, sessions: readonly Session<AnyStep>[], pace: Pace): Promise<Result> {
+    const differences = this.#isCluster ? this.#suite.clusterDifferences : this.#suite.differences;
+    const listed = new Set<string>();
+    const observe = async (steps: readonly AnyStep[]): Promise<Outcome> => {
+      const [reference, polymq] = await Promise.all(sessions.map((session) => session.observe()));
+      let outcome = { steps, reference: reference!, polymq: polymq! };
+      for (const difference of differences) {
+        if (differingObservers(outcome).length === 0) break;
+        const rewritten = difference.rewrite?.(outcome) ?? outcome.reference;
+        if (differingObservers({ reference: outcome.reference, polymq: rewritten }).length > 0)
+          listed.add(difference.name);
+        outcome = { ...outcome, reference: rewritten };
+      }
+      return outcome;
+    };
+    for (const [index, step] of script.steps.entries()) {
+      const steps = script.steps.slice(0, index + 1);
+      await Promise.all(sessions.map((session) => session.perform(step)));
+      if (pace.pauseMs > 0) await sleep(pace.pauseMs);
+      let outcome = await observe(steps);
+      for (let poll = 0; poll < pace.polls && differingObservers(outcome).length > 0; poll++) {
+        await sleep(Math.min(POLL_MS_MIN << poll, POLL_MS_MAX));
+        outcome = await observe(steps);
+      }
+      if (differingObservers(outcome).length === 0) continue;
+      const known = differences.find((difference) => difference.explains?.(outcome));
+      if (known) return { steps: steps.length, listed: listed.add(known.name), isCutShort: true };
+      return { steps: steps.length, listed, failure: { ...outcome, script: { ...script, steps } } };
+    }
+    return { steps: script.steps.length, listed };
+  }
+}

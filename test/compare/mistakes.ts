@@ -1,0 +1,42 @@
+import { join } from 'node:path';
+import { build, compileModules } from '../mistakes/builds.js';
+import { readSet, type Mistake } from '../mistakes/sets.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+import type { Comparison, Failure } from './comparison.js';
+import { search, seededScripts } from './search.js';
+import type { Protocol } from './suite.js';
+
+export function readMistakes(protocol: Protocol): readonly Mistake[] {
+  return readSet(join(import.meta.dirname, protocol, 'mistakes.json'), undefined);
+}
+
+/** Plants each mistake in a temporary build. It is caught if a script differs there, and passes on this checkout. Returns how many were missed. */
+export async function findMistakes(
+  comparison: Comparison,
+  mistakes: readonly Mistake[],
+  { seed, scripts, lanes }: Record<'seed' | 'scripts' | 'lanes', number>,
+): Promise<number> {
+  const folder = temporaryFolder();
+  const { signal } = new AbortController();
+  let missed = 0;
+  try {
+    const modules = await compileModules({ folder: folder.path, signal });
+    for (const mistake of mistakes) {
+      await comparison.start(
+        await build({ folder: join(folder.path, mistake.name), signal }, modules, mistake),
+      );
+      const failures: Failure[] = [];
+      const onFailure = (failure: Failure): boolean => failures.push(failure) === 0;
+      await search(comparison, seededScripts(comparison, seed, scripts), { lanes, onFailure });
+      await comparison.start();
+      const script = failures[0]?.script;
+      const isCaught = script !== undefined && (await comparison.run(script)).failure === undefined;
+      if (!isCaught) missed++;
+      const verdict = isCaught ? 'caught' : script ? 'false alarm' : 'missed';
+      console.log(`${verdict.padEnd(11)} ${mistake.name}${script ? `: seed ${script.seed}` : ''}`);
+    }
+    return missed;
+  } finally {
+    folder.remove();
+  }
+}

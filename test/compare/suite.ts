@@ -1,0 +1,87 @@
+/* What a protocol gives to the comparison. README.md in this folder explains the parts. */
+import type { Endpoint } from '../rig/clients/client.js';
+import type { Environment } from '../rig/deployments/program.js';
+import type { Random } from '../support/harness/random.js';
+
+export const PROTOCOLS = ['amqp', 'kafka', 'mqtt'] as const;
+export type Protocol = (typeof PROTOCOLS)[number];
+
+export interface AnyStep {
+  readonly do: string;
+}
+
+export interface Script<Step = AnyStep> {
+  readonly protocol: Protocol;
+  readonly seed: number;
+  readonly isCluster: boolean;
+  readonly steps: readonly Step[];
+}
+
+/** For each observer, such as a channel or a queue's count, the lines that it has seen. Only one observer's lines are ordered. */
+export type View = Readonly<Record<string, readonly string[]>>;
+
+export interface Server {
+  /** One for each node. A session spreads its connections over them. */
+  readonly endpoints: readonly Endpoint[];
+  /** The internal errors and crashes so far. Any of them fails the run. */
+  problems?(): readonly string[];
+  stop(): Promise<void>;
+}
+
+/** The clients of one script on one server. */
+export interface Session<Step> {
+  /** Takes a step, and forgets what the previous one showed. It must accept any step in any state, because shrinking removes steps. */
+  perform(step: Step): Promise<void>;
+  /** Waits until the server is quiet, and returns all that the clients have seen since the step began. It is called repeatedly. */
+  observe(): Promise<View>;
+  /** Removes what the script has created. */
+  close(): Promise<void>;
+}
+
+export interface SessionOptions {
+  /** Unique for each run, and the same on both servers. Scripts run side by side, so all their resources carry it. */
+  readonly name: string;
+  /** The slower replay, in which a session waits longer wherever it relies on time. */
+  readonly isSlow: boolean;
+}
+
+/** What two servers showed after the last of `steps`. */
+export interface Outcome<Step = AnyStep> {
+  readonly steps: readonly Step[];
+  readonly reference: View;
+  readonly polymq: View;
+}
+
+/** An intended difference. It has either `rewrite` or `explains`. */
+export interface Difference<Step = AnyStep> {
+  readonly name: string;
+  readonly reason: string;
+  /** Words with which the protocol's page describes it. */
+  readonly documented: string;
+  /** Turns the reference's view into Polymq's, after which the script goes on. */
+  rewrite?(outcome: Outcome<Step>): View;
+  /** Whether this is the difference. The script then ends, because the servers' states have parted. */
+  explains?(outcome: Outcome<Step>): boolean;
+}
+
+export interface Suite<Step extends AnyStep = AnyStep> {
+  readonly referenceName: string;
+  /** Why the reference cannot run here, or undefined if it can. */
+  readonly missing: string | undefined;
+  /** The protocol's page, from the repository's root. */
+  readonly page: string;
+  /** Polymq's settings. */
+  readonly environment: Environment;
+  readonly differences: readonly Difference<Step>[];
+  /** The differences between a cluster and one node. */
+  readonly clusterDifferences: readonly Difference<Step>[];
+  startReference(): Promise<Server>;
+  generate(random: Random, isCluster: boolean): Step[];
+  /** Simpler forms of a step, for shrinking. */
+  simpler(step: Step): Iterable<Step>;
+  open(server: Server, options: SessionOptions): Promise<Session<Step>>;
+}
+
+export async function loadSuite(protocol: Protocol): Promise<Suite> {
+  return ((await import(`./${protocol}/suite.ts`)) as { suite: Suite }).suite;
+}
