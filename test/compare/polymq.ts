@@ -23,7 +23,7 @@ export async function startPolymq(
         partitions: PARTITIONS,
         servers: 1,
       })
-    : new SingleProcess({ program, environment });
+    : new SingleProcess({ program, environment: { ...environment, CONNECTORS_AMQP_MANAGEMENT_PORT: '0' } });
   try {
     await deployment.start();
   } catch (error) {

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { encodeMethod, decodeMethod } from '../../../src/connectors/amqp/wire/method-codec.js';
-import type { MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.js';
+import type { Method, MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.js';
 import type { FieldTable, FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
 import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.js';
 import { describeMethod, describeProperties } from './amqp-texts.js';
@@ -106,10 +106,12 @@ export class RawAmqp {
   readonly socket: Socket;
   /** Bytes of the largest frame that came, all of it. */
   largestFrame = 0;
+  /** If set, it gets each method in place of `answer`, with the text of its content. */
+  onMethod: ((channel: number, method: Method, content: string) => void) | undefined;
   readonly #answers: string[] = [];
   readonly #waits: Wait[] = [];
   #rest: Buffer = Buffer.alloc(0);
-  #content: { head: string; size: number; got: number; body: Buffer[]; properties: Properties } | undefined;
+  #content: { method: Method; size: number; got: number; body: Buffer[]; properties: Properties } | undefined;
   #ended = false;
 
   private constructor(socket: Socket) {
@@ -123,8 +125,8 @@ export class RawAmqp {
   }
 
   /** A TCP connection with nothing said on it. */
-  static async dial(port: number): Promise<RawAmqp> {
-    const socket = connect({ host: '127.0.0.1', port, noDelay: true });
+  static async dial(port: number, host = '127.0.0.1'): Promise<RawAmqp> {
+    const socket = connect({ host, port, noDelay: true });
     const raw = new RawAmqp(socket);
     await new Promise<void>((resolve, reject) => {
       socket.once('connect', resolve);
@@ -137,6 +139,7 @@ export class RawAmqp {
   static async open(
     port: number,
     options: {
+      readonly host?: string | undefined;
       readonly vhost?: string;
       readonly channel?: boolean;
       readonly frameMax?: number;
@@ -147,7 +150,7 @@ export class RawAmqp {
       readonly user?: readonly [string, string];
     } = {},
   ): Promise<RawAmqp> {
-    const raw = await RawAmqp.dial(port);
+    const raw = await RawAmqp.dial(port, options.host);
     raw.write(Buffer.from('AMQP\x00\x00\x09\x01', 'latin1'));
     await raw.answer();
     raw.login({
@@ -333,15 +336,14 @@ export class RawAmqp {
       this.#say('heartbeat');
     } else if (type === 1) {
       const method = decodeMethod(payload, 0, payload.length);
-      const text = `${describeMethod(method)}${channel > 1 ? ` @${String(channel)}` : ''}`;
       if (
         method.name === 'basic.deliver' ||
         method.name === 'basic.get-ok' ||
         method.name === 'basic.return'
       ) {
-        this.#content = { head: text, size: -1, got: 0, body: [], properties: {} };
+        this.#content = { method, size: -1, got: 0, body: [], properties: {} };
       } else {
-        this.#say(text);
+        this.#report(channel, method, '');
         if (method.name === 'channel.close') this.send(channel, 'channel.close-ok', {});
         if (method.name === 'connection.close') this.send(0, 'connection.close-ok', {});
       }
@@ -357,8 +359,13 @@ export class RawAmqp {
       const properties = describeProperties(content.properties);
       const body = Buffer.concat(content.body);
       const shown = body.length > 64 ? `(${String(body.length)} bytes)` : JSON.stringify(body.toString());
-      this.#say(`${content.head} ${shown}${properties}`);
+      this.#report(channel, content.method, ` ${shown}${properties}`);
     }
+  }
+
+  #report(channel: number, method: Method, content: string): void {
+    if (this.onMethod) this.onMethod(channel, method, content);
+    else this.#say(`${describeMethod(method)}${channel > 1 ? ` @${String(channel)}` : ''}${content}`);
   }
 
   #say(text: string): void {

@@ -1,0 +1,120 @@
+import type { Method } from '../../../src/connectors/amqp/wire/methods.js';
+import type { Channel } from './client.js';
+import type { Settlement } from './steps.js';
+
+const UNKNOWN_TAG = 100_000;
+
+interface Held {
+  readonly tag: number;
+  readonly queue: string;
+  /** The number of the step in which it arrived. */
+  readonly step: number;
+}
+
+export interface Recorder {
+  readonly step: number;
+  record(observer: string, line: string): void;
+}
+
+/** What an application keeps for a channel. It reports all that the server sends, in a form that does not depend on the server's choices. */
+export class ClientChannel {
+  readonly channel: Channel;
+  readonly consumers = new Map<string, { readonly queue: string; readonly noAck: boolean }>();
+  /** In the order of their tags. */
+  held: Held[] = [];
+  hasConfirms = false;
+  isTransactional = false;
+  /** Set for a worker, which acknowledges at once. Its consumers then take turns in any order. */
+  isWorker = false;
+  readonly #name: string;
+  readonly #recorder: Recorder;
+  readonly #unconfirmed = new Map<number, string>();
+  #settledInTransaction: Held[] = [];
+  #published = 0;
+  #lastTag = 0;
+
+  constructor(name: string, channel: Channel, recorder: Recorder) {
+    this.#name = name;
+    this.channel = channel;
+    this.#recorder = recorder;
+    channel.onEvent = (method, content) => this.#onEvent(method, content);
+  }
+
+  get unconfirmed(): number {
+    return this.channel.isOpen ? this.#unconfirmed.size : 0;
+  }
+
+  expectConfirm(body: string): void {
+    this.#unconfirmed.set(++this.#published, body);
+  }
+
+  record(line: string): void {
+    this.#recorder.record(this.#name, line);
+  }
+
+  /** Deliveries from different queues arrive in any order, so each queue is an observer of its own. */
+  receive(from: { queue: string; noAck: boolean }, tag: number, line: string): void {
+    if (tag !== ++this.#lastTag) this.record(`delivery tag ${tag} in place of ${this.#lastTag}`);
+    this.#recorder.record(`${this.#name} from ${from.queue}`, line);
+    if (this.isWorker) this.channel.send('basic.ack', { deliveryTag: tag, multiple: false });
+    else if (!from.noAck) this.held.push({ tag, queue: from.queue, step: this.#recorder.step });
+  }
+
+  settle({ how, index, multiple, requeue }: Settlement): void {
+    if (this.held.length === 0) return;
+    const isMultiple = multiple === true && how !== 'reject';
+    const deliveryTag = index < 0 ? UNKNOWN_TAG : this.#choose(index, isMultiple).tag;
+    const isSettled = ({ tag }: Held): boolean => tag === deliveryTag || (isMultiple && tag < deliveryTag);
+    if (this.isTransactional) this.#settledInTransaction.push(...this.held.filter(isSettled));
+    this.held = this.held.filter((held) => !isSettled(held));
+    const args = { deliveryTag, multiple: isMultiple, requeue: requeue === true };
+    this.channel.send(`basic.${how}`, args);
+  }
+
+  endTransaction(isCommitted: boolean): void {
+    if (!isCommitted) this.held = [...this.held, ...this.#settledInTransaction].sort((a, b) => a.tag - b.tag);
+    this.#settledInTransaction = [];
+  }
+
+  /** Chooses the same messages on both servers, however the queues' deliveries of one step were interleaved. */
+  #choose(index: number, isMultiple: boolean): Held {
+    const sorted = this.held.toSorted((a, b) => a.step - b.step || a.queue.localeCompare(b.queue));
+    const chosen = sorted[index % sorted.length]!;
+    const sameStep = this.held.filter(({ step }) => step === chosen.step);
+    return isMultiple && sameStep.some(({ queue }) => queue !== chosen.queue) ? sameStep.at(-1)! : chosen;
+  }
+
+  #onEvent({ name, args }: Method, content: string): void {
+    if (name === 'basic.deliver') {
+      const from = this.consumers.get(args.consumerTag) ?? { queue: 'an unknown consumer', noAck: true };
+      const recipient = this.isWorker ? 'worker' : args.consumerTag;
+      this.receive(from, args.deliveryTag, `${recipient}:${describeDelivery(args, content)}`);
+    } else if (name === 'basic.ack' || name === 'basic.nack') this.#onConfirm(name, args);
+    else if (name === 'basic.return')
+      this.#recorder.record(
+        `${this.#name} returns`,
+        `${args.replyCode} ${args.exchange}/${args.routingKey}${content}`,
+      );
+    else if (name === 'basic.cancel') this.#recorder.record(`consumer ${args.consumerTag}`, 'cancelled');
+    else if (name === 'channel.close')
+      this.record(`closed with ${args.replyCode} [${args.failedClassId}.${args.failedMethodId}]`);
+    else this.record(`unexpected ${name}`);
+  }
+
+  /** Confirms may come in any order and any grouping, so each message is an observer. */
+  #onConfirm(name: string, { deliveryTag, multiple }: { deliveryTag: number; multiple: boolean }): void {
+    if (!this.#unconfirmed.has(deliveryTag)) this.record(`${name} for no open publish`);
+    for (const [number, body] of this.#unconfirmed) {
+      if (number !== deliveryTag && !(multiple && number < deliveryTag)) continue;
+      this.#unconfirmed.delete(number);
+      this.#recorder.record(`publish ${body}`, name);
+    }
+  }
+}
+
+export function describeDelivery(
+  { exchange, routingKey, redelivered }: { exchange: string; routingKey: string; redelivered: boolean },
+  content: string,
+): string {
+  return `${content} ${exchange}/${routingKey}${redelivered ? ' redelivered' : ''}`;
+}

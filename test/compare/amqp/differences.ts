@@ -1,0 +1,2 @@
+export const SCRIPT_DIFFERENCES = [];
+export const CLUSTER_DIFFERENCES = [];

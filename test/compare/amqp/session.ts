@@ -1,0 +1,189 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Endpoint } from '../../rig/clients/client.js';
+import { describeMethod } from '../../support/clients/amqp-texts.js';
+import type { Server, Session, SessionOptions, View } from '../suite.js';
+import { ClientChannel, type Recorder } from './client-channel.js';
+import { Connection, type Channel } from './client.js';
+import { consume, declareArgs, send, type Command } from './commands.js';
+import { CHANNELS, CHANNELS_PER_CONNECTION, SHORT_TTL_MS, type Step, type StepOf } from './steps.js';
+
+/** After this many round trips without its confirm, a publish is shown as unconfirmed. */
+const CONFIRM_POLLS_MAX = 2000;
+const SHORT_TTL = new RegExp(`(ttl|expiration)":(0|${SHORT_TTL_MS})\\b`);
+
+export class AmqpSession implements Session<Step>, Recorder {
+  step = 0;
+  readonly #endpoints: readonly Endpoint[];
+  readonly #prefix: string;
+  readonly #isSlow: boolean;
+  readonly #connections = new Map<number, Connection>();
+  readonly #channels = new Map<number, ClientChannel>();
+  /** The queues that are counted after each step, with the channel that asks for each. */
+  readonly #watched = new Map<string, { connection: number; channel?: Channel }>();
+  readonly #created = new Set<string>();
+  readonly #policies = new Set<string>();
+  #view: Record<string, string[]> = {};
+  #hasShortTtl = false;
+
+  constructor({ endpoints }: Server, { name, isSlow }: SessionOptions) {
+    this.#endpoints = endpoints;
+    this.#prefix = `${name}-`;
+    this.#isSlow = isSlow;
+  }
+
+  record(observer: string, line: string): void {
+    (this.#view[observer.replaceAll(this.#prefix, '@')] ??= []).push(line.replaceAll(this.#prefix, '@'));
+  }
+
+  async perform(given: Step): Promise<void> {
+    const json = JSON.stringify(given);
+    const step = JSON.parse(json.replaceAll('@', this.#prefix)) as Step;
+    this.step++;
+    this.#view = {};
+    this.#hasShortTtl ||= SHORT_TTL.test(json);
+    if (step.do === 'policy') await this.#setPolicy(step);
+    else if (step.do === 'disconnect')
+      await this.#connections.get(connectionOf(step.channel))?.close(!!step.abruptly);
+    else if (step.do === 'close') await this.#channels.get(step.channel)?.channel.close();
+    else if (step.do === 'open') await this.#channel(step.channel, step.transactional ? 'tx' : 'plain');
+    else if (step.do === 'work') await this.#work(step);
+    else await this.#command(step);
+    // Whatever can expire does so before the next step, also after one round through a dead-letter queue.
+    if (this.#hasShortTtl) await sleep(SHORT_TTL_MS * (this.#isSlow ? 10 : 3));
+  }
+
+  async observe(): Promise<View> {
+    const counts = await Promise.all([...this.#watched.keys()].map((name) => this.#count(name)));
+    const consuming = [...this.#channels.values()].filter(({ consumers }) => consumers.size > 0);
+    await Promise.all(consuming.map(({ channel }) => channel.sync()));
+    const names = [...this.#watched.keys()].map((name) => `queue ${name.replace(this.#prefix, '@')}`);
+    return {
+      ...structuredClone(this.#view),
+      ...Object.fromEntries(names.map((name, i) => [name, counts[i] ?? []])),
+    };
+  }
+
+  async close(): Promise<void> {
+    for (const connection of this.#connections.values()) await connection.close(false);
+    const client = new ClientChannel('', await (await this.#connection(0)).openChannel(), this);
+    for (const name of this.#created)
+      await send(client, { do: 'delete', channel: 0, name }, this.#isExchange);
+    await client.channel.connection.close(false);
+    for (const path of this.#policies) await this.#manage('DELETE', path);
+  }
+
+  readonly #isExchange = (name: string): boolean => name.startsWith(`${this.#prefix}x`);
+
+  async #command(step: Command): Promise<void> {
+    const client = step.do === 'settle' ? this.#holder(step.channel) : await this.#channel(step.channel);
+    if (client === undefined) return;
+    if (step.do === 'publish' && client.hasConfirms)
+      for (const { body } of step.messages) client.expectConfirm(body);
+    const { socket } = client.channel.connection.raw;
+    socket.cork();
+    const answering = send(client, step, this.#isExchange);
+    socket.uncork();
+    const answer = await answering;
+    if (answer) client.record(describeMethod(answer[0]));
+    if (answer && (step.do === 'queue' || step.do === 'exchange')) this.#created.add(step.name);
+    // Only its own connection may ask for an exclusive queue.
+    if (answer && step.do === 'queue')
+      this.#watched.set(step.name, { connection: step.exclusive ? connectionOf(step.channel) : -1 });
+    if (answering === undefined) await client.channel.sync();
+    for (let polls = 0; client.unconfirmed > 0 && polls < CONFIRM_POLLS_MAX; polls++) await sleep(2);
+  }
+
+  async #work({ channel: number, queues, prefetch, global }: StepOf<'work'>): Promise<void> {
+    const channel = await (await this.#connection(connectionOf(number))).openChannel();
+    const worker = new ClientChannel('worker', channel, this);
+    worker.isWorker = true;
+    await channel.call('basic.qos', { prefetchSize: 0, prefetchCount: prefetch, global: !!global });
+    for (const [i, queue] of queues.entries()) await consume(worker, { queue, tag: `worker${i}` });
+    const progress = (): string => JSON.stringify(this.#view);
+    for (let quiet = 0, seen = ''; channel.isOpen && quiet < (this.#isSlow ? 40 : 8); seen = progress()) {
+      await Promise.all([sleep(5), ...queues.map((name) => this.#count(name))]);
+      await channel.sync();
+      quiet = seen === progress() ? quiet + 1 : 0;
+    }
+    await channel.close();
+  }
+
+  #holder(first: number): ClientChannel | undefined {
+    return Array.from({ length: CHANNELS }, (_, i) => this.#channels.get((first + i) % CHANNELS)).find(
+      (client) => client?.channel.isOpen && client.held.length > 0,
+    );
+  }
+
+  async #connection(number: number): Promise<Connection> {
+    const known = this.#connections.get(number);
+    if (known?.control.isOpen) return known;
+    const endpoint = this.#endpoints.at(number % this.#endpoints.length)!;
+    const connection = await Connection.open(endpoint, (reason) =>
+      this.record(`connection ${number}`, reason),
+    );
+    this.#connections.set(number, connection);
+    return connection;
+  }
+
+  async #channel(number: number, mode: 'confirm' | 'tx' | 'plain' = 'confirm'): Promise<ClientChannel> {
+    const known = this.#channels.get(number);
+    if (known?.channel.isOpen) return known;
+    const channel = await (await this.#connection(connectionOf(number))).openChannel();
+    const client = new ClientChannel(`channel ${number}`, channel, this);
+    this.#channels.set(number, client);
+    client.hasConfirms = mode === 'confirm';
+    client.isTransactional = mode === 'tx';
+    if (client.hasConfirms) await channel.call('confirm.select', { nowait: false });
+    if (client.isTransactional) await channel.call('tx.select', {});
+    return client;
+  }
+
+  /** The numbers of ready messages and of consumers. There is no line for a queue that is gone. */
+  async #count(name: string): Promise<string[]> {
+    const watch = this.#watched.get(name);
+    const connection = watch && this.#connections.get(watch.connection);
+    if (watch === undefined || watch.channel?.isOpen === false || !connection?.control.isOpen) return [];
+    watch.channel ??= await connection.openChannel();
+    const [answer] =
+      (await watch.channel.call('queue.declare', { ...declareArgs({ name }), passive: true })) ?? [];
+    return answer?.name === 'queue.declare-ok'
+      ? [`${answer.args.messageCount} ready`, `${answer.args.consumerCount} consumers`]
+      : [];
+  }
+
+  async #setPolicy({ name, definition, operator }: StepOf<'policy'>): Promise<void> {
+    const path = `${operator ? 'operator-policies' : 'policies'}/%2f/${name}`;
+    const body = {
+      pattern: `^${name}$`,
+      definition,
+      'apply-to': this.#isExchange(name) ? 'exchanges' : 'queues',
+    };
+    this.#policies.add(path);
+    const status = await (definition ? this.#manage('PUT', path, body) : this.#manage('DELETE', path));
+    this.record('management API', String(status));
+  }
+
+  async #manage(method: string, path: string, body?: object): Promise<number> {
+    const endpoint = this.#endpoints[this.step % this.#endpoints.length]!;
+    const response = await fetch(
+      `http://${endpoint.host ?? '127.0.0.1'}:${endpoint.port('amqp-management')}/api/${path}`,
+      {
+        method,
+        headers: { authorization: `Basic ${btoa('guest:guest')}`, 'content-type': 'application/json' },
+        body: body ? JSON.stringify(body) : null,
+      },
+    );
+    await response.arrayBuffer();
+    return response.status;
+  }
+
+  /** Opens the connection that counts the queues. */
+  async start(): Promise<this> {
+    await this.#connection(-1);
+    return this;
+  }
+}
+
+function connectionOf(channel: number): number {
+  return Math.floor(channel / CHANNELS_PER_CONNECTION);
+}

@@ -1,0 +1,27 @@
+import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../interop/amqp/rabbitmq.js';
+import type { Suite } from '../suite.js';
+import { CLUSTER_DIFFERENCES, SCRIPT_DIFFERENCES } from './differences.js';
+import { generate } from './generate.js';
+import { AmqpSession } from './session.js';
+import { simpler, type Step } from './steps.js';
+
+export const suite: Suite<Step> = {
+  referenceName: 'RabbitMQ',
+  missing: rabbitMq4Installed ? undefined : 'RabbitMQ 4.2 is missing. `npm run test:setup` installs it.',
+  page: 'docs/protocols/amqp.md',
+  environment: {
+    CONNECTORS_AMQP_RABBITMQ_VERSION: '4.2',
+    CONNECTORS_AMQP_MANAGEMENT_ENABLE: 'true',
+    CONNECTORS_AMQP_SPREAD_VHOSTS: '*',
+  },
+  differences: SCRIPT_DIFFERENCES,
+  clusterDifferences: CLUSTER_DIFFERENCES,
+  async startReference() {
+    const rabbit = await startRabbitMq(RABBITMQ_4);
+    const port = (listener: string): number => (listener === 'amqp' ? rabbit.port : rabbit.managementPort);
+    return { endpoints: [{ port }], stop: () => rabbit.stop() };
+  },
+  generate,
+  simpler,
+  open: (server, options) => new AmqpSession(server, options).start(),
+};
