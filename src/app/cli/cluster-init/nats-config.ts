@@ -75,6 +75,8 @@ cluster {
   ]
 }
 
+# Never rename these accounts, or use this file with data that was stored under other names.
+# When the system account's name changes, NATS deletes every stream.
 system_account: SYS
 accounts {
   SYS {
