@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { RELEASE_BEFORE_FINALIZE } from './build-release.js';
 import { root } from './compile.js';
 import { parseCounts, report, type Counts } from './counts.js';
 import { buildForTests, runVitest } from './vitest.js';
@@ -42,6 +43,8 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
   azure: (args) => runScript('../test/system/clients/service-bus/vendor/run.ts', ['go', ...args]),
   cluster: (args) => runScript('test-cluster.ts', ['--short', ...args]),
   upgrade: (args) => runScript('test-upgrade.ts', args),
+  finalize: (args) =>
+    runScript('test-upgrade.ts', ['--from', RELEASE_BEFORE_FINALIZE, '--partitions', '4', ...args]),
   'newest-node': (args) => runScript('test-nodes.ts', ['--newest', ...args]),
 };
 

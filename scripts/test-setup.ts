@@ -18,7 +18,7 @@ import {
 import { temporaryFolder } from '../test/support/harness/folder.js';
 import { RABBITMQ_4, rabbitMq4Installed } from '../test/interop/amqp/rabbitmq.js';
 import { buildCurrentNats } from './build-nats.js';
-import { buildRelease, RELEASE, RELEASE_BEFORE_KAFKA } from './build-release.js';
+import { buildRelease, RELEASE, RELEASE_BEFORE_FINALIZE, RELEASE_BEFORE_KAFKA } from './build-release.js';
 import { installDebianPackages } from './debian-packages.js';
 import { hasNodeBinaries, NEWEST_NODE, nodeBinary } from './node-binaries.js';
 
@@ -147,6 +147,7 @@ if (extended) {
 const isCached = fillNpmCache();
 if (hasNodeBinaries) nodeBinary(NEWEST_NODE);
 const release = buildRelease(RELEASE);
+buildRelease(RELEASE_BEFORE_FINALIZE);
 buildRelease(RELEASE_BEFORE_KAFKA);
 await background;
 

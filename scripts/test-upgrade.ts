@@ -1,5 +1,5 @@
-// `npm run test:upgrade [-- --from FOLDER] [--partitions 1,16] [--between-sends-ms 400]`: upgrades a cluster under load from the
-// current release, or from the built release in FOLDER, to this checkout. Each number of partitions counts as one test.
+// `npm run test:upgrade [-- --from FOLDER|COMMIT] [--partitions 1,16] [--between-sends-ms 400]`: upgrades a cluster under load from the
+// current release, or from another one, to this checkout. Each number of partitions counts as one test.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -16,7 +16,7 @@ function refuse(message: string): never {
 
 const { values } = parseArgs({
   options: {
-    from: { type: 'string' },
+    from: { type: 'string', default: RELEASE },
     partitions: { type: 'string', default: '1,16' },
     'between-sends-ms': { type: 'string', default: '1500' },
   },
@@ -29,9 +29,12 @@ if (!(betweenSendsMs >= 0)) refuse('--between-sends-ms must be a number that is 
 if (clusterMissing !== undefined) skipSuite(clusterMissing);
 
 const folder =
-  values.from ??
-  buildRelease(RELEASE) ??
-  skipSuite(`the git history lacks the release ${RELEASE}. Fetch the whole history, or pass --from FOLDER`);
+  (/^[\da-f]{7,40}$/.test(values.from) && !existsSync(values.from)
+    ? buildRelease(values.from)
+    : values.from) ??
+  skipSuite(
+    `the git history lacks the release ${values.from}. Fetch the whole history, or pass --from FOLDER`,
+  );
 const release = resolve(folder, 'dist/app/main.js');
 if (!existsSync(release)) refuse(`${folder} is not a built release: it has no dist/app/main.js`);
 buildForTests();

@@ -14,10 +14,13 @@ import { IndexPagesSample } from './samples/index-pages.js';
 import { KafkaSample } from './samples/kafka.js';
 import { MqttSample } from './samples/mqtt.js';
 import { OtherResources } from './samples/other-resources.js';
+import { OwnGroupsSample } from './samples/own-groups.js';
 import { RouteOptionsSample } from './samples/route-options.js';
 import { RoutesSample } from './samples/routes.js';
 import { SchemasSample } from './samples/schemas.js';
 import { ServiceBusSample } from './samples/service-bus.js';
+import { SpreadQueuesSample } from './samples/spread-queues.js';
+import { StandardJsonSample } from './samples/standard-json.js';
 import { UsersSample } from './samples/users.js';
 
 /** What the clients remembered when the release had written its store. */
@@ -47,12 +50,16 @@ const everyProtocol = (): Carried[] => [
   new RoutesSample(),
 ];
 
-const newestFormats = (): Carried[] => [
+const formatsUpTo10 = (): Carried[] => [
   new UsersSample(),
   new RouteOptionsSample(),
   new SchemasSample(),
   new IndexPagesSample(),
 ];
+
+const formatsUpTo12 = (): Carried[] => [...formatsUpTo10(), new StandardJsonSample(), new OwnGroupsSample()];
+
+const spreadOverPartitions = (): Carried[] => [...everyProtocol(), new SpreadQueuesSample()];
 
 /** A store that a release has written. */
 export interface ReleasedStore {
@@ -63,6 +70,12 @@ export interface ReleasedStore {
   readonly hasBackup?: true;
   /** Users close every port to clients without a login, so they are in a release's second store. */
   readonly hasUsers?: true;
+  readonly isolatesUsers?: true;
+  /**
+   * The clients filled a finalized cluster with spread AMQP queues, whose node was then killed. It has only the fixture `jetstream`,
+   * which the other stores get by importing their export.
+   */
+  readonly isCluster?: true;
 }
 
 export const STORES: readonly ReleasedStore[] = [
@@ -70,10 +83,13 @@ export const STORES: readonly ReleasedStore[] = [
   { name: '95c202c', samples: firstProtocols },
   { name: '950a20b2', samples: everyProtocol },
   { name: '28700c20', samples: everyProtocol, hasBackup: true },
-  { name: '28700c20/secured', samples: newestFormats, hasBackup: true, hasUsers: true },
+  { name: '28700c20/secured', samples: formatsUpTo10, hasBackup: true, hasUsers: true },
+  { name: 'c7eba409', samples: everyProtocol, hasBackup: true },
+  { name: 'c7eba409/secured', samples: formatsUpTo12, hasBackup: true, hasUsers: true, isolatesUsers: true },
+  { name: 'c7eba409/cluster', samples: spreadOverPartitions, isCluster: true },
 ];
 
-export const RELEASES = STORES.filter(({ hasUsers }) => !hasUsers).map(({ name }) => name);
+export const RELEASES = STORES.map(({ name }) => name).filter((name) => !name.includes('/'));
 
 export const AUTHENTICATION = { enable: true, users: [ADMIN] };
 
@@ -94,6 +110,7 @@ export function releasedStoreOptions(store: ReleasedStore): StartOptions {
     config: {
       host: '127.0.0.1',
       ...(store.hasUsers && { authentication: AUTHENTICATION }),
+      ...(store.isolatesUsers && { authorization: { isolateUsers: true } }),
       api: { port: 0 },
       grpc: on,
       rest: on,
@@ -101,7 +118,12 @@ export function releasedStoreOptions(store: ReleasedStore): StartOptions {
         aws: { ...on, webhookAllow: nowhere },
         gcp: { enable: true },
         pubSub: { port: 0, pushAllow: nowhere },
-        amqp: { ...on, managementEnable: true, managementPort: 0 },
+        amqp: {
+          ...on,
+          managementEnable: true,
+          managementPort: 0,
+          ...(store.isCluster && { spreadVhosts: '*' }),
+        },
         stomp: { ...on, tlsPort: 0, webSocketPort: 0 },
         kafka: { ...on, tlsPort: 0, schemaRegistryPort: 0, groupInitialRebalanceDelayMs: 0 },
         serviceBus: on,

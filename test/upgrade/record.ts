@@ -1,4 +1,5 @@
 // `npm run record -- release COMMIT FOLDER`: writes test/upgrade/fixtures/COMMIT with that release's build, which must be in FOLDER/dist.
+// With COMMIT/NAME, it records only that store.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -24,10 +25,11 @@ import { clusterSurface, surface } from './surface.js';
 const SETTLE_MS = 3000;
 
 process.env['METADATA_SERVER_DETECTION'] = 'none';
-const [release = '', built = ''] = process.argv.slice(2);
+const [wanted = '', built = ''] = process.argv.slice(2);
+const [release = ''] = wanted.split('/');
 if (!RELEASES.includes(release))
   throw new Error(`Add the release '${release}' to test/upgrade/contents.ts first`);
-const stores = STORES.filter(({ name }) => name.startsWith(release));
+const stores = STORES.filter(({ name }) => name.startsWith(wanted));
 for (const { name } of stores) mkdirSync(join(import.meta.dirname, 'fixtures', name), { recursive: true });
 const dist = resolve(built, 'dist');
 const main = join(dist, 'app/main.js');
@@ -36,13 +38,20 @@ const at = (name: string): string => join(folder.path, name);
 
 writeFileSync(at('users.json'), JSON.stringify({ authentication: AUTHENTICATION }));
 
-function start({ name, hasUsers }: Omit<ReleasedStore, 'samples'>, more = {}): Promise<BrokerProcess> {
+function start(
+  { name, hasUsers, isolatesUsers }: Omit<ReleasedStore, 'samples'>,
+  more = {},
+): Promise<BrokerProcess> {
   const args = hasUsers ? ['--all', '--config', at('users.json')] : ['--all'];
   return spawnBroker({
     main,
     args,
     folder: at(`${name}/store`),
-    environment: { ...EVERY_LISTENER, ...more },
+    environment: {
+      ...EVERY_LISTENER,
+      ...(isolatesUsers && { AUTHORIZATION_ISOLATE_USERS: 'true' }),
+      ...more,
+    },
   });
 }
 
@@ -67,6 +76,13 @@ const load = (path: string) => import(pathToFileURL(join(dist, `${path}.js`)).hr
 writeGolden(`${release}/surface`, await surface(load, (listener) => empty.port(listener)));
 await empty.kill();
 
+async function fill(store: ReleasedStore, broker: BrokerProcess): Promise<Recording['clients']> {
+  const contents = store.samples();
+  for (const one of contents.toReversed()) await one.fill((listener) => broker.port(listener));
+  await pause(SETTLE_MS);
+  return contents;
+}
+
 /** Fills a store, and records it as a backup, killed, stopped and as an export. Returns the export's path. */
 async function recordSingleNode(store: ReleasedStore): Promise<string> {
   const { name } = store;
@@ -74,9 +90,7 @@ async function recordSingleNode(store: ReleasedStore): Promise<string> {
     store,
     store.hasUsers && { STORE_MEMORY_MAX_BYTES: String(PAGING_MEMORY_BYTES) },
   );
-  const contents = store.samples();
-  for (const one of contents.toReversed()) await one.fill((listener) => broker.port(listener));
-  await pause(SETTLE_MS);
+  const contents = await fill(store, broker);
   if (store.hasBackup) {
     const api = `http://127.0.0.1:${broker.port('api')}`;
     recordFile(`${name}/backup`, ['backup', '--api', api, '--token', `${ADMIN.name}~${ADMIN.password}`], {});
@@ -90,7 +104,8 @@ async function recordSingleNode(store: ReleasedStore): Promise<string> {
   return recordFile(`${name}/export`, ['store', 'export'], { STORE_PATH: at(`${name}/store`) });
 }
 
-async function recordCluster(store: ReleasedStore, exported: string): Promise<void> {
+/** Records the streams of a cluster that has imported `exported`, or else that the clients have filled. */
+async function recordCluster(store: ReleasedStore, exported?: string): Promise<void> {
   const streams = at(`${store.name}/nats`);
   const nats = await startNats({ config: `jetstream { store_dir: "${streams}" }` });
   const cluster = {
@@ -99,17 +114,23 @@ async function recordCluster(store: ReleasedStore, exported: string): Promise<vo
     NATS_REPLICAS: String(NATS_LAYOUT.replicas),
     NATS_PARTITIONS: String(NATS_LAYOUT.partitions),
     ...(store.hasUsers && { STORE_MEMORY_MAX_BYTES: String(PAGING_MEMORY_BYTES) }),
+    ...(store.isCluster && { CONNECTORS_AMQP_SPREAD_VHOSTS: '*' }),
   };
-  polymq(['store', 'import', exported], cluster);
+  if (exported !== undefined) polymq(['store', 'import', exported], cluster);
   const node = await start(store, cluster);
   await pause(SETTLE_MS);
+  if (exported === undefined) {
+    const clients = await fill(store, node);
+    writeGolden(`${store.name}/clients`, { writtenAt: Date.now(), clients } satisfies Recording);
+  }
   writeGolden(`${store.name}/cluster-surface`, await clusterSurface((listener) => node.port(listener)));
-  await node.kill('SIGTERM');
+  await node.kill(exported === undefined ? 'SIGKILL' : 'SIGTERM');
   nats.signal(0, 'SIGINT');
   await pause(SETTLE_MS);
   packFolder(streams, `${store.name}/jetstream`);
 }
 
-for (const store of stores) await recordCluster(store, await recordSingleNode(store));
+for (const store of stores)
+  await recordCluster(store, store.isCluster ? undefined : await recordSingleNode(store));
 folder.remove();
 process.exit(0);

@@ -10,7 +10,7 @@ import { temporaryFolder } from '../support/harness/folder.js';
 import { unpackFolder } from './archive.js';
 import { clockOfRecording, releasedStoreOptions, STORES, testReleasedContents } from './contents.js';
 
-const FIXTURES = STORES.flatMap((release) =>
+const FIXTURES = STORES.filter(({ isCluster }) => !isCluster).flatMap((release) =>
   ['killed-store', 'stopped-store', 'export', ...(release.hasBackup ? ['backup'] : [])].map((fixture) => ({
     release,
     fixture,

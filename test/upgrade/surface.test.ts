@@ -21,7 +21,7 @@ class OffsetClock extends SystemClock {
   }
 }
 
-it('keeps every export, setting, default, command, flag, route, JSON field and metric of each release', async () => {
+it('keeps every export, setting, default, command, flag, strict point, route, JSON field and metric of each release', async () => {
   const amqp = { managementEnable: true, managementPort: 0 };
   const clock = new OffsetClock();
   const broker = await startServer({ alone: true, clock, config: { connectors: { amqp } } });

@@ -107,6 +107,15 @@ async function commandLines(load: Load, words: readonly string[] = []): Promise<
 /** Stands in for a running connector where only the table of its routes is wanted. */
 const anything: object = new Proxy(() => undefined, { get: () => anything, apply: () => anything });
 
+/** An unknown name in `STRICT_POINTS` stops the start. Releases before 0.5.0 have no such names. */
+async function strictPointLines(load: Load): Promise<string[]> {
+  const names = await load('ops/config/gen/strict-names').then(
+    (module): string[] => module['STRICT_POINT_NAMES']!,
+    () => [],
+  );
+  return names.map((name) => `strict point ${name}`);
+}
+
 async function declaredLines(load: Load): Promise<string[]> {
   type Row = Record<string, string> & Record<'choices' | 'otherKeys' | 'otherEnvironments', string[]>;
   const table = async (path: string, name: string): Promise<Row[]> => (await load(path))[name]!;
@@ -118,6 +127,7 @@ async function declaredLines(load: Load): Promise<string[]> {
     allRoutes: (api: object) => { method: string; path: string[] }[];
   };
   return [
+    ...(await strictPointLines(load)),
     ...Object.keys(await load('app/index')).map((name) => `export ${name}`),
     ...(await table('app/settings', 'SETTINGS')).flatMap((one) =>
       [one['key'], one['environment'], one['flag'], ...one.otherKeys, ...one.otherEnvironments]

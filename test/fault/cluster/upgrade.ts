@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../rig/deployments/cluster.js';
 import { serveCommand, type BrokerNode } from '../../rig/deployments/deployment.js';
@@ -15,10 +16,13 @@ const DOWN_MS = 1_000;
 /**
  * Upgrades a cluster one node at a time, under load, from the release whose main file is `release` to this checkout.
  * Then it goes back to the release. With several partitions, it upgrades again, finalizes, and kills a node.
+ * A release that has `cluster finalize` starts finalized, with spread AMQP queues, so it must be able to take the killed node's place.
  * Throws if a confirmed message or offset is lost.
  */
 export function upgrade(release: string, partitions: number, betweenSendsMs: number): Promise<void> {
-  const cluster = new Cluster({ partitions, program: [release], environment: LOG_DISTURBANCES });
+  const startsFinalized = hasFinalize(release);
+  const environment = { ...LOG_DISTURBANCES, ...(startsFinalized && { CONNECTORS_AMQP_SPREAD_VHOSTS: '*' }) };
+  const cluster = new Cluster({ partitions, program: [release], environment });
   const old = new Set(cluster.nodes);
 
   const round = (name: string, stop: () => Promise<void>): Round => ({
@@ -60,8 +64,9 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
     round('upgrade the last node', async () => {
       const last = [...old][0]!;
       const upgraded = cluster.nodes.find((node) => node !== last)!;
+      const answer = startsFinalized ? /was already finalized/ : /runs an older version of Polymq/;
       for (const node of partitions > 1 ? [last, upgraded] : [])
-        assert.match(await finalize(cluster, node), /runs an older version of Polymq/);
+        assert.match(await finalize(cluster, node), answer);
       await replace(last);
     }),
     round('go back to the release', async () => {
@@ -86,6 +91,7 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
       const node = await cluster.leader();
       await node.end();
       await cluster.leader();
+      if (startsFinalized) return goBack(node);
       await expectRefusal(node, release);
       await replace(node);
     }),
@@ -98,6 +104,12 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
       log: (line) => console.log(`${partitions} partition(s): ${line}`),
     },
     { protocols: [routed], loads: [startPushes, startKafkaLedger] },
+  );
+}
+
+function hasFinalize(release: string): boolean {
+  return /^ +finalize/m.test(
+    execFileSync(process.execPath, [release, 'cluster', '--help'], { encoding: 'utf8' }),
   );
 }
 

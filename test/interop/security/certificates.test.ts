@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { builtRelease, RELEASE } from '../../../scripts/build-release.js';
+import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.js';
 import { runProgram } from '../../../src/app/cli/program.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { folderWith, startDev } from '../../support/broker/dev.js';
@@ -18,7 +18,7 @@ import { certificateExpiries } from '../../support/deploy/monitoring.js';
 import { TestAuthority } from '../../support/harness/certificates.js';
 
 const DAY_MS = 86_400_000;
-const release = builtRelease(RELEASE);
+const release = builtRelease(RELEASE_BEFORE_FINALIZE);
 const read = (folder: string, name: string): string => readFileSync(join(folder, name), 'utf8');
 const endOf = (folder: string, name: string): number =>
   Date.parse(new X509Certificate(read(folder, name)).validTo) / 1000;
@@ -172,7 +172,7 @@ describe('a renewal', () => {
   });
 
   it.skipIf(release === undefined)(
-    "of the release's set-up locks out no client that trusts both authorities",
+    "of 0.4.0's set-up locks out no client that trusts both authorities",
     async () => {
       const folder = folderWith({});
       execFileSync(process.execPath, [join(release!, 'dist/app/main.js'), 'secure', folder]);

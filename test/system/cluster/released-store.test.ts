@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
+import { SystemClock, type Clock } from '../../../src/base/clock.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { readGolden, unpackFolder } from '../../upgrade/archive.js';
@@ -11,16 +12,17 @@ describe.skipIf(natsMissing !== undefined).each(STORES)(
   (release) => {
     const folder = temporaryFolder();
     let nats: NatsServers;
-    let start: () => Promise<void>;
+    let start: (clock?: Clock) => Promise<void>;
     let node: RunningBroker;
 
     beforeAll(async () => {
       unpackFolder(`${release.name}/jetstream`, folder.path);
       nats = await startNats({ config: `jetstream { store_dir: "${folder.path}" }` });
       const options = releasedStoreOptions(release);
-      start = async () => {
+      start = async (clock) => {
         node = await startPolymq({
           ...options,
+          ...(clock && { clock }),
           config: { ...options.config, store: { engine: 'nats' }, nats: { url: nats.url, ...NATS_LAYOUT } },
         });
         await vi.waitFor(async () => {
@@ -36,11 +38,6 @@ describe.skipIf(natsMissing !== undefined).each(STORES)(
       folder.remove();
     });
 
-    it("keep the released fields and metrics of a cluster's node", async () => {
-      const now = await clusterSurface((listener) => node.address(listener).port);
-      expect(missingFrom(now, readGolden(`${release.name}/cluster-surface`))).toEqual([]);
-    });
-
     testReleasedContents(
       release,
       () => node,
@@ -49,5 +46,18 @@ describe.skipIf(natsMissing !== undefined).each(STORES)(
         await start();
       },
     );
+
+    it("keep the released fields and metrics of a cluster's node", async () => {
+      // A node reports its clock's offset only if it uses the machine's clock, and only after some heartbeats.
+      await node.stop();
+      await start(new SystemClock());
+      await vi.waitFor(
+        async () => {
+          const now = await clusterSurface((listener) => node.address(listener).port);
+          expect(missingFrom(now, readGolden(`${release.name}/cluster-surface`))).toEqual([]);
+        },
+        { timeout: 30_000, interval: 500 },
+      );
+    });
   },
 );

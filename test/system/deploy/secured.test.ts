@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { builtRelease, RELEASE } from '../../../scripts/build-release.js';
+import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.js';
 import { parseStages } from '../../support/deploy/dockerfile.js';
 import { RULES_FILE } from '../../support/deploy/monitoring.js';
 import {
@@ -24,7 +24,7 @@ const DECLARED = {
   CONNECTORS_AWS_TOPICS: '[{"name":"printed","subscriptions":[{"queue":"printed"}]}]',
 };
 const helm = program('helm', 'version');
-const release = builtRelease(RELEASE);
+const release = builtRelease(RELEASE_BEFORE_FINALIZE);
 const hasTools = ['setpriv', 'curl', 'jq', 'prometheus'].every((name) => program(name, '') !== undefined);
 const read = (path: string): string => readFileSync(join(PROJECT, path), 'utf8');
 const pairs = (text: string, pattern: RegExp): Record<string, string> =>
@@ -170,7 +170,7 @@ describe.skipIf(!hasMachines || !hasTools)('the output of polymq secure', { time
   );
 
   it.skipIf(release === undefined)(
-    'of the release gives addresses for another machine, also when asked at localhost',
+    'of 0.4.0 gives addresses for another machine, also when asked at localhost',
     async () => {
       const machines = new TwoMachines();
       await machines.start(
