@@ -12,7 +12,7 @@ export function givenValue(sources: readonly Source[], key: string): unknown {
     .find((value) => value !== undefined);
 }
 
-/** What strict mode and the profile add, if `given` selects them. All of it ranks below `given`. */
+/** What presets, strict mode and the profile add, if `given` selects them. All of it ranks below `given`. */
 export function profileSources(given: readonly Source[], environment: Environment): readonly Source[] {
   const isStrict = asBoolean(givenValue(given, 'strict.enable')) === true;
   const points = [givenValue(given, 'strict.points')].flat().map(asText).join(',');
@@ -22,7 +22,20 @@ export function profileSources(given: readonly Source[], environment: Environmen
       ({ key, strictDefault }) => [key, strictDefault],
     ),
   );
-  return [valuesSource('strict mode', strictDefaults), ...devSources(given, environment)];
+  return [
+    presetSource(given),
+    valuesSource('strict mode', strictDefaults),
+    ...devSources(given, environment),
+  ];
+}
+
+function presetSource(given: readonly Source[]): Source {
+  const defaults = SETTINGS.flatMap(({ key, path, presets }) =>
+    Object.entries(presets?.get(asText(givenValue(given, key))?.trim() ?? '') ?? {}).map(
+      ([name, value]) => [path.with(-1, name).join('.'), value] as const,
+    ),
+  );
+  return valuesSource('default', new Map(defaults));
 }
 
 /** Other products' variables, then the defaults of the `dev` profile. */

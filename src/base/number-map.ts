@@ -72,6 +72,10 @@ export class NumberMap<V> implements Iterable<[number, V]> {
     return this.keys().map((key) => this.get(key) as V);
   }
 
+  some(test: (value: V) => boolean): boolean {
+    return this.#keys.some((key, at) => key !== FREE && test(this.#values[at] as V));
+  }
+
   /** Up to `max` values in no particular order, without the cost of sorting. */
   sample(max: number): V[] {
     const found: V[] = [];

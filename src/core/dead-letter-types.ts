@@ -9,6 +9,8 @@ export interface DeadLetterCopy {
   readonly originBytes?: Uint8Array;
   /** Protocol of `originBytes`; default: the message's. With another one, tags and metadata are copied. */
   readonly originProtocol?: string;
+  /** For a message whose stored priority is 0, which may also mean that it has none. */
+  readonly priority?: number | undefined;
   /** The channel is a log. */
   readonly toLog?: boolean;
   /** Set by the core on the copy of a message that a full queue refused: that queue. */

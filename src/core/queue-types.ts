@@ -37,12 +37,27 @@ export interface BackoffSettings {
   readonly maxMs: number;
 }
 
+/**
+ * An order of dispatch in place of `maxPriority`. Requeued messages come first, in the order of their return, and before the queue is trimmed
+ * to its length limit. One that is requeued at the tail has the normal priority from then on.
+ */
+export interface OrderingSettings {
+  /** Priorities are clamped to this range, which ends at 31 at the most. */
+  readonly lowest: number;
+  readonly highest: number;
+  /** The priority of a message that has none. */
+  readonly normal: number;
+  /** After this many turns, the oldest message has one, whether its priority is normal or the highest. Absent: priorities are strict. */
+  readonly priorityTurns?: number;
+}
+
 /** Settings of a queue channel. All have defaults (`DEFAULT_QUEUE_SETTINGS`). */
 export interface QueueSettings {
   /** False: queue and messages live in memory only and are gone after a restart. */
   readonly durable: boolean;
   /** The highest priority; 0 = no priorities. Higher message priorities are capped to it. */
   readonly maxPriority: number;
+  readonly ordering?: OrderingSettings | undefined;
   /** Limits on ready messages and on their body bytes; 0 = unlimited, `NOTHING` = zero. */
   readonly maxLength: number;
   readonly maxLengthBytes: number;
@@ -300,6 +315,13 @@ export interface ConsumeRequest extends Receiver {
   readonly exclusive?: boolean;
   /** Single active consumer: the first to set this is served, and then the oldest of highest priority. */
   readonly single?: boolean;
+  /**
+   * With `single`: it replaces an active consumer of lower priority, which gets no more messages, once that one has settled its own. Among
+   * successors of equal priority, the one with the most credit wins.
+   */
+  readonly takesOver?: boolean | undefined;
+  /** It loses its place in the rotation as soon as it has no credit. By default, that happens only if its turn comes meanwhile. */
+  readonly rejoinsLast?: boolean | undefined;
   readonly perSubChannelMax?: number;
   /** As in `ReceiveRequest`. The groups share the credit. */
   readonly groupBatches?: boolean;

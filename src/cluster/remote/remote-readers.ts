@@ -72,6 +72,8 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
       priority: request.priority ?? 0,
       exclusive: request.exclusive === true,
       single: request.single === true,
+      takesOver: request.takesOver,
+      rejoinsLast: request.rejoinsLast,
       perSubChannelMax: request.perSubChannelMax ?? Infinity,
       consumer: request.consumer,
       connection: request.connection,

@@ -22,6 +22,8 @@ export interface RemoteConsumeRequest extends Receiver {
   readonly priority: number;
   readonly exclusive: boolean;
   readonly single: boolean;
+  readonly takesOver?: boolean | undefined;
+  readonly rejoinsLast?: boolean | undefined;
   readonly perSubChannelMax: number;
   readonly selectorSource?: string | undefined;
 }

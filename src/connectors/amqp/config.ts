@@ -9,12 +9,14 @@ import {
   inStrictMode,
   listSetting,
   portSetting,
+  presetSetting,
   relaxedInDev,
   setting,
   switchSetting,
   textSetting,
   wholeSetting,
 } from '../../input/schemas/settings.js';
+import { RABBITMQ_4_DEFAULTS, RABBITMQ_VERSIONS, RULES, UNVERSIONED } from './rabbitmq-versions.js';
 import { filledText, structure, textLike } from '../../input/schemas/shapes.js';
 
 const CAPABILITIES: readonly string[] = [
@@ -28,9 +30,6 @@ const CAPABILITIES: readonly string[] = [
   'per_consumer_qos',
   'direct_reply_to',
 ];
-
-/** RabbitMQ 4's defaults. Polymq's own are those of RabbitMQ 3, except in strict mode. */
-export const RABBITMQ_4_DEFAULTS = { maxMessageSize: 16_777_216, quorumDeliveryLimit: 20 } as const;
 
 /** Settings of the AMQP 0-9-1 connector: `CONNECTORS_AMQP_…`. */
 export const amqpConfigSchema = v.object({
@@ -55,7 +54,11 @@ export const amqpConfigSchema = v.object({
     "Heartbeat interval in seconds that is proposed to clients. The client's choice takes effect.",
   ),
   maxMessageSize: inStrictMode(
-    wholeSetting([1, 536_870_912], 104_857_600, 'Maximum size of a message body in bytes.'),
+    wholeSetting(
+      [1, 536_870_912],
+      UNVERSIONED.defaults.maxMessageSize,
+      'Maximum size of a message body in bytes.',
+    ),
     RABBITMQ_4_DEFAULTS.maxMessageSize,
     ['rabbitmq-message-size'],
   ),
@@ -162,9 +165,15 @@ export const amqpConfigSchema = v.object({
     'Comma-separated capabilities reported to clients when they connect. A capability that is left out still works ' +
       'for clients that use it.',
   ),
+  rabbitmqVersion: presetSetting(
+    RABBITMQ_VERSIONS,
+    (version) => RULES[version].defaults,
+    '[The version of RabbitMQ](protocols/amqp.md#choose-a-version-of-rabbitmq) whose behaviour Polymq follows, such as the priorities and delays of quorum queues. ' +
+      'It also supplies the defaults of `CONNECTORS_AMQP_SERVER_VERSION`, `CONNECTORS_AMQP_MAX_MESSAGE_SIZE`, `CONNECTORS_AMQP_QUORUM_DELIVERY_LIMIT` and `CONNECTORS_AMQP_RABBITMQ4_STRICT`.',
+  ),
   serverVersion: setting(
     textLike(/^\d+\.\d+\.\d+$/, 'three numbers with dots, such as 3.13.7'),
-    '3.13.7',
+    UNVERSIONED.defaults.serverVersion,
     'RabbitMQ version reported to clients when they connect. Some clients choose features by it. From 4.3.0, a nack does not count ' +
       'towards a delivery limit, and strict mode refuses the deprecated features that RabbitMQ 4.3 turned off.',
   ),
@@ -176,7 +185,7 @@ export const amqpConfigSchema = v.object({
   quorumDeliveryLimit: inStrictMode(
     wholeSetting(
       [-1, 1_000_000],
-      -1,
+      UNVERSIONED.defaults.quorumDeliveryLimit,
       'Number of redeliveries after which a quorum queue drops or dead-letters a message, unless an argument or a policy ' +
         'sets its delivery limit. -1 means no limit. RabbitMQ 4 uses 20.',
     ),
@@ -187,8 +196,9 @@ export const amqpConfigSchema = v.object({
     switchSetting(
       'Follow RabbitMQ 4 where that can break programs written for RabbitMQ 3: refuse a `frame_max` below 8192, omit ' +
         '`x-delivery-count` from a first `basic.get`, and do not return a mandatory direct reply whose requester has left.',
+      UNVERSIONED.defaults.rabbitmq4Strict,
     ),
-    true,
+    RABBITMQ_4_DEFAULTS.rabbitmq4Strict,
     ['rabbitmq-frame-max'],
   ),
   inlineDefinitions,
@@ -251,12 +261,6 @@ export function withInitialUser(config: AmqpConfig): AmqpConfig {
 
 /** Ends the channel of a virtual host's delayed messages that have no queue yet. In a client's queue, a colon is refused or encoded. */
 export const DELAYS_SUFFIX = '.exchanges:delays';
-
-/** Whether the broker announces RabbitMQ 4.3 or later, which turned several deprecated features off and counts only failed deliveries. */
-export function announcesRabbitMq43({ serverVersion }: AmqpConfig): boolean {
-  const [major = 0, minor = 0] = serverVersion.split('.').map(Number);
-  return major > 4 || (major === 4 && minor >= 3);
-}
 
 export function spreadsVhost({ spreadVhosts }: AmqpConfig, name: string): boolean {
   const entries = spreadVhosts.split(',').map((entry) => entry.trim());

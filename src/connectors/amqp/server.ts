@@ -3,6 +3,7 @@ import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/conne
 import type { CoreHooks } from '../kit/core-hooks.js';
 import type { ConnectorResources } from '../kit/resources/resources.js';
 import { ConnectorAccess } from './access/connector-access.js';
+import { rulesOf } from './rabbitmq-versions.js';
 import { Limits } from './access/limits.js';
 import type { Occupant } from './access/limits.js';
 import { LocalAccess } from './access/local-access.js';
@@ -173,6 +174,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     await this.#joinCluster();
     this.#local.start(log);
     limits.start();
+    topology.quorumOrdering = rulesOf(config).quorumOrdering;
     topology.start(config.quorumDeliveryLimit, log);
     // The dead-letter router is not installed yet, so messages that expired while the broker was down stay in their queues until then.
     if (this.#shared.cluster === undefined) await this.#completeStrategies();

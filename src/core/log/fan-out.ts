@@ -1,4 +1,5 @@
 import { isTapName, type ChannelName } from '../channel-name.js';
+import { levelOf } from '../queue/state/priority-levels.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
@@ -155,8 +156,7 @@ export class FanOut {
     const enqueued = this.#enqueued;
     // A copy ignores the event's own delay and TTL. Only the queue's settings apply.
     fillEnqueueRecord(enqueued, queue, NO_POLICY, index.storedAt(what.sequence));
-    const { maxPriority } = queue.groupedQueue.settings;
-    if (maxPriority > 0) enqueued.priority = Math.min(event.priority ?? 0, maxPriority);
+    enqueued.priority = levelOf(queue.groupedQueue.settings, event.priority);
     if (enqueued.expiresAt === 0 && enqueued.priority === 0) this.#add(queue, at, length);
     else this.#addSingle(enqueued, at, length);
     const stored = { length, bodyBytes: event.body.length };

@@ -44,7 +44,7 @@ export function sealed({ to, toLog, incarnation, createMissing }: Address, handl
     toLog,
     incarnation,
     createMissing,
-    priority: priority === 0 ? undefined : priority,
+    priority,
     policy,
     dedupId,
     expiresAt: expiresAt === 0 ? undefined : expiresAt,

@@ -248,7 +248,9 @@ export class QueueService {
           request,
         );
       const settled = this.#settlements.settle(request);
-      this.dispatcher.serveDirty();
+      // Credit that the caller grants right after a requeue counts when the queue chooses who gets the messages next.
+      if (request.settlement.kind === 'nack') queueMicrotask(() => this.dispatcher.serveDirty());
+      else this.dispatcher.serveDirty();
       return settled;
     } catch (caught) {
       return Promise.reject(BrokerError.from(caught));

@@ -24,6 +24,8 @@ export type SettingNotes = {
   readonly strictDefault?: unknown;
   /** The points that must all be enforced for `strictDefault` to apply. */
   readonly strictPoints?: readonly string[];
+  /** For each of its choices, the defaults that it gives to other settings of its group, by their names. They rank above those of strict mode. */
+  readonly presets?: ReadonlyMap<string, Readonly<Record<string, unknown>>>;
   readonly devVariable?: DevVariable;
 };
 
@@ -127,6 +129,16 @@ export function choiceSetting<const Options extends readonly string[]>(
   description: string,
 ) {
   return setting(oneOf(options), fallback, description);
+}
+
+/** A choice that supplies defaults to other settings of its group. It has no value unless the user sets one. */
+export function presetSetting<const Options extends readonly string[]>(
+  options: Options,
+  defaultsOf: (option: Options[number]) => Readonly<Record<string, unknown>>,
+  description: string,
+) {
+  const notes: SettingNotes = { presets: new Map(options.map((option) => [option, defaultsOf(option)])) };
+  return v.pipe(v.optional(oneOf(options)), v.description(description), v.metadata(notes));
 }
 
 /** A list, empty unless it says otherwise. */

@@ -40,6 +40,7 @@ export interface Setting {
   /** The default in strict mode, or undefined if strict mode leaves the setting alone. */
   readonly strictDefault: unknown;
   readonly strictPoints: readonly string[];
+  readonly presets: SettingNotes['presets'];
   readonly devVariable: DevVariable | undefined;
   /** Its value is never shown. */
   readonly secret: boolean;
@@ -131,6 +132,7 @@ function settingOf(field: v.GenericSchema, path: Path, { also, mistaken, product
     isRelaxedInDev: notes.isRelaxedInDev === true,
     strictDefault: notes.strictDefault,
     strictPoints: notes.strictPoints ?? [],
+    presets: notes.presets,
     devVariable: notes.devVariable,
     secret: notes.secret === true,
     field,

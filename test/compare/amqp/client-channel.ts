@@ -7,6 +7,8 @@ const UNKNOWN_TAG = 100_000;
 interface Held {
   readonly tag: number;
   readonly queue: string;
+  /** The queue and the consumer. */
+  readonly source: string;
   /** The number of the step in which it arrived. */
   readonly step: number;
 }
@@ -14,6 +16,26 @@ interface Held {
 export interface Recorder {
   readonly step: number;
   record(observer: string, line: string): void;
+  /** Notes for the rest of the script that a queue has been in a situation in which the servers are known to differ. */
+  note(queue: string, situation: Situation): void;
+  /** The step in which the queue was last deleted, or 0. */
+  deletedAt(queue: string): number;
+}
+
+export type Situation = 'mixed close' | 'mixed requeue' | 'stale settlement' | 'shared prefetch';
+
+/** Notes the situations of deliveries that leave their channels together. `situation` is undefined for acknowledgements. */
+export function noteRelease(
+  recorder: Recorder,
+  released: readonly Held[],
+  situation: Situation | undefined,
+): void {
+  for (const { queue, source, step } of released) {
+    if (step < recorder.deletedAt(queue) && situation !== 'mixed close')
+      recorder.note(queue, 'stale settlement');
+    if (situation && released.some((other) => other.queue === queue && other.source !== source))
+      recorder.note(queue, situation);
+  }
 }
 
 /** What an application keeps for a channel. It reports all that the server sends, in a form that does not depend on the server's choices. */
@@ -57,7 +79,13 @@ export class ClientChannel {
     if (tag !== ++this.#lastTag) this.record(`delivery tag ${tag} in place of ${this.#lastTag}`);
     this.#recorder.record(`${this.#name} from ${from.queue}`, line);
     if (this.isWorker) this.channel.send('basic.ack', { deliveryTag: tag, multiple: false });
-    else if (!from.noAck) this.held.push({ tag, queue: from.queue, step: this.#recorder.step });
+    else if (!from.noAck)
+      this.held.push({
+        tag,
+        queue: from.queue,
+        source: `${from.queue} ${this.#name} ${line.split(':')[0]!}`,
+        step: this.#recorder.step,
+      });
   }
 
   settle({ how, index, multiple, requeue }: Settlement): void {
@@ -65,23 +93,35 @@ export class ClientChannel {
     const isMultiple = multiple === true && how !== 'reject';
     const deliveryTag = index < 0 ? UNKNOWN_TAG : this.#choose(index, isMultiple).tag;
     const isSettled = ({ tag }: Held): boolean => tag === deliveryTag || (isMultiple && tag < deliveryTag);
-    if (this.isTransactional) this.#settledInTransaction.push(...this.held.filter(isSettled));
+    const settled = this.held.filter(isSettled);
+    if (this.isTransactional) this.#settledInTransaction.push(...settled);
+    noteRelease(this.#recorder, settled, how === 'ack' ? undefined : 'mixed requeue');
     this.held = this.held.filter((held) => !isSettled(held));
     const args = { deliveryTag, multiple: isMultiple, requeue: requeue === true };
     this.channel.send(`basic.${how}`, args);
   }
 
+  /** What closing the channel would requeue. */
+  get unsettled(): Held[] {
+    return this.channel.isOpen ? [...this.held, ...this.#settledInTransaction] : [];
+  }
+
+  recover(): void {
+    noteRelease(this.#recorder, this.held.splice(0), 'mixed requeue');
+  }
+
   endTransaction(isCommitted: boolean): void {
-    if (!isCommitted) this.held = [...this.held, ...this.#settledInTransaction].sort((a, b) => a.tag - b.tag);
+    if (isCommitted) noteRelease(this.#recorder, this.#settledInTransaction, 'mixed requeue');
+    else this.held = [...this.held, ...this.#settledInTransaction].sort((a, b) => a.tag - b.tag);
     this.#settledInTransaction = [];
   }
 
-  /** Chooses the same messages on both servers, however the queues' deliveries of one step were interleaved. */
+  /** Chooses the same messages on both servers, however the consumers' deliveries of one step were interleaved. */
   #choose(index: number, isMultiple: boolean): Held {
-    const sorted = this.held.toSorted((a, b) => a.step - b.step || a.queue.localeCompare(b.queue));
+    const sorted = this.held.toSorted((a, b) => a.step - b.step || a.source.localeCompare(b.source));
     const chosen = sorted[index % sorted.length]!;
     const sameStep = this.held.filter(({ step }) => step === chosen.step);
-    return isMultiple && sameStep.some(({ queue }) => queue !== chosen.queue) ? sameStep.at(-1)! : chosen;
+    return isMultiple && sameStep.some(({ source }) => source !== chosen.source) ? sameStep.at(-1)! : chosen;
   }
 
   #onEvent({ name, args }: Method, content: string): void {
@@ -96,9 +136,10 @@ export class ClientChannel {
         `${args.replyCode} ${args.exchange}/${args.routingKey}${content}`,
       );
     else if (name === 'basic.cancel') this.#recorder.record(`consumer ${args.consumerTag}`, 'cancelled');
-    else if (name === 'channel.close')
+    else if (name === 'channel.close') {
+      noteRelease(this.#recorder, this.unsettled, 'mixed close');
       this.record(`closed with ${args.replyCode} [${args.failedClassId}.${args.failedMethodId}]`);
-    else this.record(`unexpected ${name}`);
+    } else this.record(`unexpected ${name}`);
   }
 
   /** Confirms may come in any order and any grouping, so each message is an observer. */

@@ -101,7 +101,7 @@ export function send(client: ClientChannel, step: Command, isExchange: (name: st
       for (const settlement of step.settlements) client.settle(settlement);
       return undefined;
     case 'recover':
-      client.held = [];
+      client.recover();
       if (!step.async) return channel.call('basic.recover', { requeue: true });
       channel.send('basic.recover-async', { requeue: true });
       return undefined;

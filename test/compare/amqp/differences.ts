@@ -1,2 +1,264 @@
-export const SCRIPT_DIFFERENCES = [];
-export const CLUSTER_DIFFERENCES = [];
+/* Where a script may differ from RabbitMQ 4.2, or a cluster from one node, and why. */
+import { withoutCc } from '../../interop/amqp/rabbitmq-differences.js';
+import type { Difference } from '../suite.js';
+import { differingObservers, mapLines } from '../views.js';
+import {
+  differingQueues,
+  has,
+  hasMet,
+  isQuorum,
+  isUnimplemented,
+  pairOf,
+  queuesOf,
+  readyOf,
+  volumeOf,
+  type Seen,
+} from './situation.js';
+import { SHORT_TTL_MS, stepsOf, type Step } from './steps.js';
+
+const isLimited = (seen: Seen, queue: string): boolean =>
+  has(seen, queue, 'max-length') || has(seen, queue, 'max-length-bytes');
+
+/** Whether every differing queue is one that passes the test, or the other of its pair. */
+function isConfinedTo(seen: Seen, test: (queue: string) => boolean): boolean {
+  const queues = differingQueues(seen);
+  return queues.length > 0 && queues.every((queue) => pairOf(queue).some(test));
+}
+
+export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
+  {
+    name: 'a dead-letter routing key removes CC',
+    reason: 'A program that republishes the dead letter would send it to the CC queues again.',
+    documented: '`x-dead-letter-routing-key` removes the `CC` header',
+    rewrite: (seen) =>
+      mapLines(seen.reference, (line) => {
+        const sources = [...line.matchAll(/ queue:S"(@\w+)"/g)].map(([, queue]) => queue!);
+        return sources.some((queue) => has(seen, queue, 'dead-letter-routing-key'))
+          ? withoutCc([line])[0]!
+          : line;
+      }),
+  },
+  {
+    name: "a quorum queue's count of consumers",
+    reason:
+      'RabbitMQ counts its internal records: also a get or a cancelled consumer with unsettled messages, but no standby consumer.',
+    documented: 'counts the consumers that a client has started and not cancelled',
+    rewrite(seen) {
+      const isMiscounted = (queue: string): boolean =>
+        has(seen, queue, 'single-active-consumer') ||
+        stepsOf(seen.steps, 'get').some((step) => step.queue === queue) ||
+        stepsOf(seen.steps, 'consume').some(
+          (step) => step.queue === queue && stepsOf(seen.steps, 'cancel').some(({ tag }) => tag === step.tag),
+        );
+      return mapLines(seen.reference, (line, observer) => {
+        const [, queue = ''] =
+          /^queue\.declare-ok (\S+)/.exec(line) ?? (line.endsWith('consumers') ? observer.split(' ') : []);
+        const own = /^\d+/.exec(seen.polymq[`queue ${queue}`]?.[1] ?? '')?.[0];
+        if (own === undefined || !isQuorum(seen, queue) || !isMiscounted(queue)) return line;
+        return line.replace(/\d+(?=( consumers)?$)/, own);
+      });
+    },
+  },
+  {
+    name: 'a dead letter starts a new delivery count',
+    reason:
+      'RabbitMQ marks the first delivery of a dead letter from a quorum queue as redelivered if it had failed in its previous queue.',
+    documented: 'A dead letter starts with a new delivery count',
+    rewrite(seen) {
+      const ours = new Set(Object.values(seen.polymq).flat());
+      return mapLines(seen.reference, (line, observer) => {
+        const fresh = line.replace(/x-delivery-count:l\d+, /, '').replace(/ redelivered$/, '');
+        const isDeadLetter = line.includes('x-death') && isQuorum(seen, observer.slice(-3));
+        return isDeadLetter && !ours.has(line) && ours.has(fresh) ? fresh : line;
+      });
+    },
+  },
+  {
+    name: "a channel's consumers get a quorum queue's waiting messages in order",
+    reason: 'RabbitMQ sends them consumer by consumer, against section 4.7 of the specification.',
+    documented: 'A channel gets the messages of a queue in order, also if it has several consumers of it',
+    rewrite(seen) {
+      if (seen.steps.at(-1)?.do === 'publish') return seen.reference;
+      const byConsumer = (lines: readonly string[] = []): string =>
+        lines.toSorted((a, b) => a.split(':')[0]!.localeCompare(b.split(':')[0]!)).join();
+      const entries = Object.entries(seen.reference).map(([name, lines]) => {
+        const ours = seen.polymq[name];
+        const isSame =
+          name.includes(' from ') && isQuorum(seen, name.slice(-3)) && byConsumer(lines) === byConsumer(ours);
+        return [name, isSame ? ours! : lines] as const;
+      });
+      return Object.fromEntries(entries);
+    },
+  },
+  {
+    name: 'channel.flow pauses deliveries',
+    reason: 'RabbitMQ does not implement it, and released programs may use it. Strict mode refuses it.',
+    documented: '`channel.flow` pauses deliveries',
+    explains: (seen) => seen.steps.at(-1)?.do === 'flow' && isUnimplemented(seen),
+  },
+  {
+    name: 'conditional deletion of a quorum queue',
+    reason: 'RabbitMQ does not implement it, and released programs may use it.',
+    documented: '`if-empty` and `if-unused` also work on quorum queues',
+    explains(seen) {
+      const last = seen.steps.at(-1)!;
+      return last.do === 'delete' && !!(last.ifEmpty ?? last.ifUnused) && isUnimplemented(seen);
+    },
+  },
+  {
+    name: 'if-empty counts unacknowledged messages',
+    reason: 'RabbitMQ deletes the queue, and with it the messages that their consumers may still requeue.',
+    documented: '`if-empty` also counts unacknowledged and delayed messages',
+    explains({ steps, reference, polymq }) {
+      const last = steps.at(-1)!;
+      if (last.do !== 'delete' || !last.ifEmpty) return false;
+      const [theirs, ours] = [reference, polymq].map((view) => view[`channel ${last.channel}`]?.[0]);
+      return theirs === 'queue.delete-ok 0' && ours === 'closed with 406 [50.40]';
+    },
+  },
+  {
+    name: "a quorum queue's limit is exact",
+    reason:
+      'RabbitMQ refuses publishes only after the limit has been passed, by a number that depends on timing, and until a fifth of it is free.',
+    documented: 'With `reject-publish`, a quorum queue refuses exactly what exceeds its limit',
+    explains(seen) {
+      const isExact = (queue: string): boolean =>
+        isQuorum(seen, queue) && isLimited(seen, queue) && has(seen, queue, 'overflow', 'reject-publish');
+      return queuesOf(seen).some(isExact) && isRefusedOrConfined(seen, isExact);
+    },
+  },
+  {
+    name: 'reject-publish-dlx on a quorum queue',
+    reason: 'RabbitMQ logs that it is invalid, and drops the oldest confirmed messages instead.',
+    documented: '`reject-publish-dlx` also works on a quorum queue',
+    explains(seen) {
+      const isAsked = (queue: string): boolean =>
+        isQuorum(seen, queue) && isLimited(seen, queue) && has(seen, queue, 'overflow', 'reject-publish-dlx');
+      return queuesOf(seen).some(isAsked) && isRefusedOrConfined(seen, isAsked);
+    },
+  },
+  {
+    name: 'messages expire behind the head',
+    reason: 'RabbitMQ keeps and counts an expired message until it reaches the head of its queue.',
+    documented: 'Messages expire anywhere in a queue, not only at its head',
+    explains(seen) {
+      const isShort = (ttl: unknown): boolean => ttl === 0 || ttl === SHORT_TTL_MS;
+      const hasOwnTtl = stepsOf(seen.steps, 'publish').some(({ messages }) =>
+        messages.some(({ expiration }) => isShort(expiration)),
+      );
+      const hasNewTtl = (queue: string): boolean =>
+        stepsOf(seen.steps, 'policy').some(
+          ({ name, definition }) => name === queue && isShort(definition?.['message-ttl']),
+        );
+      return differingQueues(seen).some(
+        (queue) =>
+          (hasOwnTtl || hasNewTtl(queue)) &&
+          readyOf(seen.reference, queue) > readyOf(seen.polymq, queue) &&
+          readyOf(seen.polymq, queue) > 0,
+      );
+    },
+  },
+  {
+    name: 'the alternate exchange gets what another exchange did not route',
+    reason:
+      'RabbitMQ drops a message that has matched a binding to an exchange without reaching a queue. Released programs may rely on getting it.',
+    documented:
+      'An alternate exchange also gets a message that matches a binding to another exchange but reaches no queue',
+    explains(seen) {
+      const { steps, reference, polymq } = seen;
+      const hasAlternate = (exchange: string): boolean =>
+        stepsOf(steps, 'exchange').some(({ name, args }) => name === exchange && args) ||
+        stepsOf(steps, 'policy').some(({ name }) => name === exchange);
+      const isReturnedOnlyThere = (name: string): boolean =>
+        name.endsWith('returns') && (reference[name]?.length ?? 0) > (polymq[name]?.length ?? 0);
+      return (
+        /publish|commit/.test(steps.at(-1)!.do) &&
+        stepsOf(steps, 'bind').some(({ from, to }) => to.startsWith('@x') && hasAlternate(from)) &&
+        (differingObservers(seen).some(isReturnedOnlyThere) ||
+          differingQueues(seen).some((queue) => volumeOf(polymq, queue) > volumeOf(reference, queue)))
+      );
+    },
+  },
+  {
+    name: "several consumers' messages are requeued in the order of their delivery",
+    reason:
+      'RabbitMQ takes them consumer by consumer, which mixes up a queue. So do its channels of one connection, in any order.',
+    documented:
+      'Messages that are requeued or rejected together keep their order, also if several consumers held them',
+    explains: (seen) =>
+      isConfinedTo(
+        seen,
+        (queue) =>
+          hasMet(seen, queue, 'mixed requeue') ||
+          (isQuorum(seen, queue) && hasMet(seen, queue, 'mixed close')),
+      ),
+  },
+  {
+    name: 'a settlement for a deleted queue has no effect',
+    reason:
+      'RabbitMQ applies it to another message in a new queue of the same name, which is then lost or repeated.',
+    documented: 'Settling a message of a deleted queue has no effect on a new queue of that name',
+    explains: (seen) => isConfinedTo(seen, (queue) => hasMet(seen, queue, 'stale settlement')),
+  },
+  {
+    name: 'a policy with a limit and reject-publish drops nothing',
+    reason:
+      'RabbitMQ applies the new limit of a classic queue before its new overflow mode, and so drops confirmed messages.',
+    documented:
+      'A policy that sets both a length limit and `reject-publish` keeps the messages above the limit',
+    explains(seen) {
+      const last = seen.steps.at(-1)!;
+      return (
+        last.do === 'policy' &&
+        String(last.definition?.['overflow']).startsWith('reject') &&
+        readyOf(seen.reference, last.name) < readyOf(seen.polymq, last.name)
+      );
+    },
+  },
+  {
+    name: "a transaction outlasts a queue's deletion",
+    reason:
+      'Its message counts as published before the deletion. RabbitMQ fails the commit for some such queues, and stores the other messages.',
+    documented: 'A commit succeeds if one of its queues has been deleted since the publish',
+    explains({ steps, reference, polymq }) {
+      const last = steps.at(-1)!;
+      if (last.do !== 'commit') return false;
+      const isOwn = (step: Step): boolean => step.do !== 'policy' && step.channel === last.channel;
+      const begin = steps
+        .slice(0, -1)
+        .findLastIndex((step) => isOwn(step) && /commit|rollback|close/.test(step.do));
+      const first = steps.findIndex((step, at) => at > begin && isOwn(step) && step.do === 'publish');
+      const [theirs, ours] = [reference, polymq].map((view) => view[`channel ${last.channel}`]?.[0]);
+      return (
+        theirs === 'closed with 406 [90.20]' &&
+        ours === 'tx.commit-ok' &&
+        first >= 0 &&
+        stepsOf(steps.slice(first), 'delete').length > 0
+      );
+    },
+  },
+  {
+    name: 'a failed commit stores nothing',
+    reason:
+      'RabbitMQ keeps what other queues have accepted, so repeating the transaction would repeat those messages.',
+    documented: 'A failed commit stores nothing',
+    explains({ steps, reference, polymq }) {
+      const last = steps.at(-1)!;
+      return (
+        last.do === 'commit' &&
+        [reference, polymq].every((view) =>
+          view[`channel ${last.channel}`]?.[0]?.startsWith('closed with 406'),
+        )
+      );
+    },
+  },
+];
+
+function isRefusedOrConfined(seen: Seen, test: (queue: string) => boolean): boolean {
+  const last = seen.steps.at(-1)!;
+  const isOutcome = (name: string): boolean =>
+    name.startsWith('publish') || (last.do === 'commit' && name === `channel ${last.channel}`);
+  return differingObservers(seen).some(isOutcome) || isConfinedTo(seen, test);
+}
+
+export const CLUSTER_DIFFERENCES: readonly Difference<Step>[] = [];

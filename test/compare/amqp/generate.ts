@@ -81,7 +81,7 @@ class Generator extends Topology {
     const exchange = queue === undefined ? this.pick(['', ...this.exchanges.keys()]) : '';
     const keys = exchange === '' ? this.work : ROUTING_KEYS;
     const key = queue ?? this.maybe(0.6, this.pick(keys));
-    const expiration = this.maybe(0.1, this.ttl());
+    const expiration = this.maybe(0.04, this.ttl());
     const messages = Array.from({ length: count }, (): Message => ({
       body: `m${++this.#serial}`,
       key: key ?? (this.random.chance(0.05) ? '@none' : this.pick(keys)),
@@ -127,6 +127,8 @@ class Generator extends Topology {
       priority: this.maybe(this.#hasConsumerPriorities ? 0.6 : 0, this.pick([-1, 0, 1, 5])),
     };
     this.#consumers.push(step);
+    // RabbitMQ gives a no-ack consumer of a quorum queue the prefetch too, so what it gets would depend on timing.
+    if (step.noAck && this.isQuorum(step.queue)) return [{ do: 'qos', channel, count: 0 }, step];
     return this.random.chance(0.6) ? [this.#qos(channel), step] : [step];
   }
 
@@ -157,7 +159,7 @@ class Generator extends Topology {
   #changeTopology(): Step[] {
     const name = this.#queue();
     const exchange = this.pick(['@x0', '@x1']);
-    const conditions = { ifUnused: this.maybe(0.15, true), ifEmpty: this.maybe(0.15, true) };
+    const conditions = { ifUnused: this.maybe(0.1, true), ifEmpty: this.maybe(0.1, true) };
     return this.pick<() => Step[]>([
       () => [this.bind()],
       () => [{ ...(this.bindings.length > 0 ? this.pick(this.bindings) : this.bind()), do: 'unbind' }],

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Endpoint } from '../../rig/clients/client.js';
 import { describeMethod } from '../../support/clients/amqp-texts.js';
 import type { Server, Session, SessionOptions, View } from '../suite.js';
-import { ClientChannel, type Recorder } from './client-channel.js';
+import { ClientChannel, noteRelease, type Recorder, type Situation } from './client-channel.js';
 import { Connection, type Channel } from './client.js';
 import { consume, declareArgs, send, type Command } from './commands.js';
 import { CHANNELS, CHANNELS_PER_CONNECTION, SHORT_TTL_MS, type Step, type StepOf } from './steps.js';
@@ -22,6 +22,8 @@ export class AmqpSession implements Session<Step>, Recorder {
   readonly #watched = new Map<string, { connection: number; channel?: Channel }>();
   readonly #created = new Set<string>();
   readonly #policies = new Set<string>();
+  readonly #situations = new Set<string>();
+  readonly #deletions = new Map<string, number>();
   #view: Record<string, string[]> = {};
   #hasShortTtl = false;
 
@@ -35,6 +37,14 @@ export class AmqpSession implements Session<Step>, Recorder {
     (this.#view[observer.replaceAll(this.#prefix, '@')] ??= []).push(line.replaceAll(this.#prefix, '@'));
   }
 
+  note(queue: string, situation: Situation): void {
+    this.#situations.add(`${queue.replace(this.#prefix, '@')}: ${situation}`);
+  }
+
+  deletedAt(queue: string): number {
+    return this.#deletions.get(queue) ?? 0;
+  }
+
   async perform(given: Step): Promise<void> {
     const json = JSON.stringify(given);
     const step = JSON.parse(json.replaceAll('@', this.#prefix)) as Step;
@@ -42,10 +52,13 @@ export class AmqpSession implements Session<Step>, Recorder {
     this.#view = {};
     this.#hasShortTtl ||= SHORT_TTL.test(json);
     if (step.do === 'policy') await this.#setPolicy(step);
-    else if (step.do === 'disconnect')
+    else if (step.do === 'disconnect') {
+      this.#noteEnd(connectionOf(step.channel));
       await this.#connections.get(connectionOf(step.channel))?.close(!!step.abruptly);
-    else if (step.do === 'close') await this.#channels.get(step.channel)?.channel.close();
-    else if (step.do === 'open') await this.#channel(step.channel, step.transactional ? 'tx' : 'plain');
+    } else if (step.do === 'close') {
+      noteRelease(this, this.#channels.get(step.channel)?.unsettled ?? [], 'mixed close');
+      await this.#channels.get(step.channel)?.channel.close();
+    } else if (step.do === 'open') await this.#channel(step.channel, step.transactional ? 'tx' : 'plain');
     else if (step.do === 'work') await this.#work(step);
     else await this.#command(step);
     // Whatever can expire does so before the next step, also after one round through a dead-letter queue.
@@ -59,6 +72,7 @@ export class AmqpSession implements Session<Step>, Recorder {
     const names = [...this.#watched.keys()].map((name) => `queue ${name.replace(this.#prefix, '@')}`);
     return {
       ...structuredClone(this.#view),
+      situations: [...this.#situations].sort(),
       ...Object.fromEntries(names.map((name, i) => [name, counts[i] ?? []])),
     };
   }
@@ -86,6 +100,7 @@ export class AmqpSession implements Session<Step>, Recorder {
     const answer = await answering;
     if (answer) client.record(describeMethod(answer[0]));
     if (answer && (step.do === 'queue' || step.do === 'exchange')) this.#created.add(step.name);
+    if (answer && step.do === 'delete') this.#deletions.set(step.name, this.step);
     // Only its own connection may ask for an exclusive queue.
     if (answer && step.do === 'queue')
       this.#watched.set(step.name, { connection: step.exclusive ? connectionOf(step.channel) : -1 });
@@ -108,6 +123,14 @@ export class AmqpSession implements Session<Step>, Recorder {
     await channel.close();
   }
 
+  /** A connection's channels end one after the other, in any order. */
+  #noteEnd(connection: number): void {
+    const ending = [...this.#channels].flatMap(([number, { unsettled }]) =>
+      connectionOf(number) === connection && unsettled.length > 0 ? [unsettled] : [],
+    );
+    noteRelease(this, ending.flat(), ending.length > 1 ? 'mixed requeue' : 'mixed close');
+  }
+
   #holder(first: number): ClientChannel | undefined {
     return Array.from({ length: CHANNELS }, (_, i) => this.#channels.get((first + i) % CHANNELS)).find(
       (client) => client?.channel.isOpen && client.held.length > 0,
@@ -118,9 +141,10 @@ export class AmqpSession implements Session<Step>, Recorder {
     const known = this.#connections.get(number);
     if (known?.control.isOpen) return known;
     const endpoint = this.#endpoints.at(number % this.#endpoints.length)!;
-    const connection = await Connection.open(endpoint, (reason) =>
-      this.record(`connection ${number}`, reason),
-    );
+    const connection = await Connection.open(endpoint, (reason) => {
+      this.#noteEnd(number);
+      this.record(`connection ${number}`, reason);
+    });
     this.#connections.set(number, connection);
     return connection;
   }

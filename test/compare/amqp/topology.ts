@@ -106,7 +106,7 @@ export class Topology extends Draws {
     const isWork = this.work.includes(name);
     const target = isWork ? name.replace('q', 'd') : name.replace('d', 'q');
     const overflow = ['drop-head', 'reject-publish', 'reject-publish-dlx'];
-    const isAtLeastOnce = isQuorum && this.random.chance(0.15);
+    const isAtLeastOnce = isQuorum && this.random.chance(0.1);
     return defined({
       ...(this.random.chance(isWork ? 0.6 : 0.3) && {
         'dead-letter-exchange': isWork ? this.pick(['', '@xdead']) : '',

@@ -1,6 +1,9 @@
 import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
 
-/* Where Polymq answers a probe differently from RabbitMQ 4.2, and why. docs/protocols/amqp.md has the same list for users. */
+/*
+ * Where Polymq answers a probe differently from RabbitMQ 4.2, and why. docs/protocols/amqp.md has the same list for users.
+ * The differences that only generated scripts reach are in test/compare/amqp/differences.ts.
+ */
 
 /** Turns RabbitMQ's answers into Polymq's. */
 type Difference = (answers: readonly string[]) => readonly string[];
@@ -17,7 +20,7 @@ const noReplyQueue = (method: string): string =>
  * RabbitMQ 4 keeps the CC header when the dead-letter routing key replaces the message's keys; 3.10 removes it. A program that republishes
  * such a dead letter would send it to the CC queues again.
  */
-const withoutCc = replacing(/CC:A\(S"[\w.]+"\), /, '');
+export const withoutCc = replacing(/CC:A\(S"[\w.@]*"\), /, '');
 
 /** Differences under all settings. */
 export const DIFFERENCES: Readonly<Record<string, Difference>> = {
@@ -29,10 +32,6 @@ export const DIFFERENCES: Readonly<Record<string, Difference>> = {
     /^((?:byte|int|long|double|time) 5): .*/,
     '$1: byte 5, int 5, long 5, double 5, time 5',
   ),
-
-  // RabbitMQ 4 delivers priorities above 4 first. Polymq's quorum queues deliver in the order of publishing.
-  'quorum queues: message priorities': (answers) =>
-    answers.map((text, i) => text.replace(/priority=\d/, `priority=${String([0, 4, 5, 9][i])}`)),
 
   // This exchange type picks a queue on the publisher's node. Polymq serves all AMQP queues from one node and does not have it.
   'the exchange type x-local-random': () => [
@@ -64,6 +63,7 @@ export const DIFFERENCES: Readonly<Record<string, Difference>> = {
 
 /** The settings under which `DEFAULT_DIFFERENCES` do not apply. */
 export const RABBITMQ_4_SETTINGS: Partial<AmqpConfig> = {
+  rabbitmqVersion: '4.2',
   quorumDeliveryLimit: 20,
   maxMessageSize: 16 * 1024 * 1024,
   rabbitmq4Strict: true,
@@ -89,7 +89,13 @@ export const DEFAULT_DIFFERENCES: Readonly<Record<string, Difference>> = {
     /^(get-ok #1 .*) \{/,
     '$1 {headers=[x-delivery-count:l0], ',
   ),
-  'quorum queues: message priorities': replacing('{', '{headers=[x-delivery-count:l0], '),
+  // RabbitMQ 4 also delivers priorities above 4 first, which would change the order of a released queue.
+  'quorum queues: message priorities': (answers) =>
+    answers.map((text, i) =>
+      text
+        .replace(/priority=\d/, `priority=${String([0, 4, 5, 9][i])}`)
+        .replace('{', '{headers=[x-delivery-count:l0], '),
+    ),
 
   // A responder may rely on the return to learn that its requester has left.
   'direct reply-to: request and reply': (answers) => {

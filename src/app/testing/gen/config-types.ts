@@ -964,6 +964,7 @@ export interface TestBrokerConfig {
               readonly webSocketPort?: number | undefined;
               readonly serverProduct?: string | undefined;
               readonly serverCapabilities?: string | readonly string[] | undefined;
+              readonly rabbitmqVersion?: '3.13' | '4.0' | '4.1' | '4.2' | '4.3' | '4.4' | undefined;
               readonly serverVersion?: string | undefined;
               readonly defaultQueueType?: 'classic' | 'quorum' | 'stream' | undefined;
               readonly quorumDeliveryLimit?: number | undefined;

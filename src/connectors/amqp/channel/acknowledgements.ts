@@ -8,9 +8,9 @@ import type { Consumer } from './consuming/consumer.js';
 import type { ChannelHost, SettleHow } from './host.js';
 import type { HeldSettlement, Transaction } from './transaction.js';
 import { isOfDeletedQueue, isStreamDelivery, UnackedDeliveries, type Unacked } from './unacked.js';
-import { RABBITMQ_4_DEFAULTS } from '../config.js';
+import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
 import { AMQP_POINTS } from '../strict-points.js';
-import { retryOf } from '../mapping/delayed-retry.js';
+import { requeuesAtTail, retryOf } from '../mapping/delayed-retry.js';
 import { countsOf, type MessageCounts } from '../topology/message-counts.js';
 
 /** The channel whose deliveries are acknowledged. */
@@ -116,7 +116,7 @@ export class Acknowledgements {
       return;
     }
     if (how === 'ack') this.#countAck(unacked);
-    this.#pass(unacked, how);
+    this.#pass(unacked, how, true);
     this.#settled(unacked);
   }
 
@@ -126,14 +126,20 @@ export class Acknowledgements {
     countsOf(queue).acknowledged++;
   }
 
-  /** Passes a settlement to the broker. A stream keeps its messages, so it needs none. */
-  #pass(unacked: Unacked, how: SettleHow): void {
+  /** Passes a settlement to the broker. A stream keeps its messages, so it needs none. `isAsked`: the client has asked for it. */
+  #pass(unacked: Unacked, how: SettleHow, isAsked: boolean): void {
     if (isStreamDelivery(unacked) || isOfDeletedQueue(unacked)) return;
-    const goesBack = how !== 'ack' && how !== 'reject';
-    const retry = goesBack
-      ? retryOf(this.#channel.host.config, unacked.queue, how === 'requeue', unacked.receiveCount)
-      : undefined;
-    this.#channel.host.settle(unacked, retry ?? how);
+    const { host } = this.#channel;
+    if (how === 'ack' || how === 'reject') {
+      host.settle(unacked, how);
+      return;
+    }
+    const { queue, receiveCount, consumer } = unacked;
+    const retry = retryOf(host.config, queue, how === 'requeue', receiveCount);
+    if (isAsked && requeuesAtTail(queue))
+      host.settle(unacked, { delayMs: 0, uncounted: how === 'return-uncounted', ...retry, to: 'tail' });
+    else host.settle(unacked, retry ?? how);
+    if (consumer !== undefined) host.requeuedBy(consumer);
   }
 
   /**
@@ -183,7 +189,7 @@ export class Acknowledgements {
       host.writer.method(number, 'basic.cancel', { consumerTag, nowait: true });
     }
     for (const [held, unacked] of this.#unacked.of(consumer)) {
-      this.#pass(unacked, 'requeue');
+      this.#pass(unacked, 'requeue', false);
       this.#settled(unacked);
       // The tag stays valid, so that a late acknowledgement is accepted and has no effect.
       this.#unacked.replace(held, { ...unacked, consumer: undefined, late: true });
@@ -210,13 +216,13 @@ export class Acknowledgements {
     if (consumer.requestCredit()) this.#channel.host.creditDue(consumer);
   }
 
-  /** Requeues all unacknowledged deliveries at their original positions. */
+  /** Requeues all unacknowledged deliveries, at the client's request or because the channel has closed. */
   requeueAll(): void {
     for (const tag of this.#unacked.upTo(0)) {
       // A stream keeps its messages after delivery, so there is nothing to requeue.
       if (isStreamDelivery(this.#unacked.find(tag) as Unacked)) continue;
       const unacked = this.#unacked.take(tag);
-      this.#pass(unacked, 'requeue');
+      this.#pass(unacked, 'requeue', !this.#channel.closed);
       this.#settled(unacked);
     }
   }
@@ -234,7 +240,7 @@ export class Acknowledgements {
   committed(settlements: readonly HeldSettlement[]): void {
     for (const { unacked, how } of settlements) {
       if (how === 'ack') this.#countAck(unacked);
-      else this.#pass(unacked, how);
+      else this.#pass(unacked, how, true);
       this.#settled(unacked);
     }
   }

@@ -1,4 +1,3 @@
-import { within } from '../../../base/within.js';
 import { BrokerError, isOutage } from '../../../core/errors.js';
 import type { Consumer as BrokerConsumer, Delivery, ConsumeRequest } from '../../../core/queue-types.js';
 import { refusedPermission } from '../access/refused.js';
@@ -19,13 +18,11 @@ import { Consumer, inExclusiveUse } from './consuming/consumer.js';
 import type { ReplyConsumer } from './direct-replies.js';
 import type { ChannelHost } from './host.js';
 import { StreamReader } from './consuming/stream-reader.js';
-import { recount } from './remote-queue.js';
+import { ChannelCredit } from './consuming/channel-credit.js';
+import { rulesOf } from '../rabbitmq-versions.js';
 import type { Transaction } from './transaction.js';
 import { countsOf, MessageCounts } from '../topology/message-counts.js';
 import type { Content } from '../wire/frame-writer.js';
-
-/** How long a channel's consumers wait for one whose queue's leader does not answer. */
-const HEAD_START_MS_MAX = 100;
 
 /** The state of one AMQP channel. The operations in `operations/` work on it. */
 export class AmqpChannel implements AckedChannel {
@@ -33,6 +30,7 @@ export class AmqpChannel implements AckedChannel {
   readonly host: ChannelHost;
   readonly consumers = new Map<string, Consumer>();
   readonly acknowledgements = new Acknowledgements(this);
+  readonly credit = new ChannelCredit(this);
   readonly counts = new MessageCounts();
   /** Set by confirm.select. */
   confirms: Confirms | undefined;
@@ -49,15 +47,8 @@ export class AmqpChannel implements AckedChannel {
   /** The number of publishes that were passed to the broker and have no outcome yet. */
   publishesInFlight = 0;
   closed = false;
-  /** Whether consumers get messages (channel.flow). */
-  flowing = true;
-  /** For a link of AMQP 1.0: how many more messages its client has asked for. */
-  linkCredit: (() => number) | undefined;
   /** For a link of AMQP 1.0 with filters. */
   selector: Pick<ConsumeRequest, 'selector' | 'selectorSource'> | undefined;
-  /** Prefetch shared by all consumers (basic.qos with global); 0 = unlimited. */
-  #sharedPrefetch = 0;
-  #hasHeadStart = false;
   #onPublishesDone: (() => void)[] = [];
 
   constructor(number: number, host: ChannelHost) {
@@ -111,7 +102,7 @@ export class AmqpChannel implements AckedChannel {
         `limit of ${AMQP_LIMITS.consumersPerChannel} consumers on a channel is reached`,
       );
     }
-    const consumer = new Consumer(options, this, (self, credit) => this.#startDispatch(self, credit));
+    const consumer = new Consumer(options, this.credit, (self, credit) => this.#startDispatch(self, credit));
     consumer.trial = trial;
     const resourceKind = options.queue.type === 'stream' ? 'log' : 'queue';
     consumer.stopListening = this.host.faults?.calls.listen(
@@ -121,7 +112,7 @@ export class AmqpChannel implements AckedChannel {
     this.consumers.set(options.tag, consumer);
     options.queue.consumers++;
     try {
-      this.#run(consumer);
+      this.credit.run(consumer);
     } catch (caught) {
       consumer.stopListening?.();
       this.consumers.delete(options.tag);
@@ -158,7 +149,7 @@ export class AmqpChannel implements AckedChannel {
       credit,
       creditBytes: AMQP_LIMITS.consumerWindowBytes,
       onDeliveries: (deliveries: readonly Delivery[]) => this.#onDeliveries(consumer, deliveries),
-      onCancel: (reason: BrokerError) => this.#onCancel(consumer, reason),
+      onCancel: (reason: BrokerError) => this.onCancel(consumer, reason),
     };
     if (queue.type === 'stream') {
       const unacknowledged = this.host.faults && ((): number => consumer.unacked);
@@ -169,6 +160,7 @@ export class AmqpChannel implements AckedChannel {
         sequence: consumer.streamSequence,
       });
     }
+    const isQuorum = queue.type === 'quorum';
     const dispatchMode = noAck ? ({ kind: 'auto' } as const) : ({ kind: 'lease', leaseMs: 0 } as const);
     return grant.consume({
       ...common,
@@ -176,12 +168,14 @@ export class AmqpChannel implements AckedChannel {
       priority,
       exclusive,
       single,
+      takesOver: isQuorum && rulesOf(this.host.config).takesOverByPriority,
+      rejoinsLast: isQuorum,
       early: true,
       ...this.selector,
     });
   }
 
-  #onCancel(consumer: Consumer, reason: BrokerError): void {
+  onCancel(consumer: Consumer, reason: BrokerError): void {
     if (consumer.trial !== undefined) consumer.trial.refusal = reason;
     // A consumer that has started gets this refusal from a queue on another node, or after a pause.
     else if (reason.kind === 'forbidden')
@@ -211,85 +205,26 @@ export class AmqpChannel implements AckedChannel {
     this.host.closeChannel(this, error);
   }
 
-  /** The prefetch that all consumers share. 0 means no limit. */
-  get sharedPrefetch(): number {
-    return this.#sharedPrefetch;
-  }
-
-  /** Changes the prefetch that all consumers share, with immediate effect. */
-  setSharedPrefetch(count: number): void {
-    this.#sharedPrefetch = count;
-    this.runConsumers();
-  }
-
-  setFlow(active: boolean): void {
-    this.flowing = active;
-    if (active) this.runConsumers();
-    else for (const consumer of this.consumers.values()) consumer.pause();
-  }
-
-  /** Starts or tops up every consumer as far as prefetch allows. */
-  runConsumers(): void {
-    // Iterates over a copy, because a consumer that gets a delivery moves to the end of the map.
-    for (const consumer of [...this.consumers.values()]) this.#resume(consumer);
-  }
-
-  /** The broker does not know a paused consumer, so its queue may have been deleted or taken meanwhile. */
-  #resume(consumer: Consumer): void {
-    try {
-      this.#run(consumer);
-    } catch (caught) {
-      if (!(caught instanceof BrokerError)) throw caught;
-      this.#onCancel(consumer, caught);
-    }
-  }
-
-  #run(consumer: Consumer): void {
-    const { prefetch, noAck, tag } = consumer.options;
-    // Credit may still be due for a consumer that was cancelled in the same tick.
-    if (!this.flowing || this.closed || this.consumers.get(tag) !== consumer) return;
-    const own = Math.min(prefetch - consumer.unacked, this.linkCredit?.() ?? Infinity);
-    const room = this.#sharedRoom();
-    // A no-ack consumer does not use the shared prefetch, but waits while that is exhausted
-    // (measured on RabbitMQ).
-    if (!noAck) consumer.run(Math.min(own, room));
-    else if (room > 0) consumer.run(prefetch);
-  }
-
-  pauseReason(): string | undefined {
-    if (this.linkCredit?.() === 0) return 'its link has no credit';
-    if (!this.flowing) return 'its channel was stopped with channel.flow';
-    if (this.#sharedRoom() > 0) return undefined;
-    return `its channel is at its shared prefetch limit of ${this.#sharedPrefetch}`;
-  }
-
-  #sharedRoom(): number {
-    return this.#sharedPrefetch === 0 ? Infinity : this.#sharedPrefetch - this.acknowledgements.ofConsumers;
-  }
-
   #onDeliveries(consumer: Consumer, deliveries: readonly Delivery[]): void {
-    let bytes = 0;
-    let over = false;
-    if (consumer.options.queue.type === 'stream') {
+    const { noAck, queue } = consumer.options;
+    if (queue.type === 'stream') {
       this.#onStreamDeliveries(consumer, deliveries);
       return;
     }
+    let bytes = 0;
+    let hasSurplus = false;
     for (const delivery of deliveries) {
-      if (!consumer.options.noAck && (this.#sharedRoom() <= 0 || !this.flowing)) {
-        // Consumers of this channel share a prefetch, and another one has used it up meanwhile.
+      // A no-ack delivery cannot be requeued.
+      if (noAck || this.credit.admits(queue)) this.#deliver(consumer, delivery);
+      else {
         this.host.settle(delivery, 'return-uncounted');
-        bytes += delivery.message.body.length;
-        over = true;
-        continue;
+        hasSurplus = true;
       }
-      bytes += this.#deliver(consumer, delivery);
+      bytes += delivery.message.body.length;
     }
     consumer.took(deliveries.length, bytes);
-    if (this.#sharedPrefetch > 0) this.#serveLast(consumer);
     if (consumer.requestCredit()) this.host.creditDue(consumer);
-    // Parking comes first, or the returned messages would come straight back.
-    if (this.#sharedRoom() <= 0) this.#parkConsumers();
-    if (over) this.host.flushSettlements();
+    this.credit.afterDeliveries(consumer, hasSurplus);
     this.host.flushSoon();
   }
 
@@ -301,11 +236,12 @@ export class AmqpChannel implements AckedChannel {
     let bytes = 0;
     let count = 0;
     for (const delivery of deliveries) {
-      if (this.#sharedRoom() <= 0 || !this.flowing) {
+      if (!this.credit.admits(consumer.options.queue)) {
         consumer.stop();
         break;
       }
-      bytes += this.#deliver(consumer, delivery);
+      this.#deliver(consumer, delivery);
+      bytes += delivery.message.body.length;
       consumer.streamSequence = delivery.sequence + 1;
       count++;
     }
@@ -314,8 +250,7 @@ export class AmqpChannel implements AckedChannel {
     this.host.flushSoon();
   }
 
-  /** Writes one delivery; returns the bytes of its body. */
-  #deliver(consumer: Consumer, delivery: Delivery): number {
+  #deliver(consumer: Consumer, delivery: Delivery): void {
     const { noAck, queue, ackTimeoutMs } = consumer.options;
     const { acknowledgements } = this;
     const tag = noAck
@@ -335,12 +270,11 @@ export class AmqpChannel implements AckedChannel {
     countsOf(queue).countDelivery(noAck, redelivered);
     this.host.writer.deliver(this.number, consumer.tagBytes, tag, redelivered, content);
     this.host.vhost.tracer?.delivered(this, content, queue, redelivered);
-    return body.length;
   }
 
   /** A link of AMQP 1.0 gets the stored form, from which it restores the original message. */
   #forClient(content: DeliveredContent): DeliveredContent {
-    return this.linkCredit === undefined ? withEncodedValue(content) : content;
+    return this.credit.linkCredit === undefined ? withEncodedValue(content) : content;
   }
 
   /** Returns the function that writes direct replies to this channel. It drops them while the client does not read. */
@@ -364,21 +298,6 @@ export class AmqpChannel implements AckedChannel {
     this.replyConsumer = undefined;
   }
 
-  #parkConsumers(): void {
-    for (const consumer of this.consumers.values()) consumer.pause();
-  }
-
-  /**
-   * Consumers that share a prefetch are served round-robin, so the one just served moves to the
-   * end.
-   */
-  #serveLast(consumer: Consumer): void {
-    const { tag } = consumer.options;
-    if (this.consumers.get(tag) !== consumer) return;
-    this.consumers.delete(tag);
-    this.consumers.set(tag, consumer);
-  }
-
   #onConsumerGone(consumer: Consumer, reason: BrokerError): void {
     const { tag, queue } = consumer.options;
     if (this.consumers.get(tag) !== consumer) return;
@@ -395,36 +314,6 @@ export class AmqpChannel implements AckedChannel {
     const deleting = this.host.cluster && this.host.topology.settles(queueLock(this.host.vhost, queue.name));
     if (deleting === undefined) setImmediate(notify);
     else void deleting.then(() => setImmediate(notify));
-  }
-
-  /** Refills the credit of `consumer`, or of all consumers if they share a prefetch. */
-  refillCredit(consumer: Consumer): void {
-    if (this.#sharedPrefetch > 0 && !consumer.options.noAck) {
-      if (this.#hasHeadStart || this.#giveHeadStart()) return;
-      this.runConsumers();
-    }
-    this.#resume(consumer);
-  }
-
-  /** A queue on another node would lose every race for the shared prefetch, so the others wait while it has its turn. */
-  #giveHeadStart(): boolean {
-    const { broker, clock, cluster } = this.host;
-    if (cluster?.isShared !== true || this.consumers.size < 2 || this.#sharedRoom() <= 0) return false;
-    const [next] = this.consumers.values();
-    if (next === undefined) return false;
-    const isParked = next.credit === 0;
-    this.#resume(next);
-    const answered = isParked ? recount(broker, [next.options.queue.channel]) : undefined;
-    this.#serveLast(next);
-    if (answered === undefined) return false;
-    this.#hasHeadStart = true;
-    within(clock, HEAD_START_MS_MAX, answered)
-      .then(() => {
-        this.#hasHeadStart = false;
-        this.runConsumers();
-      })
-      .catch((caught: unknown) => this.fail(replyErrorOf(caught)));
-    return true;
   }
 
   /**

@@ -13,7 +13,7 @@ import type { ChannelHost } from './host.js';
 import type { Transaction } from './transaction.js';
 import { EVERY_MESSAGE } from '../topology/binding-table.js';
 import { channelOf } from '../access/connector-access.js';
-import { RABBITMQ_4_DEFAULTS } from '../config.js';
+import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
 import { AMQP_POINTS } from '../strict-points.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { DEFAULT_CORE_LIMITS } from '../../../core/core-context.js';

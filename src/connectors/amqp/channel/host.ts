@@ -67,8 +67,12 @@ export interface ChannelHost {
   flushSoon(): void;
   /** Settles a delivery. All settlements of one tick are passed to the broker together. */
   settle(token: LeaseToken, how: SettleHow | Retry): void;
+  /** Refills the consumer's credit together with the pending settlements, so that it competes for the messages that it has requeued. */
+  requeuedBy(consumer: Consumer): void;
   /** Passes the pending settlements to the broker now. */
   flushSettlements(): void;
+  /** Resolves when the flushed settlements that could be overtaken have taken effect. */
+  settlementsDone(): Promise<unknown> | undefined;
   /** The body bytes in this connection's open transactions. */
   readonly heldBytes: HeldBytes;
   /**

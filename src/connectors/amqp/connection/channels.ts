@@ -26,8 +26,6 @@ export interface ChannelsHost extends ChannelHost, RefusalHost {
    * read.
    */
   endOfTick(): void;
-  /** Resolves when other nodes have the settlements that were flushed. */
-  settlementsDone(): Promise<unknown> | undefined;
   /** Called when `waitingBytes` has changed. */
   updateReading(): void;
 }

@@ -109,6 +109,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   readonly channels: Channels;
   readonly #line: SessionLine;
   readonly #settlements: Settlements;
+  readonly #requeuers = new Set<Consumer>();
   /** Why the session has no room for more from its client. */
   backPressure: PauseReason | undefined;
   #ended: Promise<void> | undefined;
@@ -170,8 +171,17 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.#settlements.add(token, how);
   }
 
+  requeuedBy(consumer: Consumer): void {
+    this.#requeuers.add(consumer);
+  }
+
   flushSettlements(): void {
     this.#settlements.flush();
+    if (this.#requeuers.size === 0) return;
+    const consumers = [...this.#requeuers];
+    this.#requeuers.clear();
+    if (this.bufferedBytes > AMQP_LIMITS.socketBufferBytes) return;
+    for (const consumer of consumers) consumer.channel.refillCredit(consumer);
   }
 
   settlementsDone(): Promise<unknown> | undefined {
@@ -202,7 +212,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
    */
   endOfTick(): void {
     this.publisher.batches.flush();
-    this.#settlements.flush();
+    this.flushSettlements();
     this.flushSoon();
   }
 

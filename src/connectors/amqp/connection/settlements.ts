@@ -28,10 +28,10 @@ export class Settlements {
     return: [],
     'return-uncounted': [],
   };
-  /** Delayed retries, grouped by their delay and by whether they count. */
+  /** Requeues of quorum queues, grouped by their delay, their place and whether they count. */
   #retries: Map<string, { readonly retry: Retry; readonly tokens: LeaseToken[] }> | undefined;
   #count = 0;
-  /** Only where the client's next request may go to another node, and so overtake them. */
+  /** Those that a request through another node could overtake, and deliveries that never reached the client. */
   readonly #unanswered = new Set<Promise<unknown>>();
   /** Counted since the connection opened. */
   settled = 0;
@@ -48,7 +48,7 @@ export class Settlements {
       return;
     }
     this.#retries ??= new Map();
-    const key = `${how.delayMs} ${how.uncounted}`;
+    const key = `${how.delayMs} ${how.uncounted} ${how.to ?? ''}`;
     const group = this.#retries.get(key) ?? { retry: how, tokens: [] };
     group.tokens.push(token);
     this.#retries.set(key, group);
@@ -106,7 +106,7 @@ export class Settlements {
         );
       else this.#onFailure(caught);
     });
-    if (!isShared) return;
+    if (!isShared && how !== 'return-uncounted') return;
     this.#unanswered.add(answered);
     void answered.then(() => this.#unanswered.delete(answered));
   }

@@ -150,6 +150,14 @@ export class InProcessClient implements ChannelHost, PublisherHost {
     // `settle` passes each settlement to the broker at once.
   }
 
+  settlementsDone(): undefined {
+    return undefined;
+  }
+
+  requeuedBy(): void {
+    // It has no consumers.
+  }
+
   flushSoon(): void {
     // There is no socket to write to.
   }

@@ -1,7 +1,8 @@
 /** The delayed retries of quorum queues in RabbitMQ 4.3. */
 import type { Queue } from '../topology/types.js';
 import { DURATION_MS_MAX, integerOf } from './queue-arguments.js';
-import { announcesRabbitMq43, type AmqpConfig } from '../config.js';
+import type { AmqpConfig } from '../config.js';
+import { announcedRules } from '../rabbitmq-versions.js';
 
 export const DELAYED_RETRY_TYPES: readonly string[] = ['all', 'failed', 'returned', 'disabled'];
 export const DELAYED_RETRY_KEYS: readonly string[] = [
@@ -21,6 +22,8 @@ export interface Retry {
   readonly delayMs: number;
   /** It counts neither towards the delivery limit nor towards later delays. */
   readonly uncounted: boolean;
+  /** Absent: to its old place. */
+  readonly to?: 'tail';
 }
 
 /** A policy's type wins over the argument. As in RabbitMQ, an invalid type or minimum turns the retries off. */
@@ -42,7 +45,10 @@ export function delayedRetryOf({ type: queueType, effective, policies }: Queue):
 
 /** Whether a delivery that the client gives back, as with `basic.nack`, is left out of the queue's delivery count. */
 export function countsOnlyFailures(config: AmqpConfig, queue: Queue): boolean {
-  return queue.type === 'quorum' && (announcesRabbitMq43(config) || delayedRetryOf(queue) !== undefined);
+  return (
+    queue.type === 'quorum' &&
+    (announcedRules(config).countsOnlyFailures || delayedRetryOf(queue) !== undefined)
+  );
 }
 
 /**
@@ -62,4 +68,11 @@ export function retryOf(
   const isDelayed = retry.type === 'all' || hasFailed === (retry.type === 'failed');
   const delayMs = isDelayed ? Math.min(retry.minMs * Math.max(failures, 1), retry.maxMs) : 0;
   return { delayMs, uncounted: !hasFailed };
+}
+
+/** Nothing else would take a message that always fails out of the way, so such a queue puts one that its client requeues at the back. */
+export function requeuesAtTail({ type, effective }: Queue): boolean {
+  if (type !== 'quorum') return false;
+  const limit = effective.get('x-delivery-limit');
+  return ((limit && integerOf(limit)) ?? -1) < 0;
 }

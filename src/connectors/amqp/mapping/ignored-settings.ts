@@ -1,4 +1,5 @@
 import type { Log, LogFields } from '../../../base/log.js';
+import type { RabbitMqVersion } from '../rabbitmq-versions.js';
 import type { Queue } from '../topology/types.js';
 import { fieldToJson } from './json-headers.js';
 import { isAtLeastOnce } from './queue-arguments.js';
@@ -55,6 +56,16 @@ export class IgnoredSettings {
     if (strategy !== undefined && fieldToJson(strategy) === 'at-least-once' && !isAtLeastOnce(effective))
       names.push('x-dead-letter-strategy: at-least-once, without a dead-letter exchange and reject-publish');
     this.check('queue argument', names, { vhost, queue: name });
+  }
+
+  /** Warns once that a message or imported definitions rely on what RabbitMQ has from this version on. */
+  needsVersion(problem: string, version: RabbitMqVersion, where: LogFields): void {
+    if (this.#warned.has(problem)) return;
+    this.#warned.add(problem);
+    this.#log.warn(
+      `${problem}. To get RabbitMQ's behaviour, set CONNECTORS_AMQP_RABBITMQ_VERSION to ${version} or later`,
+      where,
+    );
   }
 
   /** `where` names the resource that uses the settings. */

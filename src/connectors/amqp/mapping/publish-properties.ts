@@ -6,7 +6,11 @@ import { scanProperties } from '../wire/property-scan.js';
 import { ReplyError } from '../wire/reply.js';
 
 /** An encoded property list. For a message that was sent over AMQP 1.0, it comes with the sections from which it was converted. */
-export type PropertyList = Buffer & { readonly sections?: Uint8Array };
+export type PropertyList = Buffer & {
+  readonly sections?: Uint8Array;
+  /** The annotation `x-opt-delivery-time`, whose header has only whole seconds. */
+  readonly deliveryTime?: number | undefined;
+};
 
 /** The properties of a publish that the broker acts on. The others are passed through as bytes. */
 export interface PublishProperties {
@@ -15,6 +19,8 @@ export interface PublishProperties {
   readonly sections: Uint8Array | undefined;
   readonly policy: MessagePolicy | undefined;
   readonly priority: number | undefined;
+  /** Unix ms from `x-opt-delivery-time`. */
+  readonly deliveryTime: number | undefined;
   readonly transient: boolean;
   readonly userId: string | undefined;
   readonly messageId: string | undefined;
@@ -40,6 +46,7 @@ export function readPublishProperties(bytes: PropertyList): PublishProperties {
     sections: bytes.sections,
     policy: policyOf(expirationMs, special?.delayMs),
     priority: scan.priority,
+    deliveryTime: bytes.deliveryTime ?? special?.deliveryTime,
     transient: scan.deliveryMode !== 2,
     userId: scan.userId,
     messageId: scan.messageId,
@@ -73,12 +80,13 @@ function parseExpiration(text: string): number {
 interface SpecialHeaders {
   readonly bytes: Buffer;
   readonly delayMs: number | undefined;
+  readonly deliveryTime: number | undefined;
   readonly extraKeys: readonly string[];
   readonly bccKeys: readonly string[];
 }
 
 /**
- * Reads the delay from `x-delay` and extra routing keys from CC and BCC. Removes `x-delay` and BCC
+ * Reads the delays from `x-delay` and `x-opt-delivery-time`, and extra routing keys from CC and BCC. Removes `x-delay` and BCC
  * from the headers.
  */
 function readSpecialHeaders(bytes: Buffer): SpecialHeaders {
@@ -90,7 +98,15 @@ function readSpecialHeaders(bytes: Buffer): SpecialHeaders {
   headers.delete('BCC');
   if (delayMs !== undefined) headers.delete('x-delay');
   const kept: Properties = { ...properties, headers };
-  return { bytes: encodeProperties(kept), delayMs, extraKeys, bccKeys };
+  const deliveryTime = unixMsOf(headers.get('x-opt-delivery-time'));
+  return { bytes: encodeProperties(kept), delayMs, deliveryTime, extraKeys, bccKeys };
+}
+
+/** A timestamp has seconds, and an integer milliseconds. As in RabbitMQ, text does not count. */
+function unixMsOf(field: FieldValue | undefined): number | undefined {
+  const value = field?.tag === 'S' ? undefined : numberOf(field);
+  if (value === undefined || !Number.isInteger(value)) return undefined;
+  return field?.tag === 'T' ? value * 1000 : value;
 }
 
 function delayOf(field: FieldValue | undefined): number | undefined {

@@ -5,7 +5,8 @@ import type { LeaseToken } from '../../../core/queue-types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { DirectReplies, ReplyConsumer } from '../channel/direct-replies.js';
 import { isReplyName, REPLY_QUEUE } from '../channel/direct-replies.js';
-import { AMQP_LIMITS, RABBITMQ_4_DEFAULTS, type AmqpConfig } from '../config.js';
+import { AMQP_LIMITS, type AmqpConfig } from '../config.js';
+import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
 import type { PublishProperties } from '../mapping/publish-properties.js';
 import { forStream } from '../topology/stream-delays.js';
 import type { Exchange, Queue } from '../topology/types.js';
@@ -18,6 +19,7 @@ import { keysOf, PublishRouter } from './router.js';
 import type { Grants } from '../../../core/access/grants.js';
 import { checkLargeMessage, checkUserId } from '../channel/checks.js';
 import { Batches, type BatchesHost, PendingPublish } from './batches.js';
+import { policyFor } from './version-features.js';
 import { quotaRefusalOf, refuseForQuota } from './quota-refusal.js';
 
 export interface PublisherHost extends BatchesHost {
@@ -199,7 +201,8 @@ export class Publisher {
     const origin = this.router.origin(publish, read);
     const provenance = publish.isKept === true ? keptBySender(observed?.provenance) : observed?.provenance;
     for (let i = 0; i < queues.length; i++) {
-      const { channel, type } = queues[i] as Queue;
+      const queue = queues[i] as Queue;
+      const { channel, type } = queue;
       const message = {
         channel,
         body,
@@ -207,7 +210,10 @@ export class Publisher {
         metadata,
         provenance,
         clientId: this.#host.identity.user,
-        policy: read.policy,
+        policy:
+          read.priority === undefined && read.deliveryTime === undefined
+            ? read.policy
+            : policyFor(this.#host, queue, read),
         origin,
         priority: read.priority,
         transient: read.transient,

@@ -1,5 +1,5 @@
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { RABBITMQ_4_DEFAULTS } from '../config.js';
+import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
 import { AMQP_POINTS } from '../strict-points.js';
 
 /** RabbitMQ's text for a message that is too large. It names the strict point if the limit is that point's. */

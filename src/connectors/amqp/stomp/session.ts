@@ -11,7 +11,7 @@ import { SendCache } from './send-cache.js';
 import { ID_SEPARATOR, Subscription, type SubscriptionOptions } from './subscription.js';
 import { Transactions } from './transactions.js';
 import type { Frame, Version } from './wire/frame.js';
-import { announcesRabbitMq43 } from '../config.js';
+import { announcedRules } from '../rabbitmq-versions.js';
 import { AMQP_POINTS } from '../strict-points.js';
 
 export interface SessionParts {
@@ -69,7 +69,7 @@ export class StompSession {
     // RabbitMQ 4.3 does not refuse STOMP's transient queues, but makes them exclusive.
     const mustBeExclusive =
       !declaration.durable &&
-      announcesRabbitMq43(host.config) &&
+      announcedRules(host.config).deniesDeprecated &&
       host.strict?.enforces(AMQP_POINTS['rabbitmq-transient-queue']) === true;
     await this.channel.call('queue.declare', {
       ...declaration,

@@ -1,9 +1,10 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { BrokerView } from '../../../core/broker-api.js';
 import { channelName, type ChannelName } from '../../../core/channel-name.js';
 import { DEFAULT_LOG_SETTINGS } from '../../../core/log-types.js';
 import type { LogSettings } from '../../../core/log-types.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue-types.js';
-import type { QueueSettings } from '../../../core/queue-types.js';
+import type { OrderingSettings, QueueSettings } from '../../../core/queue-types.js';
 import type { Change } from '../../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.js';
@@ -55,7 +56,12 @@ export function creationOf(
   broker: BrokerView,
   vhost: string,
   queue: QueueDefinition,
-  of: { readonly type: QueueType; readonly effective: FieldTable; readonly sharing: Sharing | undefined },
+  of: {
+    readonly type: QueueType;
+    readonly effective: FieldTable;
+    readonly sharing: Sharing | undefined;
+    readonly quorumOrdering?: OrderingSettings | undefined;
+  },
 ): readonly Change[] {
   const { name, channel } = queue;
   const isSpread = of.sharing?.spreads(vhost) === true;
@@ -69,6 +75,7 @@ export function creationOf(
   }
   const settings = {
     ...settingsOf(vhost, name, of.effective),
+    ...(of.type === 'quorum' && { ordering: of.quorumOrdering }),
     // A shared queue keeps its messages while its partition changes leaders, because its clients stay connected.
     durable: isDurable(queue) || of.sharing?.isShared === true,
     ...(queue.owner !== undefined && { owner: queue.owner }),
@@ -112,21 +119,37 @@ export function updateOf(broker: BrokerView, vhost: string, queue: Queue): reado
 }
 
 /**
- * The update for a stored quorum queue whose dead-letter settings are out of date: an earlier version ignored the at-least-once strategy, or
- * the default delivery limit has changed since the last start.
+ * The update for a stored quorum queue whose settings are out of date: an earlier version ignored the at-least-once strategy, or the
+ * default delivery limit or the version of RabbitMQ has changed since the last start.
  */
-export function deadLetterUpdateOf(broker: BrokerView, vhost: string, queue: Queue): readonly Change[] {
+export function quorumUpdateOf(
+  broker: BrokerView,
+  vhost: string,
+  queue: Queue,
+  ordering: OrderingSettings | undefined,
+): readonly Change[] {
   const { name, channel, type, effective } = queue;
-  const settings = type === 'quorum' ? broker.queueStats(channel)?.settings : undefined;
-  if (settings === undefined || broker.resolve(channel) !== channel) return [];
-  const stored = settings.deadLetter;
-  // A target that is a channel instead of a route was set through another protocol.
-  if (stored !== undefined && 'channel' in stored.target) return [];
+  const stored = type === 'quorum' ? broker.queueStats(channel)?.settings : undefined;
+  if (stored === undefined || broker.resolve(channel) !== channel) return [];
   const { deadLetter } = settingsOf(vhost, name, effective);
-  const lacksStrategy = stored !== undefined && stored.atLeastOnce !== true && isAtLeastOnce(effective);
+  const settings = {
+    ...(isOutdated(stored.deadLetter, deadLetter, queue) && { deadLetter }),
+    ...(!isDeepStrictEqual(stored.ordering, ordering) && { ordering }),
+  };
+  return Object.keys(settings).length > 0 ? [{ do: 'update-queue', channel, settings }] : [];
+}
+
+function isOutdated(
+  stored: QueueSettings['deadLetter'],
+  wanted: QueueSettings['deadLetter'],
+  queue: Queue,
+): boolean {
+  // A target that is a channel instead of a route was set through another protocol.
+  if (stored !== undefined && 'channel' in stored.target) return false;
+  const lacksStrategy = stored !== undefined && stored.atLeastOnce !== true && isAtLeastOnce(queue.effective);
   const hasOldLimit =
-    !queue.arguments.has('x-delivery-limit') && stored?.maxReceiveCount !== deadLetter?.maxReceiveCount;
-  return lacksStrategy || hasOldLimit ? [{ do: 'update-queue', channel, settings: { deadLetter } }] : [];
+    !queue.arguments.has('x-delivery-limit') && stored?.maxReceiveCount !== wanted?.maxReceiveCount;
+  return lacksStrategy || hasOldLimit;
 }
 
 /** Whether a queue survives a restart, and is therefore stored in the registry. */

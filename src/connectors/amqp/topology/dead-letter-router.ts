@@ -36,10 +36,11 @@ export function deadLetterRouter(topology: Topology): DeadLetterRouter {
     const route = JSON.parse(rest) as DeadLetterRoute;
     const parts =
       partsOf(deadLetter.message) ?? foreignParts(deadLetter.message, route.queue, FOREIGN_FRAME_BYTES);
-    const { queues, origin } = routed(topology, route, deadLetter, parts);
+    const { queues, origin, priority } = routed(topology, route, deadLetter, parts);
     return queues.map(({ type, channel }) => ({
       channel,
       toLog: type === 'stream',
+      priority,
       originBytes: origin.bytes,
       originProtocol: origin.protocol,
     }));
@@ -49,6 +50,7 @@ export function deadLetterRouter(topology: Topology): DeadLetterRouter {
 interface Routed {
   readonly queues: readonly Queue[];
   readonly origin: Origin;
+  readonly priority?: number | undefined;
 }
 
 const NO_ORIGIN: Origin = { protocol: '', bytes: new Uint8Array(0) };
@@ -87,7 +89,7 @@ function routed(
   const queues = vhost
     .route(exchange, keys, () => ({ ...properties, headers: newHeaders }))
     .filter((queue) => deadLetter.reason === 'rejected' || !isCycle(deaths, queue.name));
-  return { queues, origin: withSections(origin, parts.sections) };
+  return { queues, origin: withSections(origin, parts.sections), priority: properties.priority };
 }
 
 /**

@@ -3,8 +3,9 @@ import { silentLog, type Log } from '../../../base/log.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { IgnoredSettings } from '../mapping/ignored-settings.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
+import type { OrderingSettings } from '../../../core/queue-types.js';
 import { hasRoute } from '../../../core/queue-state.js';
-import { creationOf, deletionOf, isDurable, deadLetterUpdateOf, updateOf } from './channel-settings.js';
+import { creationOf, deletionOf, isDurable, quorumUpdateOf, updateOf } from './channel-settings.js';
 import { IdleQueues, lastUseOf } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
 import { followResources, followVhosts } from './followed-records.js';
@@ -66,6 +67,7 @@ export class Topology {
   ignored = new IgnoredSettings(silentLog);
   /** Must be set before `start`. */
   outlet: Outlet | undefined;
+  quorumOrdering: OrderingSettings | undefined;
   delays: Delays | undefined;
   taps: ExchangeTaps | undefined;
   /** The bindings that a new exchange has from its first moment, besides those of routes. */
@@ -156,11 +158,11 @@ export class Topology {
     await Promise.all(lacking.map((changes) => this.#broker.change(changes)));
   }
 
-  /** Updates the dead-letter settings of stored quorum queues: the at-least-once strategy and the default delivery limit. */
+  /** Updates the settings of stored quorum queues: the at-least-once strategy, the default delivery limit and the order of messages. */
   async completeStrategies(): Promise<void> {
     const updates = this.vhosts.all
       .flatMap(({ name, queues }) =>
-        [...queues.values()].map((queue) => deadLetterUpdateOf(this.#broker, name, queue)),
+        [...queues.values()].map((queue) => quorumUpdateOf(this.#broker, name, queue, this.quorumOrdering)),
       )
       .filter((changes) => changes.length > 0);
     await Promise.all(updates.map((changes) => this.#broker.change(changes)));
@@ -235,7 +237,11 @@ export class Topology {
     // The cluster's locks end with the controller's leader, and two connections must never both own an exclusive queue.
     const record = { ...queueChange(vhost.name, definition, sharing?.node), ...(sharing && { expected: 0 }) };
     await this.#broker.change([
-      ...creationOf(this.#broker, vhost.name, definition, { ...made, sharing }),
+      ...creationOf(this.#broker, vhost.name, definition, {
+        ...made,
+        sharing,
+        quorumOrdering: this.quorumOrdering,
+      }),
       ...recorded(sharing, isDurable(definition), record),
     ]);
     const queue = this.#putQueue(vhost, definition);

@@ -11,11 +11,11 @@ export interface PropertyScan {
   readonly replyTo: string | undefined;
   readonly userId: string | undefined;
   readonly messageId: string | undefined;
-  /** Whether `x-delay`, `CC` or `BCC` is present. The caller must then decode the table. */
+  /** Whether `x-delay`, `x-opt-delivery-time`, `CC` or `BCC` is present. The caller must then decode the table. */
   readonly specialHeaders: boolean;
 }
 
-const SPECIAL_HEADERS: ReadonlySet<string> = new Set(['x-delay', 'CC', 'BCC']);
+const SPECIAL_HEADERS: ReadonlySet<string> = new Set(['x-delay', 'x-opt-delivery-time', 'CC', 'BCC']);
 
 const FLAG_HEADERS = 0x2000;
 const FLAG_TIMESTAMP = 0x0040;

@@ -108,7 +108,8 @@ export function deadLetterOf(
 /** The fields that every replacement keeps. */
 export function keptFields({ message }: BrowsedMessage): Replacement {
   const { body, id, clientId, policy, priority } = message;
-  return { body, id, clientId, policy, priority };
+  // A stored priority of 0 may mean that the message has none.
+  return { body, id, clientId, policy, priority: priority || undefined };
 }
 
 /** The attributes that an edit adds or changes, with their new text, and those that it removes, with undefined. */

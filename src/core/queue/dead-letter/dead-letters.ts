@@ -280,7 +280,7 @@ export class DeadLetters {
         this.#trimming.add(queue);
         return false;
       }
-      void this.moveToDeadLetter(queue, queue.front, 'overflow');
+      void this.moveToDeadLetter(queue, queue.next(this.#core.queues.table), 'overflow');
     }
     return true;
   }

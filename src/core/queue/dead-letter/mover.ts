@@ -1,4 +1,5 @@
 import { countDrops } from '../reports/drops.js';
+import { levelOf } from '../state/priority-levels.js';
 import { ByteWriter } from '../../../base/bytes.js';
 import type { TakeOrder } from '../../browse-types.js';
 import type { ChannelName } from '../../channel-name.js';
@@ -171,13 +172,20 @@ export class Mover {
     const { expiresAt = 0, maxReceiveCount = 0, maxReceiveQueue = '' } = table.extras.get(slot) ?? {};
     const limit = { maxReceiveCount, maxReceiveQueue: maxReceiveQueue as ChannelName };
     return {
-      priority: order.priority ?? table.priority(slot),
+      priority: this.#priorityOf(slot, order),
       expiresAt: order.keepExpiry ? expiresAt : 0,
       policy: order.limit ?? (order.keepLimit && maxReceiveCount > 0 ? limit : undefined),
       reRoutedFrom: order.reRoutedFrom,
       deliveries: order.redrive === true ? totalDeliveries(table, slot) : 0,
       provenance: order.provenance,
     };
+  }
+
+  /** Undefined for a message without one. The levels of a queue with `ordering` are no priorities. */
+  #priorityOf(slot: number, order: Move): number | undefined {
+    const { queues } = this.#core;
+    const isPriority = queues.queueOf(slot).groupedQueue.settings.ordering === undefined;
+    return (order.priority ?? (isPriority ? queues.table.priority(slot) : 0)) || undefined;
   }
 
   #enqueued(slot: number, target: Queue, order: Move, entry: 'main' | 'deferred'): EnqueueRecord {
@@ -194,7 +202,7 @@ export class Mover {
     return {
       ...fresh,
       expiresAt: expiresAt > 0 ? expiresAt : fresh.expiresAt,
-      priority: Math.min(order.priority ?? table.priority(slot), target.groupedQueue.settings.maxPriority),
+      priority: levelOf(target.groupedQueue.settings, this.#priorityOf(slot, order)),
       maxReceiveCount: limit?.maxReceiveCount ?? 0,
       maxReceiveQueue: limit?.maxReceiveQueue ?? '',
       reRoutedFrom: order.reRoutedFrom,
@@ -400,7 +408,7 @@ export function copyOf(view: MessageView, copy: DeadLetterCopy, keepMinted: bool
       ? {}
       : { metadata: view.metadata, tags: view.tags }),
     ...(protocol === undefined || bytes === undefined ? {} : { origin: { protocol, bytes } }),
-    priority: view.priority,
+    priority: view.priority || copy.priority,
     provenance: copy.provenance,
   };
 }

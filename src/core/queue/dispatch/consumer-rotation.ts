@@ -1,5 +1,5 @@
+import { LinkedList, type Link } from '../../../base/linked-list.js';
 import type { ChannelName } from '../../channel-name.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import type { ConsumeRequest } from '../../queue-types.js';
 import type { Selection } from './selection.js';
 
@@ -11,14 +11,29 @@ export interface ConsumerState {
   readonly holder: number;
   readonly priority: number;
   readonly selection: Selection | undefined;
+  readonly recipient: Recipient;
   credit: number;
   creditBytes: number;
-  /** True while its bodies are read from disk. It gets nothing else meanwhile, to keep the order. */
-  loading: boolean;
   /** The memory account allows its connection no more for now. */
   waitsForMemory: boolean;
   cancelled: boolean;
-  batch: number[];
+  /** Its place in the rotation, while it has one. */
+  link: Link<ConsumerState> | undefined;
+}
+
+/** Consecutive messages that were picked for one consumer. */
+export interface Run {
+  readonly consumer: ConsumerState;
+  readonly slots: number[];
+}
+
+/** The consumers that one connection has on a queue. Together they get its messages in the queue's order. */
+export interface Recipient {
+  consumers: number;
+  /** True while bodies are read from disk. None of its consumers gets anything else meanwhile. */
+  loading: boolean;
+  /** What has been picked in this round. */
+  runs: Run[];
 }
 
 /** Whether a consumer can take a message now. */
@@ -26,48 +41,95 @@ export function hungry(consumer: ConsumerState): boolean {
   return (
     consumer.credit > 0 &&
     consumer.creditBytes > 0 &&
-    !consumer.loading &&
+    !consumer.recipient.loading &&
     !consumer.waitsForMemory &&
     !consumer.cancelled
   );
 }
 
-/** The next consumer to serve: round-robin among those of the highest priority that have credit. */
-export function nextConsumer(
-  groupedQueue: GroupedQueue,
-  byName: ReadonlyMap<string, Queue>,
-  skipped?: ReadonlySet<ConsumerState>,
-): ConsumerState | undefined {
-  const { consumers } = groupedQueue;
-  let best: ConsumerState | undefined;
-  let bestAt = groupedQueue.turn;
-  for (let i = 1; i <= consumers.length; i++) {
-    const at = (groupedQueue.turn + i) % consumers.length;
-    const consumer = consumers[at] as ConsumerState;
-    if (!hungry(consumer) || (consumer.request.single === true && groupedQueue.active !== consumer)) continue;
-    if (consumer.only !== undefined && byName.get(consumer.only)?.eligible !== true) continue;
-    if (skipped?.has(consumer) === true) continue;
-    if (best === undefined || consumer.priority > best.priority) {
-      best = consumer;
-      bestAt = at;
-      if (best.priority >= groupedQueue.topConsumerPriority) break;
-    }
-  }
-  groupedQueue.turn = bestAt;
-  return best;
+interface Line {
+  readonly priority: number;
+  readonly consumers: LinkedList<ConsumerState>;
 }
 
-/** Removes a consumer. Returns true if it was the single active consumer and another one took over. */
-export function leave(groupedQueue: GroupedQueue, consumer: ConsumerState): boolean {
-  consumer.cancelled = true;
-  const at = groupedQueue.consumers.indexOf(consumer);
-  if (at >= 0) groupedQueue.consumers.splice(at, 1);
-  if (groupedQueue.active !== consumer) return false;
-  groupedQueue.active = undefined;
-  for (const other of groupedQueue.consumers) {
-    if (other.request.single !== true) continue;
-    if (groupedQueue.active === undefined || other.priority > groupedQueue.active.priority)
-      groupedQueue.active = other;
+/**
+ * The order in which a queue's consumers are served, which is RabbitMQ's. Each priority has a line. A consumer goes to its end when it joins
+ * and after each turn. One that has no credit at its turn leaves the line until it gets some.
+ */
+export class Rotation {
+  /** The highest priority comes first. No line is empty. */
+  readonly #lines: Line[] = [];
+  readonly #recipients = new Map<string, Recipient>();
+
+  /** Counts a new consumer of this connection. */
+  recipientFor({ connection }: ConsumeRequest): Recipient {
+    const known = connection && this.#recipients.get(connection.id);
+    const recipient = known ?? { consumers: 0, loading: false, runs: [] };
+    if (recipient.consumers++ === 0 && connection !== undefined)
+      this.#recipients.set(connection.id, recipient);
+    return recipient;
   }
-  return groupedQueue.active !== undefined;
+
+  /** Call it once, when the consumer ends. */
+  remove(consumer: ConsumerState): void {
+    this.#leave(consumer);
+    consumer.recipient.consumers--;
+    this.forgetIfIdle(consumer);
+  }
+
+  /** A recipient outlasts its consumers while it loads, so that a new consumer of its connection cannot overtake those messages. */
+  forgetIfIdle({ recipient, request: { connection } }: ConsumerState): void {
+    if (recipient.consumers === 0 && !recipient.loading && connection !== undefined)
+      this.#recipients.delete(connection.id);
+  }
+
+  /** Puts a consumer with credit at the end of its line, unless it is in it. */
+  join(consumer: ConsumerState): void {
+    if (consumer.link !== undefined || consumer.credit <= 0 || consumer.cancelled) return;
+    const { priority } = consumer;
+    let line = this.#lineOf(consumer);
+    if (line === undefined) {
+      line = { priority, consumers: new LinkedList() };
+      this.#lines.splice(this.#lines.findLastIndex((other) => other.priority > priority) + 1, 0, line);
+    }
+    consumer.link = line.consumers.push(consumer);
+  }
+
+  /** The consumer whose turn it is. Call it only if there is a message to offer. */
+  next(mayTake: (consumer: ConsumerState) => boolean): ConsumerState | undefined {
+    for (let i = 0; i < this.#lines.length;) {
+      const { consumers } = this.#lines[i] as Line;
+      for (let link = consumers.first; link !== undefined;) {
+        const consumer = link.value;
+        link = link.next;
+        if (consumer.credit <= 0) this.#leave(consumer);
+        else if (hungry(consumer) && mayTake(consumer)) return consumer;
+      }
+      // An empty line has been removed.
+      if (consumers.size > 0) i++;
+    }
+    return undefined;
+  }
+
+  /** Ends a consumer's turn. */
+  served(consumer: ConsumerState): void {
+    if (consumer.credit <= 0 && consumer.request.rejoinsLast === true) this.#leave(consumer);
+    else if (consumer.link?.next !== undefined) {
+      const { consumers } = this.#lineOf(consumer) as Line;
+      consumers.remove(consumer.link);
+      consumer.link = consumers.push(consumer);
+    }
+  }
+
+  #leave(consumer: ConsumerState): void {
+    if (consumer.link === undefined) return;
+    const line = this.#lineOf(consumer) as Line;
+    line.consumers.remove(consumer.link);
+    consumer.link = undefined;
+    if (line.consumers.size === 0) this.#lines.splice(this.#lines.indexOf(line), 1);
+  }
+
+  #lineOf({ priority }: ConsumerState): Line | undefined {
+    return this.#lines.find((line) => line.priority === priority);
+  }
 }

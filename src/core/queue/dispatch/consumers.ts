@@ -3,8 +3,8 @@ import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import type { Bodies } from '../state/bodies.js';
 import type { ConsumePlace } from '../state/channels.js';
-import type { ConsumerState } from './consumer-rotation.js';
-import { hungry, leave, nextConsumer } from './consumer-rotation.js';
+import type { ConsumerState, Recipient, Run } from './consumer-rotation.js';
+import { Rotation } from './consumer-rotation.js';
 import type { EarlyDelivery } from './early-deliveries.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import type { Leases } from './leases.js';
@@ -13,6 +13,7 @@ import type { Consumer, ConsumeRequest } from '../../queue-types.js';
 import type { UnreadableBodies } from './unreadable-bodies.js';
 import { Receivers } from './receivers.js';
 import type { Selection } from './selection.js';
+import { admitSingle, electIfDue, isServed } from './single-active.js';
 
 interface Parts {
   readonly bodies: Bodies;
@@ -56,6 +57,8 @@ export class Consumers {
     }
     if (this.#count >= this.#core.limits.consumersMax)
       throw new BrokerError('limit', `Too many consumers (limit ${this.#core.limits.consumersMax})`);
+    const { table } = this.#core.queues;
+    const rotation = (groupedQueue.rotation ??= new Rotation());
     const consumer: ConsumerState = {
       only,
       request,
@@ -64,17 +67,19 @@ export class Consumers {
       priority: request.priority ?? 0,
       credit: request.credit,
       creditBytes: request.creditBytes ?? Infinity,
-      loading: false,
+      recipient: rotation.recipientFor(request),
       waitsForMemory: false,
       cancelled: false,
-      batch: [],
+      link: undefined,
     };
-    if (groupedQueue.consumers.push(consumer) === 1 || consumer.priority > groupedQueue.topConsumerPriority)
-      groupedQueue.topConsumerPriority = consumer.priority;
+    electIfDue(groupedQueue, table);
+    groupedQueue.consumers.push(consumer);
+    rotation.join(consumer);
     groupedQueue.attended = true;
     if (isLate(request)) groupedQueue.lateConsumers++;
     this.#count++;
-    if (request.single === true) groupedQueue.active ??= consumer;
+    if (request.single === true) admitSingle(groupedQueue, consumer);
+    electIfDue(groupedQueue, table);
     // Deferred, so that the caller has its handle before the first delivery.
     queueMicrotask(() => {
       this.#core.queues.touch(groupedQueue);
@@ -82,7 +87,7 @@ export class Consumers {
     });
     return {
       get isLoading() {
-        return consumer.loading || consumer.waitsForMemory || selection?.paused !== undefined;
+        return consumer.recipient.loading || consumer.waitsForMemory || selection?.paused !== undefined;
       },
       get active() {
         return request.single !== true || groupedQueue.active === consumer;
@@ -90,6 +95,7 @@ export class Consumers {
       grant: (messages, bytes) => {
         consumer.credit += messages;
         consumer.creditBytes += bytes ?? 0;
+        rotation.join(consumer);
         if (messages < 0 || groupedQueue.ready === 0 || consumer.cancelled) return;
         this.#core.queues.touch(groupedQueue);
         this.#serveDirty();
@@ -102,12 +108,14 @@ export class Consumers {
 
   /** Removes a consumer. If a standby consumer takes over, it gets the ready messages. */
   drop(groupedQueue: GroupedQueue, consumer: ConsumerState): void {
-    if (!consumer.cancelled) {
-      this.#count--;
-      groupedQueue.receivers?.left(consumer.request, consumer.holder, this.#core.clock.now());
-      if (isLate(consumer.request)) groupedQueue.lateConsumers--;
-    }
-    if (!leave(groupedQueue, consumer) || groupedQueue.ready === 0) return;
+    if (consumer.cancelled) return;
+    consumer.cancelled = true;
+    this.#count--;
+    groupedQueue.receivers?.left(consumer.request, consumer.holder, this.#core.clock.now());
+    if (isLate(consumer.request)) groupedQueue.lateConsumers--;
+    groupedQueue.consumers.splice(groupedQueue.consumers.indexOf(consumer), 1);
+    groupedQueue.rotation?.remove(consumer);
+    if (!electIfDue(groupedQueue, this.#core.queues.table) || groupedQueue.ready === 0) return;
     queueMicrotask(() => {
       this.#core.queues.touch(groupedQueue);
       this.#serveDirty();
@@ -118,7 +126,7 @@ export class Consumers {
   handEarly(queue: Queue, slot: number): EarlyDelivery | undefined {
     const store = this.#core.queues;
     const body = this.#bodies.peek(slot);
-    const consumer = body === undefined ? undefined : nextConsumer(queue.groupedQueue, store.byName);
+    const consumer = body === undefined ? undefined : this.#next(queue.groupedQueue);
     if (body === undefined || consumer === undefined) return undefined;
     const memory = this.#memoryOf(consumer);
     if (memory.allowance(body.length) === 0) return undefined;
@@ -127,44 +135,40 @@ export class Consumers {
     store.arrivePicked(queue, slot);
     consumer.credit--;
     if (consumer.creditBytes !== Infinity) consumer.creditBytes -= store.table.length(slot);
-    this.#hand(queue.groupedQueue, consumer, { slots: [slot], bodies: [body] });
+    queue.groupedQueue.rotation?.served(consumer);
+    this.#hand(queue.groupedQueue, { consumer, slots: [slot] }, [body]);
     return delivery;
   }
 
   /** Runs one round over the consumers. Returns whether anything was dispatched. */
   serve(groupedQueue: GroupedQueue): boolean {
     const most = this.#core.limits.deliveriesPerTurnMax;
-    const { consumers } = groupedQueue;
-    const fed: ConsumerState[] = [];
-    if (consumers.length === 1) {
-      const only = consumers[0] as ConsumerState;
-      if (hungry(only) && this.#feed(groupedQueue, only, Math.min(only.credit, most))) fed.push(only);
-    } else this.#feedInTurn(groupedQueue, most, fed);
-    for (const consumer of fed) {
-      if (consumer.batch.length === 0) continue;
-      const slots = consumer.batch;
-      consumer.batch = [];
-      this.#deliver(groupedQueue, consumer, slots);
+    const isAlone = groupedQueue.consumers.length === 1;
+    const recipients: Recipient[] = [];
+    let unmatched: Set<ConsumerState> | undefined;
+    for (let turns = isAlone ? 1 : most; turns > 0 && groupedQueue.ready > 0;) {
+      const consumer = this.#next(groupedQueue, unmatched);
+      if (consumer === undefined) break;
+      const isFirst = consumer.recipient.runs.length === 0;
+      if (this.#feed(groupedQueue, consumer, isAlone ? Math.min(consumer.credit, most) : 1)) {
+        if (isFirst) recipients.push(consumer.recipient);
+        groupedQueue.rotation?.served(consumer);
+        turns--;
+      } else if (consumer.selection !== undefined) (unmatched ??= new Set()).add(consumer);
+      else if (!consumer.waitsForMemory) break;
     }
-    return fed.length > 0;
+    for (const recipient of recipients) this.#deliver(groupedQueue, recipient);
+    return recipients.length > 0;
   }
 
-  /** Adds a consumer to `fed` each time that it gets something. */
-  #feedInTurn(groupedQueue: GroupedQueue, most: number, fed: ConsumerState[]): void {
-    let unmatched: Set<ConsumerState> | undefined;
-    while (fed.length < most) {
-      const { turn } = groupedQueue;
-      const consumer = nextConsumer(groupedQueue, this.#core.queues.byName, unmatched);
-      if (consumer !== undefined && this.#feed(groupedQueue, consumer, 1)) {
-        fed.push(consumer);
-        continue;
-      }
-      // Nothing was dispatched, so the rotation must not advance.
-      groupedQueue.turn = turn;
-      if (consumer?.waitsForMemory === true) continue;
-      if (consumer?.selection === undefined || groupedQueue.ready === 0) return;
-      (unmatched ??= new Set()).add(consumer);
-    }
+  #next(groupedQueue: GroupedQueue, skipped?: ReadonlySet<ConsumerState>): ConsumerState | undefined {
+    const { byName } = this.#core.queues;
+    return groupedQueue.rotation?.next(
+      (consumer) =>
+        isServed(groupedQueue, consumer) &&
+        (consumer.only === undefined || byName.get(consumer.only)?.eligible === true) &&
+        skipped?.has(consumer) !== true,
+    );
   }
 
   #memoryOf({ request }: ConsumerState): Holder {
@@ -202,61 +206,77 @@ export class Consumers {
     const bytes = table.totalLength(slots);
     consumer.creditBytes -= bytes;
     memory.dispatched(bytes);
-    if (consumer.batch.length === 0) consumer.batch = slots;
-    else consumer.batch.push(...slots);
+    const { runs } = consumer.recipient;
+    const last = runs.at(-1);
+    if (last?.consumer === consumer) last.slots.push(...slots);
+    else runs.push({ consumer, slots });
     return true;
   }
 
-  #deliver(groupedQueue: GroupedQueue, consumer: ConsumerState, slots: number[]): void {
+  /** Hands a connection what was picked for it, in that order. If a body is on disk, all its consumers wait for it. */
+  #deliver(groupedQueue: GroupedQueue, recipient: Recipient): void {
+    const { runs } = recipient;
+    const { consumer, slots: first } = runs[0] as Run;
+    const slots = runs.length === 1 ? first : runs.flatMap((run) => run.slots);
     const bodies = this.#bodies.peekAll(slots);
+    recipient.runs = [];
     if (bodies !== undefined) {
-      if (consumer.cancelled) this.#picker.putBack(slots);
-      else this.#hand(groupedQueue, consumer, { slots, bodies });
+      this.#handAll(groupedQueue, runs, bodies);
       return;
     }
-    consumer.loading = true;
+    recipient.loading = true;
+    const endLoading = (): void => {
+      recipient.loading = false;
+      groupedQueue.rotation?.forgetIfIdle(consumer);
+    };
     const bytes = this.#core.queues.table.totalLength(slots);
     const reading = this.#memoryOf(consumer).whileLoading(bytes, this.#bodies.readAll(slots));
     reading.then(
       (read) => {
-        consumer.loading = false;
-        if (consumer.cancelled || !this.#core.leadership.held) {
-          this.#giveCreditBack(consumer, slots);
-          this.#picker.putBack(slots);
-        } else {
-          this.#hand(groupedQueue, consumer, { slots, bodies: read });
-        }
+        this.#handAll(groupedQueue, runs, this.#core.leadership.held ? read : undefined);
+        endLoading();
         this.#core.queues.touch(groupedQueue);
         this.#serveDirty();
       },
       (caught: unknown) => {
-        consumer.loading = false;
-        this.#giveCreditBack(consumer, slots);
+        endLoading();
+        for (const run of runs) this.#giveCreditBack(groupedQueue, run);
         this.#unreadable.setAside(groupedQueue, slots, caught);
       },
     );
   }
 
+  /** Once a consumer has been cancelled, the later runs go back to the queue too, or they would overtake its messages. */
+  #handAll(groupedQueue: GroupedQueue, runs: readonly Run[], bodies: Uint8Array[] | undefined): void {
+    let at = 0;
+    let rest = bodies;
+    for (const run of runs) {
+      if (run.consumer.cancelled) rest = undefined;
+      if (rest === undefined) {
+        this.#giveCreditBack(groupedQueue, run);
+        this.#picker.putBack(run.slots);
+      } else
+        this.#hand(groupedQueue, run, runs.length === 1 ? rest : rest.slice(at, (at += run.slots.length)));
+    }
+  }
+
   /** Refunds the credit for messages that were picked but not delivered. */
-  #giveCreditBack(consumer: ConsumerState, slots: readonly number[]): void {
+  #giveCreditBack({ rotation }: GroupedQueue, { consumer, slots }: Run): void {
     consumer.credit += slots.length;
+    rotation?.join(consumer);
     if (consumer.creditBytes === Infinity) return;
     for (const slot of slots) consumer.creditBytes += this.#core.queues.table.length(slot);
   }
 
-  #hand(
-    groupedQueue: GroupedQueue,
-    consumer: ConsumerState,
-    batch: { slots: number[]; bodies: Uint8Array[] },
-  ): void {
-    const deliveries = this.#leases.grant(groupedQueue, batch.slots, {
-      bodies: batch.bodies,
+  #hand(groupedQueue: GroupedQueue, { consumer, slots }: Run, bodies: Uint8Array[]): void {
+    const deliveries = this.#leases.grant(groupedQueue, slots, {
+      bodies,
       request: consumer.request,
       holder: consumer.holder,
     });
     if (consumer.creditBytes !== Infinity) {
       // Picking charged stored lengths. Correct that to body sizes, which consumers count and grant.
-      for (const payload of batch.bodies) consumer.creditBytes += payload.length;
+      for (const payload of bodies) consumer.creditBytes += payload.length;
       for (const { message } of deliveries) consumer.creditBytes -= message.body.length;
     }
     if (deliveries.length === 0) return;

@@ -5,7 +5,9 @@ import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { isFarBehind, refuseWhenFarBehind } from '../state/backlog.js';
 import { DamagedSlots, type Bodies } from '../state/bodies.js';
+import { dropsHead } from '../state/bounds.js';
 import type { ConsumePlace } from '../state/channels.js';
+import { hungry } from './consumer-rotation.js';
 import { Consumers } from './consumers.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { EarlyDelivery } from './early-deliveries.js';
@@ -19,6 +21,7 @@ import { Picker } from './picker.js';
 import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../queue-types.js';
 import { Receivers } from './receivers.js';
 import { Selections } from './selection.js';
+import { electIfDue } from './single-active.js';
 import { UnreadableBodies } from './unreadable-bodies.js';
 import { Waits, type Waiter } from './waits.js';
 
@@ -107,11 +110,39 @@ export class Dispatcher {
       store.dirty = [];
       for (const groupedQueue of groupedQueues) {
         groupedQueue.dirty = false;
+        if (groupedQueue.arrivals !== undefined) this.#serveArrivals(groupedQueue, groupedQueue.arrivals);
         this.#serve(groupedQueue);
         if (groupedQueue.grown.size > 0) (grown ??= new Set()).add(groupedQueue);
       }
     }
     return grown;
+  }
+
+  /**
+   * A priority counts only among waiting messages. So those that were enqueued together are offered to consumers, and counted against
+   * the length limit, in the order in which they were sent.
+   */
+  #serveArrivals(groupedQueue: GroupedQueue, arrivals: readonly number[]): void {
+    const store = this.#core.queues;
+    const { table } = store;
+    const { base, priorityTurns } = groupedQueue;
+    groupedQueue.arrivals = undefined;
+    const level = table.priority(arrivals[0] as number);
+    if (arrivals.every((slot) => table.priority(slot) === level)) return;
+    if (!groupedQueue.consumers.some(hungry) && !dropsHead(groupedQueue.settings)) return;
+    const slots = [...new Set(arrivals)].filter(
+      (slot) => table.state(slot) === State.ready && table.queue(slot) === base.id,
+    );
+    for (const slot of slots) store.pick(base, slot);
+    groupedQueue.priorityTurns = priorityTurns;
+    for (const slot of slots) {
+      this.#picker.putBack([slot]);
+      this.#serve(groupedQueue);
+      if (base.deleted || groupedQueue.paused > 0) continue;
+      if (store.landed.has(slot) && table.state(slot) === State.ready && table.queue(slot) === base.id)
+        this.#deadLetters.endLife(base, slot, { now: this.#core.clock.now() });
+      if (dropsHead(groupedQueue.settings)) this.#deadLetters.trim(base);
+    }
   }
 
   /** Expires the messages that became ready in this tick, are past their TTL, and were not dispatched. */
@@ -218,6 +249,7 @@ export class Dispatcher {
 
   #serve(groupedQueue: GroupedQueue): void {
     if (groupedQueue.locks !== undefined) this.serveLocks?.(groupedQueue, groupedQueue.locks);
+    if (groupedQueue.isHandingOver) electIfDue(groupedQueue, this.#core.queues.table);
     const pausesAt = groupedQueue.ready - UNSLICED_DELIVERIES;
     while (groupedQueue.ready > 0 && (groupedQueue.ready > pausesAt || !this.#postpones(groupedQueue))) {
       let progress = false;

@@ -134,7 +134,7 @@ export class Picker {
     const { table } = store;
     const { retentionMs } = queue.groupedQueue.settings;
     for (;;) {
-      const slot = selection === undefined ? queue.front : selection.front(queue);
+      const slot = selection === undefined ? queue.next(table) : selection.front(queue);
       if (slot < 0) return -1;
       if (table.sequence(slot) > (queue.leased?.[0] ?? Infinity) && queue.lock === undefined) return -1;
       if (table.extras.size > 0 || retentionMs > 0) {

@@ -2,6 +2,7 @@ import type { CoreContext } from '../../core-context.js';
 import type { MessagePolicy, OutgoingMessage } from '../../message.js';
 import type { EnqueueRecord } from '../../records/records.js';
 import { endOfLife } from '../state/bounds.js';
+import { levelOf } from '../state/priority-levels.js';
 import type { Queue } from '../state/grouped-queue.js';
 
 /** An enqueue record that is reused for each message of a batch. */
@@ -44,7 +45,7 @@ export function fillEnqueueRecord(
   a.enqueuedAt = now;
   a.expiresAt = endOfLife(now + delayMs, policy?.expirationMs, settings.messageTtlMs);
   a.delayedTo = delayMs > 0 ? now + delayMs : 0;
-  a.priority = settings.maxPriority === 0 ? 0 : Math.min(message.priority ?? 0, settings.maxPriority);
+  a.priority = levelOf(settings, message.priority);
   a.maxReceiveCount = policy?.maxReceiveCount ?? 0;
   a.maxReceiveQueue = policy?.maxReceiveQueue ?? '';
   a.dedupId = settings.dedupWindowMs > 0 ? (message.dedupId ?? '') : '';

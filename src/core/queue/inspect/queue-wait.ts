@@ -16,7 +16,7 @@ export function queueWaitOf(core: CoreContext, member: Queue, leases: QueueLease
     (one) =>
       (one.only ?? member.name) === member.name && (one.request.single !== true || queue.active === one),
   );
-  const taking = consumers.filter((one) => hungry(one) || one.loading);
+  const taking = consumers.filter((one) => hungry(one) || one.recipient.loading);
   const free = taking.find(({ request }) => request.selector === undefined) ?? taking[0];
   if (free !== undefined)
     return { code: 'in-line', ...namesOf(free.request), hasSelector: free.request.selector !== undefined };

@@ -25,6 +25,7 @@ export function applyPurge(
   if ((scope & PurgeBits.ready) !== 0) {
     for (const member of members)
       for (const list of member.lists) ready += removeListed(core, list, order, order.below);
+    groupedQueue.priorityTurns = 0;
   }
   if ((scope & PurgeBits.delayed) !== 0) delayed = removeListed(core, groupedQueue.delayed, order, Infinity);
   if ((scope & PurgeBits.inFlight) !== 0) {

@@ -5,6 +5,7 @@ import { dropsHead } from '../state/bounds.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { Effects } from '../state/effects.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import { REQUEUED_LEVEL } from '../state/priority-levels.js';
 import type { LapsedLeases } from './lapsed-leases.js';
 import { recallBatches } from '../dispatch/ordered-batches.js';
 import type { BackoffSettings, Settlement } from '../../queue-types.js';
@@ -43,10 +44,9 @@ export class Returns {
     const slots = groupedQueue.members.size > 1 ? this.#recallFollowing(groupedQueue, leases, now) : leases;
     const back: number[] = [];
     let ordered: Set<Queue> | undefined;
+    const { settings } = groupedQueue;
     // Sorted by sequence, so that dead letters reach their target in queue order.
-    const inOrder =
-      slots.length > 1 ? [...slots].sort((a, b) => store.table.sequence(a) - store.table.sequence(b)) : slots;
-    for (const slot of inOrder) {
+    for (const slot of settings.ordering === undefined ? this.#bySequence(slots) : slots) {
       const queue = this.#core.queues.queueOf(slot);
       if (this.#deadLetters.endLife(queue, slot, { now, later })) continue;
       const isParked = store.isParked(slot);
@@ -64,9 +64,14 @@ export class Returns {
       } else back.push(slot);
     }
     this.#returnTo(groupedQueue, back, { how, now });
-    if (dropsHead(groupedQueue.settings) && groupedQueue.paused === 0) this.#trim(back);
+    if (dropsHead(settings) && settings.ordering === undefined && groupedQueue.paused === 0) this.#trim(back);
     for (const queue of ordered ?? [])
       if (queue.eligible && groupedQueue.paused === 0) this.#deadLetterFront(queue, later);
+  }
+
+  #bySequence(slots: readonly number[]): readonly number[] {
+    const { table } = this.#core.queues;
+    return slots.length > 1 ? slots.toSorted((a, b) => table.sequence(a) - table.sequence(b)) : slots;
   }
 
   /** Requeues the messages that follow these in their ordered batches. Returns the leases that are to go back themselves. */
@@ -107,6 +112,16 @@ export class Returns {
     const delayedTo = (how.delayMs ?? 0) > 0 ? now + (how.delayMs ?? 0) : 0;
     const uncounted = how.uncounted === true;
     const place = { newSequence: 0, delayedTo, uncounted };
+    if (how.to === 'origin' && groupedQueue.settings.ordering !== undefined && groupedQueue.paused === 0) {
+      // New sequences put them in the order of their return. The second record then moves them ahead of the other messages.
+      const newSequence = groupedQueue.nextSequence;
+      groupedQueue.nextSequence += back.length;
+      const { priorityTurns } = groupedQueue;
+      this.place(groupedQueue, back, { newSequence, delayedTo: 0, uncounted: false });
+      this.place(groupedQueue, back, place);
+      groupedQueue.priorityTurns = priorityTurns;
+      return;
+    }
     // During a rewind (`paused`), messages keep their sequence, because it identifies them.
     if (how.to === 'origin' || delayedTo > 0 || groupedQueue.paused > 0) {
       this.place(groupedQueue, back, place);
@@ -158,7 +173,7 @@ export class Returns {
       if (leaves) this.#core.queues.extend(slot, now);
       else back.push(slot);
     }
-    this.requeue(groupedQueue, back, { kind: 'nack', to: 'origin' });
+    this.requeue(groupedQueue, this.#bySequence(back), { kind: 'nack', to: 'origin' });
     this.#core.scheduler.poke();
   }
 
@@ -194,6 +209,8 @@ export function placeBack(core: Pick<CoreContext, 'queues'>, slots: readonly num
     if (queue === undefined) continue;
     store.pick(queue, slot);
     if (back.uncounted) store.uncount(slot);
+    if (queue.groupedQueue.settings.ordering !== undefined && store.wasOut(slot))
+      table.chunk(slot).priority[table.index(slot)] = next > 0 ? 0 : REQUEUED_LEVEL;
     if (next > 0) store.renumber(slot, next++);
     if (back.delayedTo > 0) store.putDelayed(queue, slot, back.delayedTo);
     else store.putBack(queue, slot);

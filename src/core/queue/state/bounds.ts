@@ -1,5 +1,7 @@
 import { BrokerError } from '../../errors.js';
-import type { Queue } from './grouped-queue.js';
+import { hungry } from '../dispatch/consumer-rotation.js';
+import { isServed } from '../dispatch/single-active.js';
+import type { GroupedQueue, Queue } from './grouped-queue.js';
 import type { QueueSettings } from '../../queue-types.js';
 
 /** A limit of zero, since 0 means unlimited. Messages reach only consumers that are already waiting. */
@@ -28,16 +30,25 @@ export function dropsHead({ overflow, maxLength, maxLengthBytes }: QueueSettings
   return overflow === 'drop-head' && (maxLength !== 0 || maxLengthBytes !== 0);
 }
 
+/** How many arriving messages the queue's consumers will take at once. Those never wait in it, so they need no room. */
+export function takenAtOnce(queue: GroupedQueue): number {
+  if (queue.ready > 0) return 0;
+  let credit = 0;
+  for (const consumer of queue.consumers)
+    if (hungry(consumer) && isServed(queue, consumer) && (consumer.only ?? consumer.selection) === undefined)
+      credit += consumer.credit;
+  return credit;
+}
+
 /**
  * Whether a queue refuses a dead letter with a body of this size. Its own held dead letters do not count: two full queues that dead-letter
  * to each other would wait for ever.
  */
 export function refusesDeadLetter({ groupedQueue }: Queue, bodyBytes: number): boolean {
-  const { settings, base, consumers } = groupedQueue;
+  const { settings, base } = groupedQueue;
   if (settings.overflow === 'drop-head') return false;
   if (settings.maxLength === 0 && settings.maxLengthBytes === 0) return false;
-  // Messages that expire together arrive together. Those that consumers take at once never wait in the queue.
-  const taken = base.ready > 0 ? 0 : consumers.reduce((sum, { credit }) => sum + Math.max(credit, 0), 0);
+  const taken = takenAtOnce(groupedQueue);
   if (base.arriving < taken) return false;
   return (
     exceeds(settings.maxLength, base.ready + base.arriving - taken + 1) ||

@@ -2,11 +2,13 @@ import { LinkedList } from '../../../base/linked-list.js';
 import { LinkedMap } from '../../../base/linked-map.js';
 import { NumberMap } from '../../../base/number-map.js';
 import type { ChannelName } from '../../channel-name.js';
-import type { ConsumerState } from '../dispatch/consumer-rotation.js';
+import type { ConsumerState, Rotation } from '../dispatch/consumer-rotation.js';
 import type { OrderedBatch } from '../dispatch/ordered-batches.js';
 import type { Receivers } from '../dispatch/receivers.js';
 import type { Waiter } from '../dispatch/waits.js';
 import type { HeldLock, QueueLocks } from '../locks/held-lock.js';
+import type { MessageTable } from './message-table.js';
+import { REQUEUED_LEVEL } from './priority-levels.js';
 import type { SequenceIndex } from './sequence-index.js';
 import { SlotList } from './slot-list.js';
 import type { QueueSettings } from '../../queue-types.js';
@@ -33,9 +35,9 @@ export class Queue {
   /** Changes only for a message group whose name turns out to belong to another queue. */
   name: ChannelName;
   readonly groupedQueue: GroupedQueue;
-  /** Ready messages of priority 0, the only priority in most queues. */
+  /** Ready messages of level 0, the only one in most queues. See `priority-levels.ts`. */
   readonly #lowest = new SlotList();
-  /** Ready messages of higher priorities, at index priority - 1. */
+  /** Ready messages of the other levels, at index level - 1. */
   #above: SlotList[] | undefined;
   ready = 0;
   inFlight = 0;
@@ -72,10 +74,14 @@ export class Queue {
 
   /** Ready messages by priority, the lowest first. */
   get lists(): readonly SlotList[] {
-    return this.#above === undefined ? [this.#lowest] : [this.#lowest, ...this.#above];
+    return (
+      this.#above?.toSpliced(this.groupedQueue.settings.ordering?.normal ?? 0, 0, this.#lowest) ?? [
+        this.#lowest,
+      ]
+    );
   }
 
-  /** The list of a priority, created on first use. */
+  /** The list of a level, created on first use. */
   list(priority: number): SlotList {
     if (priority === 0) return this.#lowest;
     const above = (this.#above ??= []);
@@ -83,14 +89,33 @@ export class Queue {
     return above[priority - 1] as SlotList;
   }
 
-  /** The next slot to dispatch: the head of the highest priority, or -1 if none is ready. */
+  /** The head of the highest priority, or -1 if no message is ready. */
   get front(): number {
     const above = this.#above;
-    for (let i = (above?.length ?? 0) - 1; i >= 0; i--) {
-      const head = above?.[i]?.head ?? -1;
+    if (above === undefined) return this.#lowest.head;
+    const belowNormal = this.#lowest.head < 0 ? 0 : (this.groupedQueue.settings.ordering?.normal ?? 0);
+    for (let i = above.length - 1; i >= belowNormal; i--) {
+      const { head } = above[i] as SlotList;
       if (head >= 0) return head;
     }
     return this.#lowest.head;
+  }
+
+  /** The next slot to dispatch or to drop: `front`, unless it is the oldest message's turn. */
+  next(table: MessageTable): number {
+    const { front, groupedQueue } = this;
+    if (groupedQueue.priorityTurns !== groupedQueue.settings.ordering?.priorityTurns) return front;
+    const normal = this.#lowest.head;
+    if (normal < 0 || table.priority(front) === REQUEUED_LEVEL) return front;
+    return table.sequence(normal) < table.sequence(front) ? normal : front;
+  }
+
+  /** Counts a turn for a ready message of this level that leaves its list. */
+  countTurn(level: number): void {
+    const { groupedQueue } = this;
+    const most = groupedQueue.settings.ordering?.priorityTurns;
+    if (most !== undefined && level !== REQUEUED_LEVEL)
+      groupedQueue.priorityTurns = (groupedQueue.priorityTurns + 1) % (most + 1);
   }
 
   get isGroup(): boolean {
@@ -181,15 +206,17 @@ export class GroupedQueue extends MeteredChannel {
   receivers: Receivers | undefined;
   /** Number of consumers that do not accept early dispatch. */
   lateConsumers = 0;
-  /** No consumer has a higher priority, so a search can stop at the first that has this one. */
-  topConsumerPriority = 0;
+  /** Undefined until the first consumer. */
+  rotation: Rotation | undefined;
   /** Consecutive early messages that were acked slowly, and how many more to sync at once as a result. */
   slowAcks = 0;
   syncsAtOnce = 0;
   /** The single active consumer, among those that asked for `single`. */
   active: ConsumerState | undefined;
-  /** Index of the consumer that was served last. */
-  turn = -1;
+  /** The active consumer gets nothing more, because one of higher priority waits for its place. */
+  isHandingOver = false;
+  /** The turns since the oldest message last had one. See `OrderingSettings.priorityTurns`. */
+  priorityTurns = 0;
   /** Above zero, dispatch is paused because a rewind is about to replace the messages. */
   paused = 0;
   /** Resolves when the running rewind ends. */
@@ -200,6 +227,8 @@ export class GroupedQueue extends MeteredChannel {
   rewoundBelow = 0;
   /** Members that may be over their length limit. They are trimmed after waiting consumers are served. */
   readonly grown = new Set<Queue>();
+  /** In a queue with priorities: the slots that have been enqueued since it was last served. */
+  arrivals: number[] | undefined;
   /** Whether it is on the list of queues to dispatch from at the end of this tick. */
   dirty = false;
   /** False until it has a waiter, consumer or grown member. Saves checking those three cold objects. */

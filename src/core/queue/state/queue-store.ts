@@ -262,6 +262,10 @@ export class QueueStore {
   /** Like `arrive`, for live traffic. See `landed`. */
   land(queue: Queue, slot: number): void {
     this.arrive(queue, slot);
+    const { groupedQueue } = queue;
+    const { maxPriority, ordering } = groupedQueue.settings;
+    if ((maxPriority > 0 || ordering !== undefined) && groupedQueue.dirty)
+      (groupedQueue.arrivals ??= []).push(slot);
     if (this.table.extras.size > 0 && this.table.extras.has(slot)) this.landed.add(slot);
   }
 
@@ -271,6 +275,7 @@ export class QueueStore {
     queue.arrivingBytes -= this.table.bodyBytes(slot);
     this.table.setState(slot, State.picked);
     queue.picked++;
+    queue.countTurn(this.table.priority(slot));
   }
 
   #noteGrown(queue: Queue): void {
@@ -369,7 +374,9 @@ export class QueueStore {
     const groupedQueue = queue.groupedQueue;
     const state = table.state(slot);
     if (state === State.ready) {
-      queue.list(table.priority(slot)).remove(table, slot);
+      const level = table.priority(slot);
+      queue.list(level).remove(table, slot);
+      queue.countTurn(level);
       queue.ready--;
       queue.readyBytes -= table.bodyBytes(slot);
       groupedQueue.ready--;
@@ -385,8 +392,9 @@ export class QueueStore {
       queue.lock?.leases.delete(table.sequence(slot));
       const at = queue.leased?.indexOf(table.sequence(slot)) ?? -1;
       if (at >= 0) queue.leased?.splice(at, 1);
-      // Receives may be waiting for the number of leases to fall below their `inFlightMax`.
-      if (groupedQueue.ready > 0 && groupedQueue.waiters.size > 0) this.touch(groupedQueue);
+      // Receives may be waiting for the number of leases to fall below their `inFlightMax`, or a consumer to take over.
+      if (groupedQueue.isHandingOver || (groupedQueue.ready > 0 && groupedQueue.waiters.size > 0))
+        this.touch(groupedQueue);
     } else {
       return;
     }

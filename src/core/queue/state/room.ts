@@ -1,7 +1,7 @@
 import { BrokerError } from '../../errors.js';
 import type { QueueLoad } from '../../queue-stats-types.js';
 import type { QueueSettings } from '../../queue-types.js';
-import { exceeds } from './bounds.js';
+import { exceeds, takenAtOnce } from './bounds.js';
 import type { GroupedQueue } from './grouped-queue.js';
 import type { QueueStore } from './queue-store.js';
 
@@ -11,6 +11,8 @@ export class Room {
   readonly #load: QueueLoad;
   #messages = 0;
   #bytes = 0;
+  /** How many further messages consumers will take at once. */
+  credit = 0;
 
   constructor(settings: QueueSettings, load: QueueLoad) {
     this.#settings = settings;
@@ -58,13 +60,17 @@ export class Room {
   }
 }
 
-/** What counts against the limits of a queue that refuses new messages. */
-function waitingLoad(store: QueueStore, queue: GroupedQueue): QueueLoad {
+/** What counts against the limits of a queue that refuses new messages. The first `taken` arriving ones, at their average size, do not. */
+function waitingLoad(store: QueueStore, queue: GroupedQueue, taken = 0): QueueLoad {
   const { base } = queue;
   const held = store.heldDeadLetters.of(queue);
+  const arriving = Math.max(base.arriving - taken, 0);
   return {
-    messages: base.ready + base.arriving + (held?.bySlot.size ?? 0),
-    bytes: base.readyBytes + base.arrivingBytes + (held?.bodyBytes ?? 0),
+    messages: base.ready + arriving + (held?.bySlot.size ?? 0),
+    bytes:
+      base.readyBytes +
+      (arriving && (base.arrivingBytes * arriving) / base.arriving) +
+      (held?.bodyBytes ?? 0),
   };
 }
 
@@ -93,11 +99,14 @@ export class Rooms {
     if (!isTransfer && queue.settings.overflow === 'drop-head') return true;
     let room = this.#rooms.get(queue);
     if (room === undefined) {
-      room = new Room(queue.settings, (isTransfer ? losslessLoad : waitingLoad)(this.#store, queue));
+      const taken = isTransfer ? 0 : takenAtOnce(queue);
+      const load = isTransfer ? losslessLoad(this.#store, queue) : waitingLoad(this.#store, queue, taken);
+      room = new Room(queue.settings, load);
+      room.credit = taken - queue.base.arriving;
       this.#rooms.set(queue, room);
     }
     if (!isTransfer && !room.fits(bytes)) return false;
-    room.require(bytes);
+    if (room.credit-- <= 0) room.require(bytes);
     return true;
   }
 }

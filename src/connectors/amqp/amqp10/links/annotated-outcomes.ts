@@ -3,8 +3,9 @@ import { COMMITS } from '../../../../core/ports/store-features.js';
 import { type Unacked, isOfDeletedQueue } from '../../channel/unacked.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
 import { modified } from '../messages/modified.js';
+import { deliveryTimeOf } from '../messages/published.js';
 import { grantModify, useFeature } from '../../access/grants.js';
-import { as, type Fields } from '../../../../transport/amqp10/types/value.js';
+import type { Fields } from '../../../../transport/amqp10/types/value.js';
 import { retryOf, type Retry } from '../../mapping/delayed-retry.js';
 import { DURATION_MS_MAX } from '../../mapping/queue-arguments.js';
 
@@ -64,8 +65,7 @@ function annotatedRetry(
   annotations: Fields,
 ): Retry | undefined {
   const now = context.clock.now();
-  const given = annotations.get('x-opt-delivery-time');
-  const time = given?.type === 'timestamp' ? Number(given.value) : as.integer(given);
+  const time = deliveryTimeOf(annotations);
   if (time === undefined || time <= now)
     return retryOf(context.config, unacked.queue, hasFailed, unacked.receiveCount);
   return { delayMs: Math.min(time - now, DURATION_MS_MAX), uncounted: !hasFailed };

@@ -71,7 +71,7 @@ class ConsumerLink {
     });
     const { model } = this.#channel;
     model.prefetch = connection.context.config.maxUnacked;
-    model.linkCredit = () => (this.#sender?.isBlocked === false ? this.#sender.credit : 0);
+    model.credit.linkCredit = () => (this.#sender?.isBlocked === false ? this.#sender.credit : 0);
     link.onEnd(() => {
       this.#poll?.cancel();
       this.#channel.close();
@@ -221,8 +221,8 @@ class ConsumerLink {
       sender.finishDrain();
       return;
     }
-    if (consumer.credit > sender.credit) consumer.park();
-    this.#channel.model.refillCredit(consumer);
+    if (consumer.credit > sender.credit) this.#channel.model.credit.pause(consumer);
+    this.#channel.model.credit.refillCredit(consumer);
     if (sender.isDraining && this.#poll === undefined) this.#pollDrain(0);
   }
 

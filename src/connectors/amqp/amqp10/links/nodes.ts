@@ -8,7 +8,7 @@ import { parseAddress, parseVersion2, queueAddress, type Address } from '../addr
 import { AMQP_POINTS } from '../../strict-points.js';
 import type { ConnectionContext } from '../../connection/context.js';
 import { LINK_RIGHTS } from '../rights.js';
-import { announcesRabbitMq43 } from '../../config.js';
+import { announcedRules } from '../../rabbitmq-versions.js';
 
 export const TEMPORARY_QUEUE = 'temporary-queue';
 
@@ -27,7 +27,7 @@ const DECLARE = {
 export function addressOf({ config, strict }: ConnectionContext, terminus: Terminus | undefined): Address {
   const text = terminus?.address ?? '';
   const address = parseAddress(text);
-  if (address !== undefined && announcesRabbitMq43(config) && parseVersion2(text) === undefined)
+  if (address !== undefined && announcedRules(config).deniesDeprecated && parseVersion2(text) === undefined)
     strict.hit(
       AMQP_POINTS['rabbitmq-address-v1'],
       text,

@@ -24,8 +24,8 @@ export const UUID_PREFIX = 'urn:uuid:';
 const INTERNAL_ANNOTATION = /^x-(?:basic-|(?:routing-key|exchange|death|opt-deaths|cc)$)/;
 const EMPTY = Buffer.alloc(0);
 
-/** Other brokers delay a message with these annotations. Here only `x-delay` does. */
-const SCHEDULING = ['x-opt-delivery-time', 'x-opt-delivery-delay', 'x-opt-scheduled-enqueue-time'];
+/** Other brokers than RabbitMQ delay a message with these annotations. */
+const SCHEDULING = ['x-opt-delivery-delay', 'x-opt-scheduled-enqueue-time'];
 
 export interface Converted {
   /** An annotation of the message that asks for a delay in vain. */
@@ -94,8 +94,14 @@ function convert(
     ignored: annotations.size === 0 ? undefined : SCHEDULING.find((name) => annotations.has(name)),
     to: properties.to,
     subject: properties.subject,
-    properties: Object.assign(bytes, { sections }),
+    properties: Object.assign(bytes, { sections, deliveryTime: deliveryTimeOf(annotations) }),
   };
+}
+
+/** Unix ms. */
+export function deliveryTimeOf(annotations: Fields): number | undefined {
+  const given = annotations.get('x-opt-delivery-time');
+  return given?.type === 'timestamp' ? Number(given.value) : as.integer(given);
 }
 
 /** Measuring the table takes time, and is not needed for small sections, because no value grows more than tenfold. */

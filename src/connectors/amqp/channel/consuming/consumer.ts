@@ -14,8 +14,6 @@ export interface ConsumerChannel {
   refillCredit(consumer: Consumer): void;
   /** Why the channel holds back deliveries, if it does. */
   pauseReason(): string | undefined;
-  /** Present for a link of AMQP 1.0, which must hear of its queue's deletion even while it has no credit. */
-  readonly linkCredit?: (() => number) | undefined;
 }
 
 export interface ConsumerOptions {
@@ -101,7 +99,6 @@ export class Consumer {
     const bytes = this.#bytesTaken;
     this.#bytesTaken = 0;
     if (this.#brokerConsumer === undefined) {
-      if (credit <= 0 && !this.#keepsPlace && this.channel.linkCredit === undefined) return;
       this.#credit = Math.max(credit, 0);
       this.#brokerConsumer = this.#start(this, this.#credit);
       return;
@@ -128,30 +125,20 @@ export class Consumer {
   }
 
   /**
-   * An exclusive or single active consumer must stay registered without credit, or another consumer
-   * could replace it.
+   * Takes its credit back until the next `run`. It stays registered, so that it keeps its place and hears of its queue's deletion. What is
+   * on its way to a no-ack consumer could not be requeued, so that one starts again unless it has a place to lose.
    */
-  get #keepsPlace(): boolean {
-    return this.options.exclusive || this.options.single || this.trial !== undefined;
-  }
-
-  /** Stops dispatch until the next `run`. A consumer that must stay registered only gives its credit back. */
   park(): void {
     const credit = this.#credit;
-    if (!this.#keepsPlace) this.stop();
-    else if (credit > 0) {
-      this.#credit = 0;
-      this.#brokerConsumer?.grant(-credit);
+    if (credit <= 0) return;
+    const { noAck, exclusive, single, queue } = this.options;
+    if (queue.type === 'stream' || (noAck && !exclusive && !single)) {
+      this.stop();
+      this.run(0);
+      return;
     }
-  }
-
-  /**
-   * Like `park`, but always stops a no-ack consumer, because its deliveries cannot be requeued.
-   * Also used for channel.flow.
-   */
-  pause(): void {
-    if (this.options.noAck) this.stop();
-    else this.park();
+    this.#credit = 0;
+    this.#brokerConsumer?.grant(-credit);
   }
 
   stop(): void {

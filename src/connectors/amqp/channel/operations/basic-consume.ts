@@ -1,6 +1,7 @@
 import { BrokerError } from '../../../../core/errors.js';
 import { erlangType } from '../../mapping/publish-properties.js';
 import { integerOf } from '../../mapping/queue-arguments.js';
+import { rulesOf } from '../../rabbitmq-versions.js';
 import { queueLock } from '../../topology/lock-names.js';
 import type { Queue } from '../../topology/types.js';
 import type { FieldTable } from '../../wire/field-table.js';
@@ -51,7 +52,9 @@ function optionsOf(channel: AmqpChannel, tag: string, args: Args): Asked {
   if (channel.consumers.has(tag) || channel.replyConsumer?.tag === tag)
     throw new ReplyError(530, `attempt to reuse consumer tag '${tag}'`);
   const single = queue.arguments.get('x-single-active-consumer')?.value === true;
-  if (single && args.exclusive) throw inExclusiveUse(queue, host.vhost.name);
+  const exclusive =
+    args.exclusive && !(queue.type === 'quorum' && rulesOf(host.config).ignoresExclusiveOnQuorum);
+  if (single && exclusive) throw inExclusiveUse(queue, host.vhost.name);
   const priority = priorityOf(args.arguments, queue, host.vhost.name);
   checkType(channel, queue, args);
   host.topology.ignored.check('consumer argument', args.arguments.keys(), {
@@ -65,7 +68,7 @@ function optionsOf(channel: AmqpChannel, tag: string, args: Args): Asked {
     tag,
     queue,
     noAck: args.noAck,
-    exclusive: args.exclusive,
+    exclusive,
     single,
     priority,
     prefetch: channel.prefetch === 0 || args.noAck ? host.config.maxUnacked : channel.prefetch,
@@ -90,7 +93,7 @@ async function consumeRemote(channel: AmqpChannel, asked: Asked, { nowait }: Arg
     if (consumer.trial?.refusal !== undefined) throw consumer.trial.refusal;
     consumer.trial = undefined;
     if (!nowait) channel.answer('basic.consume-ok', { consumerTag: tag });
-    channel.refillCredit(consumer);
+    channel.credit.refillCredit(consumer);
   } catch (caught) {
     channel.removeConsumer(tag);
     throw refusalOf(caught, queue, channel.host.vhost.name);
@@ -133,7 +136,8 @@ function checkType(channel: AmqpChannel, queue: Queue, args: Args): void {
   if (queue.type === 'classic') return;
   const subject = `queue '${queue.name}' in vhost '${channel.host.vhost.name}'`;
   if (queue.type === 'quorum') {
-    if (channel.sharedPrefetch > 0) throw new ReplyError(540, `${subject} does not support global qos`);
+    if (channel.credit.sharedPrefetch > 0)
+      throw new ReplyError(540, `${subject} does not support global qos`);
     return;
   }
   if (args.noAck) {

@@ -1,3 +1,4 @@
+import { rulesOf } from '../../rabbitmq-versions.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
@@ -5,7 +6,11 @@ import type { AmqpChannel } from '../amqp-channel.js';
 /** basic.qos: `global` sets the prefetch all consumers of the channel share; else that of consumers started from now on. */
 export function basicQos(channel: AmqpChannel, args: MethodArgs<'basic.qos'>): void {
   if (args.prefetchSize !== 0) throw new ReplyError(540, `prefetch_size!=0 (${args.prefetchSize})`);
-  if (args.global) channel.setSharedPrefetch(args.prefetchCount);
-  else channel.prefetch = args.prefetchCount;
+  const { globalPrefetch } = rulesOf(channel.host.config);
+  if (args.global && globalPrefetch !== 'per-consumer') channel.credit.setSharedPrefetch(args.prefetchCount);
+  else {
+    channel.prefetch = args.prefetchCount;
+    if (globalPrefetch === 'until-replaced') channel.credit.setSharedPrefetch(0);
+  }
   channel.answer('basic.qos-ok', {});
 }

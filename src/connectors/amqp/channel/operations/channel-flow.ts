@@ -13,6 +13,6 @@ export function channelFlow(channel: AmqpChannel, args: MethodArgs<'channel.flow
       'A client pauses deliveries with channel.flow, which RabbitMQ does not implement.',
       (_, label) => new ReplyError(540, `active=false${label}`, { setting: 'STRICT_ENABLE' }),
     );
-  channel.setFlow(args.active);
+  channel.credit.setFlow(args.active);
   channel.answer('channel.flow-ok', { active: args.active });
 }

@@ -1,4 +1,5 @@
-import { announcesRabbitMq43, type AmqpConfig } from '../../config.js';
+import type { AmqpConfig } from '../../config.js';
+import { announcedRules } from '../../rabbitmq-versions.js';
 import { Equivalence } from '../../mapping/equivalence.js';
 import { checkQueueArguments, COMPARED_QUEUE_ARGUMENTS } from '../../mapping/queue-arguments.js';
 import { checkQueueType, checkServerNamed, withDefaultType } from '../../mapping/queue-type.js';
@@ -120,7 +121,7 @@ function definitionOf({ host }: AmqpChannel, name: string, args: Args): QueueDef
 
 /** RabbitMQ 4.3 closes the connection with 541 for a deprecated feature. */
 function checkDeprecated({ config, strict }: ChannelHost, channel: string, args: Args): void {
-  if (strict === undefined || !announcesRabbitMq43(config)) return;
+  if (strict === undefined || !announcedRules(config).deniesDeprecated) return;
   const refusal =
     (feature: string) =>
     (_: string, label: string): ReplyError =>

@@ -17,6 +17,7 @@ import { dryRunOf } from './dry-run.js';
 import { HttpError, httpErrorOf } from '../http-error.js';
 import type { InProcessClient } from '../in-process-client.js';
 import { fieldTable, objectOrEmpty, read } from '../json-input.js';
+import { isFromRabbitMq4 } from '../../rabbitmq-versions.js';
 import { keepVhost, type Caller } from '../known-users.js';
 import { isKnownComponent, putGlobalParameter, putParameter } from '../routes/parameters.js';
 import { policyOf } from '../routes/policies.js';
@@ -49,7 +50,24 @@ export async function importDefinitions(
         skipped: skipped.slice(0, LOGGED_ENTRIES_MAX),
       },
     );
+  warnOfVersion(api, file, only);
   return skipped;
+}
+
+function warnOfVersion({ context: { config, topology } }: Api, file: Table, only: string | undefined): void {
+  if (config.rabbitmqVersion !== undefined || !isFromRabbitMq4(file)) return;
+  for (const entry of entriesOf(file, 'queues')) {
+    const where = { vhost: only ?? String(entry['vhost']), queue: String(entry['name']) };
+    if (topology.vhosts.known(where.vhost)?.queues.get(where.queue)?.type !== 'quorum') continue;
+    const lacking =
+      config.quorumDeliveryLimit < 0 ? 'priorities and its default delivery limit' : 'priorities';
+    topology.ignored.needsVersion(
+      `The quorum queues in definitions from RabbitMQ 4 lack its ${lacking}`,
+      '4.0',
+      where,
+    );
+    return;
+  }
 }
 
 /** Runs only the dry run, and goes on after an invalid or conflicting entry. `result` is the broker as the import would leave it. */

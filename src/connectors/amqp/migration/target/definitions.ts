@@ -1,6 +1,6 @@
 import { BrokerError } from '../../../../core/errors.js';
 import type { Table } from '../../../../input/schemas/read.js';
-import { RABBITMQ_4_DEFAULTS } from '../../config.js';
+import { isFromRabbitMq4, RABBITMQ_4_DEFAULTS } from '../../rabbitmq-versions.js';
 import type { Api } from '../../management/api.js';
 import { readDefinitions } from '../../management/definitions/definitions-file.js';
 import { importDefinitions, rehearseImport } from '../../management/definitions/definitions-import.js';
@@ -10,7 +10,7 @@ import { planOf } from '../../shovels/plan.js';
 import { SHOVEL_KIND, type ShovelRecord } from '../../shovels/records.js';
 import { labelOf, type Answers, type Requests } from '../steps.js';
 import { describeAdditions } from './additions.js';
-import { differencesOf, hasDeliveryLimit } from './differences.js';
+import { differencesOf } from './differences.js';
 import { withoutExisting } from './existing.js';
 import { reviewHeldMessages } from './held-messages.js';
 import { describeAddedUsers, migratedUsers, rememberUsers } from './users.js';
@@ -26,7 +26,7 @@ export async function planImport(
   const { file, kept } = withoutExisting(api, values);
   const { skipped, conflicts, result } = await rehearseImport(api, caller, file);
   const differences = await differencesOf(api, result, values);
-  if (hasDeliveryLimit(values))
+  if (isFromRabbitMq4(values))
     for (const vhost of entriesOf(values, 'vhosts'))
       result.context.topology.vhosts
         .known(textOf(vhost, 'name'))
@@ -58,7 +58,7 @@ export async function importPart(
   const guest = entriesOf(values, 'users').some(({ name }) => name === 'guest') && api.users.user('guest');
   if (guest && api.users.needsPermissions('guest') && guest.imported !== 'secured')
     await api.users.putUser({ ...guest, imported: 'migrated' });
-  if (hasDeliveryLimit(values)) await limitDeliveries(api, entriesOf(values, 'vhosts'));
+  if (isFromRabbitMq4(values)) await limitDeliveries(api, entriesOf(values, 'vhosts'));
   return {};
 }
 

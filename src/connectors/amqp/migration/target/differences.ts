@@ -1,4 +1,5 @@
 import { inSlices } from '../../../../base/slices.js';
+import { isFromRabbitMq4 } from '../../rabbitmq-versions.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import type { Api } from '../../management/api.js';
 import { entriesOf, textOf } from '../../management/definitions/entries.js';
@@ -25,11 +26,6 @@ const OF_EXCHANGES = new Map([
   ],
 ]);
 
-/** Whether the RabbitMQ that wrote these definitions limits the deliveries of quorum queues by default. */
-export function hasDeliveryLimit(file: Table): boolean {
-  return Number.parseInt(String(file['rabbit_version']), 10) >= 4;
-}
-
 /** What applications will notice. `after` is the broker as the import of `file` would leave it. */
 export async function differencesOf(before: Api, after: Api, file: Table): Promise<readonly string[]> {
   const found = new Map<string, string[]>();
@@ -42,7 +38,7 @@ export async function differencesOf(before: Api, after: Api, file: Table): Promi
     entriesOf(file, section).map((one) => resourceKey(textOf(one, 'vhost'), textOf(one, 'name')));
   const moving = new Set(keysOf('queues'));
   const policies = new Set([...keysOf('policies'), ...keysOf('parameters')]);
-  const limited = new Set(hasDeliveryLimit(file) ? entriesOf(file, 'vhosts').map(({ name }) => name) : []);
+  const limited = new Set(isFromRabbitMq4(file) ? entriesOf(file, 'vhosts').map(({ name }) => name) : []);
   for (const { name: vhost, queues } of after.context.topology.vhosts.all) {
     await inSlices([...queues.values()], (queue) => {
       const { name, type, effective } = queue;
@@ -85,7 +81,8 @@ export async function differencesOf(before: Api, after: Api, file: Table): Promi
 function ofQueue({ name, type, durable, effective }: Queue): readonly (string | false)[] {
   const isTrimmed = effective.has('x-max-age') || effective.has('x-max-length-bytes');
   return [
-    type === 'quorum' && 'Quorum queues ignore priorities, and are replicated only in a cluster',
+    type === 'quorum' &&
+      'Quorum queues have priorities only with CONNECTORS_AMQP_RABBITMQ_VERSION, and are replicated only in a cluster',
     type === 'quorum' &&
       !effective.has('x-dead-letter-exchange') &&
       'So that a kill loses nothing, RabbitMQ gets a dead-letter queue and a policy polymq-migrate-catch-* until the command ends',

@@ -1,0 +1,185 @@
+import { within } from '../../../../base/within.js';
+import { BrokerError } from '../../../../core/errors.js';
+import { replyErrorOf } from '../../errors.js';
+import type { Queue } from '../../topology/types.js';
+import type { ReplyError } from '../../wire/reply.js';
+import type { ChannelHost } from '../host.js';
+import { isRemote, recount } from '../remote-queue.js';
+import type { Consumer, ConsumerChannel } from './consumer.js';
+
+/** How long a channel's consumers wait for one whose queue's leader does not answer. */
+const HEAD_START_MS_MAX = 100;
+
+interface CreditedChannel {
+  readonly host: ChannelHost;
+  readonly closed: boolean;
+  readonly consumers: Map<string, Consumer>;
+  readonly acknowledgements: { readonly ofConsumers: number };
+  /** The broker has refused a consumer that started again after a pause. */
+  onCancel(consumer: Consumer, reason: BrokerError): void;
+  fail(error: ReplyError): void;
+}
+
+/**
+ * Gives a channel's consumers credit within their own prefetch, the shared one, channel.flow and a link's credit. Each consumer may use all
+ * of the shared prefetch that is free, so together they can be sent too much. The surplus goes back to its queue.
+ */
+export class ChannelCredit implements ConsumerChannel {
+  /** Whether consumers get messages (channel.flow). */
+  flowing = true;
+  /** For a link of AMQP 1.0: how many more messages its client has asked for. */
+  linkCredit: (() => number) | undefined;
+  /** The prefetch that all consumers share (basic.qos with global); 0 = unlimited. */
+  sharedPrefetch = 0;
+  readonly #channel: CreditedChannel;
+  /** The queues to which messages may be on their way back. Their consumers wait, because a later message would overtake those. */
+  readonly #recalls = new Map<Queue, Promise<unknown>>();
+  #hasHeadStart = false;
+
+  constructor(channel: CreditedChannel) {
+    this.#channel = channel;
+  }
+
+  get #sharedRoom(): number {
+    const { sharedPrefetch } = this;
+    return sharedPrefetch === 0 ? Infinity : sharedPrefetch - this.#channel.acknowledgements.ofConsumers;
+  }
+
+  setSharedPrefetch(count: number): void {
+    this.sharedPrefetch = count;
+    if (this.#sharedRoom <= 0) this.#pauseAll();
+    else this.#resumeAll();
+  }
+
+  setFlow(active: boolean): void {
+    this.flowing = active;
+    if (active) this.#resumeAll();
+    else this.#pauseAll();
+  }
+
+  pauseReason(): string | undefined {
+    if (this.linkCredit?.() === 0) return 'its link has no credit';
+    if (!this.flowing) return 'its channel was stopped with channel.flow';
+    if (this.#sharedRoom > 0) return undefined;
+    return `its channel is at its shared prefetch limit of ${this.sharedPrefetch}`;
+  }
+
+  /** Whether the client may be sent a message from this queue now. */
+  admits(queue: Queue): boolean {
+    return this.flowing && this.#sharedRoom > 0 && !this.#isRecalling(queue);
+  }
+
+  /** Call it after a consumer's deliveries. With `hasSurplus`, some of them were requeued, and are not flushed yet. */
+  afterDeliveries(consumer: Consumer, hasSurplus: boolean): void {
+    if (this.sharedPrefetch > 0) this.#serveLast(consumer);
+    // Pausing comes first, or the requeued messages would come straight back.
+    if (this.#sharedRoom <= 0) this.#pauseAll();
+    if (hasSurplus) this.#recall(consumer.options.queue);
+  }
+
+  /** Starts or tops up a consumer. Throws what `Broker.consume` throws. */
+  run(consumer: Consumer): void {
+    const { prefetch, noAck, tag, queue } = consumer.options;
+    // Credit may still be due for a consumer that was cancelled in the same tick.
+    if (this.#channel.closed || this.#channel.consumers.get(tag) !== consumer) return;
+    // A no-ack consumer does not use the shared prefetch, but waits while that is exhausted (measured on RabbitMQ).
+    const own = Math.min(prefetch - consumer.unacked, this.linkCredit?.() ?? Infinity);
+    consumer.run(this.admits(queue) ? (noAck ? prefetch : Math.min(own, this.#sharedRoom)) : 0);
+  }
+
+  /** Refills the credit of `consumer`, or of all consumers if they share a prefetch. */
+  refillCredit(consumer: Consumer): void {
+    if (this.sharedPrefetch > 0 && !consumer.options.noAck) {
+      if (this.#hasHeadStart || this.#giveHeadStart()) return;
+      this.#resumeAll();
+    }
+    this.#resume(consumer);
+  }
+
+  /** Takes a consumer's credit back, until the next refill. */
+  pause(consumer: Consumer): void {
+    const { queue } = consumer.options;
+    const hadCredit = consumer.credit > 0;
+    consumer.park();
+    if (hadCredit && queue.type !== 'stream' && isRemote(this.#channel.host, queue)) this.#recall(queue);
+  }
+
+  #isRecalling(queue: Queue): boolean {
+    return this.#recalls.size > 0 && this.#recalls.has(queue);
+  }
+
+  /** After a round trip, what another node had dispatched has arrived and been requeued. */
+  #recall(queue: Queue): void {
+    const { host, consumers } = this.#channel;
+    if (!this.#recalls.has(queue))
+      for (const consumer of consumers.values()) if (consumer.options.queue === queue) consumer.park();
+    host.flushSettlements();
+    const done = Promise.all([host.settlementsDone(), recount(host.broker, [queue.channel])]);
+    this.#recalls.set(queue, done);
+    done
+      .then(() => {
+        if (this.#recalls.get(queue) !== done) return;
+        this.#recalls.delete(queue);
+        for (const consumer of consumers.values())
+          if (consumer.options.queue === queue) host.creditDue(consumer);
+      })
+      .catch((caught: unknown) => this.#channel.fail(replyErrorOf(caught)));
+  }
+
+  #pauseAll(): void {
+    for (const consumer of this.#channel.consumers.values()) this.pause(consumer);
+  }
+
+  #resumeAll(): void {
+    // Iterates over a copy, because a consumer that gets a delivery moves to the end of the map.
+    for (const consumer of [...this.#channel.consumers.values()]) this.#resume(consumer);
+  }
+
+  /** The broker does not know a paused consumer, so its queue may have been deleted or taken meanwhile. */
+  #resume(consumer: Consumer): void {
+    try {
+      this.run(consumer);
+    } catch (caught) {
+      if (!(caught instanceof BrokerError)) throw caught;
+      this.#channel.onCancel(consumer, caught);
+    }
+  }
+
+  /** Consumers that share a prefetch are served round-robin, so the one just served moves to the end. */
+  #serveLast(consumer: Consumer): void {
+    const { consumers } = this.#channel;
+    const { tag } = consumer.options;
+    if (consumers.get(tag) !== consumer) return;
+    consumers.delete(tag);
+    consumers.set(tag, consumer);
+  }
+
+  /** A queue on another node would lose every race for the shared prefetch, so the others wait while it has its turn. */
+  #giveHeadStart(): boolean {
+    const { host, consumers } = this.#channel;
+    if (host.cluster?.isShared !== true || consumers.size < 2 || this.#sharedRoom <= 0) return false;
+    const [next] = consumers.values();
+    if (next === undefined) return false;
+    const { queue } = next.options;
+    const answered = this.#recalls.get(queue) ?? this.#resumeAndAsk(next);
+    if (!this.#isRecalling(queue)) this.#serveLast(next);
+    if (answered === undefined) return false;
+    this.#hasHeadStart = true;
+    const isRecalling = this.#isRecalling(queue);
+    within(host.clock, HEAD_START_MS_MAX, answered)
+      .then(() => {
+        this.#hasHeadStart = false;
+        // Its turn begins only now, unless its leader has not answered.
+        if (!isRecalling || this.#isRecalling(queue) || !this.#giveHeadStart()) this.#resumeAll();
+      })
+      .catch((caught: unknown) => this.#channel.fail(replyErrorOf(caught)));
+    return true;
+  }
+
+  /** Resolves when a consumer that was paused has had the chance to get messages from another node. */
+  #resumeAndAsk(consumer: Consumer): Promise<void> | undefined {
+    const wasPaused = consumer.credit === 0;
+    this.#resume(consumer);
+    return wasPaused ? recount(this.#channel.host.broker, [consumer.options.queue.channel]) : undefined;
+  }
+}
