@@ -248,8 +248,8 @@ export class QueueService {
           request,
         );
       const settled = this.#settlements.settle(request);
-      // Credit that the caller grants right after a requeue counts when the queue chooses who gets the messages next.
-      if (request.settlement.kind === 'nack') queueMicrotask(() => this.dispatcher.serveDirty());
+      // The consumers that have requeued messages compete for them too.
+      if (request.settlement.kind === 'nack') this.dispatcher.serveSoon();
       else this.dispatcher.serveDirty();
       return settled;
     } catch (caught) {

@@ -22,7 +22,8 @@ export interface Recorder {
   deletedAt(queue: string): number;
 }
 
-export type Situation = 'mixed close' | 'mixed requeue' | 'stale settlement' | 'shared prefetch';
+export type Situation =
+  'mixed close' | 'mixed requeue' | 'mixed commit' | 'stale settlement' | 'shared prefetch';
 
 /** Notes the situations of deliveries that leave their channels together. `situation` is undefined for acknowledgements. */
 export function noteRelease(
@@ -44,14 +45,17 @@ export class ClientChannel {
   readonly consumers = new Map<string, { readonly queue: string; readonly noAck: boolean }>();
   /** In the order of their tags. */
   held: Held[] = [];
+  sharedPrefetch = 0;
   hasConfirms = false;
   isTransactional = false;
-  /** Set for a worker, which acknowledges at once. Its consumers then take turns in any order. */
+  /** A worker's consumers take turns in any order. */
   isWorker = false;
+  acksAtOnce = false;
   readonly #name: string;
   readonly #recorder: Recorder;
   readonly #unconfirmed = new Map<number, string>();
   #settledInTransaction: Held[] = [];
+  readonly #kindsInTransaction = new Set<string>();
   #published = 0;
   #lastTag = 0;
 
@@ -78,7 +82,7 @@ export class ClientChannel {
   receive(from: { queue: string; noAck: boolean }, tag: number, line: string): void {
     if (tag !== ++this.#lastTag) this.record(`delivery tag ${tag} in place of ${this.#lastTag}`);
     this.#recorder.record(`${this.#name} from ${from.queue}`, line);
-    if (this.isWorker) this.channel.send('basic.ack', { deliveryTag: tag, multiple: false });
+    if (this.acksAtOnce) this.channel.send('basic.ack', { deliveryTag: tag, multiple: false });
     else if (!from.noAck)
       this.held.push({
         tag,
@@ -95,6 +99,7 @@ export class ClientChannel {
     const isSettled = ({ tag }: Held): boolean => tag === deliveryTag || (isMultiple && tag < deliveryTag);
     const settled = this.held.filter(isSettled);
     if (this.isTransactional) this.#settledInTransaction.push(...settled);
+    if (this.isTransactional) this.#kindsInTransaction.add(how === 'ack' ? how : `${how} ${String(requeue)}`);
     noteRelease(this.#recorder, settled, how === 'ack' ? undefined : 'mixed requeue');
     this.held = this.held.filter((held) => !isSettled(held));
     const args = { deliveryTag, multiple: isMultiple, requeue: requeue === true };
@@ -106,6 +111,12 @@ export class ClientChannel {
     return this.channel.isOpen ? [...this.held, ...this.#settledInTransaction] : [];
   }
 
+  /** Notes the queues whose consumers compete for a prefetch that they share. */
+  noteSharing(): void {
+    if (this.sharedPrefetch > 0 && this.consumers.size > 1)
+      for (const { queue } of this.consumers.values()) this.#recorder.note(queue, 'shared prefetch');
+  }
+
   recover(): void {
     noteRelease(this.#recorder, this.held.splice(0), 'mixed requeue');
   }
@@ -113,7 +124,10 @@ export class ClientChannel {
   endTransaction(isCommitted: boolean): void {
     if (isCommitted) noteRelease(this.#recorder, this.#settledInTransaction, 'mixed requeue');
     else this.held = [...this.held, ...this.#settledInTransaction].sort((a, b) => a.tag - b.tag);
+    if (isCommitted && this.#kindsInTransaction.size > 1)
+      for (const { queue } of this.#settledInTransaction) this.#recorder.note(queue, 'mixed commit');
     this.#settledInTransaction = [];
+    this.#kindsInTransaction.clear();
   }
 
   /** Chooses the same messages on both servers, however the consumers' deliveries of one step were interleaved. */

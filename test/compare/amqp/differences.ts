@@ -3,6 +3,7 @@ import { withoutCc } from '../../interop/amqp/rabbitmq-differences.js';
 import type { Difference } from '../suite.js';
 import { differingObservers, mapLines } from '../views.js';
 import {
+  deliveredFrom,
   differingQueues,
   has,
   hasMet,
@@ -11,6 +12,7 @@ import {
   pairOf,
   queuesOf,
   readyOf,
+  settingsOf,
   volumeOf,
   type Seen,
 } from './situation.js';
@@ -24,6 +26,30 @@ function isConfinedTo(seen: Seen, test: (queue: string) => boolean): boolean {
   const queues = differingQueues(seen);
   return queues.length > 0 && queues.every((queue) => pairOf(queue).some(test));
 }
+
+const isShort = (ttl: unknown): boolean => ttl === 0 || ttl === SHORT_TTL_MS;
+
+function hasSameVolumes(seen: Seen): boolean {
+  return differingQueues(seen).every(
+    (queue) => volumeOf(seen.reference, queue) === volumeOf(seen.polymq, queue),
+  );
+}
+
+const SHARED_PREFETCH: Difference<Step> = {
+  name: 'which consumer gets a free place of a shared prefetch',
+  reason:
+    'The protocol leaves it open, and the queues race for it. A worker step checks what is promised: that all messages arrive, in order.',
+  documented: 'which of them gets a free place is not defined',
+  explains(seen) {
+    const deliveries = (view: Seen['polymq']): number =>
+      queuesOf(seen).reduce((sum, queue) => sum + deliveredFrom(view, queue).length, 0);
+    return (
+      seen.steps.at(-1)?.do !== 'work' &&
+      isConfinedTo(seen, (queue) => hasMet(seen, queue, 'shared prefetch')) &&
+      deliveries(seen.reference) === deliveries(seen.polymq)
+    );
+  },
+};
 
 export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
   {
@@ -142,7 +168,6 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
     reason: 'RabbitMQ keeps and counts an expired message until it reaches the head of its queue.',
     documented: 'Messages expire anywhere in a queue, not only at its head',
     explains(seen) {
-      const isShort = (ttl: unknown): boolean => ttl === 0 || ttl === SHORT_TTL_MS;
       const hasOwnTtl = stepsOf(seen.steps, 'publish').some(({ messages }) =>
         messages.some(({ expiration }) => isShort(expiration)),
       );
@@ -194,6 +219,32 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
       ),
   },
   {
+    name: "a commit's settlements take effect together",
+    reason:
+      'RabbitMQ delivers between them, so a later message can overtake one that the same commit requeues.',
+    documented: 'The acknowledgements and requeues of a commit take effect together',
+    explains: (seen) => isConfinedTo(seen, (queue) => hasMet(seen, queue, 'mixed commit')),
+  },
+  SHARED_PREFETCH,
+  {
+    name: 'expired messages leave in the order of their expiry',
+    reason:
+      'RabbitMQ expires only the head of a queue, so its dead letters come in the order of their priorities.',
+    documented: 'Messages expire anywhere in a queue, not only at its head',
+    explains(seen) {
+      const messages = stepsOf(seen.steps, 'publish').flatMap((step) => step.messages);
+      const expires = (queue: string): boolean =>
+        settingsOf(seen, queue, 'message-ttl').some(isShort) ||
+        messages.some(({ expiration }) => isShort(expiration));
+      const isSorted = (queue: string): boolean => isQuorum(seen, queue) || has(seen, queue, 'max-priority');
+      return (
+        messages.some(({ priority }) => priority) &&
+        isConfinedTo(seen, (queue) => isSorted(queue) && expires(queue)) &&
+        hasSameVolumes(seen)
+      );
+    },
+  },
+  {
     name: 'a settlement for a deleted queue has no effect',
     reason:
       'RabbitMQ applies it to another message in a new queue of the same name, which is then lost or repeated.',
@@ -218,7 +269,7 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
   {
     name: "a transaction outlasts a queue's deletion",
     reason:
-      'Its message counts as published before the deletion. RabbitMQ fails the commit for some such queues, and stores the other messages.',
+      'RabbitMQ fails the commit if the queue was classic, although it stores the other messages. For a quorum queue it does what Polymq does.',
     documented: 'A commit succeeds if one of its queues has been deleted since the publish',
     explains({ steps, reference, polymq }) {
       const last = steps.at(-1)!;
@@ -261,4 +312,4 @@ function isRefusedOrConfined(seen: Seen, test: (queue: string) => boolean): bool
   return differingObservers(seen).some(isOutcome) || isConfinedTo(seen, test);
 }
 
-export const CLUSTER_DIFFERENCES: readonly Difference<Step>[] = [];
+export const CLUSTER_DIFFERENCES: readonly Difference<Step>[] = [SHARED_PREFETCH];

@@ -101,6 +101,8 @@ export class AmqpSession implements Session<Step>, Recorder {
     if (answer) client.record(describeMethod(answer[0]));
     if (answer && (step.do === 'queue' || step.do === 'exchange')) this.#created.add(step.name);
     if (answer && step.do === 'delete') this.#deletions.set(step.name, this.step);
+    if (answer && step.do === 'qos') client.sharedPrefetch = step.global ? step.count : 0;
+    client.noteSharing();
     // Only its own connection may ask for an exclusive queue.
     if (answer && step.do === 'queue')
       this.#watched.set(step.name, { connection: step.exclusive ? connectionOf(step.channel) : -1 });
@@ -114,6 +116,9 @@ export class AmqpSession implements Session<Step>, Recorder {
     worker.isWorker = true;
     await channel.call('basic.qos', { prefetchSize: 0, prefetchCount: prefetch, global: !!global });
     for (const [i, queue] of queues.entries()) await consume(worker, { queue, tag: `worker${i}` });
+    // No message is acknowledged before all consumers have started, because a refusal would end the work at any point.
+    worker.acksAtOnce = true;
+    channel.send('basic.ack', { deliveryTag: 0, multiple: true });
     const progress = (): string => JSON.stringify(this.#view);
     for (let quiet = 0, seen = ''; channel.isOpen && quiet < (this.#isSlow ? 40 : 8); seen = progress()) {
       await Promise.all([sleep(5), ...queues.map((name) => this.#count(name))]);

@@ -45,6 +45,7 @@ export class Dispatcher {
   });
   #serving = false;
   #servesLater = false;
+  #servesSoon = false;
   /** Serves those who wait for a group of this queue, or in a locked one. */
   serveLocks: ((groupedQueue: GroupedQueue, locks: QueueLocks) => void) | undefined;
 
@@ -65,7 +66,9 @@ export class Dispatcher {
       picker: this.#picker,
       leases: this.#leases,
       unreadable: this.#unreadable,
-      serveDirty,
+      serveDirty: () => {
+        if (!this.#servesSoon) this.serveDirty();
+      },
     });
   }
 
@@ -76,6 +79,16 @@ export class Dispatcher {
     const store = this.#core.queues;
     if (store.dirty.length > 0 || store.landed.size > 0) this.#serveTurn();
     else this.#core.scheduler.poke();
+  }
+
+  /** Like `serveDirty`, after the caller's code. All credit that it grants meanwhile counts when the queues choose their consumers. */
+  serveSoon(): void {
+    if (this.#servesSoon) return;
+    this.#servesSoon = true;
+    queueMicrotask(() => {
+      this.#servesSoon = false;
+      this.serveDirty();
+    });
   }
 
   #serveTurn(): void {

@@ -132,7 +132,9 @@ export class ChannelCredit implements ConsumerChannel {
 
   #resumeAll(): void {
     // Iterates over a copy, because a consumer that gets a delivery moves to the end of the map.
-    for (const consumer of [...this.#channel.consumers.values()]) this.#resume(consumer);
+    const consumers = [...this.#channel.consumers.values()];
+    for (const consumer of consumers.sort((a, b) => b.options.priority - a.options.priority))
+      this.#resume(consumer);
   }
 
   /** The broker does not know a paused consumer, so its queue may have been deleted or taken meanwhile. */

@@ -2,6 +2,8 @@ import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import { dropCopy, QUEUE_DELETED } from '../../tracing/dropped-copies.js';
 import { isAppended } from '../../topology/stream-delays.js';
+import type { Queue } from '../../topology/types.js';
+import type { Vhost } from '../../topology/vhost.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import type { HeldPublish } from '../transaction.js';
@@ -16,7 +18,11 @@ import { transactionOf } from '../checks.js';
 export async function txCommit(channel: AmqpChannel): Promise<void> {
   const { host } = channel;
   const transaction = transactionOf(channel);
-  const { publishes, settlements } = transaction.take();
+  const { publishes: held, settlements } = transaction.take();
+  const publishes = held.map((publish) => ({
+    ...publish,
+    queues: publish.queues.map((queue) => successorOf(host.vhost, queue)),
+  }));
   const acks = settlements.flatMap(({ how, unacked }) =>
     how === 'ack' && !isStreamDelivery(unacked) && !isOfDeletedQueue(unacked) && unacked.late !== true
       ? [unacked]
@@ -51,6 +57,14 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
     if (returned !== undefined) channel.returnUnroutable(returned);
   }
   channel.answer('tx.commit-ok', {});
+}
+
+/** If a queue was deleted and declared again since the publish, the new one gets the message. */
+function successorOf({ queues }: Vhost, queue: Queue): Queue {
+  const next = queue.alive ? undefined : queues.get(queue.name);
+  return next?.channel === queue.channel && (next.type === 'stream') === (queue.type === 'stream')
+    ? next
+    : queue;
 }
 
 /** The failure of another node closes only the channel, so that the connection keeps its other consumers. */
