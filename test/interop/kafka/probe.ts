@@ -17,7 +17,8 @@ const RETRY_MS = 20;
 /** Kafka never answers some bad requests. */
 const SILENCE_MS_MAX = 30_000;
 /** What Kafka answers until it has finished something in the background. */
-const TRANSIENT = /COORDINATOR_NOT_AVAILABLE|LOAD_IN_PROGRESS|NOT_COORDINATOR|CONCURRENT_TRANS|NOT_LEADER/;
+export const TRANSIENT =
+  /COORDINATOR_NOT_AVAILABLE|LOAD_IN_PROGRESS|NOT_COORDINATOR|CONCURRENT_TRANS|NOT_LEADER/;
 const IGNORED = new Set([
   // Polymq has its own texts.
   ...['errorMessage', 'batchIndexErrorMessage', 'documentation'],

@@ -11,7 +11,7 @@ import { KAFKA_JARS } from '../harness/sdks.js';
 const RUN_MS_MAX = 100_000;
 const ERROR_OUTPUT_CHARS_MAX = 4000;
 /** For a quick start and little memory. A benchmark passes its own flags. */
-const JVM_FLAGS = ['-Xmx384m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'];
+export const JVM_FLAGS = ['-Xmx384m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'];
 
 export interface JavaOptions {
   /** Written to the standard input, which is then closed. */
