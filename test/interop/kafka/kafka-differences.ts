@@ -130,18 +130,4 @@ export const DIFFERENCES: readonly Difference[] = [
     'ConsumerGroupHeartbeat: first has lost the response',
     '{memberId=#1 memberEpoch=#5 heartbeatIntervalMs=5000 assignment={topicPartitions=[{topicId=#3 partitions=[0]}]}}',
   ],
-
-  // Kafka checks the epoch for each partition. Polymq refuses all commits from before a revocation, and the client tries again.
-  [
-    'consumer-handover',
-    'OffsetCommit: previous epoch, kept partition',
-    '{topics=[{name=consumer-handover partitions=[{STALE_MEMBER_EPOCH}]}]}',
-  ],
-
-  // The abort and the new producer each take an epoch.
-  [
-    'fencing',
-    'InitProducerId: own epoch during a transaction',
-    '{producerId=#1 producerEpoch=4 ongoingTxnProducerId=-1 ongoingTxnProducerEpoch=-1}',
-  ],
 ];

@@ -110,6 +110,18 @@ describe('produce and fetch', () => {
     expect(topics[0]?.partitions.map(({ offset }) => offset)).toEqual([0, 5, 3, 1, 3, -1]);
   });
 
+  it('finds the highest timestamp among the records that are left', async () => {
+    const name = 'highest';
+    const wire = await withTopic(name);
+    for (const times of [[9, 1], [5], [2]])
+      await produce(wire, name, batchOf(times.map((timestamp) => ({ timestamp }))));
+    await wire.call('DeleteRecords', 2, { topics: [{ name, partitions: [{ offset: 1 }] }] });
+    const { topics } = await wire.call('ListOffsets', 8, {
+      topics: [{ name, partitions: [{ timestamp: -3 }] }],
+    });
+    expect(topics[0]!.partitions[0]).toMatchObject({ offset: 2, timestamp: 5 });
+  });
+
   it('shares its records with the other protocols', async () => {
     const wire = await withTopic('shared');
     const url = `http://127.0.0.1:${server().address('api').port}/api/v1/logs/kafka.shared/events`;

@@ -10,7 +10,7 @@ import { findTopic } from '../topics/topics.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import { ClassicGroup } from './classic/classic-group.js';
 import { ConsumerGroup } from './consumer/consumer-group.js';
-import { notCoordinator, type Group, type GroupContext, type Membership } from './group.js';
+import { notCoordinator, type CommitClaim, type Group, type GroupContext } from './group.js';
 import { requireGroupId } from './limits.js';
 import {
   isOfCurrentTopic,
@@ -189,7 +189,7 @@ export class GroupCoordinator {
   }
 
   /** Throws KafkaError unless the member may commit now. A commit from outside any group creates the group. */
-  validateCommit(member: Membership, { isTransactional }: { readonly isTransactional: boolean }): void {
+  validateCommit(member: CommitClaim, { isTransactional }: { readonly isTransactional: boolean }): void {
     const { groupId, generation } = member;
     requireGroupId(groupId, { mayBeEmpty: true });
     const group = this.find(groupId) ?? (generation < 0 ? this.create(groupId) : undefined);

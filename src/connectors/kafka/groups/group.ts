@@ -3,6 +3,7 @@ import type { IdSource } from '../../../base/ids.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 import type { KafkaConfig } from '../config.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
+import type { NewOffset } from './offsets.js';
 import type { GroupRecord, GroupType, StoredGroup } from './stored-groups.js';
 
 /** Kafka's names. `Reconciling` is the rebalance of a group of the type `consumer`. */
@@ -54,6 +55,10 @@ export interface Membership {
   readonly generation: number;
 }
 
+export interface CommitClaim extends Membership {
+  readonly offsets?: readonly NewOffset[];
+}
+
 export type Leaver = Pick<Membership, 'memberId' | 'instanceId'>;
 
 export interface GroupContext {
@@ -77,7 +82,7 @@ export interface Group {
   readonly isUnused: boolean;
   describe(): GroupDescription;
   /** Throws KafkaError unless this member may commit offsets now. */
-  validateCommit(member: Membership, isTransactional: boolean): void;
+  validateCommit(member: CommitClaim, isTransactional: boolean): void;
   /** Returns an error code for each. An administrator names a static member by its instance id alone. */
   leave(leavers: readonly Leaver[]): Promise<number[]>;
   /** Makes the members give up their partitions and get them again. */

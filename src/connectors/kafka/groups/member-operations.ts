@@ -83,7 +83,7 @@ function prepareGroup(coordinator: GroupCoordinator, groupId: string, type: Grou
       `Group '${groupId}' has members with group.protocol=${group.record.type}. Stop them before members with group.protocol=${type} join.`,
     );
   const { record } = group ?? NEW_GROUP;
-  const protocolType = type === 'consumer' ? CONSUMER : record.protocolType;
+  const protocolType = type === 'consumer' ? CONSUMER : '';
   coordinator.create(groupId, { record: { ...record, type, protocolType, protocol: '' }, members: [] });
 }
 

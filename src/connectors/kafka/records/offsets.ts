@@ -13,9 +13,10 @@ export async function recordAtTime(
   channel: ChannelName,
   time: number | 'latest',
 ): Promise<Pick<KafkaRecord, 'offset' | 'timestamp'> | undefined> {
+  let highest: KafkaRecord | undefined;
   for (let from = 0; ;) {
     const last = await batches.findTime({ channel, offset: from, time });
-    if (last === undefined) return undefined;
+    if (last === undefined) return highest;
     const page = await batches.read({
       channel,
       offset: last,
@@ -23,14 +24,14 @@ export async function recordAtTime(
       atLeastOne: true,
       committedOnly: false,
     });
-    let found: KafkaRecord | undefined;
+    let isWhole = true;
     for (const batch of page.batches)
       for (const record of readRecords(wireBatchOf(batch))) {
-        if (record.offset < page.offsets.start) continue;
-        if (time !== 'latest' && record.timestamp >= time) return record;
-        if (time === 'latest' && record.timestamp > (found?.timestamp ?? -1)) found = record;
+        if (record.offset < page.offsets.start) isWhole = false;
+        else if (time !== 'latest' && record.timestamp >= time) return record;
+        else if (time === 'latest' && record.timestamp > (highest?.timestamp ?? -1)) highest = record;
       }
-    if (found !== undefined) return found;
+    if (highest !== undefined && isWhole) return highest;
     // The matching records of this batch were deleted or compacted.
     from = last + 1;
   }

@@ -1,4 +1,9 @@
-import { NO_PRODUCER, type BatchPage, type StoredBatch } from '../../../core/batch-types.js';
+import {
+  NO_PRODUCER,
+  type BatchPage,
+  type BatchReadRequest,
+  type StoredBatch,
+} from '../../../core/batch-types.js';
 import { buildBatch } from '../wire/batch/build.js';
 import { buildControlBatch } from '../wire/batch/control.js';
 import { AT, readBatchHeader, setBaseOffset, setLeaderEpoch, updateCrc } from '../wire/batch/header.js';
@@ -34,8 +39,9 @@ export function wireBatchOf(batch: StoredBatch): Uint8Array {
     );
   }
   if (kind === 'commit' || kind === 'abort') {
-    const { producerId, producerEpoch } = batch;
-    return buildControlBatch({ outcome: kind, producerId, producerEpoch, timestamp: storedAt, ...place });
+    const { producerId, producerEpoch, maxTime } = batch;
+    const timestamp = maxTime < 0 ? storedAt : maxTime;
+    return buildControlBatch({ outcome: kind, producerId, producerEpoch, timestamp, ...place });
   }
   setBaseOffset(body, baseOffset);
   setLeaderEpoch(body, LEADER_EPOCH);
@@ -43,11 +49,30 @@ export function wireBatchOf(batch: StoredBatch): Uint8Array {
 }
 
 /** The batches of a page that was read from `offset`. Where only removed records follow, a filler takes the client past them. */
-export function wireBatchesOf(page: BatchPage, offset: number): Uint8Array[] {
+function wireBatchesOf(page: BatchPage, offset: number): Uint8Array[] {
   const { next } = page;
   const batches = page.aborted.length === 0 ? page.batches : withAbortMarkers(page);
   if (batches.length > 0 || next <= offset) return batches.map(wireBatchOf);
   return [fillerOf(offset, next)];
+}
+
+/**
+ * The page as a client gets it. Markers and other protocols' messages are larger on the wire than in the log, so a page that was read
+ * with `maxBytes` may have to be cut.
+ */
+export function wirePageOf(
+  page: BatchPage,
+  { offset, maxBytes, atLeastOne }: Pick<BatchReadRequest, 'offset' | 'maxBytes' | 'atLeastOne'>,
+): { readonly page: BatchPage; readonly records: readonly Uint8Array[] } {
+  const records = wireBatchesOf(page, offset);
+  let bytes = 0;
+  const count = records.findIndex((one, i) => (bytes += one.length) > maxBytes && (i > 0 || !atLeastOne));
+  const firstLeft = records[count];
+  if (firstLeft === undefined) return { page, records };
+  const next = count === 0 ? offset : readBatchHeader(firstLeft).baseOffset;
+  const batches = page.batches.filter((batch) => batch.offset + batch.count <= next);
+  const aborted = count === 0 ? [] : page.aborted.filter(({ firstOffset }) => firstOffset < next);
+  return { page: { ...page, batches, aborted, next }, records: records.slice(0, count) };
 }
 
 /**

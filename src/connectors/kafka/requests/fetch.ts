@@ -2,7 +2,7 @@ import { realTime } from '../../../base/clock.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { nextTurn } from '../../../base/turn.js';
 import type { BatchPage, BatchPosition } from '../../../core/batch-types.js';
-import { wireBatchesOf } from '../records/wire-batches.js';
+import { wirePageOf } from '../records/wire-batches.js';
 import { failureOf } from '../session/failures.js';
 import type { Call, Handler } from '../session/handler.js';
 import { requireTopic, requireTopicById } from '../session/rights.js';
@@ -176,13 +176,14 @@ async function readMore(reading: Reading, budget: Budget, call: Call, atLeastOne
   const { committedOnly } = budget;
   const maxBytes = Math.min(reading.bytesLeft, budget.max - budget.used);
   try {
-    const page = await call.client.broker.batches.read({
+    const request = {
       channel: position.channel,
       offset: position.offset,
       maxBytes,
       atLeastOne,
       committedOnly,
-    });
+    };
+    const { page, records } = wirePageOf(await call.client.broker.batches.read(request), request);
     const { start, stable, end } = page.offsets;
     const isOtherLog = reading.pages.length > 0 && reading.pages[0]?.logId !== page.logId;
     if (isOtherLog || position.offset < start || position.offset > end)
@@ -193,7 +194,7 @@ async function readMore(reading: Reading, budget: Budget, call: Call, atLeastOne
     reading.pages.push(page);
     reading.position = { channel: position.channel, offset: page.next };
     reading.isCut = page.next < (committedOnly ? stable : end);
-    for (const batch of wireBatchesOf(page, position.offset)) {
+    for (const batch of records) {
       reading.records.push(batch);
       reading.bytesLeft -= batch.length;
       budget.used += batch.length;

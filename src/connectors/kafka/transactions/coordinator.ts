@@ -191,6 +191,7 @@ export class TransactionCoordinator {
       ownBroker,
       await markerTargets(ownBroker, places, transaction),
       outcome,
+      this.context.clock.now(),
     );
     this.onEnd?.({ transactionalId: id, producerId, producerEpoch, outcome, reason, partitions });
     const state = outcome === 'commit' ? 'CompleteCommit' : 'CompleteAbort';

@@ -38,12 +38,11 @@ export async function initProducer(
     let old = stored;
     if (old === undefined) requireRoom(coordinator, id);
     else if (isSame(current, old.previous)) {
-      // The response to an earlier request was lost, or the coordinator has raised the epoch by itself.
-      const { producerId, producerEpoch } = old;
-      if (producerEpoch <= TRANSACTION_LIMITS.epochMax) return { producerId, producerEpoch };
+      // Unless the coordinator has raised the epoch by itself, the response to an earlier request was lost.
+      if (old.reason === 'requested') return { producerId: old.producerId, producerEpoch: old.producerEpoch };
     } else if (current !== null && !isSame(current, old)) throw fenced(id);
     if (old?.state === 'Ongoing') old = await coordinator.fence(id, old, 'fenced', current);
-    const producer = successorOf(coordinator, old);
+    const producer = successorOf(coordinator, old, current);
     await coordinator.save(id, {
       ...producer,
       previous: current,
@@ -60,10 +59,17 @@ export async function initProducer(
   });
 }
 
-function successorOf({ context }: TransactionCoordinator, old: Transaction | undefined): Producer {
-  return old === undefined || old.producerEpoch >= TRANSACTION_LIMITS.epochMax
-    ? { producerId: newProducerId(context.ids), producerEpoch: 0 }
-    : { producerId: old.producerId, producerEpoch: old.producerEpoch + 1 };
+/** A producer whose own transaction was aborted goes on with the epoch of that abort. */
+function successorOf(
+  { context }: TransactionCoordinator,
+  old: Transaction | undefined,
+  current: Producer | null,
+): Producer {
+  if (old !== undefined) {
+    const producerEpoch = old.producerEpoch + (isSame(current, old.previous) ? 0 : 1);
+    if (producerEpoch <= TRANSACTION_LIMITS.epochMax) return { producerId: old.producerId, producerEpoch };
+  }
+  return { producerId: newProducerId(context.ids), producerEpoch: 0 };
 }
 
 function requireRoom({ context }: TransactionCoordinator, id: string): void {

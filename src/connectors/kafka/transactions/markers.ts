@@ -60,6 +60,7 @@ export async function writeMarkers(
   logs: PartitionLogs,
   targets: readonly MarkerTarget[],
   kind: TransactionEnd['outcome'],
+  now: number,
 ): Promise<EndedPartition[]> {
   const writes = targets.map(async ({ topic, partition, firstOffset, ...producer }) => {
     const appending = logs.batches.append({
@@ -69,7 +70,8 @@ export async function writeMarkers(
       transactionStart: firstOffset,
       body: new Uint8Array(0),
       count: 1,
-      maxTime: -1,
+      // As in Kafka, a search by time also finds markers.
+      maxTime: now,
       firstSequence: 0,
       clientId: '',
     });

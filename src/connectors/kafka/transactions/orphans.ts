@@ -41,7 +41,7 @@ export async function abortOrphans(coordinator: TransactionCoordinator): Promise
 
 /** Returns whether it aborted the records. It runs in the id's turn, so that the producer cannot add the partition meanwhile. */
 export function abortIfOrphaned(coordinator: TransactionCoordinator, records: OpenRecords): Promise<boolean> {
-  const { ownBroker, log } = coordinator.context;
+  const { ownBroker, log, clock } = coordinator.context;
   const { producerId, lateOffset, topic, partition } = records;
   const transactionalId = transactionalIdOf(ownBroker.registry, producerId);
   const abort = async (transaction?: Transaction): Promise<boolean> => {
@@ -55,7 +55,7 @@ export function abortIfOrphaned(coordinator: TransactionCoordinator, records: Op
       // The late batch has become a part of the producer's next transaction, which therefore must not commit.
       await coordinator.fence(transactionalId, owner, 'orphaned');
     } else {
-      const partitions = await writeMarkers(ownBroker, [target], 'abort');
+      const partitions = await writeMarkers(ownBroker, [target], 'abort', clock.now());
       const { producerEpoch } = target;
       coordinator.onEnd?.({
         transactionalId,

@@ -46,6 +46,21 @@ export const CLASSIC_GROUP_PROBES: Record<string, Probe> = {
     await d.ask('short session, version 5', 'JoinGroup', 5, joining(d.name, { sessionTimeoutMs: 1 }));
   },
 
+  async 'interrupted-rebalance'(d) {
+    const { memberId, generationId } = await d.call('JoinGroup', 3, joining(d.name));
+    const assignments = [{ memberId, assignment: Buffer.from('a') }];
+    await d.call('SyncGroup', 3, { groupId: d.name, memberId, generationId, assignments });
+    const passBy = async (label: string): Promise<void> => {
+      const given = await d.call('JoinGroup', 9, joining(d.name));
+      await d.call('LeaveGroup', 5, { groupId: d.name, members: [{ memberId: given.memberId }] });
+      await describe(d, label);
+    };
+    await passBy('a client has left with its new id');
+    await d.ask('again', 'JoinGroup', 3, joining(d.name, { memberId }));
+    await describe(d, 'before the assignment');
+    await passBy('the assignment never came');
+  },
+
   async 'one-member'(d) {
     await d.createTopic();
     const memberId = (await d.ask('without an id', 'JoinGroup', 9, joining(d.name)))!.memberId;

@@ -83,11 +83,23 @@ export const CONSUMER_GROUP_PROBES: Record<string, Probe> = {
       memberId: 'first',
       generationIdOrMemberEpoch: memberEpoch,
     });
+    await d.ask('previous epoch, lost partition', 'OffsetCommit', 9, {
+      ...committing(d.name, 1, { partitionIndex: 1 - topicPartitions[0]!.partitions![0]! }),
+      memberId: 'first',
+      generationIdOrMemberEpoch: memberEpoch,
+    });
     await beat(d, 'previous epoch with both', {
       memberEpoch,
       topicPartitions: [{ topicId, partitions: [0, 1] }],
     });
     await beat(d, 'second gets it', { memberId: 'second', memberEpoch: second.memberEpoch });
+  },
+
+  async 'back-to-classic'(d) {
+    await d.call('ConsumerGroupHeartbeat', 1, subscribing(d.name));
+    await d.call('ConsumerGroupHeartbeat', 1, { groupId: d.name, memberId: 'first', memberEpoch: -1 });
+    await d.call('JoinGroup', 9, joining(d.name));
+    await d.ask('before the first member', 'DescribeGroups', 5, { groups: [d.name] });
   },
 
   async 'consumer-instance'(d) {

@@ -17,6 +17,7 @@ interface Producer {
 }
 
 const transactionTimeoutMs = 300_000;
+const MARKER_BYTES = 78;
 
 async function init(
   d: Dialogue,
@@ -171,6 +172,21 @@ export const TRANSACTION_PROBES: Record<string, Probe> = {
     await send(d, 'second', current);
     await init(d, 'own epoch during a transaction', current);
     await read(d, 'restarted');
+    await describe(d, 'restarted');
+  },
+
+  async markers(d) {
+    await d.createTopic();
+    const producer = await init(d, 'first');
+    for (let i = 0; i < 4; i++) {
+      await addPartitions(d, `transaction ${i}`, producer);
+      if (i === 0) await send(d, 'the only record', producer);
+      await end(d, `transaction ${i}`, producer, true);
+    }
+    const { topics } = await d.call('ListOffsets', 8, listing(d.name, 1001));
+    d.note('the first offset after the time of the record', topics[0]?.partitions[0]?.offset);
+    await d.ask('room for one marker', 'Fetch', 12, fetching(d.name, 1, { partitionMaxBytes: MARKER_BYTES }));
+    await d.ask('no room', 'Fetch', 12, fetching(d.name, 1, { partitionMaxBytes: MARKER_BYTES - 1 }));
   },
 
   async 'transactional-offsets'(d) {

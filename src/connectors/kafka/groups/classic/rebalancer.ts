@@ -54,6 +54,8 @@ export class Rebalancer {
   rebalance(): void {
     if (this.state !== 'PreparingRebalance') {
       const isFirst = this.state === 'Empty';
+      // The members gave up their assignments for a generation that will not get any.
+      if (this.state === 'CompletingRebalance') for (const one of this.roster.all) one.assignment = NO_BYTES;
       this.#endSyncs(rebalanceInProgress());
       this.state = 'PreparingRebalance';
       if (isFirst) {

@@ -4,12 +4,12 @@ import { ErrorCode, KafkaError } from '../../wire/errors.js';
 import {
   fencedInstance,
   unknownMember,
+  type CommitClaim,
   type Group,
   type GroupContext,
   type GroupDescription,
   type GroupSummary,
   type Leaver,
-  type Membership,
 } from '../group.js';
 import type { GroupRecord, StoredGroup } from '../stored-groups.js';
 import {
@@ -17,6 +17,7 @@ import {
   describeMember,
   isReconciled,
   JOINING,
+  mayCommitLate,
   memberOf,
   newMember,
   profileAfter,
@@ -133,11 +134,11 @@ export class ConsumerGroup implements Group {
     return codes;
   }
 
-  validateCommit(request: Membership, isTransactional: boolean): void {
+  validateCommit(request: CommitClaim, isTransactional: boolean): void {
     const { generation: epoch, memberId, instanceId } = request;
     if (epoch < 0 && (this.isUnused || (isTransactional && memberId === '' && instanceId === null))) return;
     const member = this.#require({ memberId, instanceId: null });
-    if (epoch >= member.commitEpochMin && epoch < member.epoch) return;
+    if (mayCommitLate(member, epoch, request.offsets ?? [])) return;
     // A transactional producer knows only the classic protocol's error.
     this.requireEpoch(
       memberId,
@@ -209,6 +210,7 @@ export class ConsumerGroup implements Group {
       this.#members.delete(member.id);
       member.id = request.memberId || Buffer.from(ids.bytes(16)).toString('base64url');
       member.epoch = JOINING;
+      member.heldSince = undefined;
       member.commitEpochMin = this.record.generation + (isNewSubscription ? 1 : 0);
       this.#members.set(member.id, member);
     }

@@ -2,11 +2,13 @@ import type { Timer } from '../../../../base/clock.js';
 import type { RegistryView } from '../../../../core/registry/types.js';
 import { findTopicById } from '../../topics/topics.js';
 import type { MemberDescription, TopicPartitions } from '../group.js';
+import type { NewOffset } from '../offsets.js';
 import {
   filtered,
   isSame,
   listOf,
   NO_PARTITIONS,
+  partitionKey,
   setOf,
   type PartitionList,
   type Partitions,
@@ -75,6 +77,8 @@ export interface Member extends Epochs {
   revoking: Partitions;
   /** What it will have when the group is stable. */
   target: Partitions;
+  /** The epoch in which it got each partition that it holds. It is not stored, so after a restart only `commitEpochMin` counts. */
+  heldSince?: ReadonlyMap<string, number> | undefined;
   /** For a forced rebalance: it must give up everything once. */
   mustRevokeAll?: boolean;
   /** The `topicsVersion` of `regexTopics`. */
@@ -160,11 +164,24 @@ export function reconcile(
   member.assigned = filtered(assigned, (key) => !surplus.has(key));
   member.revoking = ownsAny(surplus) ? surplus : NO_PARTITIONS;
   if (member.revoking.size > 0) return;
+  const kept = member.assigned;
   const free = new Set(target);
   for (const other of group.members)
     if (other !== member) for (const key of [...other.assigned, ...other.revoking]) free.delete(key);
   member.assigned = free;
   if (member.epoch !== group.epoch) [member.previousEpoch, member.epoch] = [member.epoch, group.epoch];
+  const sinceOf = (key: string): number | undefined =>
+    kept.has(key) ? member.heldSince?.get(key) : undefined;
+  member.heldSince = new Map(Array.from(free, (key) => [key, sinceOf(key) ?? member.epoch]));
+}
+
+/** Whether a commit that later epochs have overtaken is safe, because no other member can have read its partitions since (KIP-1251). */
+export function mayCommitLate(member: Member, epoch: number, offsets: readonly NewOffset[]): boolean {
+  const isKept = ({ topicId, partition }: NewOffset): boolean =>
+    (member.heldSince?.get(partitionKey(topicId, partition)) ?? Infinity) <= epoch;
+  return (
+    epoch < member.epoch && (epoch >= member.commitEpochMin || (offsets.length > 0 && offsets.every(isKept)))
+  );
 }
 
 export function describeMember(member: Member, registry: RegistryView): MemberDescription {

@@ -35,7 +35,7 @@ export const describeGroups: Handler<'DescribeGroups'> = {
   },
 };
 
-/** Kafka shows the protocol, metadata and assignments only of a stable group. */
+/** Kafka shows the protocol and the metadata only of a stable group. */
 function described({
   state,
   protocolType,
@@ -52,7 +52,8 @@ function described({
       groupInstanceId: instanceId,
       clientId,
       clientHost: host,
-      ...(isStable && { memberMetadata: classic?.metadata, memberAssignment: classic?.assignment }),
+      memberMetadata: isStable ? classic?.metadata : undefined,
+      memberAssignment: classic?.assignment,
     })),
   };
 }
