@@ -1,3 +1,8 @@
+import { isDeepStrictEqual } from 'node:util';
+import { isClassic, type Step } from '../../compare/kafka/steps.js';
+import type { Difference as ScriptDifference, Outcome, View } from '../../compare/suite.js';
+import { mapLines } from '../../compare/views.js';
+
 /** A request that Polymq answers differently from Kafka 4.4: the probe, the label, and Polymq's answer. */
 type Difference = readonly [probe: string, label: string, answer: string];
 
@@ -130,4 +135,151 @@ export const DIFFERENCES: readonly Difference[] = [
     'ConsumerGroupHeartbeat: first has lost the response',
     '{memberId=#1 memberEpoch=#5 heartbeatIntervalMs=5000 assignment={topicPartitions=[{topicId=#3 partitions=[0]}]}}',
   ],
+];
+
+type ScriptOutcome = Outcome<Step>;
+
+/** Gives the reference Polymq's line wherever `matches` accepts the pair. */
+function adopting(matches: (kafka: string, polymq: string, step: Step) => boolean) {
+  return ({ steps, reference, polymq }: ScriptOutcome): View =>
+    Object.fromEntries(
+      Object.entries(reference).map(([observer, lines]) => [
+        observer,
+        lines.map((line, i) => {
+          const own = polymq[observer]?.[i] ?? '';
+          return matches(line, own, steps.at(-1)!) ? own : line;
+        }),
+      ]),
+    );
+}
+
+/** Whether the first lines that differ for some observer match these patterns. */
+function partsAt({ reference, polymq }: ScriptOutcome, kafka: RegExp, own: RegExp): boolean {
+  return Object.entries(reference).some(([observer, lines]) => {
+    const at = lines.findIndex((line, i) => line !== polymq[observer]?.[i]);
+    return kafka.test(lines[at] ?? '') && own.test(polymq[observer]?.[at] ?? '');
+  });
+}
+
+/** What the generated scripts of `npm run compare -- kafka` may find. */
+export const SCRIPT_DIFFERENCES: readonly ScriptDifference<Step>[] = [
+  {
+    name: 'time of a duplicate',
+    reason:
+      "For a duplicate, Kafka reports the batch's own timestamp as the time of appending, also with CreateTime.",
+    documented: 'A repeated batch gets the append time of a new one',
+    rewrite: adopting((kafka, polymq, step) => {
+      const [theirs, ours] = [kafka, polymq].map((line) => line.replace(/appended at [^,]+/, ''));
+      return theirs === ours && (step.do === 'resend' || kafka.includes('appended at time'));
+    }),
+  },
+  {
+    name: 'two faults in one batch',
+    reason: 'Both refuse the batch. Kafka checks its transaction first, and Polymq its records.',
+    documented: "gets the error for its records, where Kafka reports the transaction's",
+    rewrite: adopting(
+      (kafka, polymq) =>
+        /^produce: (INVALID_TXN_STATE|TRANSACTION_ABORTABLE|INVALID_PRODUCER_EPOCH)/.test(kafka) &&
+        /^produce: (INVALID_TIMESTAMP|INVALID_RECORD|MESSAGE_TOO_LARGE)/.test(polymq),
+    ),
+  },
+  {
+    name: 'stable offset before the start',
+    reason:
+      'After DeleteRecords inside an open transaction, Kafka reports a last stable offset that cannot be fetched.',
+    documented: 'The last stable offset is never before the first offset',
+    rewrite: ({ steps, reference }) => {
+      const step = steps.at(-1)!;
+      const isStableOffset = step.do === 'lookUp' && step.time === -1;
+      return mapLines(reference, (line) =>
+        line.replace(
+          isStableOffset ? /(?<=start (\d+), offset )\d+/ : /(?<=start (\d+), stable )\d+/,
+          (stable, start: string) => String(Math.max(Number(stable), Number(start))),
+        ),
+      );
+    },
+  },
+  {
+    name: 'highest timestamp of a deleted record',
+    reason: 'Kafka answers with an offset that DeleteRecords has removed, and that cannot be fetched.',
+    documented: 'A search for the highest timestamp ignores deleted records',
+    rewrite: adopting((kafka, polymq, step) => {
+      const [, start, offset] = /^look up: ok, start (\d+), offset (\d+)/.exec(kafka) ?? [];
+      const isDeleted = Number(offset) < Number(start) && polymq.startsWith(`look up: ok, start ${start},`);
+      return step.do === 'lookUp' && step.time === -3 && isDeleted;
+    }),
+  },
+  {
+    name: 'fenced producer asks for a new epoch',
+    reason:
+      'Both refuse it. Before that, Kafka aborts the transaction of the producer that has taken its place.',
+    documented: "does not abort its successor's transaction",
+    explains: (outcome) =>
+      Object.values(outcome.polymq).some(([line]) => line?.startsWith('init: PRODUCER_FENCED')) &&
+      partsAt(outcome, /^CompleteAbort$/, /^Ongoing$/),
+  },
+  {
+    name: 'transactional batch after a refused one',
+    reason:
+      'Kafka waits for the lowest sequence that it has seen, so that a batch that is retried while its transaction is verified keeps its place. It does so even if that batch can never be stored. Polymq holds later requests back instead.',
+    documented: 'does not make the partition refuse its later ones',
+    explains: (outcome) =>
+      partsAt(
+        outcome,
+        /^produce: OUT_OF_ORDER_SEQUENCE_NUMBER.*after a refused batch$/,
+        /^produce: ok.*after a refused batch$/,
+      ),
+  },
+  {
+    name: 'deleted offsets of an open transaction',
+    reason:
+      "Kafka drops them and commits the transaction's records alone. Polymq promises that both take effect together.",
+    documented: 'does not remove the offsets that an open transaction has sent',
+    explains: (outcome) =>
+      /^delete(Offsets|Group)$/.test(outcome.steps.at(-1)!.do) &&
+      partsAt(outcome, /^offset of \w+: ok, -1/, /^offset of \w+: UNSTABLE_OFFSET_COMMIT/),
+  },
+  {
+    name: 'OffsetDelete between generations',
+    reason:
+      'Kafka goes by the subscriptions with which the generation began. Polymq protects the topics that are in use now.',
+    documented: "OffsetDelete goes by the topics of a classic group's present members",
+    explains: (outcome) => {
+      const answer = /^between generations, delete offset of \w+: (ok|GROUP_SUBSCRIBED_TO_TOPIC)$/;
+      return partsAt(outcome, answer, answer);
+    },
+  },
+  {
+    name: 'late commit for a partition that the member did not hold',
+    reason:
+      'The member has lost no partition since that epoch, so it is no zombie. Kafka accepts the same commit with the present epoch.',
+    documented: 'A member that has lost no partition since an epoch can still commit any offset with it',
+    explains: (outcome) => {
+      const step = outcome.steps.at(-1)!;
+      const isLate = step.do === 'commit' && step.claim === 'previous' && !isClassic(step.member ?? '');
+      return (
+        isLate &&
+        partsAt(outcome, /offset of \w+: (STALE_MEMBER_EPOCH|ILLEGAL_GENERATION)$/, /offset of \w+: ok$/)
+      );
+    },
+  },
+  {
+    name: 'SyncGroup of a removed member',
+    reason: 'Kafka never answers it, so the client waits for its own time-out.',
+    documented: 'A member that is removed while its SyncGroup waits gets `UNKNOWN_MEMBER_ID`',
+    explains: ({ steps, reference, polymq }) =>
+      steps.at(-1)!.do === 'leave' &&
+      Object.entries(polymq).some(([observer, lines]) =>
+        isDeepStrictEqual(lines, [...(reference[observer] ?? []), 'sync: UNKNOWN_MEMBER_ID, has []']),
+      ),
+  },
+  {
+    name: 'fenced static member joins again',
+    reason:
+      'FENCED_MEMBER_EPOCH tells a member to join again. Kafka then refuses a static one, because that same member holds its instance id.',
+    documented: 'A static member that was fenced can join again',
+    explains: (outcome) =>
+      outcome.steps.at(-1)!.do === 'heartbeat' &&
+      partsAt(outcome, /^join: UNRELEASED_INSTANCE_ID/, /^join: ok/),
+  },
 ];

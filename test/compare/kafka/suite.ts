@@ -1,0 +1,39 @@
+import { SCRIPT_DIFFERENCES } from '../../interop/kafka/kafka-differences.js';
+import { startReferenceKafka } from '../../interop/kafka/reference-kafka.js';
+import { javaWithKafka } from '../../support/harness/foreign.js';
+import type { Server, Suite } from '../suite.js';
+import { generate } from './generate.js';
+import { MEMBER_TIMEOUT_MS } from './members.js';
+import { KafkaSession } from './session.js';
+import { simpler, type Step } from './steps.js';
+
+async function startReference(): Promise<Server> {
+  const kafka = await startReferenceKafka({
+    // With one thread of each kind, Kafka handles the requests of different connections in the order of their arrival.
+    'num.network.threads': 1,
+    'num.io.threads': 1,
+    'group.coordinator.threads': 1,
+    'group.coordinator.append.linger.ms': 0,
+    'group.consumer.session.timeout.ms': MEMBER_TIMEOUT_MS,
+    'group.consumer.max.session.timeout.ms': MEMBER_TIMEOUT_MS,
+    'transaction.abort.timed.out.transaction.cleanup.interval.ms': 100,
+    // A long run creates and deletes thousands of partitions.
+    'log.index.size.max.bytes': 65_536,
+    'log.segment.delete.delay.ms': 1_000,
+  });
+  return { endpoints: [{ port: () => kafka.port }], stop: () => kafka.stop() };
+}
+
+export const suite: Suite<Step> = {
+  referenceName: 'Kafka',
+  missing:
+    javaWithKafka() === undefined ? "Java or Kafka's jars are missing. Run `npm run test:setup`." : undefined,
+  page: 'docs/protocols/kafka.md',
+  environment: { CONNECTORS_KAFKA_GROUP_CONSUMER_SESSION_TIMEOUT_MS: String(MEMBER_TIMEOUT_MS) },
+  differences: SCRIPT_DIFFERENCES,
+  clusterDifferences: [],
+  startReference,
+  generate,
+  simpler,
+  open: async (server, options) => new KafkaSession(server, options),
+};
