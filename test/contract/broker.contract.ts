@@ -7,6 +7,7 @@ import { batchesContract } from './broker-batches.contract.js';
 import { commitsContract } from './broker-commits.contract.js';
 import { limitsContract } from './broker-limits.contract.js';
 import { consumersContract } from './broker-consumers.contract.js';
+import { orderContract } from './broker-order.contract.js';
 import { locksContract } from './broker-locks.contract.js';
 import { stateContract } from './broker-state.contract.js';
 
@@ -297,6 +298,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
     commitsContract(f);
     limitsContract(f);
     consumersContract(f);
+    orderContract(f);
     locksContract(f);
 
     it('refuses messages while it drains, and ends waits', async () => {

@@ -93,6 +93,27 @@ describe.skipIf(natsMissing !== undefined)('AMQP clients of three nodes', () => 
     await y.connection.close();
   });
 
+  it("get each queue's messages in order under a shared prefetch", async () => {
+    const x = await clientOf(a);
+    const queues = [await nodes.queueAt(a, x), await nodes.queueAt(b, x), await nodes.queueAt(c, x)];
+    const bodies = Array.from({ length: 300 }, (_, i) => String(i));
+    for (const queue of queues) for (const body of bodies) x.channel.sendToQueue(queue, Buffer.from(body));
+    await x.channel.waitForConfirms();
+    await x.channel.prefetch(4, true);
+    const got = queues.map((): string[] => []);
+    let acknowledged = 0;
+    for (const [i, queue] of queues.entries())
+      await x.channel.consume(queue, (message) => {
+        const count = got[i]!.push(String(message?.content));
+        setTimeout(() => {
+          x.channel.ack(message!);
+          acknowledged++;
+        }, count % 5);
+      });
+    await expect.poll(() => acknowledged, { timeout: 100_000 }).toBe(3 * bodies.length);
+    expect(got).toEqual([bodies, bodies, bodies]);
+  });
+
   it("get one channel's confirms while another's queue does not answer", async () => {
     const y = await clientOf(b);
     const [near, far] = [await nodes.queueAt(b, y), await nodes.queueAt(c, y)];

@@ -1,0 +1,4 @@
+import { testFixedSeeds } from '../fixed-seeds.js';
+import { suite } from './suite.js';
+
+testFixedSeeds('amqp', suite, { single: 150, cluster: 60 });
