@@ -20,7 +20,8 @@ export interface DeadLetterSettings {
   /**
    * Messages of an ordered group that reached their delivery limit are dead-lettered in order: once their
    * whole batch is requeued, or else at the next dispatch. With a channel as the target, SQS's other rules
-   * apply too: a dead letter's `attempt` continues there, and a `late` acknowledgement still removes it.
+   * apply too: a dead letter's `attempt` continues there, and a `late` acknowledgement still removes it. Such a
+   * target is never created: while it is missing, messages stay and are delivered beyond their limit.
    */
   readonly inOrder?: boolean;
   /**

@@ -45,6 +45,13 @@ const WITNESSES: readonly (readonly [shape: string, what: string, Witness])[] = 
     gets((one, model) => one.wasDeadLetter && model.arrivals.restartedIn),
   ],
   ['retries', 'reaches the delivery limit', gets((one) => one.wasDeadLetter)],
+  [
+    'redrives',
+    'delivers beyond the limit without a dead-letter queue',
+    (got, step, model) =>
+      step.do === 'receive' &&
+      got.some(({ deliveries = 0 }) => deliveries >= model.get(step.from).maxDeliveries!),
+  ],
   ['retryLoop amqp-queue', 'goes round twice', gets(({ deaths = [] }) => deaths.length >= 4)],
   ['retryLoop amqp-exchange', 'goes round twice', gets(({ deaths = [] }) => deaths.length >= 4)],
   ['timers', 'gets a delayed message', gets((one) => one.dueAt)],

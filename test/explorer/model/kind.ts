@@ -57,6 +57,8 @@ export interface KindOf<Model> {
   accept?(self: Resource, copy: Copy, model: Model): void;
   /** The subscription, rule or route gets a message of its `from`. */
   offer?(self: Resource, copy: Copy, model: Model): void;
+  /** Whether a message stays although it has reached `maxDeliveries`. */
+  isLimitSuspended?(self: Resource, model: Model): boolean;
   /** Default: the message is dropped. */
   deadLetter?(self: Resource, copy: Copy, model: Model, death: Death): void;
   /** Does what happens without a client. It is called until nothing moves any more. */

@@ -67,7 +67,8 @@ function settle(model: Model, queue: Resource, copy: Copy, settlement: Settlemen
   // With delayed retries, basic.nack is no failed delivery.
   const cause = retryMinutes && via === 'amqp' && outcome === 'release' ? 'returned' : 'failed';
   const deliveries = copy.deliveries === undefined ? undefined : copy.deliveries + Number(cause === 'failed');
-  if ((deliveries ?? 0) >= (queue.maxDeliveries ?? Infinity)) {
+  const isSpent = (deliveries ?? 0) >= (queue.maxDeliveries ?? Infinity);
+  if (isSpent && model.kind(queue.name).isLimitSuspended?.(queue, model) !== true) {
     model.deadLetter(queue, copy, 'deliveries');
     return;
   }

@@ -162,6 +162,18 @@ describe('auto-forwarding', () => {
       { deadLetterSource: source, deadLetterReason: 'MaxDeliveryCountExceeded' },
     ]);
   });
+
+  it('keeps a dead letter whose target is deleted', async () => {
+    const target = await namespace.create('queue');
+    const source = await namespace.create('queue', { forwardDeadLetteredMessagesTo: target });
+    await namespace.api('DELETE', `resources/servicebus-queue/${target}`);
+    const client = namespace.client();
+    await client.createSender(source).sendMessages({ body: 'kept' });
+    const receiver = client.createReceiver(source);
+    await receiver.deadLetterMessage((await take(receiver, 1))[0]!);
+    const kept = await take(client.createReceiver(source, { subQueueType: 'transferDeadLetter' }), 1);
+    expect(kept).toMatchObject([{ body: 'kept' }]);
+  });
 });
 
 describe('an operator', () => {

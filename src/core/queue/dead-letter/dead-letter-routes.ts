@@ -399,10 +399,8 @@ export class DeadLetterRoutes {
   }
 
   #exists({ channel, toLog }: DeadLetterCopy): boolean {
-    const { outboxPort } = this.#channels;
-    if (outboxPort !== undefined)
-      return toLog === true ? outboxPort.hasLog(channel) : outboxPort.settingsOf(channel) !== undefined;
-    return toLog === true ? this.logs?.has(channel) === true : this.#channels.find(channel) !== undefined;
+    if (toLog !== true) return this.#channels.exists(channel);
+    return this.#channels.outboxPort?.hasLog(channel) ?? this.logs?.has(channel) === true;
   }
 
   /** The existing targets that a route gives for the message. Undefined if routing fails. */

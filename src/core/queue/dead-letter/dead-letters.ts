@@ -38,6 +38,7 @@ const TRIMMED_AT_ONCE_MAX = 20_000;
 /** Chooses the target of a dead letter and moves it there in one journal entry. */
 export class DeadLetters {
   readonly #core: CoreContext;
+  readonly #channels: Channels;
   readonly #effects: Effects;
   readonly #bodies: Bodies;
   readonly #mover: Mover;
@@ -61,6 +62,7 @@ export class DeadLetters {
     },
   ) {
     this.#core = core;
+    this.#channels = parts.channels;
     this.#effects = parts.effects;
     this.#bodies = parts.bodies;
     this.#mover = parts.mover;
@@ -132,12 +134,14 @@ export class DeadLetters {
     this.#drop(queue, slot);
   }
 
-  /** Whether the message has reached its delivery limit. */
+  /** Whether the message has reached its delivery limit. A queue's limit is suspended while the target that it needs is missing. */
   overLimit(queue: Queue, slot: number): boolean {
     const { table } = this.#core.queues;
     const own = table.extras.size > 0 ? (table.extras.get(slot)?.maxReceiveCount ?? 0) : 0;
     const limit = own > 0 ? own : (queue.groupedQueue.settings.deadLetter?.maxReceiveCount ?? 0);
-    return limit > 0 && table.receives(slot) >= limit;
+    if (limit <= 0 || table.receives(slot) < limit) return false;
+    const needed = own > 0 ? undefined : neededTarget(queue);
+    return needed === undefined || this.#channels.exists(needed);
   }
 
   /**
@@ -221,13 +225,13 @@ export class DeadLetters {
         reRoutedFrom: queue.name,
         keepExpiry,
         keepLimit: false,
-        createMissing: true,
+        createMissing: target !== neededTarget(queue),
         cause: reason,
         redrive: reason === 'max-receives' && queue.groupedQueue.settings.deadLetter?.inOrder === true,
       };
       return this.#mover.move(queue, slot, order);
     } catch (caught) {
-      // The move creates its target, so only a core limit can fail it. Keep the message and retry.
+      // A core limit is reached, or a needed target has just been deleted. Keep the message and retry.
       this.#core.log.error('Failed to move a message to its dead-letter target; retrying', {
         target,
         error: String(caught),
@@ -320,6 +324,14 @@ export class DeadLetters {
     const view = new MessageView(w.buffer.subarray(0, w.length), this.#core.translators);
     this.#routes.resend(queue, view, this.copiesOfRefused(queue, view, message.provenance, isKept) ?? []);
   }
+}
+
+/** The queue's dead-letter target, if a dead letter must not create it. See `DeadLetterSettings.inOrder`. */
+function neededTarget({ groupedQueue }: Queue): ChannelName | undefined {
+  const { deadLetter } = groupedQueue.settings;
+  return deadLetter?.inOrder === true && 'channel' in deadLetter.target
+    ? deadLetter.target.channel
+    : undefined;
 }
 
 function targetOfRefused({ groupedQueue }: Queue): DeadLetterTarget | undefined {

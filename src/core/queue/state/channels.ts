@@ -69,6 +69,11 @@ export class Channels {
     return this.#core.queues.byName.get(name) ?? this.#core.queues.byName.get(this.resolve(name));
   }
 
+  /** Whether any partition has this queue. */
+  exists(name: ChannelName): boolean {
+    return (this.outboxPort === undefined ? this.find(name) : this.outboxPort.settingsOf(name)) !== undefined;
+  }
+
   /** The queue to send to. Creates message groups on demand, and queues if asked. Throws `not-found`. */
   forEnqueue(name: ChannelName, createMissing: boolean): Queue {
     const found = this.find(name);

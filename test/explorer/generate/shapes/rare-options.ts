@@ -114,7 +114,7 @@ export function sizeLimits(b: Builder): void {
   }
 }
 
-/** Messages become dead letters, and an operator returns them. */
+/** Messages become dead letters, and an operator returns them. Then SQS's messages outlive their dead-letter queue. */
 export function redrives(b: Builder): void {
   for (const kind of ['sqs-queue', 'native-queue']) {
     const deadLetter = b.create(kind);
@@ -127,6 +127,10 @@ export function redrives(b: Builder): void {
     b.several([2], () => b.receive(queue, ['release']));
     b.add({ do: 'redrive', from: deadLetter });
     b.several([1, 2], () => b.receive(queue, ['release']));
+    if (kind !== 'sqs-queue') continue;
+    b.add({ do: 'delete', name: deadLetter });
+    sendSome(b, queue);
+    b.several([3], () => b.receive(queue, ['release']));
   }
 }
 

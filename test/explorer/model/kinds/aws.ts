@@ -94,6 +94,7 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
     receivers: ['sqs'],
     bytesMax: MIB,
     editable: ['delayMinutes', 'maxDeliveries'],
+    outlives: ['deadLetter'],
     declaredAt: 'connectors.aws.queues',
     generate(dice) {
       const deadLetter = dice.maybeSome('sqs-queue');
@@ -141,13 +142,22 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
         (self.deadLetter === undefined) === (self.maxDeliveries === undefined),
         'a redrive policy is whole',
       );
-      if (self.deadLetter === undefined) return;
+      if (!model.has(self.deadLetter)) return;
       const target = model.get(self.deadLetter);
       assume(
         target.isGrouped === self.isGrouped && !target.delayMinutes && !target.deadLetter,
         'the dead-letter queue fits',
       );
     },
+    onPut(self, old, model) {
+      if (old !== undefined) return;
+      for (const source of model.all('sqs-queue').filter(({ deadLetter }) => deadLetter === self.name))
+        assume(
+          model.copies(source).every(({ deliveries = Infinity }) => deliveries < source.maxDeliveries!),
+          'no message is beyond the limit when its dead-letter queue returns',
+        );
+    },
+    isLimitSuspended: (self, model) => !model.has(self.deadLetter),
     refuses: sqsRefuses,
     accept(self, copy, model) {
       const kept = self.isGrouped ? unlessDuplicate(self, copy, model) : unordered(copy);
