@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 export interface BrokerRequest {
   /** Stops the broker if it runs, and starts it on the store in this folder. */
   readonly open?: string;
+  readonly isTraced?: boolean;
 }
 
 export type Ports = Readonly<
@@ -15,6 +16,8 @@ export interface BrokerReport {
   /** CPU time of the broker's process so far. */
   readonly cpuMs: number;
   readonly ports: Ports;
+  /** The port of every listener, by its name. */
+  readonly listeners: Readonly<Record<string, number>>;
 }
 
 /** Starts and controls `broker.ts`. */

@@ -4,13 +4,14 @@ import type { BrokerReport, BrokerRequest } from './broker-process.js';
 
 let running: RunningBroker | undefined;
 
-function start(path: string): Promise<RunningBroker> {
+function start(path: string, isTraced = false): Promise<RunningBroker> {
   return startPolymq({
     config: {
       host: '127.0.0.1',
       api: { port: 0 },
       store: { path },
-      grpc: { enable: false },
+      trace: { enable: isTraced },
+      grpc: { enable: true, port: 0 },
       rest: { enable: false },
       connectors: {
         aws: { enable: true, port: 0 },
@@ -19,15 +20,17 @@ function start(path: string): Promise<RunningBroker> {
         amqp: { enable: true, port: 0, managementEnable: true, managementPort: 0 },
         kafka: { enable: true, port: 0, tlsPort: 0, schemaRegistryPort: 0 },
         serviceBus: { enable: true, port: 0 },
+        stomp: { enable: true, port: 0, tlsPort: 0, webSocketPort: 0 },
+        mqtt: { enable: true, port: 0, tlsPort: 0, wsPort: 0 },
       },
     },
   });
 }
 
-async function answer({ open }: BrokerRequest): Promise<BrokerReport> {
+async function answer({ open, isTraced }: BrokerRequest): Promise<BrokerReport> {
   if (open !== undefined) {
     await running?.stop();
-    running = await start(open);
+    running = await start(open, isTraced);
   }
   const port = (name: string): number => running?.address(name).port ?? 0;
   const { user, system } = process.cpuUsage();
@@ -39,7 +42,8 @@ async function answer({ open }: BrokerRequest): Promise<BrokerReport> {
     schemaRegistry: port('schema-registry'),
     serviceBus: port('service-bus'),
   };
-  return { cpuMs: (user + system) / 1000, ports };
+  const listeners = Object.fromEntries((running?.addresses ?? []).map((one) => [one.name, one.port]));
+  return { cpuMs: (user + system) / 1000, ports, listeners };
 }
 
 process.on(

@@ -55,7 +55,7 @@ export class Client {
   }
 
   close(): void {
-    for (const connection of Object.values(this.#idle).flat()) connection.close();
+    for (const connection of Object.values(this.#idle).flatMap((idle) => idle.splice(0))) connection.close();
   }
 
   async #send(name: keyof Ports, { line, headers, body }: Request): Promise<string> {

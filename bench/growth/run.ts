@@ -1,4 +1,5 @@
-// Measures how the broker's CPU time grows with the number of resources: run.ts [--only kind,kind] [--sizes 1000,10000]
+// Measures how the broker's CPU time grows with the number of resources: run.ts [--only kind,kind] [--sizes 1000,10000] [--trace]
+import { setMaxListeners } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import { AWS_KINDS } from './aws.js';
 import { BrokerProcess } from './broker-process.js';
 import { Client, type Kind } from './client.js';
 import { NATIVE_KINDS } from './native.js';
+import { addBystanders, BYSTANDERS_MAX, PATHS, type Path, type Step } from './paths.js';
 import { PUBSUB_KINDS } from './pubsub.js';
 import { SERVICE_BUS_KINDS } from './service-bus.js';
 
@@ -18,11 +20,17 @@ const KINDS = Object.entries({
   ...SERVICE_BUS_KINDS,
   ...NATIVE_KINDS,
 });
+const NAMES = [...KINDS.map(([name]) => name), ...PATHS.map(rowOf)];
 const PHASES = ['create', 'list', 'use', 'reopen', 'delete'] as const;
 /** A phase is flagged when its cost grows this many times faster than the size. */
 const GROWTH_FACTOR_MAX = 2.5;
 /** Garbage collection and compilation dominate shorter times, so they are never flagged. */
 const NOISE_MS = 200;
+/** A path's cost is that of its cheapest round, because checkpoints and garbage collection add to the others. */
+const ROUNDS = 4;
+const MESSAGES_PER_ROUND = 50;
+/** A path is flagged when a message costs this many times more among the larger number of resources. */
+const PATH_RATIO_MAX = 2;
 
 /** CPU milliseconds by phase. */
 type Costs = Map<string, number>;
@@ -76,6 +84,60 @@ async function compare(
   return isLinear;
 }
 
+function rowOf({ name }: Path): string {
+  return `path-${name}`;
+}
+
+async function costOfRound(broker: BrokerProcess, step: Step): Promise<number> {
+  let cheapestMs = Infinity;
+  for (let round = 0; round < ROUNDS; round++) {
+    const before = await broker.ask();
+    for (let i = 0; i < MESSAGES_PER_ROUND; i++) await step();
+    cheapestMs = Math.min(cheapestMs, (await broker.ask()).cpuMs - before.cpuMs);
+  }
+  return cheapestMs;
+}
+
+/** Prints the cost of each path among few and many other resources. Returns whether it stays about the same for all. */
+async function comparePaths(
+  paths: readonly Path[],
+  sizes: readonly number[],
+  broker: BrokerProcess,
+): Promise<boolean> {
+  const [small = 0, large = 0] = sizes.map((size) => Math.min(size, BYSTANDERS_MAX));
+  const { ports, listeners } = await broker.ask({
+    open: mkdtempSync(join(folder, 'store-')),
+    isTraced: values.trace,
+  });
+  const endpoint = { port: (listener: string): number => listeners[listener] ?? 0 };
+  const client = new Client(ports);
+  const clients = new AbortController();
+  setMaxListeners(0, clients.signal);
+  try {
+    await addBystanders(client, 'few', small);
+    const measured = [];
+    for (const path of paths) {
+      const step = await path.open(endpoint, path.name, clients.signal);
+      measured.push({ path, step, smallMs: await costOfRound(broker, step) });
+    }
+    // The broker has closed the idle connections by now.
+    client.close();
+    await addBystanders(client, 'many', large - small);
+    let isFlat = true;
+    for (const { path, step, smallMs } of measured) {
+      const largeMs = await costOfRound(broker, step);
+      const isFlagged = largeMs / smallMs > PATH_RATIO_MAX;
+      if (isFlagged) isFlat = false;
+      const cells = [smallMs.toFixed(0), largeMs.toFixed(0), (largeMs / smallMs).toFixed(1)];
+      printRow(rowOf(path), 'use', cells, isFlagged ? '  grows' : '');
+    }
+    return isFlat;
+  } finally {
+    clients.abort();
+    client.close();
+  }
+}
+
 function printRow(kind: string, phase: string, cells: readonly string[], note = ''): void {
   console.log(kind.padEnd(37) + phase.padEnd(7) + cells.map((cell) => cell.padStart(18)).join('') + note);
 }
@@ -86,7 +148,11 @@ function fail(message: string): never {
 }
 
 const { values } = parseArgs({
-  options: { only: { type: 'string', default: '' }, sizes: { type: 'string', default: '1000,10000' } },
+  options: {
+    only: { type: 'string', default: '' },
+    sizes: { type: 'string', default: '1000,10000' },
+    trace: { type: 'boolean', default: false },
+  },
 });
 const sizes = values.sizes.split(',').map(Number);
 const [first = 0, second = 0] = sizes;
@@ -94,8 +160,8 @@ if (sizes.length !== 2 || !sizes.every(Number.isInteger) || first < 1 || second 
   fail(`--sizes needs two rising whole numbers, such as 1000,10000, but got '${values.sizes}'.`);
 const only = values.only.split(',');
 for (const prefix of only) {
-  if (!KINDS.some(([name]) => name.startsWith(prefix)))
-    fail(`--only '${prefix}' matches no kind. The kinds are: ${KINDS.map(([name]) => name).join(', ')}.`);
+  if (!NAMES.some((name) => name.startsWith(prefix)))
+    fail(`--only '${prefix}' matches no kind. The kinds are: ${NAMES.join(', ')}.`);
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'polymq-growth-'));
@@ -110,6 +176,8 @@ try {
     });
     if (!isLinear) process.exitCode = 1;
   }
+  const paths = PATHS.filter((path) => only.some((prefix) => rowOf(path).startsWith(prefix)));
+  if (paths.length > 0 && !(await comparePaths(paths, sizes, broker))) process.exitCode = 1;
 } finally {
   await broker.stop();
   rmSync(folder, { recursive: true, force: true });

@@ -46,7 +46,7 @@ function kindAndIdOf(message: Sent): readonly [ResourceKind, string] {
 }
 
 function knownNames({ ownBroker, prefixOf }: NativeService, kind: ResourceKind, typed: string): KnownNames {
-  const keys = kind === 'queue' ? ownBroker.queues('') : kind === 'log' ? ownBroker.logs('') : [];
+  const keys = kind === 'queue' || kind === 'log' ? ownBroker.channelNames(kind) : [];
   const isAlike = (key: string): boolean => prefixOf(key) === prefixOf(typed);
   return { typed, keys, channelOf: (key) => (isAlike(key) ? (key as ChannelName) : undefined) };
 }

@@ -1,5 +1,6 @@
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { Holder } from '../../../base/memory/holder.js';
+import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
@@ -9,7 +10,7 @@ import type { AmqpCluster } from '../cluster/amqp-cluster.js';
 import type { Lanes } from '../cluster/lanes.js';
 import { AMQP_LIMITS } from '../config.js';
 import { queueLock } from '../topology/lock-names.js';
-import { delayQueueOf, isAppended } from '../topology/stream-delays.js';
+import { isAppended, streamOf } from '../topology/stream-delays.js';
 import type { Queue } from '../topology/types.js';
 import { dropCopy, NOT_STORED, QUEUE_DELETED, withoutDeletedStreams } from '../tracing/dropped-copies.js';
 import { reportRefusedCopy, type RefusalHost } from '../tracing/refused-publishes.js';
@@ -260,12 +261,11 @@ export class Batches {
    */
   #markRefused({ messages, owners, commit }: Batch, outcomes: readonly SendOutcome[]): number {
     const isRolledBack = commit !== undefined && !outcomes.some(({ ok }) => ok);
-    const existing = existingQueues(this.#host);
     let count = 0;
     for (const [i, copy] of messages.entries()) {
       const outcome = outcomes[i];
       if (outcome?.ok !== false) continue;
-      if (isRolledBack || outcome.error.kind !== 'not-found' || existing.has(copy.channel)) {
+      if (isRolledBack || outcome.error.kind !== 'not-found' || queueExists(this.#host, copy.channel)) {
         const owner = owners[i];
         if (owner !== undefined) owner.isStored = false;
         this.#reportRefused([copy], outcome.error);
@@ -319,12 +319,9 @@ export class Batches {
   }
 }
 
-/** The core's names of the queues that are neither gone nor being changed. */
-function existingQueues({ topology, vhost }: RefusalHost): ReadonlySet<string> {
-  const channels = new Set<string>();
-  if (vhost.outlet !== undefined) channels.add(vhost.outlet.queue.channel);
-  for (const { name, channel, type } of vhost.queues.values())
-    if (topology.settles(queueLock(vhost, name)) === undefined)
-      channels.add(type === 'stream' ? delayQueueOf(channel) : channel);
-  return channels;
+/** Whether the queue that a copy was sent to is neither gone nor being changed. */
+function queueExists({ topology, vhost }: RefusalHost, channel: ChannelName): boolean {
+  if (vhost.outlet?.queue.channel === channel) return true;
+  const queue = vhost.queueOfChannel(channel) ?? vhost.queueOfChannel(streamOf(channel));
+  return queue !== undefined && topology.settles(queueLock(vhost, queue.name)) === undefined;
 }

@@ -45,7 +45,7 @@ export function unusedChannel(
 ): ChannelName {
   const isUsed = (channel: ChannelName): boolean =>
     (broker.queueStats(channel) ?? broker.logStats(channel)) !== undefined &&
-    vhosts.some(({ queues }) => [...queues.values()].some((queue) => queue.channel === channel));
+    vhosts.some((vhost) => vhost.queueOfChannel(channel) !== undefined);
   let channel = wanted;
   for (let n = 2; isUsed(channel); n++) channel = channelName(`${wanted}:${String(n)}`);
   return channel;

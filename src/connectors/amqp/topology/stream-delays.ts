@@ -23,6 +23,13 @@ export function delayQueueOf(stream: ChannelName): ChannelName {
   return (stream + DELAY_QUEUE_SUFFIX) as ChannelName;
 }
 
+/** The stream of a delay queue. Any other channel is returned as it is. */
+export function streamOf(channel: ChannelName): ChannelName {
+  return channel.endsWith(DELAY_QUEUE_SUFFIX)
+    ? (channel.slice(0, -DELAY_QUEUE_SUFFIX.length) as ChannelName)
+    : channel;
+}
+
 /**
  * The changes that create a stream's delay queue or correct its route. Empty if the queue is
  * already right.

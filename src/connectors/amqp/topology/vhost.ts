@@ -1,3 +1,4 @@
+import type { ChannelName } from '../../../core/channel-name.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import type { Properties } from '../wire/properties.js';
 import { effectiveArguments } from '../mapping/policy-definition.js';
@@ -69,6 +70,7 @@ export class Vhost {
   opening: Promise<void> | undefined;
   /** Names of queues that are being made. */
   readonly #expected = new Set<string>();
+  readonly #byChannel = new Map<ChannelName, Queue>();
   readonly #sources = new Map<string, BindingTable>();
   /** The bindings by destination. */
   readonly #incoming = new Map<string, Set<Binding>>();
@@ -125,9 +127,15 @@ export class Vhost {
       alive: true,
     };
     this.queues.set(queue.name, queue);
+    this.#byChannel.set(queue.channel, queue);
     this.onChanged?.(queue.name);
     this.version++;
     return queue;
+  }
+
+  /** The queue or stream whose messages are in this channel of the core. */
+  queueOfChannel(channel: ChannelName): Queue | undefined {
+    return this.#byChannel.get(channel);
   }
 
   /** The type, policies and effective arguments of a queue under the current policies. */
@@ -148,6 +156,7 @@ export class Vhost {
     this.churn.queuesDeleted++;
     this.exclusiveNames.delete(queue.exclusiveTo, name);
     this.queues.delete(name);
+    this.#byChannel.delete(queue.channel);
     this.onChanged?.(name);
     this.version++;
   }
