@@ -11,6 +11,8 @@ import {
   foreignTools,
   lookAgain,
   missingDebianPackages,
+  MOSQUITTO,
+  mosquittoServer,
   program,
   TOOLS,
   WINDOWS_NODE,
@@ -62,6 +64,14 @@ function installRabbitMq4(): void {
     'rabbitmq-server=4.2',
   ];
   if (!run('micromamba', args)) console.log('Cannot install it. The migration tests will be skipped.');
+}
+
+function installMosquitto(): void {
+  if (mosquittoServer() !== undefined) return;
+  console.log('Installing Mosquitto from conda-forge into .cache/mosquitto');
+  const source = ['--override-channels', '-c', 'conda-forge', `mosquitto=${MOSQUITTO.version}`];
+  if (!run('micromamba', ['create', '-y', '-p', MOSQUITTO.prefix, ...source]))
+    console.log('Cannot install it. The comparison with Mosquitto will be skipped.');
 }
 
 function installDotnet(): void {
@@ -138,6 +148,7 @@ const background = installSdks();
 installDebianPackages(missingDebianPackages(extended));
 installCondaPackages();
 installRabbitMq4();
+installMosquitto();
 if (!buildCurrentNats()) console.log('Tests will use the nats-server on PATH.');
 if (extended) {
   buildH2spec();

@@ -24,6 +24,9 @@ export const TOOLS = join(import.meta.dirname, '../../../.cache/tools');
 /** The conda environment with the .NET SDK. */
 export const DOTNET_PREFIX = join(TOOLS, '../sdks/dotnet');
 
+/** The conda environment with the Mosquitto server. Debian 12 has only 2.0.11. */
+export const MOSQUITTO = { version: '2.0.20', prefix: join(TOOLS, '../mosquitto') } as const;
+
 /** The Windows build of Node.js, which the tests run under Wine. */
 export const WINDOWS_NODE = join(TOOLS, 'windows/package/bin/node.exe');
 
@@ -152,6 +155,12 @@ export function dotnetSdk(): string | undefined {
   return existsSync(installed) ? installed : program('dotnet');
 }
 
+/** The Mosquitto server of `npm run test:setup`. */
+export function mosquittoServer(): string | undefined {
+  const path = join(MOSQUITTO.prefix, 'sbin/mosquitto');
+  return existsSync(path) ? path : undefined;
+}
+
 /** The current NATS server if it has been built, otherwise the one on `PATH`. */
 export function natsServer(): string | undefined {
   return existsSync(CURRENT_NATS.path) ? CURRENT_NATS.path : program('nats-server');
@@ -200,6 +209,7 @@ export function foreignTools(extended: boolean): readonly ForeignTool[] {
       found: program('mosquitto_rr', ''),
       debianPackages: ['mosquitto-clients'],
     },
+    { name: 'Mosquitto', found: mosquittoServer(), debianPackages: [] },
     { name: 'boto3', found: pythonWith('boto3'), debianPackages: ['python3-boto3'] },
     {
       name: 'kombu over SQS',
