@@ -1,3 +1,5 @@
+import { BrokerError } from '../../../core/errors.js';
+import type { OutgoingMessage } from '../../../core/message.js';
 import type { BridgedCopies, BridgedExchange } from '../../kit/topic-bridge.js';
 import { secondsLeft } from '../messages/message.js';
 import { toPortable } from '../messages/portable.js';
@@ -14,4 +16,19 @@ export function exchangeCopiesOf(exchange: BridgedExchange, source: CopySource):
     provenance,
     expirationMs: seconds === undefined ? undefined : seconds * 1000,
   });
+}
+
+/** A queue of the exchange refuses messages only if it was declared to tell their publishers. With QoS 0, nobody waits for an answer. */
+export function fullQueueError(
+  { message, toExchange }: Pick<CopySource, 'message'> & { readonly toExchange?: string | undefined },
+  bridged: BridgedCopies | undefined,
+  refused: ReadonlySet<OutgoingMessage> | undefined,
+): BrokerError | undefined {
+  if (message.qos === 0 || toExchange !== undefined) return undefined;
+  return bridged?.messages.some((copy) => refused?.has(copy)) === true
+    ? new BrokerError(
+        'limit',
+        'A queue of the exchange is full and refused the message. Its other receivers have it',
+      )
+    : undefined;
 }

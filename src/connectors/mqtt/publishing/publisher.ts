@@ -6,14 +6,15 @@ import type { InjectedFault } from '../../../core/ports/faults.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import type { Destination } from '../../kit/resources/resources.js';
 import type { BridgedCopies } from '../../kit/topic-bridge.js';
-import { exchangeCopiesOf } from '../bridge/messages.js';
+import { exchangeCopiesOf, fullQueueError } from '../bridge/messages.js';
 import type { Parts } from '../parts.js';
 import type { Message } from '../messages/message.js';
 import type { Link } from '../sessions/link.js';
 import type { RetainedChange } from '../store/retained.js';
 import { topicChannel } from '../topics/names.js';
-import { DirectCopy, queuedCopy, QueuedCopies, type CopySource } from './copies.js';
-import { optionsFor, qosFor, subscriptionsFor, type Subscriber, type Subscription } from './subscriber.js';
+import { DirectCopy, queuedCopy, type CopySource } from './copies.js';
+import { match, refusalOf, type MayRead } from './matching.js';
+import { qosFor, subscriptionsFor, type Subscriber, type Subscription } from './subscriber.js';
 import { PublishTrace } from './trace.js';
 import type { Writer } from '../store/writer.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
@@ -48,10 +49,6 @@ export interface Publication {
   readonly done: (error: BrokerError | undefined, isMatched: boolean) => void;
 }
 
-type MayRead = (user: string | undefined) => boolean;
-
-const NO_LOCAL = 'the publisher subscribed with No Local';
-const NOT_ALLOWED = 'the access rules do not let the subscriber read this topic';
 const NOT_CONNECTED: Drop = {
   dropReason: 'inactive-subscriber',
   reason: 'no client is connected, and QoS 0 messages are not queued',
@@ -103,7 +100,7 @@ export class Publisher {
   }
 
   publish(publication: Publication, writer: Pick<Writer, 'write'> = this.#parts.writer): void {
-    const { context, retained, recent, counters } = this.#parts;
+    const { context, retained, recent, counters, tree } = this.#parts;
     const { message, clientId, note, state, fromInbox } = publication;
     const now = context.clock.now();
     const id = publication.id ?? (context.events.isObserved ? context.ids.uuid() : undefined);
@@ -120,7 +117,8 @@ export class Publisher {
     }
     trace?.published(clientId, this.#currentFilters(), fromInbox?.message.id);
     recent.note(message.topic, now);
-    const { queued, direct, isSubscribed } = this.#match(publication, source, trace);
+    const may = this.#readersOf(message.topic);
+    const { queued, direct, isSubscribed, isOwn } = match({ tree, may }, publication, source, trace);
     const isMatched = isSubscribed || bridged !== undefined;
     const done = (error: BrokerError | undefined, refused?: ReadonlySet<OutgoingMessage>): void => {
       if (error === undefined) {
@@ -128,7 +126,7 @@ export class Publisher {
         if (direct.length > 0) this.#sendDirect(new DirectCopy(message, now), direct, trace);
         if (!isMatched) this.#reportUnmatched(trace, change !== undefined);
       } else change?.undo();
-      publication.done(error ?? fullQueueError(publication, bridged, refused), isMatched);
+      publication.done(error ?? fullQueueError(publication, bridged, refused), isMatched || isOwn);
     };
     if ((queued ?? bridged ?? change ?? state) === undefined && publication.mustFollow !== true) {
       done(undefined);
@@ -176,30 +174,6 @@ export class Publisher {
     counters.unmatched_messages_total++;
     if (!isStored) context.events.drop('unrouted', () => trace?.unmatched());
     else if (trace !== undefined) context.events.traceRetained(trace.unmatched());
-  }
-
-  /** Sorts the subscribers of a message into those that get a queued copy and those that get it directly. */
-  #match(
-    { sender, fromInbox }: Publication,
-    source: CopySource,
-    trace: PublishTrace | undefined,
-  ): { queued: QueuedCopies | undefined; direct: readonly Subscription[]; isSubscribed: boolean } {
-    const { message } = source;
-    const may = this.#readersOf(message.topic);
-    let queued: QueuedCopies | undefined;
-    const direct: Subscription[] = [];
-    let isSubscribed = false;
-    for (const subscription of subscriptionsFor(this.#parts.tree, message.topic, sender)) {
-      const { subscriber } = subscription;
-      const refusal = refusalOf(subscription, sender, may);
-      // As in RabbitMQ, an exchange's transient message waits in the queue of a QoS 1 subscription too, and keeps its place there.
-      const qos = fromInbox === undefined ? qosFor(message, subscription) : subscription.qos;
-      if (refusal !== NO_LOCAL) isSubscribed = true;
-      if (refusal !== undefined) trace?.filtered(subscriber.channel, refusal);
-      else if (!subscriber.queues(qos)) direct.push(subscription);
-      else (queued ??= new QueuedCopies(source)).add(subscriber, optionsFor(message, subscription));
-    }
-    return { queued, direct, isSubscribed };
   }
 
   /** The copies for the queues of the bridged exchange, or undefined if there are none. Throws if the exchange refuses the message. */
@@ -319,28 +293,4 @@ export class Publisher {
       trace?.droppedCopy(subscriber.channel, refusal.reason),
     );
   }
-}
-
-function refusalOf(
-  { subscriber, noLocal }: Subscription,
-  sender: Subscriber | undefined,
-  may: MayRead | undefined,
-): string | undefined {
-  if (noLocal && subscriber === sender) return NO_LOCAL;
-  return may === undefined || subscriber.mayRead(may) ? undefined : NOT_ALLOWED;
-}
-
-/** A queue of the exchange refuses messages only if it was declared to tell their publishers. With QoS 0, nobody waits for an answer. */
-function fullQueueError(
-  { message, toExchange }: Publication,
-  bridged: BridgedCopies | undefined,
-  refused: ReadonlySet<OutgoingMessage> | undefined,
-): BrokerError | undefined {
-  if (message.qos === 0 || toExchange !== undefined) return undefined;
-  return bridged?.messages.some((copy) => refused?.has(copy)) === true
-    ? new BrokerError(
-        'limit',
-        'A queue of the exchange is full and refused the message. Its other receivers have it',
-      )
-    : undefined;
 }

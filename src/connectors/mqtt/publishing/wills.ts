@@ -6,6 +6,7 @@ import { pack, type Packed } from '../messages/packed.js';
 import type { Parts } from '../parts.js';
 import { deleteState, putState } from '../store/state-map.js';
 import type { Publisher } from './publisher.js';
+import type { Subscriber } from './subscriber.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
@@ -70,8 +71,11 @@ export class Wills {
     );
   }
 
-  /** The will leaves the state map in the entry that stores its copies. If the broker is stopping, the next start publishes it. */
-  publish(will: Will): void {
+  /**
+   * The will leaves the state map in the entry that stores its copies. If the broker is stopping, the next start publishes it. `sender` is
+   * its client's session, whose subscriptions with No Local do not get it [MQTT-3.8.3-3].
+   */
+  publish(will: Will, sender?: Subscriber): void {
     const { config, context, counters, warn } = this.#parts;
     const { id, clientId, expirySeconds } = will.note;
     if (!this.#isStillAllowed(will)) {
@@ -95,6 +99,7 @@ export class Wills {
       this.#publisher.publish({
         message: { ...will.message, retain, expiresAt },
         clientId,
+        sender,
         id,
         state: deleteState(WILL_KEY + id),
         toExchange: 'if-possible',

@@ -4,21 +4,18 @@ import type { Drop } from '../../../core/drop-reasons.js';
 import { NumberMap } from '../../../base/number-map.js';
 import type { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
-import { PACKET_IDS } from '../config.js';
-import { copyOf, isExpired, secondsLeft } from '../messages/message.js';
+import { isExpired, secondsLeft } from '../messages/message.js';
 import type { Parts } from '../parts.js';
-import { queuedCopy } from '../publishing/copies.js';
-import { optionsFor } from '../publishing/subscriber.js';
 import { deleteState, putState } from '../store/state-map.js';
 import { FIRST_FAILURE, protocolError, REASON } from '../wire/reasons.js';
 import type { Link } from './link.js';
+import { ownPacketId, SharedPacketIds } from './packet-ids.js';
 import type { Session } from './session.js';
+import { keepForSession, moveToSession, OTHER_MEMBER_MS } from './shared-messages.js';
 import { Source, type Pending, type SourceOptions } from './source.js';
 
 /** The value of a packet identifier in the state map, where an empty one would delete it. */
 export const PRESENT = Uint8Array.of(1);
-/** How long a shared message waits for another member, when the one that got it may not read its topic. */
-const OTHER_MEMBER_MS = 1000;
 /** The key of the session's own queue among the sources, which is no valid filter. */
 export const OWN_QUEUE = '';
 
@@ -35,7 +32,7 @@ export class Deliveries {
   #turn: 0 | 1 = 0;
   /** QoS 2 messages on their way from a shared queue to the session's own. */
   #moving = 0;
-  #lastSharedId = 0;
+  readonly #sharedIds = new SharedPacketIds();
   #awaitsWritable = false;
   #isStopped = false;
 
@@ -67,6 +64,17 @@ export class Deliveries {
     });
   }
 
+  /** Lets a subscription that replaces another go on with its consumer, so that no message loses its place. Returns whether it could. */
+  replace(key: string, options: SourceOptions): boolean {
+    const source = this.#sources.get(key);
+    if (source === undefined) return false;
+    const { channel, share, subscription } = source.options;
+    const isReplaced =
+      channel === options.channel && share === options.share && subscription !== options.subscription;
+    if (isReplaced) source.options = options;
+    return isReplaced;
+  }
+
   isConsuming(key: string): boolean {
     return this.#sources.get(key)?.consumer !== undefined;
   }
@@ -93,6 +101,7 @@ export class Deliveries {
     this.cancelAll();
     const unsettled = this.#inFlight.values().filter(({ isSettling }) => !isSettling);
     this.#inFlight.clear();
+    keepForSession(this.#parts, this.#session, unsettled);
     for (const source of new Set(unsettled.map((one) => one.source)))
       source.release(
         unsettled.filter((one) => one.source === source),
@@ -181,20 +190,8 @@ export class Deliveries {
   }
 
   #take(source: Source, deliveries: readonly Delivery[]): void {
-    const { subscription, share, topic } = source.options;
-    for (const delivery of deliveries) {
-      let copy = copyOf(delivery.message, topic);
-      if (subscription !== undefined) copy = { ...copy, ...optionsFor(copy, subscription) };
-      if (subscription !== undefined && share === undefined) copy = { ...copy, topic, qos: subscription.qos };
-      source.hold(copy);
-      this.#waiting[subscription === undefined ? 0 : 1].push({
-        source,
-        delivery,
-        copy,
-        qos: copy.qos,
-        isSettling: false,
-      });
-    }
+    const waiting = this.#waiting[source.options.subscription === undefined ? 0 : 1];
+    for (const delivery of deliveries) waiting.push(source.hold(delivery));
     this.#pump();
   }
 
@@ -230,20 +227,8 @@ export class Deliveries {
     const { released } = this.#session;
     const room = this.#link.receiveMaximum - this.#inFlight.size - (released?.size ?? 0);
     if (source.options.subscription !== undefined) return room > this.#moving;
-    const packetId = this.#ownIdOf(delivery);
+    const packetId = ownPacketId(this.#session, delivery);
     return room > 0 && !this.#inFlight.has(packetId) && released?.has(packetId) !== true;
-  }
-
-  /** It follows from the sequence, so it is the same after a reconnection and a restart without being stored [MQTT-4.4.0-1]. */
-  #ownIdOf({ sequence }: Delivery): number {
-    return ((((sequence - this.#session.firstSequence) % PACKET_IDS) + PACKET_IDS) % PACKET_IDS) + 1;
-  }
-
-  /** A shared message goes back to its queue when the connection ends, so its identifier need not last. These count down from the top. */
-  #nextSharedId(): number {
-    do this.#lastSharedId = (this.#lastSharedId % PACKET_IDS) + 1;
-    while (this.#inFlight.has(0x10000 - this.#lastSharedId));
-    return 0x10000 - this.#lastSharedId;
   }
 
   #send(pending: Pending): void {
@@ -251,24 +236,27 @@ export class Deliveries {
     const { subscription, share } = source.options;
     const isOwn = subscription === undefined;
     const now = this.#parts.context.clock.now();
-    if (
-      isOwn &&
-      qos === 2 &&
-      !delivery.redelivered &&
-      isExpired(copy, expiryTime(this.#parts.context.clock, now))
-    ) {
+    const isOfTopic = isOwn || share !== undefined;
+    // Its queue no longer watches a message that waits here. One whose QoS 2 exchange has begun must not expire [MQTT-4.3.3-7].
+    const mayExpire = isOfTopic && !(isOwn && qos === 2 && delivery.redelivered);
+    if (mayExpire && isExpired(copy, expiryTime(this.#parts.context.clock, now))) {
       this.#drop(pending, { dropReason: 'expired', reason: 'its Message Expiry Interval has passed' });
       return;
     }
-    if ((isOwn || share !== undefined) && !this.#link.mayRead(copy.topic)) {
+    if (isOfTopic && !this.#link.mayRead(copy.topic)) {
       this.#refuse(pending);
       return;
     }
     if (!isOwn && qos === 2) {
-      this.#move(pending, now);
+      this.#moving++;
+      void moveToSession(this.#parts, this.#session, pending).finally(() => {
+        this.#moving--;
+        this.#pump();
+      });
       return;
     }
-    const packetId = qos === 0 ? 0 : isOwn ? this.#ownIdOf(delivery) : this.#nextSharedId();
+    const packetId =
+      qos === 0 ? 0 : isOwn ? ownPacketId(this.#session, delivery) : this.#sharedIds.next(this.#inFlight);
     const { topic, payload, retain, forwarded, subscriptionIds } = copy;
     const isDuplicate = isOwn && qos > 0 && delivery.redelivered;
     const expirySeconds = secondsLeft(copy, now);
@@ -299,29 +287,5 @@ export class Deliveries {
     const { source } = pending;
     if (source.options.share === undefined) this.#drop(pending, { dropReason: 'access-denied', reason });
     else source.release([pending], { uncounted: true, delayMs: OTHER_MEMBER_MS }, reason);
-  }
-
-  /** A QoS 2 message belongs to the member that was chosen for it [MQTT-4.8.2-4], so it moves to that session's queue first. */
-  #move(pending: Pending, now: number): void {
-    const { source, delivery, copy } = pending;
-    const { id, clientId } = delivery.message;
-    const provenance = { source: delivery.channel, parentId: id };
-    const moved = queuedCopy({ message: copy, clientId, id, provenance, now }, this.#session, copy);
-    this.#moving++;
-    void this.#parts.queues
-      .move(delivery, moved)
-      .then(
-        () => source.grant([pending]),
-        () =>
-          source.release(
-            [pending],
-            { uncounted: true, delayMs: OTHER_MEMBER_MS },
-            "the chosen session's queue did not take it",
-          ),
-      )
-      .finally(() => {
-        this.#moving--;
-        this.#pump();
-      });
   }
 }

@@ -257,6 +257,6 @@ export class Sessions {
   #publishWill(session: Session): void {
     const { will } = session;
     session.will = undefined;
-    if (will !== undefined) this.#wills.publish(will);
+    if (will !== undefined) this.#wills.publish(will, session);
   }
 }

@@ -26,6 +26,8 @@ export class Share implements Subscriber {
   readonly channel: ChannelName;
   readonly members = new Set<Session>();
   record: ShareRecord;
+  /** Its queue has been deleted, or is about to be. */
+  isEnded = false;
 
   constructor(record: ShareRecord) {
     this.channel = shareChannel(record.group, record.filter);
@@ -166,6 +168,7 @@ export class Shares {
 
   #end(share: Share): Promise<void> {
     const { queues } = this.#parts;
+    share.isEnded = true;
     this.#forget(share);
     return queues.inTurn(share.channel, async () => {
       if (!this.#shares.has(share.channel)) await queues.remove(share.channel);

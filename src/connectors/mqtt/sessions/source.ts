@@ -3,8 +3,8 @@ import type { Drop } from '../../../core/drop-reasons.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Consumer, Delivery, Settlement, SettleReport } from '../../../core/queue-types.js';
-import type { Copy } from '../messages/message.js';
-import type { Subscription } from '../publishing/subscriber.js';
+import { copyOf, type Copy } from '../messages/message.js';
+import { optionsFor, type Subscription } from '../publishing/subscriber.js';
 import type { Qos } from '../wire/packets.js';
 import type { Share } from './shares.js';
 
@@ -35,7 +35,7 @@ export interface Pending {
 
 /** Consumes one queue. The acknowledgements of one tick are settled together, and only then does the queue send more. */
 export class Source {
-  readonly options: SourceOptions;
+  options: SourceOptions;
   readonly #onError: (error: unknown) => void;
   readonly #memory: Holder;
   consumer: Consumer | undefined;
@@ -47,9 +47,14 @@ export class Source {
     this.#onError = onError;
   }
 
-  /** Charges a delivery to the connection until `grant`. */
-  hold({ payload }: Copy): void {
-    this.#memory.charge('unsettled', payload.length);
+  /** Gives a delivery the options of its subscription, and charges it to the connection until `grant`. */
+  hold(delivery: Delivery): Pending {
+    const { subscription, share, topic } = this.options;
+    let copy = copyOf(delivery.message, topic);
+    if (subscription !== undefined) copy = { ...copy, ...optionsFor(copy, subscription) };
+    if (subscription !== undefined && share === undefined) copy = { ...copy, topic, qos: subscription.qos };
+    this.#memory.charge('unsettled', copy.payload.length);
+    return { source: this, delivery, copy, qos: copy.qos, isSettling: false };
   }
 
   ack(pending: Pending): void {

@@ -196,6 +196,7 @@ export class Subscriptions {
         };
       }
       if (options === undefined || session.link !== link) continue;
+      if (session.deliveries?.replace(subscription.filter, options) === true) continue;
       session.deliveries?.cancel(subscription.filter);
       this.#consume(session, subscription.filter, options);
     }
