@@ -1,41 +1,24 @@
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
-import {
-  generate,
-  parser,
-  type IConnackPacket,
-  type IConnectPacket,
-  type IPublishPacket,
-  type ISubscription,
-  type Packet,
-} from 'mqtt-packet';
+import type { IConnackPacket, IConnectPacket, IPublishPacket, ISubscription, Packet } from 'mqtt-packet';
 import { expect, onTestFinished } from 'vitest';
+import { MqttSocket } from './mqtt-socket.js';
 
 let ids = 0;
 
 /** A name that no other test of the process uses, for a client id or a topic. */
 export const unique = (word: string): string => `${word}-${++ids}`;
 
-/** An MQTT client that sends only what it is told to. Its codec is `mqtt-packet`, which the broker does not use. */
-export class RawMqtt {
-  readonly socket: Socket;
-  readonly closed: Promise<unknown>;
+/** An MQTT client that sends only what it is told to. */
+export class RawMqtt extends MqttSocket {
   connack: IConnackPacket | undefined;
-  readonly #version: number;
   readonly #packets: Packet[] = [];
   #wake: (() => void) | undefined;
   #lastId = 1000;
 
   /** It is closed at the end of the test. */
   constructor(port: number, version = 5) {
-    const reader = parser({ protocolVersion: version });
-    this.#version = version;
-    this.socket = connect({ port, host: '127.0.0.1', noDelay: true }).on('error', () => undefined);
-    this.closed = new Promise((resolve) => this.socket.once('close', resolve));
-    reader.on('packet', (packet) => this.#packets.push(packet));
-    this.socket
-      .on('data', (chunk: Buffer) => (reader.parse(chunk), this.#wake?.()))
-      .on('close', () => this.#wake?.());
+    super(port, version);
+    this.socket.on('close', () => this.#wake?.());
     onTestFinished(() => void this.socket.destroy());
   }
 
@@ -56,11 +39,9 @@ export class RawMqtt {
     return client;
   }
 
-  send(...packets: readonly (Packet | Buffer)[]): void {
-    const options = { protocolVersion: this.#version };
-    this.socket.write(
-      Buffer.concat(packets.map((one) => (Buffer.isBuffer(one) ? one : generate(one, options)))),
-    );
+  protected onPackets(packets: readonly Packet[]): void {
+    for (const packet of packets) this.#packets.push(packet);
+    this.#wake?.();
   }
 
   /** The next packet, or undefined when the connection has closed. */
