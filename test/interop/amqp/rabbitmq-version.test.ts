@@ -1,5 +1,3 @@
-import { once } from 'node:events';
-import rhea from 'rhea';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { configFrom } from '../../../src/app/read-config.js';
 import { ManualClock } from '../../../src/base/clock.js';
@@ -7,7 +5,9 @@ import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
 import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-versions.js';
 import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
+import { of } from '../../../src/transport/amqp10/types/value.js';
 import { startServer } from '../../support/broker/server.js';
+import { data, LinkClient } from '../../support/clients/amqp10-links.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import { ONE_NODE, startAmqpServer, type AmqpServer, type AmqpServerOptions } from './amqp-server.js';
 
@@ -209,24 +209,17 @@ describe('a version', () => {
 
 it('delays an AMQP 1.0 message to the millisecond of its x-opt-delivery-time', async () => {
   const clock = new ManualClock(1_800_000_000_000);
-  const config = { connectors: { amqp: { rabbitmqVersion: '4.4' } } } as const;
+  const config = { store: { engine: 'memory' }, connectors: { amqp: { rabbitmqVersion: '4.4' } } } as const;
   const server = await startServer({ connectors: ['amqp'], alone: true, clock, config });
   onTestFinished(() => server.stop(0));
   const { port } = server.address('amqp');
   const raw = await RawAmqp.open(port);
   await raw.declare('jobs', { durable: true, arguments: table({ 'x-queue-type': 'quorum' }) });
-  const connection = rhea
-    .create_container()
-    .connect({ host: '127.0.0.1', port, reconnect: false, username: 'guest', password: 'guest' });
-  connection.on('disconnected', () => {});
-  const sender = connection.open_sender('/queues/jobs');
-  await once(sender, 'sendable');
-  sender.send({
-    body: 'later',
-    message_annotations: { 'x-opt-delivery-time': new Date(clock.now() + 1900) },
-  });
-  await once(sender, 'accepted');
-  connection.close();
+  const client = await LinkClient.connect(port);
+  const messageAnnotations = new Map([['x-opt-delivery-time', of.timestamp(BigInt(clock.now() + 1900))]]);
+  const sender = await client.sender('/queues/jobs');
+  expect(await sender.send({ messageAnnotations, body: data('later') })).toEqual({ kind: 'accepted' });
+  await client.close();
   clock.advance(1899);
   expect(await raw.get('jobs')).toBe('basic.get-empty');
   clock.advance(1);
