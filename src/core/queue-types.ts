@@ -341,7 +341,7 @@ export interface Consumer {
   readonly isLoading?: boolean | undefined;
   /**
    * Adds credit, typically after the consumer has settled or written out its deliveries. A negative number of messages takes credit back,
-   * but deliveries that are under way still arrive.
+   * but deliveries that are on their way from another node still arrive.
    */
   grant(messages: number, bytes?: number): void;
   /** Stops dispatch at once. Existing leases stay valid. Idempotent. */

@@ -32,6 +32,8 @@ export interface Recipient {
   consumers: number;
   /** True while bodies are read from disk. None of its consumers gets anything else meanwhile. */
   loading: boolean;
+  /** Credit has been taken back during the loading, so those messages stay in the queue. */
+  isRecalled: boolean;
   /** What has been picked in this round. */
   runs: Run[];
 }
@@ -64,7 +66,7 @@ export class Rotation {
   /** Counts a new consumer of this connection. */
   recipientFor({ connection }: ConsumeRequest): Recipient {
     const known = connection && this.#recipients.get(connection.id);
-    const recipient = known ?? { consumers: 0, loading: false, runs: [] };
+    const recipient = known ?? { consumers: 0, loading: false, isRecalled: false, runs: [] };
     if (recipient.consumers++ === 0 && connection !== undefined)
       this.#recipients.set(connection.id, recipient);
     return recipient;

@@ -96,6 +96,7 @@ export class Consumers {
         consumer.credit += messages;
         consumer.creditBytes += bytes ?? 0;
         rotation.join(consumer);
+        if (messages < 0) consumer.recipient.isRecalled = true;
         if (messages < 0 || groupedQueue.ready === 0 || consumer.cancelled) return;
         this.#core.queues.touch(groupedQueue);
         this.#serveDirty();
@@ -225,6 +226,7 @@ export class Consumers {
       return;
     }
     recipient.loading = true;
+    recipient.isRecalled = false;
     const endLoading = (): void => {
       recipient.loading = false;
       groupedQueue.rotation?.forgetIfIdle(consumer);
@@ -233,7 +235,11 @@ export class Consumers {
     const reading = this.#memoryOf(consumer).whileLoading(bytes, this.#bodies.readAll(slots));
     reading.then(
       (read) => {
-        this.#handAll(groupedQueue, runs, this.#core.leadership.held ? read : undefined);
+        this.#handAll(
+          groupedQueue,
+          runs,
+          this.#core.leadership.held && !recipient.isRecalled ? read : undefined,
+        );
         endLoading();
         this.#core.queues.touch(groupedQueue);
         this.#serveDirty();

@@ -159,6 +159,26 @@ describe('bodies that have to be read', () => {
     expect(broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
   });
 
+  it('do not overtake a requeued message when credit was taken back meanwhile', async () => {
+    const { broker } = await cold();
+    await broker.send([message('1'), message('2')]);
+    const tokens = await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
+    const got: string[] = [];
+    const onDeliveries = (deliveries: readonly Delivery[]): number => got.push(...texts(deliveries));
+    const consumer = broker.consume({
+      channel: queue,
+      credit: 0,
+      dispatchMode: lease,
+      onDeliveries,
+      onCancel: () => undefined,
+    });
+    consumer.grant(1);
+    consumer.grant(-1);
+    void broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
+    consumer.grant(2);
+    await expect.poll(() => got).toEqual(['1', '2']);
+  });
+
   it('are retried later when they cannot be read, without delaying other receivers', async () => {
     const { broker, clock, faults } = await cold();
     await broker.send([message('1'), message('2')]);

@@ -98,10 +98,13 @@ export class ChannelCredit implements ConsumerChannel {
 
   /** Takes a consumer's credit back, until the next refill. */
   pause(consumer: Consumer): void {
-    const { queue } = consumer.options;
-    const hadCredit = consumer.credit > 0;
+    const { host } = this.#channel;
+    const { queue, noAck } = consumer.options;
+    if (consumer.credit <= 0) return;
     consumer.park();
-    if (hadCredit && queue.type !== 'stream' && isRemote(this.#channel.host, queue)) this.#recall(queue);
+    if (queue.type !== 'stream' && isRemote(host, queue)) this.#recall(queue);
+    // That registers it again, without credit.
+    else if (noAck) host.creditDue(consumer);
   }
 
   #isRecalling(queue: Queue): boolean {

@@ -126,7 +126,7 @@ export class Consumer {
 
   /**
    * Takes its credit back until the next `run`. It stays registered, so that it keeps its place and hears of its queue's deletion. What is
-   * on its way to a no-ack consumer could not be requeued, so that one starts again unless it has a place to lose.
+   * on its way to a no-ack consumer could not be requeued, so that one stops unless it has a place to lose.
    */
   park(): void {
     const credit = this.#credit;
@@ -134,7 +134,6 @@ export class Consumer {
     const { noAck, exclusive, single, queue } = this.options;
     if (queue.type === 'stream' || (noAck && !exclusive && !single)) {
       this.stop();
-      this.run(0);
       return;
     }
     this.#credit = 0;
