@@ -67,6 +67,9 @@ export class Shares {
     const endsSession = client.endsSession(step);
     // What was meant for a member may end with its session or its subscription (section 4.8.2).
     if (endsSession || step.do === 'unsubscribe') for (const id of this.#open) this.#unpromised.add(id);
+    // A new session may get what the earlier one has left unacknowledged.
+    for (const stream of this.#newest.keys())
+      if (endsSession && stream.startsWith(`${step.client} `)) this.#newest.delete(stream);
     for (const [key, owed] of this.#owed) {
       const isOwn = owed.member === step.client;
       if (isOwn && endsSession) this.#owed.delete(key);
