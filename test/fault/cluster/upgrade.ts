@@ -24,6 +24,7 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
   const environment = { ...LOG_DISTURBANCES, ...(startsFinalized && { CONNECTORS_AMQP_SPREAD_VHOSTS: '*' }) };
   const cluster = new Cluster({ partitions, program: [release], environment });
   const old = new Set(cluster.nodes);
+  if (startsFinalized && partitions > 1) cluster.disturbances.watch(cluster.nodes);
 
   const round = (name: string, stop: () => Promise<void>): Round => ({
     name,
@@ -83,7 +84,7 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
         node.start();
         await cluster.until(`${node.name} to be ready`, () => node.get('/ready'));
       }
-      cluster.disturbances.watch(cluster.nodes);
+      if (!startsFinalized) cluster.disturbances.watch(cluster.nodes);
       assert.match(await finalize(cluster, await cluster.follower()), /(is|was already) finalized/);
       await cluster.until("Kafka's groups to spread", async () => (await countCoordinators(cluster)) > 1);
     }),
