@@ -9,6 +9,7 @@ interface Held {
   readonly queue: string;
   /** The queue and the consumer. */
   readonly source: string;
+  readonly priority: string | undefined;
   /** The number of the step in which it arrived. */
   readonly step: number;
 }
@@ -23,7 +24,16 @@ export interface Recorder {
 }
 
 export type Situation =
-  'mixed close' | 'mixed requeue' | 'mixed commit' | 'stale settlement' | 'shared prefetch';
+  /** Messages of several consumers have gone back together, because their channel closed or in another way. */
+  | 'mixed close'
+  | 'mixed requeue'
+  | 'rejection of mixed priorities'
+  /** A commit has had settlements of several kinds, or settlements and publishes. */
+  | 'mixed commit'
+  | 'stale settlement'
+  | 'shared prefetch'
+  | 'shared prefetch after a consumer'
+  | 'shared prefetch after a get';
 
 /** Notes the situations of deliveries that leave their channels together. `situation` is undefined for acknowledgements. */
 export function noteRelease(
@@ -45,7 +55,6 @@ export class ClientChannel {
   readonly consumers = new Map<string, { readonly queue: string; readonly noAck: boolean }>();
   /** In the order of their tags. */
   held: Held[] = [];
-  sharedPrefetch = 0;
   hasConfirms = false;
   isTransactional = false;
   /** A worker's consumers take turns in any order. */
@@ -56,6 +65,8 @@ export class ClientChannel {
   readonly #unconfirmed = new Map<number, string>();
   #settledInTransaction: Held[] = [];
   readonly #kindsInTransaction = new Set<string>();
+  #sharedPrefetch = 0;
+  #hasCountedGet = false;
   #published = 0;
   #lastTag = 0;
 
@@ -70,8 +81,9 @@ export class ClientChannel {
     return this.channel.isOpen ? this.#unconfirmed.size : 0;
   }
 
-  expectConfirm(body: string): void {
-    this.#unconfirmed.set(++this.#published, body);
+  notePublish(body: string): void {
+    if (this.isTransactional) this.#kindsInTransaction.add('publish');
+    if (this.hasConfirms) this.#unconfirmed.set(++this.#published, body);
   }
 
   record(line: string): void {
@@ -87,6 +99,7 @@ export class ClientChannel {
       this.held.push({
         tag,
         queue: from.queue,
+        priority: /priority=\d+/.exec(line)?.[0],
         source: `${from.queue} ${this.#name} ${line.split(':')[0]!}`,
         step: this.#recorder.step,
       });
@@ -101,6 +114,9 @@ export class ClientChannel {
     if (this.isTransactional) this.#settledInTransaction.push(...settled);
     if (this.isTransactional) this.#kindsInTransaction.add(how === 'ack' ? how : `${how} ${String(requeue)}`);
     noteRelease(this.#recorder, settled, how === 'ack' ? undefined : 'mixed requeue');
+    for (const { queue, priority } of how === 'ack' || requeue ? [] : settled)
+      if (settled.some((other) => other.queue === queue && other.priority !== priority))
+        this.#recorder.note(queue, 'rejection of mixed priorities');
     this.held = this.held.filter((held) => !isSettled(held));
     const args = { deliveryTag, multiple: isMultiple, requeue: requeue === true };
     this.channel.send(`basic.${how}`, args);
@@ -111,10 +127,20 @@ export class ClientChannel {
     return this.channel.isOpen ? [...this.held, ...this.#settledInTransaction] : [];
   }
 
+  setSharedPrefetch(count: number): void {
+    this.#sharedPrefetch = count;
+    if (count === 0) return;
+    this.#hasCountedGet ||= this.unsettled.some(({ source }) => source.endsWith(' get'));
+    for (const { queue } of [...this.consumers.values(), ...this.unsettled])
+      this.#recorder.note(queue, 'shared prefetch after a consumer');
+  }
+
   /** Notes the queues whose consumers compete for a prefetch that they share. */
   noteSharing(): void {
-    if (this.sharedPrefetch > 0 && this.consumers.size > 1)
-      for (const { queue } of this.consumers.values()) this.#recorder.note(queue, 'shared prefetch');
+    for (const { queue } of this.#sharedPrefetch > 0 ? this.consumers.values() : []) {
+      if (this.consumers.size > 1) this.#recorder.note(queue, 'shared prefetch');
+      if (this.#hasCountedGet) this.#recorder.note(queue, 'shared prefetch after a get');
+    }
   }
 
   recover(): void {

@@ -3,7 +3,6 @@ import { withoutCc } from '../../interop/amqp/rabbitmq-differences.js';
 import type { Difference } from '../suite.js';
 import { differingObservers, mapLines } from '../views.js';
 import {
-  deliveredFrom,
   differingQueues,
   has,
   hasMet,
@@ -41,8 +40,12 @@ const SHARED_PREFETCH: Difference<Step> = {
     'The protocol leaves it open, and the queues race for it. A worker step checks what is promised: that all messages arrive, in order.',
   documented: 'which of them gets a free place is not defined',
   explains(seen) {
+    // A no-ack consumer takes no place, but gets messages only while one is free.
+    const noAck = stepsOf(seen.steps, 'consume').flatMap(({ tag, noAck }) => (noAck ? `${tag}:` : []));
     const deliveries = (view: Seen['polymq']): number =>
-      queuesOf(seen).reduce((sum, queue) => sum + deliveredFrom(view, queue).length, 0);
+      Object.values(view)
+        .flat()
+        .filter((line) => /^c\d+:/.test(line) && !noAck.some((tag) => line.startsWith(tag))).length;
     return (
       seen.steps.at(-1)?.do !== 'work' &&
       isConfinedTo(seen, (queue) => hasMet(seen, queue, 'shared prefetch')) &&
@@ -208,8 +211,7 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
     name: "several consumers' messages are requeued in the order of their delivery",
     reason:
       'RabbitMQ takes them consumer by consumer, which mixes up a queue. So do its channels of one connection, in any order.',
-    documented:
-      'Messages that are requeued or rejected together keep their order, also if several consumers held them',
+    documented: 'Messages that are requeued or rejected together keep their order, whatever their consumers',
     explains: (seen) =>
       isConfinedTo(
         seen,
@@ -219,13 +221,73 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
       ),
   },
   {
-    name: "a commit's settlements take effect together",
+    name: "the order of a commit's parts",
     reason:
-      'RabbitMQ delivers between them, so a later message can overtake one that the same commit requeues.',
-    documented: 'The acknowledgements and requeues of a commit take effect together',
+      'The protocol leaves it open. RabbitMQ delivers between them, and a quorum queue may take the settlements before the publishes.',
+    documented: "The order in which a commit's publishes and settlements take effect is not defined",
     explains: (seen) => isConfinedTo(seen, (queue) => hasMet(seen, queue, 'mixed commit')),
   },
   SHARED_PREFETCH,
+  {
+    name: 'a shared prefetch counts no get',
+    reason: 'RabbitMQ counts the gets that are unsettled when it is set, and never frees their places.',
+    documented: 'A global prefetch never counts a `basic.get`',
+    explains: (seen) => isConfinedTo(seen, (queue) => hasMet(seen, queue, 'shared prefetch after a get')),
+  },
+  {
+    name: "a shared prefetch limits a quorum queue's earlier consumers",
+    reason:
+      'RabbitMQ refuses later ones and ignores the limit for these, whose settlements then free places that they never took.',
+    documented: 'also limits the consumers of quorum queues that started before it',
+    explains(seen) {
+      const isLate = (queue: string): boolean =>
+        isQuorum(seen, queue) && hasMet(seen, queue, 'shared prefetch after a consumer');
+      return (
+        queuesOf(seen).some(isLate) &&
+        isConfinedTo(seen, (queue) => isLate(queue) || hasMet(seen, queue, 'shared prefetch'))
+      );
+    },
+  },
+  {
+    name: 'messages that are rejected together keep their order',
+    reason: "RabbitMQ sorts those of a classic queue by the queue's priorities.",
+    documented: 'Messages that are requeued or rejected together keep their order',
+    explains: (seen) =>
+      isConfinedTo(
+        seen,
+        (queue) => has(seen, queue, 'max-priority') && hasMet(seen, queue, 'rejection of mixed priorities'),
+      ),
+  },
+  {
+    name: 'a message that expires at once pushes out no other',
+    reason: 'RabbitMQ drops a live message to make room for it.',
+    documented: 'One that expires at once takes no room',
+    explains(seen) {
+      const expiresAtOnce = (queue: string): boolean =>
+        has(seen, queue, 'message-ttl', 0) ||
+        stepsOf(seen.steps, 'publish').some(({ messages }) =>
+          messages.some(({ expiration }) => expiration === 0),
+        );
+      return isConfinedTo(seen, (queue) => isLimited(seen, queue) && expiresAtOnce(queue));
+    },
+  },
+  {
+    name: 'a queue is declared again with another type',
+    reason: 'RabbitMQ fails with an internal error on a channel that has used the deleted queue.',
+    documented: 'A channel can use a queue that was deleted and declared again with another type',
+    explains({ steps, reference }) {
+      const types = (queue: string): Set<boolean> =>
+        new Set(
+          stepsOf(steps, 'queue').flatMap(({ name, args }) =>
+            name === queue ? args?.['x-queue-type'] === 'quorum' : [],
+          ),
+        );
+      return (
+        Object.values(reference).flat().includes('closed with 541') &&
+        stepsOf(steps, 'delete').some(({ name }) => types(name).size > 1)
+      );
+    },
+  },
   {
     name: 'expired messages leave in the order of their expiry',
     reason:

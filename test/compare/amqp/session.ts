@@ -91,8 +91,7 @@ export class AmqpSession implements Session<Step>, Recorder {
   async #command(step: Command): Promise<void> {
     const client = step.do === 'settle' ? this.#holder(step.channel) : await this.#channel(step.channel);
     if (client === undefined) return;
-    if (step.do === 'publish' && client.hasConfirms)
-      for (const { body } of step.messages) client.expectConfirm(body);
+    if (step.do === 'publish') for (const { body } of step.messages) client.notePublish(body);
     const { socket } = client.channel.connection.raw;
     socket.cork();
     const answering = send(client, step, this.#isExchange);
@@ -101,7 +100,7 @@ export class AmqpSession implements Session<Step>, Recorder {
     if (answer) client.record(describeMethod(answer[0]));
     if (answer && (step.do === 'queue' || step.do === 'exchange')) this.#created.add(step.name);
     if (answer && step.do === 'delete') this.#deletions.set(step.name, this.step);
-    if (answer && step.do === 'qos') client.sharedPrefetch = step.global ? step.count : 0;
+    if (answer && step.do === 'qos') client.setSharedPrefetch(step.global ? step.count : 0);
     client.noteSharing();
     // Only its own connection may ask for an exclusive queue.
     if (answer && step.do === 'queue')
