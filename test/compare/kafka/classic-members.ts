@@ -148,9 +148,11 @@ export class ClassicMembers implements Members {
     if (this.#leader === undefined) return;
     for (const { name, answer } of news) {
       const { leader, members, skipAssignment } = answer;
+      // Older versions of JoinGroup lack these, so they show only when the leader is known.
+      const instances = members.map(({ groupInstanceId }) => groupInstanceId ?? 'none').sort();
       this.#note(
         name,
-        `led by ${this.#context.alias(leader)}, ${members.length} members, skips assignment: ${skipAssignment}`,
+        `led by ${this.#context.alias(leader)}, instances [${instances.join(' ')}], skips assignment: ${skipAssignment}`,
       );
     }
   }

@@ -44,8 +44,8 @@ export function assign(context: Context, members: Joined): { memberId: string; a
 
 export function showJoined(context: Context, members: Joined): string {
   const shown = members.map(
-    ({ memberId, groupInstanceId, metadata }) =>
-      `${context.alias(memberId)} as ${groupInstanceId} of [${subscribedTopics(context, metadata).join(' ')}]`,
+    ({ memberId, metadata }) =>
+      `${context.alias(memberId)} of [${subscribedTopics(context, metadata).join(' ')}]`,
   );
   return shown.sort().join(', ');
 }

@@ -136,10 +136,10 @@ export class ConsumerMembers implements Members {
 
   identityOf(name: string, claim?: Claim): Identity {
     const { client, id, replacedId, epoch, firstEpoch, previousEpoch } = this.#find(name);
-    const stale = firstEpoch - 1;
-    // Kafka and Polymq both let a returning static member use the epochs of its predecessor, as far as their assignors keep its partitions.
+    // A static member may use earlier epochs for the partitions that it has inherited, which can be the broker's choice.
+    const staleStatic = this.#hasChoice ? epoch + 100 : 0;
     const epochs = {
-      stale: isStatic(name) ? 0 : stale,
+      stale: isStatic(name) ? staleStatic : firstEpoch - 1,
       previous: previousEpoch,
       ahead: epoch + 100,
       replaced: epoch,

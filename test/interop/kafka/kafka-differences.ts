@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
+import { adopting, partsAt } from '../../compare/kafka/matching.js';
 import { isClassic, type Step } from '../../compare/kafka/steps.js';
-import type { Difference as ScriptDifference, Outcome, View } from '../../compare/suite.js';
+import type { Difference as ScriptDifference } from '../../compare/suite.js';
 import { mapLines } from '../../compare/views.js';
 
 /** A request that Polymq answers differently from Kafka 4.4: the probe, the label, and Polymq's answer. */
@@ -137,30 +138,6 @@ export const DIFFERENCES: readonly Difference[] = [
   ],
 ];
 
-type ScriptOutcome = Outcome<Step>;
-
-/** Gives the reference Polymq's line wherever `matches` accepts the pair. */
-function adopting(matches: (kafka: string, polymq: string, step: Step) => boolean) {
-  return ({ steps, reference, polymq }: ScriptOutcome): View =>
-    Object.fromEntries(
-      Object.entries(reference).map(([observer, lines]) => [
-        observer,
-        lines.map((line, i) => {
-          const own = polymq[observer]?.[i] ?? '';
-          return matches(line, own, steps.at(-1)!) ? own : line;
-        }),
-      ]),
-    );
-}
-
-/** Whether the first lines that differ for some observer match these patterns. */
-function partsAt({ reference, polymq }: ScriptOutcome, kafka: RegExp, own: RegExp): boolean {
-  return Object.entries(reference).some(([observer, lines]) => {
-    const at = lines.findIndex((line, i) => line !== polymq[observer]?.[i]);
-    return kafka.test(lines[at] ?? '') && own.test(polymq[observer]?.[at] ?? '');
-  });
-}
-
 /** What the generated scripts of `npm run compare -- kafka` may find. */
 export const SCRIPT_DIFFERENCES: readonly ScriptDifference<Step>[] = [
   {
@@ -181,6 +158,15 @@ export const SCRIPT_DIFFERENCES: readonly ScriptDifference<Step>[] = [
       (kafka, polymq) =>
         /^produce: (INVALID_TXN_STATE|TRANSACTION_ABORTABLE|INVALID_PRODUCER_EPOCH)/.test(kafka) &&
         /^produce: (INVALID_TIMESTAMP|INVALID_RECORD|MESSAGE_TOO_LARGE)/.test(polymq),
+    ),
+  },
+  {
+    name: 'invalid setting of a missing topic',
+    reason: 'Both refuse the change. Kafka checks the value first, and Polymq the topic.',
+    documented: 'An invalid setting for a missing topic gets `UNKNOWN_TOPIC_OR_PARTITION`',
+    rewrite: adopting(
+      (kafka, polymq) =>
+        kafka === 'configure: INVALID_CONFIG' && polymq === 'configure: UNKNOWN_TOPIC_OR_PARTITION',
     ),
   },
   {

@@ -51,7 +51,9 @@ export function memberOperations(coordinator: GroupCoordinator): MemberOperation
           ErrorCode.INVALID_SESSION_TIMEOUT,
           `The session time-out must be between ${min} and ${max} ms.`,
         );
-      if (memberId === '') prepareGroup(coordinator, groupId, 'classic');
+      const group = coordinator.find(groupId);
+      const isOfOtherType = group instanceof ConsumerGroup && !group.isUnused;
+      if (memberId === '' || isOfOtherType) prepareGroup(coordinator, groupId, 'classic');
       return untilAborted(classic(request).join(request, signal), signal);
     },
     sync: async (request, signal) => untilAborted(classic(request).sync(request, signal), signal),

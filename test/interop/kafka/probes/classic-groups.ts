@@ -59,6 +59,15 @@ export const CLASSIC_GROUP_PROBES: Record<string, Probe> = {
     await d.ask('again', 'JoinGroup', 3, joining(d.name, { memberId }));
     await describe(d, 'before the assignment');
     await passBy('the assignment never came');
+    // The rebalance waits for the client that has a new id, and its departure must not begin another one.
+    const given = await d.call('JoinGroup', 9, joining(d.name));
+    const second = d.call('JoinGroup', 3, joining(d.name));
+    await d.call('LeaveGroup', 5, { groupId: d.name, members: [{ memberId }] });
+    const described = async () => (await d.call('DescribeGroups', 5, { groups: [d.name] })).groups[0]!;
+    await d.until(async () => (await described()).members.length === 1);
+    await d.call('LeaveGroup', 5, { groupId: d.name, members: [{ memberId: given.memberId }] });
+    await second;
+    d.note('the state after the last departure', (await described()).groupState);
   },
 
   async 'one-member'(d) {

@@ -58,6 +58,8 @@ export const CONSUMER_GROUP_PROBES: Record<string, Probe> = {
       generationId: memberEpoch,
     });
     await d.ask('classic member', 'JoinGroup', 9, joining(d.name));
+    const { errorCode } = await d.call('JoinGroup', 9, joining(d.name, { memberId: 'former' }));
+    d.note('a former classic member joins', { errorCode });
     await beat(d, 'unknown member', { memberId: 'other', memberEpoch });
     await beat(d, 'unknown member leaves', { memberId: 'other', memberEpoch: -1 });
     await beat(d, 'later epoch', { memberEpoch: memberEpoch + 1 });
@@ -113,6 +115,8 @@ export const CONSUMER_GROUP_PROBES: Record<string, Probe> = {
     await beat(d, 'leave for a while', { instanceId, memberEpoch: -2 });
     await describe(d, 'away');
     await beat(d, 'replacement', replacement);
+    const early = { ...committing(d.name), memberId: 'second', generationIdOrMemberEpoch: 0 };
+    await d.ask('inherited partition, epoch 0', 'OffsetCommit', 9, early);
     await beat(d, 'replaced', { instanceId, memberEpoch });
     await d.ask('by instance', 'LeaveGroup', 5, {
       groupId: d.name,

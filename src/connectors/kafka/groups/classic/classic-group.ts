@@ -139,9 +139,9 @@ export class ClassicGroup implements Group {
       }
     });
     const savedBefore = this.#machine.saved;
-    this.#machine.remove([...leaving]);
+    if (leaving.size > 0) this.#machine.remove([...leaving]);
     // As in Kafka, the group also rebalances if a client leaves that had only been given its id.
-    if (leaving.size === 0 && codes.includes(ErrorCode.NONE)) this.rebalance();
+    else if (codes.includes(ErrorCode.NONE)) this.rebalance();
     if (this.#machine.saved !== savedBefore) await this.#machine.saved;
     return codes;
   }

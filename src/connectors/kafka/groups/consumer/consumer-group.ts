@@ -209,8 +209,10 @@ export class ConsumerGroup implements Group {
     if (request.memberEpoch === JOINING) {
       this.#members.delete(member.id);
       member.id = request.memberId || Buffer.from(ids.bytes(16)).toString('base64url');
+      // As in Kafka, a static member's successor can commit the partitions that it inherits with any earlier epoch.
+      const inherited = member.epoch === AWAY ? member.assigned : NO_PARTITIONS;
+      member.heldSince = new Map(Array.from(inherited, (key) => [key, JOINING]));
       member.epoch = JOINING;
-      member.heldSince = undefined;
       member.commitEpochMin = this.record.generation + (isNewSubscription ? 1 : 0);
       this.#members.set(member.id, member);
     }

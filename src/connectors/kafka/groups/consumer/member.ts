@@ -78,7 +78,7 @@ export interface Member extends Epochs {
   /** What it will have when the group is stable. */
   target: Partitions;
   /** The epoch in which it got each partition that it holds. It is not stored, so after a restart only `commitEpochMin` counts. */
-  heldSince?: ReadonlyMap<string, number> | undefined;
+  heldSince?: ReadonlyMap<string, number>;
   /** For a forced rebalance: it must give up everything once. */
   mustRevokeAll?: boolean;
   /** The `topicsVersion` of `regexTopics`. */
