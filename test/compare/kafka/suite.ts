@@ -17,6 +17,8 @@ async function startReference(): Promise<Server> {
     'group.consumer.session.timeout.ms': MEMBER_TIMEOUT_MS,
     'group.consumer.max.session.timeout.ms': MEMBER_TIMEOUT_MS,
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': 100,
+    // The cleaner applies retention to compacted topics, and would delete the records of 1970.
+    'log.retention.ms': -1,
     // A long run creates and deletes thousands of partitions.
     'log.index.size.max.bytes': 65_536,
     'log.segment.delete.delay.ms': 1_000,
