@@ -46,6 +46,10 @@ export class ClassicMember {
     this.#generation = replaced === undefined ? -1 : replaced.#generation;
   }
 
+  get hasUnusedId(): boolean {
+    return this.state === 'promised' && !this.isWaiting;
+  }
+
   identity(claim?: Claim): Identity {
     const shift = { stale: -1, previous: -1, ahead: 1, replaced: 0, none: 0 }[claim ?? 'none'];
     return {

@@ -102,8 +102,7 @@ export class ClassicMembers implements Members {
         isStable = false;
         await this.#join(member, member.profile);
         // The others have no protocol in common with it.
-        if (member.state === 'promised' && !member.isWaiting)
-          await this.leave({ do: 'leave', group: this.#group, member: member.name });
+        if (member.hasUnusedId) await this.leave({ do: 'leave', group: this.#group, member: member.name });
       }
       await this.#sync(this.#joined.filter(({ state }) => state === 'joined'));
       if (isStable) break;
