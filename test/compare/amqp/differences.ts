@@ -272,6 +272,21 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
     },
   },
   {
+    name: "an auto-delete queue takes its last consumer's messages back",
+    reason:
+      'RabbitMQ deletes them with the queue. Here a length limit or a time to live can still dead-letter them first.',
+    documented: "An auto-delete queue takes back its last channel's unacknowledged messages",
+    explains(seen) {
+      const isGone = (queue: string): boolean =>
+        stepsOf(seen.steps, 'queue').some(({ name, autoDelete }) => name === queue && autoDelete) &&
+        seen.polymq[`queue ${queue}`]?.length === 0;
+      return (
+        isConfinedTo(seen, isGone) &&
+        differingQueues(seen).every((queue) => volumeOf(seen.polymq, queue) > volumeOf(seen.reference, queue))
+      );
+    },
+  },
+  {
     name: 'a queue is declared again with another type',
     reason: 'RabbitMQ fails with an internal error on a channel that has used the deleted queue.',
     documented: 'A channel can use a queue that was deleted and declared again with another type',

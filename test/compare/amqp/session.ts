@@ -9,7 +9,9 @@ import { CHANNELS, CHANNELS_PER_CONNECTION, SHORT_TTL_MS, type Step, type StepOf
 
 /** After this many round trips without its confirm, a publish is shown as unconfirmed. */
 const CONFIRM_POLLS_MAX = 2000;
-const SHORT_TTL = new RegExp(`(ttl|expiration)":(0|${SHORT_TTL_MS})\\b`);
+/** In a slow replay, it takes the place of `SHORT_TTL_MS`, within which a busy server may not finish a burst. */
+const SLOW_TTL_MS = 200;
+const SHORT_TTL = new RegExp(`(ttl|expiration)":(0|${SHORT_TTL_MS})\\b`, 'g');
 
 export class AmqpSession implements Session<Step>, Recorder {
   step = 0;
@@ -47,10 +49,12 @@ export class AmqpSession implements Session<Step>, Recorder {
 
   async perform(given: Step): Promise<void> {
     const json = JSON.stringify(given);
-    const step = JSON.parse(json.replaceAll('@', this.#prefix)) as Step;
+    const ttlMs = this.#isSlow ? SLOW_TTL_MS : SHORT_TTL_MS;
+    const timed = json.replace(SHORT_TTL, (text) => text.replace(String(SHORT_TTL_MS), String(ttlMs)));
+    const step = JSON.parse(timed.replaceAll('@', this.#prefix)) as Step;
     this.step++;
     this.#view = {};
-    this.#hasShortTtl ||= SHORT_TTL.test(json);
+    this.#hasShortTtl ||= json.search(SHORT_TTL) >= 0;
     if (step.do === 'policy') await this.#setPolicy(step);
     else if (step.do === 'disconnect') {
       this.#noteEnd(connectionOf(step.channel));
@@ -62,7 +66,7 @@ export class AmqpSession implements Session<Step>, Recorder {
     else if (step.do === 'work') await this.#work(step);
     else await this.#command(step);
     // Whatever can expire does so before the next step, also after one round through a dead-letter queue.
-    if (this.#hasShortTtl) await sleep(SHORT_TTL_MS * (this.#isSlow ? 10 : 3));
+    if (this.#hasShortTtl) await sleep(3 * ttlMs);
   }
 
   async observe(): Promise<View> {
