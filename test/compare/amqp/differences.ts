@@ -259,16 +259,16 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
       ),
   },
   {
-    name: 'a message that expires at once pushes out no other',
-    reason: 'RabbitMQ drops a live message to make room for it.',
-    documented: 'One that expires at once takes no room',
+    name: 'an expired message pushes out no other',
+    reason: 'RabbitMQ counts it until it reaches the head, and drops a live message to make room for it.',
+    documented: 'An expired one takes no room',
     explains(seen) {
-      const expiresAtOnce = (queue: string): boolean =>
+      const expiresEarly = (queue: string): boolean =>
         has(seen, queue, 'message-ttl', 0) ||
         stepsOf(seen.steps, 'publish').some(({ messages }) =>
-          messages.some(({ expiration }) => expiration === 0),
+          messages.some(({ expiration }) => isShort(expiration)),
         );
-      return isConfinedTo(seen, (queue) => isLimited(seen, queue) && expiresAtOnce(queue));
+      return isConfinedTo(seen, (queue) => isLimited(seen, queue) && expiresEarly(queue));
     },
   },
   {
