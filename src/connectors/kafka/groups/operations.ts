@@ -159,7 +159,12 @@ function offsetOperations(
       const group = requireGroup(coordinator, groupId);
       // Only consumers say which topics they use.
       if (group.record.protocolType !== CONSUMER) requireEmpty(group);
-      const subscribed = topicsOf(group.describe());
+      const description = group.describe();
+      // Until the leader has sent new assignments, those of the previous generation are left.
+      const subscribed =
+        description.state === 'CompletingRebalance'
+          ? new Set(description.members.flatMap(({ topics }) => topics))
+          : topicsOf(description);
       const keys = partitions
         .filter(({ topic }) => !subscribed.has(topic))
         .map(({ topic, partition }) => offsetKeyOf(groupId, { topicId: idOf(topic), partition }));

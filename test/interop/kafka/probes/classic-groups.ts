@@ -1,3 +1,4 @@
+import { encodeAssignment } from '../../../../src/connectors/kafka/wire/consumer-protocol.js';
 import type { Dialogue, Probe } from '../probe.js';
 import { askOffsets, committing, joinAlone, joining, type Fields } from './requests.js';
 
@@ -68,6 +69,16 @@ export const CLASSIC_GROUP_PROBES: Record<string, Probe> = {
     await d.call('LeaveGroup', 5, { groupId: d.name, members: [{ memberId: given.memberId }] });
     await second;
     d.note('the state after the last departure', (await described()).groupState);
+  },
+
+  async 'former-assignment'(d) {
+    await d.createTopic();
+    const { memberId, generationId } = await d.call('JoinGroup', 3, joining(d.name));
+    const assignment = encodeAssignment({ assignedPartitions: [{ topic: d.name, partitions: [0] }] });
+    const assignments = [{ memberId, assignment }];
+    await d.call('SyncGroup', 3, { groupId: d.name, memberId, generationId, assignments });
+    await d.call('JoinGroup', 3, joining(d.name, { memberId }));
+    await d.ask('no subscription in the new generation', 'OffsetDelete', 0, committing(d.name));
   },
 
   async 'one-member'(d) {
