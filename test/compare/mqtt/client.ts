@@ -166,7 +166,8 @@ export class Client {
     const code = (packet as { reasonCode?: number }).reasonCode ?? 0;
     const note = (line: string): void => void this.#seen.answers.push(`${packet.cmd} ${line}`);
     if (packet.cmd === 'publish') this.#onPublish(connection, packet, options);
-    else if (packet.cmd === 'pubrel') this.#receiver.onPubrel(connection, messageId, code);
+    else if (packet.cmd === 'pubrel')
+      this.#receiver.onPubrel(connection, messageId, code, options.receiveMaximum ?? Infinity);
     else if (packet.cmd === 'suback' || packet.cmd === 'unsuback') note(JSON.stringify(packet.granted));
     // The DISCONNECT of a take-over comes over another connection, so it has no order with the CONNACK.
     else if (packet.cmd === 'disconnect') this.#seen.answers.unshift(`disconnect ${code}`);

@@ -12,8 +12,8 @@ interface Exchange {
   next: 'puback' | 'pubrec' | 'pubcomp' | undefined;
   /** The connection that has last had a packet of it. */
   connection: Connection;
-  /** Whether its PUBLISH came over that connection, and so counts against the Receive Maximum. */
-  isCounted: boolean;
+  /** Whether its PUBLISH came over that connection. */
+  isPublishedThere: boolean;
 }
 
 export interface ReceiverEvents {
@@ -50,14 +50,13 @@ export class Receiver {
     if (this.#exchanges.get(packetId)?.connection === connection)
       this.#events.onFault(`m${delivery.id} has a packet identifier that is in use`);
     const next = delivery.qos === 1 ? 'puback' : 'pubrec';
-    const exchange: Exchange = { delivery, packetId, next, connection, isCounted: true };
+    const exchange: Exchange = { delivery, packetId, next, connection, isPublishedThere: true };
     this.#exchanges.set(packetId, exchange);
-    if (this.#on(connection).filter(({ isCounted }) => isCounted).length > receiveMaximum)
-      this.#events.onFault('the Receive Maximum is exceeded');
+    this.#checkLimit(connection, receiveMaximum);
     if (!this.#events.isHeld(delivery)) this.#advance(exchange);
   }
 
-  onPubrel(connection: Connection, packetId: number, reasonCode: number): void {
+  onPubrel(connection: Connection, packetId: number, reasonCode: number, receiveMaximum: number): void {
     const exchange = this.#exchanges.get(packetId);
     if (exchange === undefined || reasonCode !== 0) {
       connection.countPubrel();
@@ -65,9 +64,10 @@ export class Receiver {
       return;
     }
     if (exchange.connection === connection) connection.countPubrel();
-    else exchange.isCounted = false;
+    else exchange.isPublishedThere = false;
     exchange.connection = connection;
     exchange.next = 'pubcomp';
+    this.#checkLimit(connection, receiveMaximum);
     this.#events.onReleased(exchange.delivery);
     if (!this.#events.isHeld(exchange.delivery)) this.#advance(exchange);
   }
@@ -81,6 +81,13 @@ export class Receiver {
       for (const id of ids.slice(skip, skip + count))
         for (const one of some) if (one.delivery.id === id) this.#advance(one, refuses);
     }
+  }
+
+  /** A message counts until its PUBCOMP, also after a reconnection [MQTT-3.3.4-9]. Only a PUBLISH has to wait for room. */
+  #checkLimit(connection: Connection, receiveMaximum: number): void {
+    const open = this.#on(connection);
+    if (open.length > receiveMaximum && open.some(({ isPublishedThere }) => isPublishedThere))
+      this.#events.onFault('the Receive Maximum is exceeded');
   }
 
   #on(connection: Connection): Exchange[] {
