@@ -24,9 +24,10 @@ export interface Recorder {
 }
 
 export type Situation =
-  /** Messages of several consumers have gone back together, because their channel closed or in another way. */
+  /** Messages of several consumers have left their channel together. */
   | 'mixed close'
   | 'mixed requeue'
+  | 'mixed acknowledgement'
   | 'rejection of mixed priorities'
   /** A commit has had settlements of several kinds, or settlements and publishes. */
   | 'mixed commit'
@@ -35,16 +36,12 @@ export type Situation =
   | 'shared prefetch after a consumer'
   | 'shared prefetch after a get';
 
-/** Notes the situations of deliveries that leave their channels together. `situation` is undefined for acknowledgements. */
-export function noteRelease(
-  recorder: Recorder,
-  released: readonly Held[],
-  situation: Situation | undefined,
-): void {
+/** Notes the situations of deliveries that leave their channels together. */
+export function noteRelease(recorder: Recorder, released: readonly Held[], situation: Situation): void {
   for (const { queue, source, step } of released) {
     if (step < recorder.deletedAt(queue) && situation !== 'mixed close')
       recorder.note(queue, 'stale settlement');
-    if (situation && released.some((other) => other.queue === queue && other.source !== source))
+    if (released.some((other) => other.queue === queue && other.source !== source))
       recorder.note(queue, situation);
   }
 }
@@ -113,7 +110,7 @@ export class ClientChannel {
     const settled = this.held.filter(isSettled);
     if (this.isTransactional) this.#settledInTransaction.push(...settled);
     if (this.isTransactional) this.#kindsInTransaction.add(how === 'ack' ? how : `${how} ${String(requeue)}`);
-    noteRelease(this.#recorder, settled, how === 'ack' ? undefined : 'mixed requeue');
+    noteRelease(this.#recorder, settled, how === 'ack' ? 'mixed acknowledgement' : 'mixed requeue');
     for (const { queue, priority } of how === 'ack' || requeue ? [] : settled)
       if (settled.some((other) => other.queue === queue && other.priority !== priority))
         this.#recorder.note(queue, 'rejection of mixed priorities');

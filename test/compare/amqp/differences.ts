@@ -3,6 +3,7 @@ import { withoutCc } from '../../interop/amqp/rabbitmq-differences.js';
 import type { Difference } from '../suite.js';
 import { differingObservers, mapLines } from '../views.js';
 import {
+  deliveredFrom,
   differingQueues,
   has,
   hasMet,
@@ -287,6 +288,49 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
     },
   },
   {
+    name: 'which of the consumers that one acknowledgement has freed comes first',
+    reason: 'The protocol leaves it open. RabbitMQ takes them in the order in which they ran out of credit.',
+    documented: 'When one acknowledgement frees several consumers, their order is not defined',
+    explains(seen) {
+      const bodies = (view: Seen['polymq'], queue: string): string =>
+        deliveredFrom(view, queue).sort().join();
+      const queues = differingQueues(seen);
+      return (
+        queues.length > 0 &&
+        hasSameVolumes(seen) &&
+        queues.every(
+          (queue) =>
+            hasMet(seen, queue, 'mixed acknowledgement') &&
+            bodies(seen.reference, queue) === bodies(seen.polymq, queue),
+        )
+      );
+    },
+  },
+  {
+    name: 'a waiting consumer gets a dead letter that its queue has no room for',
+    reason: 'RabbitMQ drops it although it would never wait in the queue.',
+    documented: 'A waiting consumer gets a dead letter even if its queue has a limit of 0',
+    explains(seen) {
+      const hasNoRoom = (queue: string): boolean =>
+        queue.startsWith('@d') &&
+        (has(seen, queue, 'max-length', 0) || has(seen, queue, 'max-length-bytes', 0));
+      return differingQueues(seen).some(
+        (queue) => hasNoRoom(queue) && volumeOf(seen.polymq, queue) > volumeOf(seen.reference, queue),
+      );
+    },
+  },
+  {
+    name: "unbinding another connection's exclusive queue",
+    reason: 'RabbitMQ checks the owner only if the binding exists.',
+    documented: "Unbinding another connection's exclusive queue fails even if there is no such binding",
+    explains({ steps, reference, polymq }) {
+      const last = steps.at(-1)!;
+      if (last.do !== 'unbind') return false;
+      const [theirs, ours] = [reference, polymq].map((view) => view[`channel ${last.channel}`]?.[0]);
+      return theirs === 'queue.unbind-ok' && ours === 'closed with 405 [50.50]';
+    },
+  },
+  {
     name: 'a queue is declared again with another type',
     reason: 'RabbitMQ fails with an internal error on a channel that has used the deleted queue.',
     documented: 'A channel can use a queue that was deleted and declared again with another type',
@@ -346,7 +390,7 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
   {
     name: "a transaction outlasts a queue's deletion",
     reason:
-      'RabbitMQ fails the commit if the queue was classic, although it stores the other messages. For a quorum queue it does what Polymq does.',
+      'RabbitMQ closes the channel or the connection if the queue was classic, although it stores the other messages. For a quorum queue it does what Polymq does.',
     documented: 'A commit succeeds if one of its queues has been deleted since the publish',
     explains({ steps, reference, polymq }) {
       const last = steps.at(-1)!;
@@ -357,12 +401,12 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
         .findLastIndex((step) => isOwn(step) && /commit|rollback|close/.test(step.do));
       const first = steps.findIndex((step, at) => at > begin && isOwn(step) && step.do === 'publish');
       const [theirs, ours] = [reference, polymq].map((view) => view[`channel ${last.channel}`]?.[0]);
-      return (
-        theirs === 'closed with 406 [90.20]' &&
-        ours === 'tx.commit-ok' &&
-        first >= 0 &&
-        stepsOf(steps.slice(first), 'delete').length > 0
-      );
+      const hasFailed =
+        theirs === 'closed with 406 [90.20]' || Object.values(reference).flat().includes('closed with 506');
+      const mayBeDeleted =
+        stepsOf(steps.slice(first), 'delete').length > 0 ||
+        stepsOf(steps, 'queue').some(({ autoDelete, exclusive }) => autoDelete ?? exclusive);
+      return hasFailed && ours === 'tx.commit-ok' && first >= 0 && mayBeDeleted;
     },
   },
   {

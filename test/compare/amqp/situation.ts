@@ -52,7 +52,7 @@ export function readyOf(view: Seen['polymq'], queue: string): number {
 }
 
 /** The bodies that a queue has delivered in this step, to any channel. */
-function deliveredFrom(view: Seen['polymq'], queue: string): string[] {
+export function deliveredFrom(view: Seen['polymq'], queue: string): string[] {
   return Object.entries(view)
     .flatMap(([name, lines]) => (name.endsWith(` from ${queue}`) ? lines : []))
     .map((line) => /"(m\d+)"/.exec(line)![1]!);
