@@ -72,14 +72,14 @@ export function memberOperations(coordinator: GroupCoordinator): MemberOperation
   };
 }
 
-/** Creates the group that a new member joins, or changes its type if nobody uses it. Its offsets stay. */
+/** Creates the group that a new member joins, or changes its type if it is empty. Its offsets stay. */
 function prepareGroup(coordinator: GroupCoordinator, groupId: string, type: GroupType): void {
   requireGroupId(groupId);
   const group = coordinator.find(groupId);
   coordinator.absent.makeRoom(group);
   if (group?.record.type === type) return;
   // These are Kafka's codes when online migration is turned off.
-  if (group?.isUnused === false)
+  if (group !== undefined && group.summary.state !== 'Empty')
     throw new KafkaError(
       type === 'classic' ? ErrorCode.INCONSISTENT_GROUP_PROTOCOL : ErrorCode.GROUP_ID_NOT_FOUND,
       `Group '${groupId}' has members with group.protocol=${group.record.type}. Stop them before members with group.protocol=${type} join.`,

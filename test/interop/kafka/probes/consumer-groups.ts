@@ -102,6 +102,7 @@ export const CONSUMER_GROUP_PROBES: Record<string, Probe> = {
     await d.call('ConsumerGroupHeartbeat', 1, { groupId: d.name, memberId: 'first', memberEpoch: -1 });
     await d.call('JoinGroup', 9, joining(d.name));
     await d.ask('before the first member', 'DescribeGroups', 5, { groups: [d.name] });
+    await beat(d, 'a classic client has only its id', subscribing(d.name));
   },
 
   async 'consumer-instance'(d) {
