@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Consumer, ConsumeRequest, Delivery, OrderingSettings } from '../../src/core/queue-types.js';
+import { NOTHING } from '../../src/core/queue/state/bounds.js';
 import { type Fixture, message, queue, text } from './broker-fixture.js';
 
 const TWO_LEVELS: OrderingSettings = { lowest: 4, normal: 4, highest: 5, priorityTurns: 2 };
@@ -100,6 +101,11 @@ export function orderContract(f: Fixture): void {
       await f.onceArrived(() => {});
       expect((await sendPrioritized('a b c d')).map(({ ok }) => ok)).toEqual([true, true, true, false]);
       await expectGot('a b');
+    });
+
+    it('needs no room for messages that expire at once', async () => {
+      await f.create(queue, { maxLength: 1, overflow: 'reject', messageTtlMs: NOTHING });
+      await f.send('a', 'b', 'c');
     });
   });
 

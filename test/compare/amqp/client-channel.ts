@@ -34,7 +34,7 @@ export type Situation =
   | 'stale settlement'
   | 'shared prefetch'
   | 'shared prefetch after a consumer'
-  | 'shared prefetch after a get';
+  | 'shared prefetch after a get or in a transaction';
 
 /** Notes the situations of deliveries that leave their channels together. */
 export function noteRelease(recorder: Recorder, released: readonly Held[], situation: Situation): void {
@@ -63,7 +63,7 @@ export class ClientChannel {
   #settledInTransaction: Held[] = [];
   readonly #kindsInTransaction = new Set<string>();
   #sharedPrefetch = 0;
-  #hasCountedGet = false;
+  #isCountInDoubt = false;
   #published = 0;
   #lastTag = 0;
 
@@ -102,7 +102,17 @@ export class ClientChannel {
       });
   }
 
-  settle({ how, index, multiple, requeue }: Settlement): void {
+  settleAll(settlements: readonly Settlement[]): void {
+    const before = this.held;
+    for (const settlement of settlements) this.#settle(settlement);
+    noteRelease(
+      this.#recorder,
+      before.filter((held) => !this.held.includes(held)),
+      'mixed acknowledgement',
+    );
+  }
+
+  #settle({ how, index, multiple, requeue }: Settlement): void {
     if (this.held.length === 0) return;
     const isMultiple = multiple === true && how !== 'reject';
     const deliveryTag = index < 0 ? UNKNOWN_TAG : this.#choose(index, isMultiple).tag;
@@ -110,7 +120,7 @@ export class ClientChannel {
     const settled = this.held.filter(isSettled);
     if (this.isTransactional) this.#settledInTransaction.push(...settled);
     if (this.isTransactional) this.#kindsInTransaction.add(how === 'ack' ? how : `${how} ${String(requeue)}`);
-    noteRelease(this.#recorder, settled, how === 'ack' ? 'mixed acknowledgement' : 'mixed requeue');
+    if (how !== 'ack') noteRelease(this.#recorder, settled, 'mixed requeue');
     for (const { queue, priority } of how === 'ack' || requeue ? [] : settled)
       if (settled.some((other) => other.queue === queue && other.priority !== priority))
         this.#recorder.note(queue, 'rejection of mixed priorities');
@@ -127,7 +137,8 @@ export class ClientChannel {
   setSharedPrefetch(count: number): void {
     this.#sharedPrefetch = count;
     if (count === 0) return;
-    this.#hasCountedGet ||= this.unsettled.some(({ source }) => source.endsWith(' get'));
+    this.#isCountInDoubt ||=
+      this.#settledInTransaction.length > 0 || this.unsettled.some(({ source }) => source.endsWith(' get'));
     for (const { queue } of [...this.consumers.values(), ...this.unsettled])
       this.#recorder.note(queue, 'shared prefetch after a consumer');
   }
@@ -136,7 +147,7 @@ export class ClientChannel {
   noteSharing(): void {
     for (const { queue } of this.#sharedPrefetch > 0 ? this.consumers.values() : []) {
       if (this.consumers.size > 1) this.#recorder.note(queue, 'shared prefetch');
-      if (this.#hasCountedGet) this.#recorder.note(queue, 'shared prefetch after a get');
+      if (this.#isCountInDoubt) this.#recorder.note(queue, 'shared prefetch after a get or in a transaction');
     }
   }
 

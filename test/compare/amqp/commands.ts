@@ -98,7 +98,7 @@ export function send(client: ClientChannel, step: Command, isExchange: (name: st
     case 'get':
       return get(client, step);
     case 'settle':
-      for (const settlement of step.settlements) client.settle(settlement);
+      client.settleAll(step.settlements);
       return undefined;
     case 'recover':
       client.recover();

@@ -230,10 +230,13 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
   },
   SHARED_PREFETCH,
   {
-    name: 'a shared prefetch counts no get',
-    reason: 'RabbitMQ counts the gets that are unsettled when it is set, and never frees their places.',
-    documented: 'A global prefetch never counts a `basic.get`',
-    explains: (seen) => isConfinedTo(seen, (queue) => hasMet(seen, queue, 'shared prefetch after a get')),
+    name: 'what a new shared prefetch counts',
+    reason:
+      'RabbitMQ counts the gets that are unsettled when it is set, and never frees their places. It leaves out what an open transaction has settled, and frees those places later.',
+    documented:
+      "A global prefetch counts consumers' deliveries until their settlement is committed, and never a `basic.get`",
+    explains: (seen) =>
+      isConfinedTo(seen, (queue) => hasMet(seen, queue, 'shared prefetch after a get or in a transaction')),
   },
   {
     name: "a shared prefetch limits a quorum queue's earlier consumers",
@@ -288,9 +291,9 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
     },
   },
   {
-    name: 'which of the consumers that one acknowledgement has freed comes first',
+    name: 'which of the consumers that are freed together comes first',
     reason: 'The protocol leaves it open. RabbitMQ takes them in the order in which they ran out of credit.',
-    documented: 'When one acknowledgement frees several consumers, their order is not defined',
+    documented: 'When settlements that arrive together free several consumers, their order is not defined',
     explains(seen) {
       const bodies = (view: Seen['polymq'], queue: string): string =>
         deliveredFrom(view, queue).sort().join();
@@ -328,6 +331,26 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
       if (last.do !== 'unbind') return false;
       const [theirs, ours] = [reference, polymq].map((view) => view[`channel ${last.channel}`]?.[0]);
       return theirs === 'queue.unbind-ok' && ours === 'closed with 405 [50.50]';
+    },
+  },
+  {
+    name: "a publish's copy and its own dead letter reach one queue",
+    reason: 'They come from two sources, whose order the protocol leaves open.',
+    documented: 'A dead letter may overtake a copy of the same publish',
+    explains(seen) {
+      const hasExtraKeys = stepsOf(seen.steps, 'publish').some(({ messages }) =>
+        messages.some(({ headers }) => headers?.['CC'] ?? headers?.['BCC']),
+      );
+      const usesOwnKeys = (queue: string): boolean =>
+        has(seen, queue, 'dead-letter-exchange', '') &&
+        !has(seen, queue, 'dead-letter-routing-key') &&
+        isLimited(seen, queue);
+      return (
+        hasExtraKeys &&
+        queuesOf(seen).some(usesOwnKeys) &&
+        differingQueues(seen).length > 0 &&
+        hasSameVolumes(seen)
+      );
     },
   },
   {

@@ -1,7 +1,7 @@
 import { BrokerError } from '../../errors.js';
 import type { QueueLoad } from '../../queue-stats-types.js';
 import type { QueueSettings } from '../../queue-types.js';
-import { exceeds, takenAtOnce } from './bounds.js';
+import { exceeds, NOTHING, takenAtOnce } from './bounds.js';
 import type { GroupedQueue } from './grouped-queue.js';
 import type { QueueStore } from './queue-store.js';
 
@@ -99,7 +99,8 @@ export class Rooms {
     if (!isTransfer && queue.settings.overflow === 'drop-head') return true;
     let room = this.#rooms.get(queue);
     if (room === undefined) {
-      const taken = isTransfer ? 0 : takenAtOnce(queue);
+      // With a TTL of nothing, a message that no consumer takes leaves at once too.
+      const taken = isTransfer ? 0 : queue.settings.messageTtlMs === NOTHING ? Infinity : takenAtOnce(queue);
       const load = isTransfer ? losslessLoad(this.#store, queue) : waitingLoad(this.#store, queue, taken);
       room = new Room(queue.settings, load);
       room.credit = taken - queue.base.arriving;
