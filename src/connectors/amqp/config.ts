@@ -169,7 +169,8 @@ export const amqpConfigSchema = v.object({
     RABBITMQ_VERSIONS,
     (version) => RULES[version].defaults,
     '[The version of RabbitMQ](protocols/amqp.md#choose-a-version-of-rabbitmq) whose behaviour Polymq follows, such as the priorities and delays of quorum queues. ' +
-      'It also supplies the defaults of `CONNECTORS_AMQP_SERVER_VERSION`, `CONNECTORS_AMQP_MAX_MESSAGE_SIZE`, `CONNECTORS_AMQP_QUORUM_DELIVERY_LIMIT` and `CONNECTORS_AMQP_RABBITMQ4_STRICT`.',
+      'It also supplies the defaults of `CONNECTORS_AMQP_SERVER_VERSION`, `CONNECTORS_AMQP_MAX_MESSAGE_SIZE`, `CONNECTORS_AMQP_QUORUM_DELIVERY_LIMIT` and `CONNECTORS_AMQP_RABBITMQ4_STRICT`. ' +
+      'If it is not set, programs for RabbitMQ 3 keep working, and Polymq warns once when a message or imported definitions rely on a later version.',
   ),
   serverVersion: setting(
     textLike(/^\d+\.\d+\.\d+$/, 'three numbers with dots, such as 3.13.7'),

@@ -315,7 +315,7 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
     documented: 'A waiting consumer gets a dead letter even if its queue has a limit of 0',
     explains(seen) {
       const hasNoRoom = (queue: string): boolean =>
-        queue.startsWith('@d') &&
+        (queue.startsWith('@d') || seen.steps.at(-1)?.do === 'settle') &&
         (has(seen, queue, 'max-length', 0) || has(seen, queue, 'max-length-bytes', 0));
       return differingQueues(seen).some(
         (queue) => hasNoRoom(queue) && volumeOf(seen.polymq, queue) > volumeOf(seen.reference, queue),
@@ -352,6 +352,24 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
         hasSameVolumes(seen)
       );
     },
+  },
+  {
+    name: "a closing channel's messages return to a queue and to its dead-letter queue",
+    reason: 'The two queues take them back independently, in an order that the protocol leaves open.',
+    documented:
+      'A dead letter may also overtake messages that return to its queue when the same channel closes',
+    explains: (seen) =>
+      /close|disconnect/.test(seen.steps.at(-1)!.do) &&
+      differingQueues(seen).length > 0 &&
+      hasSameVolumes(seen) &&
+      differingQueues(seen).every(
+        (queue) =>
+          queue.startsWith('@d') &&
+          isLimited(seen, pairOf(queue)[0]!) &&
+          Object.values(seen.polymq).some((lines) =>
+            lines.some((line) => line.endsWith(`/${queue} redelivered`)),
+          ),
+      ),
   },
   {
     name: 'a queue is declared again with another type',
