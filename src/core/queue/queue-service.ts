@@ -326,7 +326,7 @@ export class QueueService {
     if (only !== undefined && one === undefined) return;
     if (state === 'ready') {
       for (const member of one === undefined ? groupedQueue.members : [one])
-        for (const list of [...member.lists].reverse()) yield* slotsOf(table, list);
+        for (const list of member.listsByPriority) yield* slotsOf(table, list);
       return;
     }
     const slots = state === 'delayed' ? slotsOf(table, groupedQueue.delayed) : groupedQueue.inFlight.values();

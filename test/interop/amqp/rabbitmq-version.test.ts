@@ -97,6 +97,26 @@ describe('a version', () => {
     }
   });
 
+  it.each([
+    ['4.2', '4.2', '5 9 0 6 none'],
+    ['4.3', '4.3', '9 6 5 none 0'],
+    ['4.3', undefined, '9 6 5 0 none'],
+    ['4.2', undefined, '5 9 6 0 none'],
+  ] as const)(
+    'keeps a backlog of %s through a checkpoint that %s opens',
+    ONE_NODE,
+    async (from, to, wanted) => {
+      await start(from);
+      sendPriorities();
+      await expect.poll(() => raw.declare('quorum', { passive: true })).toBe('queue.declare-ok quorum 5 0');
+      for (const version of [from, to]) {
+        await stop();
+        await start(version, { journal: new MemoryJournal({ image: server.journal.image() }) });
+      }
+      expect(await takeAll()).toBe(wanted);
+    },
+  );
+
   it('ranks dead letters by their own priorities', async () => {
     await start('4.3');
     const args = { 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': 'quorum', 'x-max-length': 0 };

@@ -1,5 +1,5 @@
 import type { Log, LogFields } from '../../../base/log.js';
-import type { RabbitMqVersion } from '../rabbitmq-versions.js';
+import { RABBITMQ_VERSIONS, type RabbitMqVersion } from '../rabbitmq-versions.js';
 import type { Queue } from '../topology/types.js';
 import { fieldToJson } from './json-headers.js';
 import { isAtLeastOnce } from './queue-arguments.js';
@@ -63,7 +63,7 @@ export class IgnoredSettings {
     if (this.#warned.has(problem)) return;
     this.#warned.add(problem);
     this.#log.warn(
-      `${problem}. To get RabbitMQ's behaviour, set CONNECTORS_AMQP_RABBITMQ_VERSION to ${version} or later`,
+      `${problem}. To get RabbitMQ's behaviour, set CONNECTORS_AMQP_RABBITMQ_VERSION to ${version}${version === RABBITMQ_VERSIONS.at(-1) ? '' : ' or later'}`,
       where,
     );
   }

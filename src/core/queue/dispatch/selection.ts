@@ -105,7 +105,7 @@ export class Selection {
   /** The member's first wanted message by priority and sequence, or -1. In an ordered group, no message overtakes another. */
   front(member: Queue): number {
     this.#catchUp();
-    for (const list of member.lists.toReversed()) {
+    for (const list of member.listsByPriority) {
       const slot = this.#firstIn(list, member.isOrdered ? member.front : undefined);
       if (slot >= 0) return slot;
     }

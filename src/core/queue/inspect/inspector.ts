@@ -74,7 +74,7 @@ class Inspector {
     let left = EXAMINED_MAX;
     for (const member of this.#queue.members) {
       let ahead = 0;
-      for (const list of [...member.lists].reverse())
+      for (const list of member.listsByPriority)
         for (let slot = list.head; slot >= 0; slot = table.next(slot))
           if (left-- <= 0 || !visit(slot, ahead++)) return;
     }

@@ -72,13 +72,15 @@ export class Queue {
     this.groupedQueue = groupedQueue;
   }
 
-  /** Ready messages by priority, the lowest first. */
+  /** Ready messages. A list's index is its level, which checkpoints rely on. */
   get lists(): readonly SlotList[] {
-    return (
-      this.#above?.toSpliced(this.groupedQueue.settings.ordering?.normal ?? 0, 0, this.#lowest) ?? [
-        this.#lowest,
-      ]
-    );
+    return this.#above === undefined ? [this.#lowest] : [this.#lowest, ...this.#above];
+  }
+
+  /** Ready messages by priority, the highest first. */
+  get listsByPriority(): readonly SlotList[] {
+    const normal = this.groupedQueue.settings.ordering?.normal ?? 0;
+    return this.#above?.toSpliced(normal, 0, this.#lowest).reverse() ?? [this.#lowest];
   }
 
   /** The list of a level, created on first use. */
