@@ -26,7 +26,8 @@ function serverWith(settings: Partial<AmqpConfig>): (name: string) => Promise<re
   });
   afterAll(async () => {
     await server.stop();
-    const intended = /is accepted but has no effect|^Refused a client because of the setting/;
+    const intended =
+      /is accepted but has no effect|^Refused a client because of the setting|^A quorum queue ignores the priority/;
     expect(server.logged.filter((line) => !intended.test(line))).toEqual([]);
   });
   return (name) =>
