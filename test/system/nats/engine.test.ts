@@ -215,10 +215,16 @@ describe.skipIf(natsMissing !== undefined)('nodes with one partition on three NA
       expect(shown).toMatch(/ owner +1 +0\n/);
       expect(shown.match(/ standby +0 +\d+\n/g)).toHaveLength(2);
     }
-    const metrics = await (await fetch(`http://127.0.0.1:${portOf(first, 'api')}/metrics`)).text();
+    const readMetrics = async () => (await fetch(`http://127.0.0.1:${portOf(first, 'api')}/metrics`)).text();
+    const metrics = await readMetrics();
     expect(metrics).toContain('polymq_cluster_members{role="owner"} 1');
     expect(metrics).toContain('polymq_cluster_members{role="standby"} 2');
-    expect(metrics).toMatch(/polymq_cluster_lease_left_seconds [01]\.\d+/);
+    // The gauge is 0 while a renewal is late, and a whole number has no decimal point.
+    const leaseLeftSeconds = async () =>
+      Number(/^polymq_cluster_lease_left_seconds (\S+)$/m.exec(await readMetrics())?.[1]);
+    await expect
+      .poll(leaseLeftSeconds, { timeout: 30_000 })
+      .toSatisfy((seconds: number) => seconds > 0 && seconds < 2);
 
     // From here on, nodes stop and start while the clients stay with one surviving node. Its ports change when it
     // becomes the leader.
