@@ -41,15 +41,15 @@ type Question = { readonly list: ConnectionQuery } | { readonly close: string; r
 export class Connections {
   readonly #connectors: readonly Connector[];
   readonly #catalog: ProtocolCatalog;
-  readonly #peers: Peers | undefined;
+  readonly #peers: Peers;
   readonly #broker: Broker;
 
-  constructor({ connectors, protocols, broker }: Parts, peers: Peers | undefined) {
+  constructor({ connectors, protocols, broker }: Parts, peers: Peers) {
     this.#broker = broker;
     this.#catalog = protocols;
     this.#connectors = connectors;
     this.#peers = peers;
-    peers?.serve(SERVICE, (given) => {
+    peers.serve(SERVICE, (given) => {
       const question = given as Question;
       return 'list' in question
         ? this.#listOwn(question.list)
@@ -64,7 +64,7 @@ export class Connections {
     const queries = listeners ? [...new Set(listeners)].map((protocol) => ({ ...query, protocol })) : [query];
     const [own, others] = await Promise.all([
       Promise.all(queries.map((one) => this.#listOwn(one))),
-      Promise.all(queries.flatMap((list) => this.#peers?.askAll(SERVICE, { list }) ?? [])),
+      Promise.all(queries.map((list) => this.#peers.askAll(SERVICE, { list }))),
     ]);
     const pages = [...own, ...(others.flatMap(({ answers }) => answers) as ConnectionPage[])];
     // A node of an earlier release ignores `id`.
@@ -89,7 +89,7 @@ export class Connections {
   async close(id: string, reason: string): Promise<void> {
     const node = id.slice(id.indexOf('@') + 1);
     const peers = this.#peers;
-    const isElsewhere = peers !== undefined && node !== peers.self && peers.nodes().includes(node);
+    const isElsewhere = node !== peers.self && peers.nodes().includes(node);
     const closed = await (isElsewhere
       ? peers.ask(node, SERVICE, { close: id, reason })
       : this.#closeOwn(id, reason));
@@ -112,14 +112,13 @@ export class Connections {
 
   async #listOwn({ id, search, protocol, offset, max }: ConnectionQuery): Promise<ConnectionPage> {
     const hasText = containsIgnoringCase(search);
-    const node = this.#peers && { node: this.#peers.self };
     const found: ConnectionJson[] = [];
     await inSlices(this.#all(), (connection) => {
       if (id !== undefined && this.#idOf(connection) !== id) return;
       const { close: _, ...json } = connection;
       const words = [json.peer, json.user, json.name, json.library, ...json.consumes].join(' ');
       if ((protocol ?? json.protocol) === json.protocol && hasText(words))
-        found.push({ ...json, id: this.#idOf(connection), ...node });
+        found.push({ ...json, id: this.#idOf(connection), node: this.#peers.label });
     });
     return { connections: found.sort(byAge).slice(0, offset + max), total: found.length };
   }
@@ -138,7 +137,7 @@ export class Connections {
   }
 
   #idOf({ protocol, id }: ClientConnection): string {
-    return connectionId(protocol, id, this.#peers?.self);
+    return connectionId(protocol, id, this.#peers.label);
   }
 }
 

@@ -1,7 +1,11 @@
+import { BrokerError } from '../core/errors.js';
+
 /** The other nodes of a cluster, for questions that every node answers from its own memory. Questions and answers travel as JSON. */
 export interface Peers {
   /** This node's id. */
   readonly self: string;
+  /** The id for users to see. Undefined on a single node. */
+  readonly label: string | undefined;
   /** The ids of all nodes, this one included. */
   nodes(): readonly string[];
   /** Asks one node, and rejects with its error. If the node is too old to know the service, the error names it. */
@@ -18,3 +22,13 @@ export interface PeerAnswers {
   /** One sentence for each node that is too old to know the service. It names the node to upgrade. */
   readonly warnings?: readonly string[];
 }
+
+/** For a single node. */
+export const NO_PEERS: Peers = {
+  self: 'local',
+  label: undefined,
+  nodes: () => ['local'],
+  ask: (node) => Promise.reject(new BrokerError('not-found', `There is no node '${node}'.`)),
+  serve: () => undefined,
+  askAll: async () => ({ answers: [], unreachable: 0 }),
+};

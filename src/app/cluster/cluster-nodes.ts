@@ -31,6 +31,8 @@ export function clusterNodes(
 function peersOf(membership: Membership, node: ClusterNode): ConnectorPeers {
   const { bus, coordinator } = membership.cluster;
   return {
+    self: coordinator.self.id,
+    holds: node.placement.holds,
     members: () => [...new Set([coordinator.self, ...coordinator.members()].map(({ id }) => id))],
     watchMembers: (seen) => coordinator.watchMembers(seen),
     ask: (id, service, body, timeoutMs) => bus.request({ id }, service, body, timeoutMs),

@@ -32,6 +32,7 @@ export function peersOn(bus: Bus, coordinator: Coordinator, log: Log): Peers {
   }
   return {
     self: coordinator.self.id,
+    label: coordinator.self.id,
     nodes: () => [...new Set([coordinator.self, ...coordinator.members()].map(({ id }) => id))],
     ask(id, service, question) {
       const member = coordinator.members().find((one) => one.id === id) ?? { id };

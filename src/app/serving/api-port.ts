@@ -52,12 +52,12 @@ interface ServingNode {
 
 interface ApiPortParts extends InstanceParts {
   readonly node: ServingNode;
-  readonly served: { readonly broker: OwnBroker; readonly gate: Gatekeeper; readonly placement?: Placement };
+  readonly served: { readonly broker: OwnBroker; readonly gate: Gatekeeper; readonly placement: Placement };
   readonly sources: ApiSources;
   readonly running: readonly Connector[];
   readonly routes: RouteHost;
   readonly credentials: ConnectorCredentials;
-  readonly peers: Peers | undefined;
+  readonly peers: Peers;
 }
 
 /** Connects the admin API, the metrics and the console to a node. The caller starts the server. */

@@ -95,7 +95,7 @@ export function runsOnController(name: string): boolean {
  * listed too, and the admin API must not take them for stray queues.
  */
 export async function openResources(
-  { broker, placement }: { readonly broker: OwnBroker; readonly placement?: Placement | undefined },
+  { broker, placement }: { readonly broker: OwnBroker; readonly placement: Placement },
   config: Config,
   running: readonly Connector[],
 ): Promise<ResourceManager> {

@@ -25,7 +25,7 @@ export async function openConnector(
     prefixOf: prefixFinder(CHANNELS, broker.registry),
     log: host.log.child({ component: name }),
   };
-  const isPartitioned = host.placement !== undefined;
+  const { isPartitioned } = host.placement;
   const isBridged = descriptor.loadInboxReader !== undefined && host.bridge?.plan !== undefined;
   // Other nodes forward requests to it, and may do so before anything is stored.
   const isCalledByPeers = isPartitioned && code.unrecordedKinds !== undefined;

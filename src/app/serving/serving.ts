@@ -12,9 +12,9 @@ import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { OpenBroker } from '../../core/broker-types.js';
 import type { ClusterNodes } from '../../connectors/kit/cluster-nodes.js';
 import { MessageEvents } from '../../core/ports/observer.js';
-import type { Placement } from '../../core/ports/placement.js';
+import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
 import { Backups } from '../../ops/backup/backups.js';
-import type { Peers } from '../../ops/peers.js';
+import { NO_PEERS, type Peers } from '../../ops/peers.js';
 import { RouteHost } from '../../ops/routes/host.js';
 import { CertificateExpiry } from '../../ops/security/certificate-expiry.js';
 import { openSecurity, type Security } from '../../ops/security/security.js';
@@ -38,6 +38,12 @@ import { RelaxedSettings } from '../../connectors/kit/relaxed-settings.js';
 import { deferred } from '../../base/deferred.js';
 import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.js';
 import type { StorageQuotaHost } from '../../ops/storage-quota-host.js';
+
+interface Served {
+  readonly broker: OwnBroker;
+  readonly gate: Gatekeeper;
+  readonly placement: Placement;
+}
 
 /** The client-facing parts that both composition roots share: security, connectors and the API port. */
 export class Serving {
@@ -70,11 +76,10 @@ export class Serving {
   #security: Security | undefined;
   #storage: StorageQuotaHost | undefined;
   #routesStarted: Promise<undefined> | undefined;
-  #peers: Peers | undefined;
+  #peers: Peers = NO_PEERS;
   #faults: Faults | undefined;
   #sources: ApiSources | undefined;
-  #served:
-    { readonly broker: OwnBroker; readonly gate: Gatekeeper; readonly placement?: Placement } | undefined;
+  #served: Served | undefined;
 
   constructor(parts: InstanceParts, lifetime?: Lifetime) {
     this.#lifetime = lifetime;
@@ -216,9 +221,9 @@ export class Serving {
   }
 
   /** Sets the broker to serve. Call before the connectors or the API start. */
-  serve(broker: OwnBroker, placement?: Placement): void {
+  serve(broker: OwnBroker, placement: Placement = LOCAL_PLACEMENT): void {
     this.#storage?.follow(broker);
-    this.#served = { broker, gate: this.security.gateOf(broker, placement), ...(placement && { placement }) };
+    this.#served = { broker, gate: this.security.gateOf(broker, placement), placement };
   }
 
   /** Applies the configured aliases. They replace stored aliases of the same name. */
@@ -302,7 +307,7 @@ export class Serving {
       this.bound(bound);
       for (const { name } of bound) this.#doors.set(name, (socket) => connector.admit(name, socket));
     }
-    if (this.#served?.placement !== undefined) await this.#startRoutes(false);
+    if (context.placement.isPartitioned) await this.#startRoutes(false);
   }
 
   /** See `Connector.lead`. */
@@ -322,7 +327,6 @@ export class Serving {
         const [protocol = kind] = kind.split('-', 1);
         return runsOnController(protocol) || (this.#bridge.plan !== undefined && isShared(protocol));
       },
-      isPartitioned: this.#served?.placement !== undefined,
       openResources: () => openResources(this.#serves(), config, this.#running),
       events: this.events,
       clock: this.clock,
@@ -404,7 +408,7 @@ export class Serving {
     return manager.with(routeResources({ broker, manager }, this.#routes));
   }
 
-  #serves(): { readonly broker: OwnBroker; readonly gate: Gatekeeper } {
+  #serves(): Served {
     if (this.#served === undefined) throw new Error('The broker has not been opened yet');
     return this.#served;
   }

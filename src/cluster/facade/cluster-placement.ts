@@ -23,6 +23,8 @@ import { KEY_SPACE, MOVE_KIND } from '../keyed/keys.js';
 import { PartitionStores } from '../keyed/partition-stores.js';
 import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
 import { clusterHolds, type ClusterHoldsParts } from './cluster-holds.js';
+import type { PartitionStore } from '../../core/ports/partition-state.js';
+import { isFinalized, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
 
 const SERVICE = 'site';
 /** Pause before a leader that could not serve a routing target yet is asked again. */
@@ -46,6 +48,7 @@ export class ClusterPlacement implements Placement {
   /** Whether this node's connectors have started the work that only the controller's leader does. */
   leads = false;
   readonly node: string;
+  readonly isPartitioned = true;
   readonly state: PartitionStores;
   readonly holds: DeletionHolds;
   readonly #parts: ClusterPlacementParts;
@@ -59,12 +62,25 @@ export class ClusterPlacement implements Placement {
     this.state = new PartitionStores({ ...parts, watch: (seen) => this.watch(seen) });
     this.holds = clusterHolds(this, parts);
     this.#unserve = [
-      ...[KEY_SPACE.kind, MOVE_KIND].map((kind) =>
+      ...[KEY_SPACE.kind, MOVE_KIND, STORE_FEATURE_KIND].map((kind) =>
         parts.access.catalog.registry.watch(kind, () => this.changed()),
       ),
       parts.links.serve(SERVICE, (body, signal) => this.#answer(body, signal)),
       parts.bus.serve(SERVICE, { stream: (_from, stream) => this.#accept(stream) }),
     ];
+  }
+
+  get isSpread(): boolean {
+    return isFinalized(this.#parts.access.catalog.registry);
+  }
+
+  workTarget(source: RoutingTarget): RoutingTarget {
+    return this.isSpread ? source : ON_CONTROLLER;
+  }
+
+  progressStore(source: RoutingTarget): PartitionStore | undefined {
+    const partition = this.partitionOf(this.workTarget(source));
+    return partition === CONTROLLER ? undefined : this.state.storeOf(partition);
   }
 
   partitionOf(target: RoutingTarget): number {

@@ -88,7 +88,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       events: context.events,
       faults: context.faults,
       strict: context.strict,
-      placement: context.placement,
+      placement: context.placement.isPartitioned ? context.placement : undefined,
       clock,
       ids,
       version,
@@ -183,7 +183,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   async #joinCluster(): Promise<void> {
     const { placement, nodes } = this.#context;
     const peers = nodes?.peers;
-    if (placement === undefined || peers === undefined) return;
+    if (peers === undefined) return;
     const { AmqpCluster } = await import('./cluster/amqp-cluster.js');
     this.#shared.cluster = new AmqpCluster({ context: this.#shared, placement, peers }, () =>
       this.#loadApi(),

@@ -52,7 +52,7 @@ export class Cleanup {
   async #tidyUp(): Promise<void> {
     const { log, placement, snapshots } = this.#services;
     try {
-      if (placement !== undefined) await placement.current();
+      await placement.current();
       if (this.#leads) await snapshots.sweep();
       await this.#expiration.sweep();
       if (this.#leads) await deleteAbandonedLogs(this.#services);

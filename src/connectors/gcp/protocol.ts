@@ -111,7 +111,7 @@ function createServices(context: ServerContext, config: GcpConfig, hasNamespaces
     extensions: noExtensions(),
     subscriptions,
     growth: new GrowthGate(TRANSFORM_LIMITS.totalGrowthBytesMax, (bytes) => context.bodies.charge(bytes)),
-    messageIds: placement === undefined ? new MessageIds(clock, ids) : new MessageIdBlocks(broker, clock),
+    messageIds: !placement.isPartitioned ? new MessageIds(clock, ids) : new MessageIdBlocks(broker, clock),
     counters: { calls: 0, errors: 0, published: 0, delivered: 0, acknowledged: 0 },
     stats: new AllOperationStats(),
   };
@@ -222,7 +222,11 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
         }
       },
     });
-    const handlers = this.#routed.wrap({ definition, handlers: own, ...gcpRouting(catalog) });
+    const handlers = this.#routed.wrap({
+      definition,
+      handlers: own,
+      ...gcpRouting(catalog, this.#services.placement),
+    });
     this.#served.push({ service, definition, handlers });
   }
 
@@ -254,7 +258,7 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
 
   async lead(): Promise<void> {
     this.#cleanup.lead();
-    if (this.#services.placement === undefined) this.#beginWork();
+    if (!this.#services.placement.isPartitioned) this.#beginWork();
   }
 
   async drain(graceMs: number, closed: Promise<unknown>): Promise<void> {
@@ -358,7 +362,7 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
 
   async start(): Promise<void> {
     const { placement, messageIds, subscriptions } = this.#services;
-    this.#unwatch = placement?.watch(() => {
+    this.#unwatch = placement.watch(() => {
       subscriptions.placed(placement);
       this.#features.placed();
       this.#cleanup.placed();
@@ -367,7 +371,7 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
     // Reserve ids now, because the dead-letter router is synchronous and cannot wait for them.
     messageIds.prepare?.();
     await this.#routed.start();
-    if (placement !== undefined) this.#beginWork();
+    if (placement.isPartitioned) this.#beginWork();
   }
 
   /** On a single node this waits for the declarations, which may change where messages are pushed. */

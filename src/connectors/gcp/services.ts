@@ -35,7 +35,7 @@ export interface GcpServices {
   /** Absent when the test API is off. */
   readonly faults?: Faults | undefined;
   /** Undefined when all channels are on this node. */
-  readonly placement: Placement | undefined;
+  readonly placement: Placement;
   /** The caller, for the access rules. Undefined when there are no rules. */
   readonly client: Client | undefined;
   readonly clients: Clients;

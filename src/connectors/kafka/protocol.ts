@@ -76,8 +76,8 @@ function createShared(config: KafkaConfig, context: ServerContext, coordination:
     faults: new InjectedFaults(context, groupService.operations, traces.reports),
     resets: new Resets(context, groups),
     schemaRegistry: new RegistryService(config, context),
-    current: () => context.placement?.current(),
-    forwardsRequests: context.placement !== undefined,
+    current: () => context.placement.current(),
+    forwardsRequests: context.placement.isPartitioned,
   };
 }
 
@@ -107,7 +107,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     ],
     async start() {
       const { placement } = context;
-      if (placement === undefined) return;
+      if (!placement.isPartitioned) return;
       const { PartitionedCoordinators } = await import('./partitioned/coordinators.js');
       coordination.startInPartitions(PartitionedCoordinators, {
         placement,

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { MessageSelector, ResourceAlarm } from '../../core/queue-types.js';
 import type { ClusterLayout, Endpoint } from '../../core/ports/cluster-layout.js';
+import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
 
 export type { ClusterLayout, Endpoint };
 
@@ -15,6 +16,9 @@ export interface ClusterNodes {
 
 /** What a connector needs whose clients on different nodes affect each other. */
 export interface ConnectorPeers {
+  /** This node's id. */
+  readonly self: string;
+  readonly holds: DeletionHolds;
   /** The ids of the cluster's members, this node included. */
   members(): readonly string[];
   watchMembers(seen: () => void): () => void;

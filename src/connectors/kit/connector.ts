@@ -56,8 +56,8 @@ export interface Connector {
   /** Creates the declared resources, then listens. Resolves when every port is bound. */
   start(): Promise<readonly Address[]>;
   /**
-   * Begins the work that one node does for the whole cluster. With a `placement`, it is called once after `start`, when this node becomes
-   * the controller's leader, which it stays until it stops. Without a placement, `start` begins that work.
+   * Begins the work that one node does for the whole cluster. With several partitions, it is called once after `start`, when this node becomes
+   * the controller's leader, which it stays until it stops. Otherwise `start` begins that work.
    */
   lead?(): Promise<void>;
   /** Serves a connection that another node accepted on its listener of that name, behind its TLS. Unknown names are closed. */
@@ -114,9 +114,9 @@ export interface ConnectorContext {
   readonly ownBroker: OwnBroker;
   /** What a client asks for goes to the broker that this has for the client. */
   readonly clients: Clients;
-  /** Absent: this node has all channels. Else the connector runs on every node of a cluster. */
-  readonly placement?: Placement | undefined;
-  /** Present in every cluster, also in one with a single partition, which has no placement. */
+  /** Says which node leads a channel. With several partitions, the connector runs on every node. */
+  readonly placement: Placement;
+  /** Present in every cluster, also in one with a single partition. */
   readonly nodes?: ClusterNodes | undefined;
   /** Where the connector reports what happens to messages outside the core. */
   readonly events: MessageEvents;

@@ -6,6 +6,7 @@ import { newCounters } from './service.js';
 import type { Event, QueuesUpstreamRequest } from './wire/messages.js';
 import { queuesUpstream } from './operations/queues-upstream.js';
 import { sendEventsStream } from './operations/send-events-stream.js';
+import { LOCAL_PLACEMENT } from '../../core/ports/placement.js';
 
 /**
  * A client that sends until it is paused, and reads its responses unless the test says otherwise.
@@ -68,7 +69,13 @@ function serviceWith(disk: Disk): NativeService {
     send: (messages: readonly unknown[]) =>
       disk.take(messages.map((_, i) => ({ ok: true, id: String(i), sequence: 1, sentAt: 1 }))),
   };
-  return { broker, sessions, counters: newCounters(), ids: { uuid: () => 'id' } } as unknown as NativeService;
+  return {
+    broker,
+    placement: LOCAL_PLACEMENT,
+    sessions,
+    counters: newCounters(),
+    ids: { uuid: () => 'id' },
+  } as unknown as NativeService;
 }
 
 const none = new Map<string, string>();

@@ -113,7 +113,7 @@ class NativeServer implements ProtocolServer<Endpoints> {
       ...service,
       subscriberBuffer: subBuffSize,
     });
-    if (placement !== undefined) {
+    if (placement.isPartitioned) {
       const { NativeRouting } = await import('./cluster/routing.js');
       this.#routing = new NativeRouting(this.#context, serviceFor(this.#config), here);
       await this.#routing.calls.start();
@@ -132,7 +132,7 @@ class NativeServer implements ProtocolServer<Endpoints> {
           tls,
           identity,
         },
-        { peers: this.#context.nodes?.peers, self: placement?.node },
+        { peers: this.#context.nodes?.peers, self: placement.node },
       ),
     );
   }
@@ -203,8 +203,8 @@ class NativeServer implements ProtocolServer<Endpoints> {
   }
 
   async loadResources(): Promise<ConnectorResources> {
-    const { ownBroker: broker, clock, prefixOf } = this.#context;
-    return runningResources({ broker, clock, prefixOf });
+    const { ownBroker: broker, clock, placement, prefixOf } = this.#context;
+    return runningResources({ broker, clock, placement, prefixOf });
   }
 
   async declare(): Promise<void> {

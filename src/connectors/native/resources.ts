@@ -78,7 +78,7 @@ export function nativeResources(broker: Broker, prefixOf: PrefixFinder): Connect
 
 /** Adds `create-channel` and `delete-channel`. The native API has no request that changes a channel. */
 export function runningResources(
-  service: Pick<NativeService, 'broker' | 'clock' | 'prefixOf'>,
+  service: Pick<NativeService, 'broker' | 'clock' | 'placement' | 'prefixOf'>,
 ): ConnectorResources {
   const serviceOf = ({ client = new OpenGate(service.broker).clientOf('') }: Actor) => ({
     ...service,

@@ -60,7 +60,7 @@ export interface NativeService {
   /** Absent when the test API is off. */
   readonly faults?: Faults | undefined;
   /** Absent when all channels are on this node. */
-  readonly placement?: Placement | undefined;
+  readonly placement: Placement;
   readonly clients: Clients;
   readonly events: MessageEvents;
   readonly identity: Identity;

@@ -59,8 +59,8 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     deadLetterNumbers: new DeadLetterNumbers(),
     promisedSequences: new PromisedSequences(context.ownBroker),
     strict: context.strict,
-    isClustered: context.placement !== undefined,
-    current: () => context.placement?.current(),
+    isClustered: context.placement.isPartitioned,
+    current: () => context.placement.current(),
   };
   const resources = runningResources(context, shared, router);
   return {

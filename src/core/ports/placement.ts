@@ -1,6 +1,6 @@
 import type { ChannelName } from '../channel-name.js';
-import type { PartitionRecords } from './partition-state.js';
-import type { DeletionHolds } from './deletion-holds.js';
+import type { PartitionRecords, PartitionStore } from './partition-state.js';
+import { CONTROLLER } from './peer-partitions.js';
 
 /** The routing target of the controller partition. Nodes send this value to each other, so it cannot change. */
 export const ON_CONTROLLER = 'home';
@@ -39,10 +39,17 @@ export interface TargetHandlers {
  * any node, so this is only for a connector's in-memory state about a channel, and for leader-only reads.
  */
 export interface Placement {
-  /** This node's id. */
-  readonly node: string;
+  /** This node's id. Undefined without partitions. */
+  readonly node: string | undefined;
+  /** Whether channels are in several partitions, which other nodes may lead. */
+  readonly isPartitioned: boolean;
+  /** Whether the partitions work without the controller, as they do once a cluster is finalized (ADR-0087). `watch` reports the change. */
+  readonly isSpread: boolean;
   readonly state: PartitionRecords;
-  readonly holds: DeletionHolds;
+  /** Where the broker's own work on a source runs: at the source if `isSpread`, and otherwise on the controller (ADR-0085). */
+  workTarget(source: RoutingTarget): RoutingTarget;
+  /** Where that work stores its progress. Undefined: in the registry. */
+  progressStore(source: RoutingTarget): PartitionStore | undefined;
   partitionOf(target: RoutingTarget): number;
   /** Whether this node serves the target now. While it does, all of `Broker` works as on a single node. */
   isHere(target: RoutingTarget): boolean;
@@ -73,3 +80,28 @@ export interface Placement {
   /** Like `call`, for a stream. It stays open when the target moves, so the serving node must end it. */
   open(service: string, target: RoutingTarget): Promise<NodeStream | 'here'>;
 }
+
+const doNothing = (): void => undefined;
+
+/** The placement of a single node, and of the leader of a cluster with one partition. Everything is here, and stays here. */
+export const LOCAL_PLACEMENT: Placement = {
+  node: undefined,
+  isPartitioned: false,
+  isSpread: false,
+  state: {
+    keyedPartitions: () => [],
+    storeOf: () => undefined,
+    keep: () => doNothing,
+    caughtUp: async () => undefined,
+  },
+  workTarget: () => ON_CONTROLLER,
+  progressStore: () => undefined,
+  partitionOf: () => CONTROLLER,
+  isHere: () => true,
+  owns: () => true,
+  watch: () => doNothing,
+  current: () => undefined,
+  serve: () => doNothing,
+  call: async () => 'here',
+  open: async () => 'here',
+};

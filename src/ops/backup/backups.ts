@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Peers } from '../peers.js';
+import { NO_PEERS, type Peers } from '../peers.js';
 import {
   backupNotFound,
   NodeSnapshots,
@@ -44,7 +44,7 @@ export class Backups {
   sources: BackupSources = { led: () => [], partitionCount: () => 1 };
   readonly #ids: IdSource;
   readonly #own: NodeSnapshots;
-  #peers: Peers | undefined;
+  #peers: Peers = NO_PEERS;
 
   constructor(clock: Clock, ids: IdSource) {
     this.#ids = ids;
@@ -93,7 +93,7 @@ export class Backups {
   /** Undefined if a partition had to resume before the last snapshot was taken. */
   async #attempt(id: string, holdMs: number): Promise<OpenBackup | undefined> {
     const count = this.sources.partitionCount();
-    const nodes = count === 1 || this.#peers === undefined ? [this.#self] : this.#peers.nodes();
+    const nodes = count === 1 ? [this.#self] : this.#peers.nodes();
     const prepared = await Promise.allSettled(nodes.map((node) => this.#on(node, 'prepare', id)));
     const led = prepared.map((result) => (result.status === 'fulfilled' ? result.value : []));
     for (let partition = 0; partition < count; partition++) {
@@ -118,13 +118,13 @@ export class Backups {
     if (held.includes(false)) return undefined;
     return {
       id,
-      isCluster: this.#peers !== undefined,
+      isCluster: this.#peers !== NO_PEERS,
       partitions: heads.flat().sort((a, b) => a.partition - b.partition),
     };
   }
 
   get #self(): string {
-    return this.#peers?.self ?? 'local';
+    return this.#peers.self;
   }
 
   async #on<Name extends keyof SnapshotSteps>(
@@ -132,16 +132,16 @@ export class Backups {
     step: Name,
     ...args: Parameters<SnapshotSteps[Name]>
   ): Promise<Awaited<ReturnType<SnapshotSteps[Name]>>> {
-    const isHere = node === this.#self || this.#peers === undefined;
+    const isHere = node === this.#self;
     const result = await (isHere
       ? this.#run({ step, args })
-      : this.#peers?.ask(node, SERVICE, { step, args }));
+      : this.#peers.ask(node, SERVICE, { step, args }));
     return result as Awaited<ReturnType<SnapshotSteps[Name]>>;
   }
 
   async #onAll(step: Step): Promise<readonly unknown[]> {
-    const [own, others] = await Promise.all([this.#run(step), this.#peers?.askAll(SERVICE, step)]);
-    return [own, ...(others?.answers ?? [])];
+    const [own, others] = await Promise.all([this.#run(step), this.#peers.askAll(SERVICE, step)]);
+    return [own, ...others.answers];
   }
 
   async #run({ step, args }: Step): Promise<unknown> {

@@ -18,13 +18,13 @@ type Question =
 export class ClusterHistory {
   readonly #history: History;
   readonly #gate: Gatekeeper;
-  readonly #peers: Peers | undefined;
+  readonly #peers: Peers;
 
-  constructor(history: History, gate: Gatekeeper, peers: Peers | undefined) {
+  constructor(history: History, gate: Gatekeeper, peers: Peers) {
     this.#history = history;
     this.#gate = gate;
     this.#peers = peers;
-    peers?.serve(SERVICE, (question) => this.#answer(question as Question));
+    peers.serve(SERVICE, (question) => this.#answer(question as Question));
   }
 
   pointsOf(key: string): Promise<Json<'History'>> {
@@ -38,10 +38,7 @@ export class ClusterHistory {
 
   /** See `History.rates`. */
   async rates(): Promise<(key: string) => Rates> {
-    const answers = ((await this.#peers?.askAll(SERVICE, { ask: 'rates' }))?.answers ?? []) as [
-      string,
-      Rates,
-    ][][];
+    const answers = (await this.#peers.askAll(SERVICE, { ask: 'rates' })).answers as [string, Rates][][];
     const byNode = [this.#history.rates, ...answers.map((entries) => new Map(entries))];
     return (key) => byNode.reduce((sum: Rates, rates) => addRates(sum, rates.get(key)), NO_RATES);
   }
@@ -60,8 +57,8 @@ export class ClusterHistory {
   }
 
   async #askAll<T>(question: Question): Promise<readonly T[]> {
-    const [own, others] = await Promise.all([this.#answer(question), this.#peers?.askAll(SERVICE, question)]);
-    return [own, ...(others?.answers ?? [])] as T[];
+    const [own, others] = await Promise.all([this.#answer(question), this.#peers.askAll(SERVICE, question)]);
+    return [own, ...others.answers] as T[];
   }
 
   async #answer(question: Question): Promise<unknown> {

@@ -5,6 +5,7 @@ import { silentLog } from '../../base/log.js';
 import { openBroker } from '../../core/broker.js';
 import { MemoryJournal } from '../../journal/memory/index.js';
 import { History } from './history.js';
+import { LOCAL_PLACEMENT } from '../../core/ports/placement.js';
 
 it('topics that never repeat do not pile up, and one that is still used keeps its history', async () => {
   const clock = new ManualClock();
@@ -13,6 +14,7 @@ it('topics that never repeat do not pile up, and one that is still used keeps it
   let published: string[] = [];
   const takePublishCounts = () => published.map((id) => ({ kind: 'mqtt-topic', id, count: 5 }));
   const history = new History({
+    placement: LOCAL_PLACEMENT,
     broker,
     connectors: [],
     routes: { takePublishCounts },

@@ -30,7 +30,7 @@ const HISTORY_LIMITS = {
 
 export interface HistoryParts {
   readonly broker: Broker;
-  readonly placement?: Placement | undefined;
+  readonly placement: Placement;
   readonly connectors: readonly Connector[];
   readonly routes?: Pick<Connector, 'takePublishCounts'>;
   readonly holdsState?: StateQueueTest;
@@ -200,7 +200,7 @@ export class History {
   #sampleQueue(round: Round, name: ChannelName): void {
     const { broker, placement } = this.#parts;
     round.channels++;
-    const stats = placement?.owns({ queue: name }) === false ? undefined : broker.queueStats(name, true);
+    const stats = !placement.owns({ queue: name }) ? undefined : broker.queueStats(name, true);
     if (stats?.channel !== name || this.#parts.holdsState?.(stats) === true) return;
     const { ready, delayed, inFlight, sent, acknowledged, deadLettered } = stats;
     const isUnused = ready + delayed + inFlight + sent + acknowledged + deadLettered === 0;
@@ -223,10 +223,10 @@ export class History {
   #sampleLog(round: Round, name: ChannelName): void {
     const { broker, placement } = this.#parts;
     round.channels++;
-    if (placement?.owns({ log: name }) === false) return;
+    if (!placement.owns({ log: name })) return;
     const { lastSequence: sent = 0, settings } = broker.logStats(name) ?? {};
     // Sequences do not start again when a partition moves to this node.
-    const hasMoved = placement !== undefined && !this.#series.log.has(name);
+    const hasMoved = placement.isPartitioned && !this.#series.log.has(name);
     const series = this.#open('log', name);
     const inRate = hasMoved ? 0 : rateOf(round, sent, series.sent);
     series.sent = sent;

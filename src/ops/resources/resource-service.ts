@@ -3,6 +3,7 @@ import { BrokerError } from '../../core/errors.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
 import type { PublishCall } from '../messages/publish.js';
 import type { Caller, ResourceRequest, ResourceServiceParts } from './types.js';
+import { LeaderCall, TEXT_CODEC, type Codec } from '../../connectors/kit/forwarding/leader-call.js';
 
 /** A step of `polymq migrate`. The route has checked that the caller is an administrator. */
 interface MigrationCall {
@@ -14,46 +15,69 @@ interface MigrationCall {
 
 type Request = ResourceRequest | PublishCall | MigrationCall;
 
-const SERVICE = 'admin.resources';
-/** Takes a publish with properties or attribute types, which an older leader would drop without a word. */
-const TYPED_PUBLISH_SERVICE = 'admin.typed-publish';
-const MIGRATION_SERVICE = 'admin.migration';
+type Call = [Caller, Request];
+
+const SERVICES = {
+  plain: 'admin.resources',
+  /** Takes a publish with properties or attribute types, which an older leader would drop without a word. */
+  typedPublish: 'admin.typed-publish',
+  migration: 'admin.migration',
+} as const;
 const READS: ReadonlySet<Request['do']> = new Set(['kinds', 'list', 'get', 'history', 'topology']);
+
+/** The numbers in a definition keep every digit. */
+const CALL_CODEC: Codec<Call> = {
+  encode: (call) => TEXT_CODEC.encode(stringifyExactJson(call)),
+  decode(bytes) {
+    const text = TEXT_CODEC.decode(bytes);
+    const call = JSON.parse(text) as Call;
+    return call[1].do === 'publish' || call[1].do === 'migrate' ? call : keepingNumbers(call, text);
+  },
+};
+
+const ANSWER_CODEC: Codec<unknown> = {
+  encode: (value) => TEXT_CODEC.encode(JSON.stringify(value ?? null)),
+  decode: (bytes): unknown => JSON.parse(TEXT_CODEC.decode(bytes)),
+};
 
 /**
  * Answers the admin API's requests about resources. In a cluster they run on the controller's leader, under the caller's access
  * rules, because only that node has a current registry and runs every connector.
  */
 export class ResourceService {
-  readonly stop: () => void;
   readonly #parts: ResourceServiceParts;
+  readonly #calls: Readonly<Record<keyof typeof SERVICES, LeaderCall<Call, unknown>>>;
 
   constructor(parts: ResourceServiceParts) {
     this.#parts = parts;
-    const call = async (body: Uint8Array): Promise<Uint8Array> =>
-      encode(await this.#runHere(...decodeRequest(body)));
-    const stops = [SERVICE, TYPED_PUBLISH_SERVICE, MIGRATION_SERVICE].map((name) =>
-      parts.placement?.serve(name, { call }),
-    );
-    this.stop = () => {
-      for (const stop of stops) stop?.();
-    };
+    const serve = (name: string): LeaderCall<Call, unknown> =>
+      new LeaderCall(parts.placement, {
+        name,
+        request: CALL_CODEC,
+        answer: ANSWER_CODEC,
+        run: (call) => this.#runHere(...call),
+      });
+    const { plain, typedPublish, migration } = SERVICES;
+    this.#calls = { plain: serve(plain), typedPublish: serve(typedPublish), migration: serve(migration) };
+  }
+
+  stop(): void {
+    for (const call of Object.values(this.#calls)) call.stop();
   }
 
   async run(caller: Caller, request: Request): Promise<unknown> {
     const isTyped =
       request.do === 'publish' &&
       (request.message.properties ?? request.message.attributeTypes) !== undefined;
-    const service = request.do === 'migrate' ? MIGRATION_SERVICE : SERVICE;
-    const answer = await this.#parts.placement
-      ?.call(isTyped ? TYPED_PUBLISH_SERVICE : service, ON_CONTROLLER, encodeRequest(caller, request))
+    const untyped = request.do === 'migrate' ? 'migration' : 'plain';
+    return this.#calls[isTyped ? 'typedPublish' : untyped]
+      .call(ON_CONTROLLER, [caller, request])
       .catch((error: unknown) => {
         // The leader may be of a release without this service. This node then knows all but AMQP's transient resources.
         if (READS.has(request.do) && error instanceof BrokerError && error.kind === 'unavailable')
-          return 'here' as const;
+          return this.#runHere(caller, request);
         throw error;
       });
-    return answer === undefined || answer === 'here' ? this.#runHere(caller, request) : decode(answer);
   }
 
   async #runHere(caller: Caller, request: Request): Promise<unknown> {
@@ -73,23 +97,4 @@ export class ResourceService {
     const { runRequest } = await import('./requests.js');
     return runRequest(this.#parts, caller, request);
   }
-}
-
-function encode(value: unknown): Uint8Array {
-  return Buffer.from(JSON.stringify(value ?? null));
-}
-
-function encodeRequest(caller: Caller, request: Request): Uint8Array {
-  return Buffer.from(stringifyExactJson([caller, request]));
-}
-
-/** The numbers in a definition keep every digit. */
-function decodeRequest(bytes: Uint8Array): [Caller, Request] {
-  const text = Buffer.from(bytes).toString();
-  const call = JSON.parse(text) as [Caller, Request];
-  return call[1].do === 'publish' || call[1].do === 'migrate' ? call : keepingNumbers(call, text);
-}
-
-function decode(bytes: Uint8Array): unknown {
-  return JSON.parse(Buffer.from(bytes).toString());
 }

@@ -12,7 +12,7 @@ export interface ResourceServiceParts {
   /** Without access checks. */
   readonly broker: Broker;
   readonly gate: Gatekeeper;
-  readonly placement?: Placement | undefined;
+  readonly placement: Placement;
   readonly open: () => Promise<ResourceManager>;
   readonly protocols: ProtocolCatalog;
   readonly history: ClusterHistory;

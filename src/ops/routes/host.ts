@@ -7,11 +7,7 @@ import type { RouteParts } from './parts.js';
 import { ROUTE, ROUTE_KIND, ROUTES_SERVICE, TAP_KIND, type RouteRecord } from './records.js';
 import type { RunningRoutes, Tally } from './running-routes.js';
 import type { BodyBudget } from '../../base/body-budget.js';
-import {
-  isWorkSpread,
-  whenWorkIsSpread,
-  type WorkParts,
-} from '../../connectors/kit/delivery/work-placement.js';
+import { isWorkSpread, whenWorkIsSpread } from '../../connectors/kit/delivery/work-placement.js';
 import type { Peers } from '../peers.js';
 import type { RouteQuestion } from './route-peers.js';
 import { deferred } from '../../base/deferred.js';
@@ -75,16 +71,16 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
    * For the connectors that start on every node of a cluster: resolves when the controller's leader has stored the declared routes, or has not
    * answered for half a minute. A message that came earlier would miss its route.
    */
-  untilDeclared(parts: WorkParts): Promise<unknown> | undefined {
+  untilDeclared(parts: Pick<RouteParts, 'broker' | 'placement'>): Promise<unknown> | undefined {
     const { promise } = this.#hasDeclared;
-    parts.placement?.serve(DECLARED_SERVICE, { call: () => promise });
+    parts.placement.serve(DECLARED_SERVICE, { call: () => promise });
     if (this.#declared.length === 0 || !isWorkSpread(parts)) return undefined;
     return this.#askLeader(parts);
   }
 
-  async #askLeader({ placement }: WorkParts): Promise<void> {
+  async #askLeader({ placement }: Pick<RouteParts, 'placement'>): Promise<void> {
     for (let asks = 0; asks < DECLARED_ASKS_MAX; asks++) {
-      const answer = await placement?.call(DECLARED_SERVICE, ON_CONTROLLER, NOTHING).catch(() => undefined);
+      const answer = await placement.call(DECLARED_SERVICE, ON_CONTROLLER, NOTHING).catch(() => undefined);
       if (answer === 'here') await this.#hasDeclared.promise;
       if (answer !== undefined) return;
     }
@@ -161,7 +157,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
       import('./running-routes.js'),
       import('./batch-memory.js'),
       parts.openResources(),
-      parts.placement && import('./route-sharing.js'),
+      parts.placement.isPartitioned ? import('./route-sharing.js') : undefined,
       this.#stopped,
     ]);
     const compilePattern = await manager.patterns?.();

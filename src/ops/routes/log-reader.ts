@@ -114,7 +114,7 @@ export class LogReader implements RouteSource {
       }
       bytes += measureBatch(page);
       // One entry can advance only the positions of one journal.
-      if (messages.length > 0 && this.#reading.parts.isPartitioned) break;
+      if (messages.length > 0 && this.#reading.parts.placement.isPartitioned) break;
     }
     reservation.resize(bytes);
     if (messages.length === 0) return undefined;

@@ -18,9 +18,7 @@ export interface RouteParts {
   readonly manager: ResourceManager;
   /** Undefined in a build without the connector that has the language. */
   readonly compilePattern: PatternCompiler | undefined;
-  /** Two logs may be in different journals. */
-  readonly isPartitioned: boolean;
-  readonly placement?: Placement | undefined;
+  readonly placement: Placement;
   /** This is a single node, or the controller's leader. */
   readonly leads: boolean;
   /** Whether a kind's connector runs only on the controller's leader. */

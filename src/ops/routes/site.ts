@@ -8,7 +8,7 @@ import type { RouteRecord, RouteSite } from './records.js';
 
 export function runsHere(parts: RouteParts, { resolved }: RouteRecord): boolean {
   const site = isWorkSpread(parts) ? resolved?.site : undefined;
-  return site === undefined ? parts.leads : parts.placement?.owns(site) === true;
+  return site === undefined ? parts.leads : parts.placement.owns(site);
 }
 
 /** Undefined: on the controller's leader. */

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import type { Origin } from '../../core/access/resource.js';
 import type { Json } from '../api/responses/json.js';
-import type { Peers } from '../peers.js';
+import { NO_PEERS, type Peers } from '../peers.js';
 
 export const AUDIT_TYPES = ['login', 'login-failed', 'denied', 'resource', 'user', 'read'] as const;
 type AuditType = (typeof AUDIT_TYPES)[number];
@@ -38,7 +38,7 @@ export class AuditLog {
   readonly #log: Log | undefined;
   readonly #sections: Partial<Record<AuditType, Section>> = {};
   #sequence = 0;
-  #peers: Peers | undefined;
+  #peers: Peers = NO_PEERS;
 
   constructor(clock: Clock, log: Log | undefined) {
     this.#clock = clock;
@@ -90,7 +90,7 @@ export class AuditLog {
 
   /** The entries of all nodes, newest first. */
   async list(query: AuditQuery): Promise<Json<'AuditList'>> {
-    const { answers = [], unreachable = 0 } = (await this.#peers?.askAll('audit', query)) ?? {};
+    const { answers, unreachable } = await this.#peers.askAll('audit', query);
     const entries = [this.#find(query), ...(answers as Entry[][])].flat().sort((a, b) => b.at - a.at);
     return { entries: entries.slice(0, query.max), unreachableNodes: unreachable };
   }
@@ -101,7 +101,7 @@ export class AuditLog {
       .filter(({ key }) => key.includes(search))
       .sort((a, b) => b.sequence - a.sequence)
       .slice(0, max)
-      .map(({ entry }) => ({ ...entry, node: this.#peers?.self }));
+      .map(({ entry }) => ({ ...entry, node: this.#peers.label }));
   }
 
   /** Every change is written. Of the other types, the next line says how many were skipped. */

@@ -23,7 +23,7 @@ import type { readPolicy } from './policy-text.js';
 import { hasTls, TlsSettings } from './tls-settings.js';
 import type { TokenVerifier } from './token-verifier.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Placement } from '../../core/ports/placement.js';
+import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
 import { Attempts } from './attempts.js';
 import { AuditLog } from './audit.js';
 import { warnOfSharedAccess } from './exposure.js';
@@ -216,7 +216,7 @@ export class Security {
   }
 
   /** Creates the gatekeeper from which connectors get each client's broker. Call it once. */
-  gateOf(broker: Broker, placement?: Placement): Gatekeeper {
+  gateOf(broker: Broker, placement: Placement = LOCAL_PLACEMENT): Gatekeeper {
     this.users?.follow(broker.registry, placement, () => {
       this.#verifier?.checkNames();
       this.#applyPolicy();

@@ -1,6 +1,6 @@
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
-import type { PeerAnswers, Peers } from '../peers.js';
+import { NO_PEERS, type PeerAnswers, type Peers } from '../peers.js';
 import { withMovesLinked } from './moves.js';
 import type { WaitingRoute } from './route-waits.js';
 import type { SearchAnswer, SearchQuestion } from './search/question.js';
@@ -43,7 +43,7 @@ export type TraceCursor = Readonly<Record<string, number>>;
 export class Traces {
   readonly tracer: Tracer;
   readonly waitingRoutes: () => Promise<readonly WaitingRoute[]>;
-  #peers: Pick<Peers, 'askAll'> | undefined;
+  #peers: Pick<Peers, 'askAll'> = NO_PEERS;
   #loadDecoders: LoadDecoders = async () => [];
 
   constructor(tracer: Tracer, waitingRoutes: Traces['waitingRoutes'] = async () => []) {
@@ -120,9 +120,9 @@ export class Traces {
   async search(question: SearchQuestion): Promise<{ answers: SearchAnswer[]; gaps: Gaps }> {
     const [own, others] = await Promise.all([
       this.#searchHere(question, OWN_SEARCH_MS_MAX),
-      this.#peers?.askAll(SEARCH_SERVICE, question),
+      this.#peers.askAll(SEARCH_SERVICE, question),
     ]);
-    return { answers: [own, ...((others?.answers ?? []) as readonly SearchAnswer[])], gaps: gapsOf(others) };
+    return { answers: [own, ...(others.answers as readonly SearchAnswer[])], gaps: gapsOf(others) };
   }
 
   async #searchHere(question: SearchQuestion, timeMaxMs: number): Promise<SearchAnswer> {
@@ -136,15 +136,15 @@ export class Traces {
   /** Every question carries this node's rule and every answer the other node's, so the newest rule spreads. */
   async #ask(question: TraceQuestion): Promise<{ answers: TraceAnswer[]; gaps: Gaps }> {
     const { tracer } = this;
-    const others = await this.#peers?.askAll(SERVICE, { ...question, rule: tracer.rule });
-    const answers = [tracer.answer(question), ...((others?.answers ?? []) as readonly TraceAnswer[])];
+    const others = await this.#peers.askAll(SERVICE, { ...question, rule: tracer.rule });
+    const answers = [tracer.answer(question), ...(others.answers as readonly TraceAnswer[])];
     for (const { rule } of answers) tracer.adopt(rule);
     return { answers, gaps: gapsOf(others) };
   }
 }
 
-function gapsOf(others: PeerAnswers | undefined): Gaps {
-  return { unreachableNodes: others?.unreachable ?? 0, nodeWarnings: others?.warnings ?? [] };
+function gapsOf(others: PeerAnswers): Gaps {
+  return { unreachableNodes: others.unreachable, nodeWarnings: others.warnings ?? [] };
 }
 
 /** What several nodes have forgotten together. */

@@ -10,24 +10,24 @@ const NOTHING: WatchAnswer = { isNew: false, messages: [], next: 0, warnings: []
 export class Watches {
   readonly parts: WatchParts;
   readonly self: string;
-  readonly #peers: Peers | undefined;
+  readonly #peers: Peers;
   readonly #open = new Map<string, NodeWatch>();
   #isStopped = false;
 
-  constructor(parts: WatchParts, peers: Peers | undefined) {
+  constructor(parts: WatchParts, peers: Peers) {
     this.parts = parts;
-    this.self = peers?.self ?? '';
+    this.self = peers.self;
     this.#peers = peers;
-    peers?.serve(SERVICE, (question) => this.#answer(question as WatchQuestion));
+    peers.serve(SERVICE, (question) => this.#answer(question as WatchQuestion));
   }
 
   nodes(): readonly string[] {
-    return this.#peers?.nodes() ?? [this.self];
+    return this.#peers.nodes();
   }
 
   async ask(node: string, question: WatchQuestion): Promise<WatchAnswer> {
     if (node === this.self) return this.#answer(question);
-    return (await this.#peers?.ask(node, SERVICE, question)) as WatchAnswer;
+    return (await this.#peers.ask(node, SERVICE, question)) as WatchAnswer;
   }
 
   stop(): void {

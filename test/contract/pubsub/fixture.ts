@@ -31,6 +31,7 @@ import {
 } from '../../../src/journal/memory/index.js';
 import { MessageEvents } from '../../../src/core/ports/observer.js';
 import { StrictMode } from '../../../src/core/strict/strict-mode.js';
+import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.js';
 
 export const topicName = (id: string): string => `projects/p/topics/${id}`;
 export const subscriptionName = (id: string): string => `projects/p/subscriptions/${id}`;
@@ -88,7 +89,7 @@ export class World {
       broker,
       brokerWithFaults: broker,
       events: new MessageEvents(),
-      placement: undefined,
+      placement: LOCAL_PLACEMENT,
       client: undefined,
       clock,
       ids,

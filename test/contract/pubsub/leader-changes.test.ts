@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Expiration } from '../../../src/connectors/gcp/subscriber/expiration.js';
 import { Subscriptions } from '../../../src/connectors/gcp/subscriber/subscriptions.js';
-import type { Placement } from '../../../src/core/ports/placement.js';
-import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../src/core/ports/store-features.js';
+import { LOCAL_PLACEMENT, type Placement } from '../../../src/core/ports/placement.js';
 import { World } from './fixture.js';
 import { Stream, ticks } from './stream.js';
 
@@ -10,7 +9,12 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
-const placed = (isHere: () => boolean): Placement => ({ isHere, owns: isHere }) as unknown as Placement;
+const placed = (isHere: () => boolean): Placement => ({
+  ...LOCAL_PLACEMENT,
+  isPartitioned: true,
+  isHere,
+  owns: isHere,
+});
 
 async function worldWithSubscription(): Promise<World> {
   const world = await new World().open();
@@ -68,9 +72,8 @@ describe('a subscription of a partition that moves', () => {
     const world = await worldWithSubscription();
     const { broker } = world.services;
     const store = (await new World().open()).services.broker;
-    await broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
     const state = { keyedPartitions: () => [1], storeOf: () => store };
-    const placement = { ...placed(() => true), partitionOf: () => 1, state } as unknown as Placement;
+    const placement = { ...placed(() => true), progressStore: () => store, state } as unknown as Placement;
     const records = () => [broker, store].map(({ registry }) => registry.count('gcp.activity'));
     new Expiration({ ...world.services, placement });
     world.clock.advance(DAY_MS - MINUTE_MS);

@@ -8,6 +8,7 @@ import { metricsOf, startServer, urlOf, useServer } from '../../support/broker/s
 import { connectClient, mcpInProcess } from '../../support/clients/mcp.js';
 import { cli, KafkaAdminApi, transact } from './admin-support.js';
 import { batchOf, commit, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
+import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.js';
 
 const server = useServer({
   connectors: ['kafka', 'native'],
@@ -266,7 +267,7 @@ describe('a consumer group as a resource', () => {
       await filled(name, own);
       await commit(await wireOf(own), name, name, [1, 2]);
     }
-    for (const { samples } of await lagMetrics({ ownBroker: own.broker, placement: undefined }, 1))
+    for (const { samples } of await lagMetrics({ ownBroker: own.broker, placement: LOCAL_PLACEMENT }, 1))
       expect(samples).toHaveLength(1);
   });
 

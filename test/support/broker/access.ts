@@ -14,6 +14,7 @@ import type { Config } from '../../../src/app/settings.js';
 import type { OwnBroker } from '../../../src/core/own-broker.js';
 import { StrictMode } from '../../../src/core/strict/strict-mode.js';
 import { RelaxedSettings } from '../../../src/connectors/kit/relaxed-settings.js';
+import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.js';
 
 /** What a connector's context holds when there is no security and no observer. */
 export function openAccess(broker: OwnBroker) {
@@ -22,6 +23,7 @@ export function openAccess(broker: OwnBroker) {
     ownBroker: broker,
     clients: createClients(new OpenGate(broker), { events, clock: new SystemClock(), ids: new SystemIds() }),
     prefixOf: prefixFinder(CHANNELS, broker.registry),
+    placement: LOCAL_PLACEMENT,
     identity: NO_IDENTITY,
     events,
     tls: undefined,

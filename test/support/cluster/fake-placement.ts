@@ -1,5 +1,10 @@
 import { BrokerError } from '../../../src/core/errors.js';
-import type { NodeStream, Placement, TargetHandlers } from '../../../src/core/ports/placement.js';
+import {
+  LOCAL_PLACEMENT,
+  type NodeStream,
+  type Placement,
+  type TargetHandlers,
+} from '../../../src/core/ports/placement.js';
 
 /** One direction of a stream. */
 class Pipe {
@@ -67,14 +72,9 @@ export class FakePlacements {
   placementOf(node: string): Placement {
     const isHere = (): boolean => this.#leader === node;
     return {
+      ...LOCAL_PLACEMENT,
       node,
-      state: {
-        keyedPartitions: () => [],
-        storeOf: () => undefined,
-        keep: () => () => undefined,
-        caughtUp: () => Promise.resolve(),
-      },
-      partitionOf: () => 0,
+      isPartitioned: true,
       isHere,
       owns: isHere,
       watch: (seen) => {

@@ -19,6 +19,7 @@ import { BrokerError } from '../../../src/core/errors.js';
 import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.js';
 import { RecordingLog } from '../core/disk-store.js';
 import { quietTurns } from '../harness/turns.js';
+import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.js';
 
 export class CoreRig {
   readonly config = v.parse(settings, { connectors: { kafka: { externalSchemaRegistry: {} } } }).connectors
@@ -71,7 +72,7 @@ export class CoreRig {
         append: (batch: NewBatch) => this.#write(() => batches.append(batch)),
       }),
     };
-    return { events: this.events, clock, ids, log, ownBroker };
+    return { placement: LOCAL_PLACEMENT, events: this.events, clock, ids, log, ownBroker };
   }
 
   async #write<T>(write: () => Promise<T>): Promise<T> {

@@ -197,7 +197,7 @@ export class AmqpCluster implements Sharing {
 
   holdEnded(lock: string): Promise<void> | undefined {
     const nodes = this.#nodes;
-    const ended = nodes.isStopped ? undefined : nodes.placement.holds.ended(lock);
+    const ended = nodes.isStopped ? undefined : nodes.peers.holds.ended(lock);
     // A hold lasts while the controller has no leader, which must not keep a closed channel or a stopping node waiting.
     return ended && Promise.race([ended, nodes.pause(CLUSTER_LIMITS.tickMs)]);
   }

@@ -61,7 +61,7 @@ export class Nodes {
     this.context = context;
     this.placement = placement;
     this.peers = peers;
-    this.self = placement.node;
+    this.self = peers.self;
     setMaxListeners(0, this.#stopping.signal);
     const { registry } = context.broker;
     const read = (): void => {

@@ -52,7 +52,7 @@ export class QueueDeletions {
         if (!ifEmpty || !queue.alive) return;
         // A refusal must not wait for the search, which needs every partition.
         check();
-        const isAwaited = await placement.holds.hasMessagesOnTheirWay(channels);
+        const isAwaited = await this.#nodes.peers.holds.hasMessagesOnTheirWay(channels);
         // A message that has left its outbox meanwhile is in the queue now.
         await context.broker.refresh(channels);
         if (isAwaited || (queue.type === 'stream' && !isEmpty(context.broker.queueStats(waiting))))
@@ -102,7 +102,7 @@ export class QueueDeletions {
     names: readonly string[],
     { refresh, namesToHold, ...deletion }: Conditional,
   ): Promise<void> {
-    const { context, placement } = this.#nodes;
+    const { context, peers } = this.#nodes;
     const holds: DeletionHold[] = [];
     const spared = new Set<Queue>();
     const where: Where = (queue) => !spared.has(queue) && deletion.where(queue);
@@ -113,7 +113,7 @@ export class QueueDeletions {
       const held = queues.filter(where).flatMap(namesToHold);
       if (held.length === 0 || this.#nodes.roster === undefined) return [];
       deletion.check?.();
-      holds.push(await placement.holds.take(held));
+      holds.push(await peers.holds.take(held));
       await refresh();
       return holds.map(({ end }) => end);
     };

@@ -84,7 +84,7 @@ export class Handler {
     const { placement, clock } = context;
     // The default limit protects only this node, so it is not worth a call to another.
     this.slots =
-      placement === undefined || this.concurrency === CONCURRENCY_MAX
+      placement?.isPartitioned !== true || this.concurrency === CONCURRENCY_MAX
         ? new Slots(this.concurrency)
         : new ClusterSlots(placement, clock, limits.name ?? this.label, this.concurrency);
   }

@@ -18,7 +18,7 @@ export async function dropAckedMessages(services: Services): Promise<void> {
     const log = topicChannel(topic.id);
     // Under a storage quota, consuming must make room.
     if (config.keepAcked && quotas?.counting(log).length === 0) return;
-    if (placement?.isHere({ log }) === false || (catalog.broker.logStats(log)?.events ?? 0) === 0) return;
+    if (!placement.isHere({ log }) || (catalog.broker.logStats(log)?.events ?? 0) === 0) return;
     if (snapshots.mayNeedLogOf(topic)) return;
     ownBrokerOf(catalog).trimConsumed(log, expiryTime(clock) - replayWindowMs(services, topic));
   });

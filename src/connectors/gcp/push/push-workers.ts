@@ -102,7 +102,7 @@ export class PushWorkers {
       info !== undefined &&
       isPush(info.resource) &&
       !isHeldByTransforms(this.#services.config, info) &&
-      placement?.owns(subscriptionTarget(id)) !== false;
+      placement.owns(subscriptionTarget(id));
     if (running !== undefined && isOurs && isSame) {
       running.sender.info = info;
       return;
@@ -110,7 +110,7 @@ export class PushWorkers {
     // Requests in flight may finish if the subscription only switched to pull or moved to another node. If it was
     // deleted, they are aborted.
     if (running !== undefined) this.#end(id, running.sender, info !== undefined && isSame);
-    if (!isOurs || placement?.isHere(subscriptionTarget(id)) === false) return;
+    if (!isOurs || !placement.isHere(subscriptionTarget(id))) return;
     const { createdAt } = info.record;
     this.#senders.set(id, { sender: new PushSender(this.#context, info), createdAt });
   }

@@ -97,11 +97,11 @@ export class Catalog {
   }
 
   /** The number of leased messages in the subscriptions that this node leads. */
-  async leased(placement: Placement | undefined): Promise<number> {
+  async leased(placement: Placement): Promise<number> {
     let count = 0;
     await inSlices(this.#subscriptions.keys(), (id) => {
       const queue = subscriptionChannel(id);
-      if (placement?.owns({ queue }) !== false) count += this.broker.queueStats(queue)?.inFlight ?? 0;
+      if (placement.owns({ queue })) count += this.broker.queueStats(queue)?.inFlight ?? 0;
     });
     return count;
   }

@@ -1,8 +1,7 @@
-import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type Placement, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { RoutedService, TargetOf } from '../../kit/forwarding/grpc/methods.js';
 import { subscriptionChannel } from '../names/resource-names.js';
 import type { Catalog } from '../registry/catalog.js';
-import { isFinalized } from '../../../core/ports/store-features.js';
 
 /** The partition that stores a subscription's messages. Its leader holds the subscription's in-memory state. */
 export function subscriptionTarget(id: string): RoutingTarget {
@@ -38,8 +37,11 @@ const AT_CONTROLLER = [
 ];
 
 /** Where each method runs in a cluster. Reads and Publish run on the node that receives them. */
-export function gcpRouting(catalog: Catalog): Omit<RoutedService, 'definition' | 'handlers'> {
-  const { projects, broker } = catalog;
+export function gcpRouting(
+  catalog: Catalog,
+  placement: Placement,
+): Omit<RoutedService, 'definition' | 'handlers'> {
+  const { projects } = catalog;
   const atSubscription = ({ subscription }: { readonly subscription: string }): RoutingTarget =>
     subscriptionTarget(projects.keyOf(subscription, 'subscriptions'));
   const targets: Record<string, TargetOf> = {};
@@ -49,7 +51,7 @@ export function gcpRouting(catalog: Catalog): Omit<RoutedService, 'definition' |
   const creation =
     (find: (name: string) => unknown) =>
     ({ name }: { readonly name: string }): RoutingTarget | undefined =>
-      isFinalized(broker.registry) && name !== '' && find(name) !== undefined ? undefined : ON_CONTROLLER;
+      placement.isSpread && name !== '' && find(name) !== undefined ? undefined : ON_CONTROLLER;
   targets['createTopic'] = creation((name) => catalog.topic(projects.keyOf(name, 'topics')));
   targets['createSubscription'] = creation((name) =>
     catalog.subscription(projects.keyOf(name, 'subscriptions')),

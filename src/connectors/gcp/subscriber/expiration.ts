@@ -9,9 +9,7 @@ import { removalOf } from './subscription-changes.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { lastUsedAt } from '../../../core/queue-state.js';
 import { subscriptionChannel } from '../names/resource-names.js';
-import { progressStore } from '../../kit/delivery/work-placement.js';
 import type { PartitionStore, RecordChange } from '../../../core/ports/partition-state.js';
-import { isFinalized } from '../../../core/ports/store-features.js';
 
 /**
  * The last use of a subscription is stored at most this often, so a restart can forget this much.
@@ -35,8 +33,8 @@ type Services = Pick<GcpServices, 'catalog' | 'clock' | 'log' | 'placement' | 's
 export class Expiration {
   readonly #services: Services;
   /**
-   * For each subscription, the Unix ms since which this node has seen all its use. Only used with a
-   * placement.
+   * For each subscription, the Unix ms since which this node has seen all its use. Only used with
+   * several partitions.
    */
   readonly #ledSince = new Map<string, number>();
   /** Subscriptions whose last use is being stored. */
@@ -46,7 +44,7 @@ export class Expiration {
 
   constructor(services: Services) {
     this.#services = services;
-    if (services.placement === undefined) return;
+    if (!services.placement.isPartitioned) return;
     services.subscriptions.onUse((info, now) => this.#used(info, now));
     services.catalog.onSubscription((id, info) => {
       if (info === undefined) this.#ledSince.delete(id);
@@ -61,7 +59,7 @@ export class Expiration {
   /** Called when partitions may have moved between nodes. */
   placed(): void {
     for (const id of this.#ledSince.keys()) {
-      if (this.#services.placement?.owns(subscriptionTarget(id)) === false) this.#ledSince.delete(id);
+      if (!this.#services.placement.owns(subscriptionTarget(id))) this.#ledSince.delete(id);
     }
   }
 
@@ -72,7 +70,7 @@ export class Expiration {
     const notes = this.#leftOvers();
     for (const info of [...catalog.subscriptions()]) {
       const ttl = info.resource.expirationPolicy?.ttl;
-      if (ttl === undefined || placement?.isHere(subscriptionTarget(info.id)) === false) continue;
+      if (ttl === undefined || !placement.isHere(subscriptionTarget(info.id))) continue;
       const noted = this.#noted(info);
       const used = Math.max(
         noted,
@@ -97,17 +95,13 @@ export class Expiration {
 
   #storeOf({ id }: SubscriptionInfo): Store {
     const { catalog, placement } = this.#services;
-    return (
-      progressStore({ broker: catalog.broker, placement }, subscriptionTarget(id)) ?? ownBrokerOf(catalog)
-    );
+    return placement.progressStore(subscriptionTarget(id)) ?? ownBrokerOf(catalog);
   }
 
   /** The removals of the records that deleted subscriptions have left in this node's partitions. */
   #leftOvers(): Map<Store, RecordChange[]> {
     const { catalog, placement } = this.#services;
-    if (!isFinalized(catalog.broker.registry)) return new Map();
-    const stores =
-      placement?.state.keyedPartitions().flatMap((one) => placement.state.storeOf(one) ?? []) ?? [];
+    const stores = placement.state.keyedPartitions().flatMap((one) => placement.state.storeOf(one) ?? []);
     const removalsIn = ({ registry }: Store): RecordChange[] =>
       registry
         .list(ACTIVITY_KIND)
@@ -126,7 +120,7 @@ export class Expiration {
 
   /** The latest time at which a previous leader may have seen a use without storing it. */
   #unseenUse(info: SubscriptionInfo, now: number): number {
-    if (this.#services.placement === undefined) return 0;
+    if (!this.#services.placement.isPartitioned) return 0;
     const since = this.#ledSince.get(info.id) ?? now;
     this.#ledSince.set(info.id, since);
     return Math.min(since, this.#noted(info) + NOTE_EVERY_MS + GCP_LIMITS.tidyMs);

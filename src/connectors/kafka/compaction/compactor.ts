@@ -106,7 +106,7 @@ export class Compactor {
       const rules = this.#rulesOf(topic);
       for (let index = 0; rules !== undefined && index < topic.partitions && !this.#isStopped; index++) {
         const channel = channelOf(topic.name, index);
-        if (placement?.owns({ log: channel }) === false) continue;
+        if (!placement.owns({ log: channel })) continue;
         const key = `${topic.id}/${index}`;
         const entry = this.#entries.get(key) ?? {
           partition: new CompactedPartition(channel, this.#parts),
@@ -126,7 +126,7 @@ export class Compactor {
     const mayGoOn = (): boolean => {
       const topic = findTopic(ownBroker.registry, name);
       const isSame = topic?.id === id && this.#rulesOf(topic) === rules;
-      return isSame && !this.#isStopped && placement?.isHere({ log: channel }) !== false;
+      return isSame && !this.#isStopped && placement.isHere({ log: channel });
     };
     // Age decides which records and tombstones a pass removes.
     if (clock.expirySuspendedAt !== undefined) return;

@@ -1,6 +1,7 @@
 import { deserialize, serialize } from 'node:v8';
 import type { Placement, RoutingTarget } from '../../../core/ports/placement.js';
 import { KafkaError } from '../wire/errors.js';
+import { LeaderCall, type Codec } from '../../kit/forwarding/leader-call.js';
 
 type Answer = { readonly result: unknown } | { readonly code: number; readonly message: string };
 
@@ -10,34 +11,37 @@ export interface ForwardedCalls<Call> {
   readonly stop: () => void;
 }
 
-/** Lets every node call `run` on a target's leader. Calls and results are data that `structuredClone` can copy. */
+/** A `LeaderCall` that keeps Kafka's error codes. Calls and results are data that `structuredClone` can copy. */
 export function forwardCalls<Call>(
   placement: Placement,
   service: string,
   run: (call: Call, signal?: AbortSignal) => Promise<unknown>,
 ): ForwardedCalls<Call> {
-  const stop = placement.serve(service, {
-    async call(body, signal) {
-      // A copy, because the request's bytes would be views of a buffer that the link reuses.
-      const call = deserialize(Buffer.from(body)) as Call;
+  const leader = new LeaderCall<Call, Answer>(placement, {
+    name: service,
+    request: cloneCodec(),
+    answer: cloneCodec(),
+    async run(call, signal) {
       try {
-        return serialize({ result: await run(call, signal) } satisfies Answer);
+        return { result: await run(call, signal) };
       } catch (caught) {
-        if (caught instanceof KafkaError) return serialize({ code: caught.code, message: caught.message });
+        if (caught instanceof KafkaError) return { code: caught.code, message: caught.message };
         throw caught;
       }
     },
   });
   return {
-    stop,
+    stop: leader.stop,
     async call(target, call, signal) {
-      const bytes = placement.isHere(target)
-        ? 'here'
-        : await placement.call(service, target, serialize(call), signal);
-      if (bytes === 'here') return run(call, signal);
-      const answer = deserialize(Buffer.from(bytes)) as Answer;
+      if (placement.isHere(target)) return run(call, signal);
+      const answer = await leader.call(target, call, signal);
       if ('result' in answer) return answer.result;
       throw new KafkaError(answer.code, answer.message);
     },
   };
+}
+
+function cloneCodec<T>(): Codec<T> {
+  // Decodes a copy, because the result's bytes would be views of a buffer that the link reuses.
+  return { encode: serialize, decode: (bytes) => deserialize(Buffer.from(bytes)) as T };
 }

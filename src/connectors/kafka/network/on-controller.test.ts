@@ -3,6 +3,7 @@ import { FakePlacements } from '../../../../test/support/cluster/fake-placement.
 import type { ClusterNodes } from '../../kit/cluster-nodes.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import { onController } from './on-controller.js';
+import { LOCAL_PLACEMENT } from '../../../core/ports/placement.js';
 
 describe.each(['the leader', 'another node', 'the leader of a single partition'])(
   "a coordinator's operation, called on %s",
@@ -19,7 +20,8 @@ describe.each(['the leader', 'another node', 'the leader of a single partition']
       const placements = new FakePlacements('the leader');
       const on = (node: string) =>
         onController({ nodes, placement: placements.placementOf(node) }, 'groups', local).operations;
-      if (caller.includes('single')) return onController({ nodes }, 'groups', local).operations;
+      if (caller.includes('single'))
+        return onController({ nodes, placement: LOCAL_PLACEMENT }, 'groups', local).operations;
       const leader = on('the leader');
       return caller === 'the leader' ? leader : on(caller);
     }

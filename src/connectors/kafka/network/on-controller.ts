@@ -36,7 +36,6 @@ export function onController<Operations extends { readonly [Name in keyof Operat
     const entries = Object.keys(local).map((name) => [name, call.bind(undefined, name)]);
     return Object.fromEntries(entries) as Operations;
   };
-  if (placement === undefined) return { operations: through(run), stop: () => undefined };
   const { call, stop } = forwardCalls<[string, unknown]>(placement, service, ([name, request], signal) =>
     run(name, request, signal),
   );

@@ -24,7 +24,7 @@ type Samples = Record<'records' | 'bytes' | 'partitionLag' | 'groupLag' | 'membe
 
 /** The controller's leader reports the topics, and each coordinator its groups, so that a sum over the nodes is right. */
 async function readSamples({ ownBroker: broker, placement, coordinated }: Sources): Promise<Samples> {
-  const topics = (placement?.isHere(ON_CONTROLLER) === false ? [] : allTopics(broker.registry)).map(
+  const topics = (!placement.isHere(ON_CONTROLLER) ? [] : allTopics(broker.registry)).map(
     ({ name, partitions }) => ({
       topic: name,
       logs: Array.from({ length: partitions }, (_, partition) => channelOf(name, partition)),
@@ -33,7 +33,7 @@ async function readSamples({ ownBroker: broker, placement, coordinated }: Source
   const groups = (coordinated ?? [broker.registry]).flatMap((registry) =>
     storedGroupIds(registry).map((group) => ({ group, registry })),
   );
-  if (placement !== undefined) {
+  if (placement.isPartitioned) {
     const read = new Set<ChannelName>(topics.flatMap(({ logs }) => logs));
     await inSlices(topics.length > 0 ? [] : groups, ({ group, registry }) => {
       for (const { topic, partition } of offsetsOfGroup(registry, group))
@@ -63,8 +63,7 @@ async function readSamples({ ownBroker: broker, placement, coordinated }: Source
 }
 
 export async function lagMetrics(sources: Sources, seriesMax = SERIES_MAX): Promise<readonly MetricFamily[]> {
-  if (sources.placement?.isHere(ON_CONTROLLER) === false && (sources.coordinated ?? []).length === 0)
-    return [];
+  if (!sources.placement.isHere(ON_CONTROLLER) && (sources.coordinated ?? []).length === 0) return [];
   const samples = await readSamples(sources);
   const gauge = (name: string, help: string, all: readonly MetricSample[]): MetricFamily => ({
     name: `polymq_kafka_${name}`,

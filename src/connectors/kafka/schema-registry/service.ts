@@ -21,7 +21,7 @@ export class RegistryService {
     const { ownBroker, placement, strict } = this.#context;
     const { SchemaStore } = await import('./store/schema-store.js');
     this.#isUsed = true;
-    return new SchemaStore(ownBroker, this.#config.maxSchemas, () => placement?.current(), strict);
+    return new SchemaStore(ownBroker, this.#config.maxSchemas, () => placement.current(), strict);
   }
 
   async declare(): Promise<void> {
@@ -38,7 +38,7 @@ export class RegistryService {
       ownBroker: { registry },
       placement,
     } = this.#context;
-    const hasGauges = placement?.isHere(ON_CONTROLLER) !== false;
+    const hasGauges = placement.isHere(ON_CONTROLLER);
     if (!this.#isUsed && !(hasGauges && registry.count(SCHEMA_KIND) > 0)) return [];
     const { requests, errors, incompatible } = this.counters;
     const counters = [

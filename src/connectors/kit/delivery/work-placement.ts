@@ -11,8 +11,8 @@ export interface WorkParts {
 }
 
 /** Whether every node runs workers. Until then, only a single node or the controller's leader starts any. */
-export function isWorkSpread({ broker, placement }: WorkParts): boolean {
-  return placement !== undefined && isFinalized(broker.registry);
+export function isWorkSpread({ placement }: WorkParts): boolean {
+  return placement?.isSpread === true;
 }
 
 /** Calls `start` if the work is spread, and when it becomes so. It may be called again. Returns the function that stops watching. */
@@ -53,7 +53,7 @@ export function watchWork(
   review: () => void,
 ): () => void {
   const { broker, placement } = parts;
-  if (placement === undefined) return () => undefined;
+  if (placement?.isPartitioned !== true) return () => undefined;
   let state: 'idle' | 'due' | 'stopped' = 'idle';
   const changed = (): void => {
     if (state !== 'idle' || !isWorkSpread(parts)) return;

@@ -165,7 +165,7 @@ export class HostedConnector implements Connector {
         const client = await context.logIn(credentials);
         const recorded = this.#recordUse();
         // In a cluster, the record waits for the controller. Until then, the protocol's resources show that it is used.
-        if (this.#context.placement === undefined || !this.#use.isUsed) await recorded;
+        if (!this.#context.placement.isPartitioned || !this.#use.isUsed) await recorded;
         return client;
       };
       return open({ ...context, logIn });

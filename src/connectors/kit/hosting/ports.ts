@@ -43,7 +43,7 @@ export class Ports implements HostedPorts {
       const rules = rulesOf(name);
       const { checksRequests = false, keepAlive = false } = rules;
       const listener = new TcpListener({
-        name: rules.listing === undefined ? { listener: name, node: placement?.node } : undefined,
+        name: rules.listing === undefined ? { listener: name, node: placement.node } : undefined,
         host,
         // A listener without a plan is never bound.
         port: plan?.port ?? 0,

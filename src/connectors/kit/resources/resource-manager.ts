@@ -1,7 +1,7 @@
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
+import { LOCAL_PLACEMENT, ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
 import type { ChannelPrefix, PrefixFinder } from '../channel-prefixes.js';
 import type { BodyDecoder } from '../decoding/body-decoder.js';
 import type { SchemaCatalog } from '../decoding/schema-catalog.js';
@@ -52,12 +52,12 @@ export class ResourceManager {
   /** In alphabetical order. */
   readonly kinds: readonly string[];
   readonly #connectors: readonly ConnectorResources[];
-  readonly #placement: Placement | undefined;
+  readonly #placement: Placement;
 
   constructor(
     connectors: readonly ConnectorResources[],
     { prefixes, prefixOf }: Pick<ResourceManager, 'prefixes' | 'prefixOf'>,
-    placement?: Placement,
+    placement: Placement = LOCAL_PLACEMENT,
   ) {
     this.prefixes = prefixes;
     this.prefixOf = prefixOf;
@@ -75,7 +75,7 @@ export class ResourceManager {
   async withReaders(
     select: (collection: ResourceCollection) => ReaderQuery | undefined,
   ): Promise<ResourceManager> {
-    if (this.#placement === undefined) return this;
+    if (!this.#placement.isPartitioned) return this;
     const complete = async (collection: ResourceCollection): Promise<ResourceCollection> => {
       const query = collection.readers && select(collection);
       return query === undefined
@@ -251,7 +251,7 @@ export class ResourceManager {
   async #change<T>(kind: string, change: (operations: ResourceOperations) => Promise<T>): Promise<T> {
     const collection = this.collection(kind);
     // Operations check the registry before they change it, and only there is it never behind.
-    if (this.#placement?.isHere(ON_CONTROLLER) === false) {
+    if (!this.#placement.isHere(ON_CONTROLLER)) {
       const text = 'Resources can be changed only on the node that leads the controller partition.';
       throw new BrokerError('unavailable', text);
     }

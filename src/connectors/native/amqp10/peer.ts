@@ -65,7 +65,7 @@ export function endReceiver(peer: Peer, link: Link, caught: unknown): void {
   if (link.isEnded || service.sessions.draining) return;
   const hasLostLeader =
     caught instanceof CallError &&
-    service.placement !== undefined &&
+    service.placement.isPartitioned &&
     caught.status.code === status.UNAVAILABLE &&
     caught.status.errorCode === undefined;
   if (hasLostLeader || needsReconnect(caught))

@@ -9,14 +9,15 @@ import { CHANNEL_KIND, channelKey, KIND_OF, isChannelType, type ChannelType } fr
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { CHANNEL_RIGHTS } from '../rights.js';
-import { isFinalized } from '../../../core/ports/store-features.js';
 
 /** Queries to this channel are answered by the broker itself. */
 export const MANAGEMENT_CHANNEL = 'kubemq.cluster.internal.requests';
 
 const LIST = 'list-channels';
 
-type ChannelService = Pick<NativeService, 'broker' | 'clock' | 'prefixOf'> & { readonly client: Client };
+type ChannelService = Pick<NativeService, 'broker' | 'clock' | 'placement' | 'prefixOf'> & {
+  readonly client: Client;
+};
 
 /**
  * Channel management. The metadata names the action (`create-channel`, `delete-channel` or
@@ -85,7 +86,7 @@ export async function createChannel(
   // Checked even if the channel exists, or any client could find out whether it does.
   requireNeeds(client, CHANNEL_RIGHTS['create-channel'].needs, { kind: KIND_OF[type], channel });
   // Repeating a creation must not need the controller.
-  const isSpread = isFinalized(broker.registry);
+  const { isSpread } = service.placement;
   switch (type) {
     case 'queues':
       if (isSpread && broker.queueStats(channel) !== undefined) return;

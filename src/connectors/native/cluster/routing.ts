@@ -12,8 +12,6 @@ import type { SubscribeToStore } from '../service.js';
 import { Sessions } from '../sessions.js';
 import type { Request, Subscribe } from '../wire/messages.js';
 import { FollowingSubscriber, type ReadAtLeader } from './following-subscriber.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import { isFinalized } from '../../../core/ports/store-features.js';
 
 /** The method that nodes use to read an Events Store channel on its leader. */
 const READ_PATH = '/polymq/ReadEventsStore';
@@ -25,12 +23,10 @@ const READ_PATH = '/polymq/ReadEventsStore';
  */
 export class NativeRouting {
   readonly calls: RoutedCalls;
-  readonly #registry: RegistryView;
   readonly #read: ReadAtLeader;
 
   /** `here` reads a channel that this node leads. */
   constructor(context: ConnectorContext, service: NativeService, here: SubscribeToStore) {
-    this.#registry = context.ownBroker.registry;
     this.calls = new RoutedCalls({ context, name: 'native', refusal: nativeStatus });
     // The node that a subscriber is connected to counts it and notifies it of a shutdown.
     const leader = nativeApi({ ...service, sessions: new Sessions(), counters: newCounters() }, here);
@@ -46,7 +42,7 @@ export class NativeRouting {
     const api = nativeApi(service, (own, call) => new FollowingSubscriber(own, call, this.#read).start());
     const handlers = this.calls.wrap({
       ...api,
-      targets: { SendRequest: (request: Request) => targetOfRequest(request, isFinalized(this.#registry)) },
+      targets: { SendRequest: (request: Request) => targetOfRequest(request, service.placement.isSpread) },
       waiting: new Set(['SendRequest']),
       open: OPEN_METHODS,
     });

@@ -115,7 +115,7 @@ class EventStream {
       const events = this.#gathered;
       this.#gathered = [];
       this.#gatheredBytes = 0;
-      const storing = this.#service.placement === undefined ? this.#store(events) : this.#storeApart(events);
+      const storing = !this.#service.placement.isPartitioned ? this.#store(events) : this.#storeApart(events);
       for (const result of await storing) this.#writer.write(result);
       // Reading resumes only after the client has read its results. If it has left, what it sent is still stored.
       if (await this.#writer.ready()) this.#resume();
@@ -161,7 +161,7 @@ class EventStream {
       // If the connection to another node broke, the events may have been stored, and retrying them
       // could store duplicates.
       const isAway =
-        this.#service.placement !== undefined && kindForClient(BrokerError.from(caught)) === 'unavailable';
+        this.#service.placement.isPartitioned && kindForClient(BrokerError.from(caught)) === 'unavailable';
       if (events.length === 1 || isAway || caught instanceof InjectedFault) {
         for (const event of events) reportRefused(this.#service, event, caught);
         return events.map(({ eventId }) => ({ eventId, sent: false, error: nativeText(caught) }));

@@ -8,7 +8,7 @@ import { Sessions } from '../sessions.js';
 import { requeueUnsettled } from './requeue.js';
 
 /** The number of calls to a broker that fails `failures` times. */
-async function attempts(placement: object | undefined, kind: ErrorKind, failures: number): Promise<number> {
+async function attempts(isPartitioned: boolean, kind: ErrorKind, failures: number): Promise<number> {
   const clock = new ManualClock();
   const sessions = new Sessions();
   let asked = 0;
@@ -16,7 +16,13 @@ async function attempts(placement: object | undefined, kind: ErrorKind, failures
     if (++asked <= failures) throw new BrokerError(kind, 'no');
   };
   requeueUnsettled(
-    { ownBroker: { settle }, placement, clock, sessions, log: silentLog } as unknown as NativeService,
+    {
+      ownBroker: { settle },
+      placement: { isPartitioned },
+      clock,
+      sessions,
+      log: silentLog,
+    } as unknown as NativeService,
     [],
   );
   for (let left = 2 * NATIVE_LIMITS.requeueAttemptsMax; left > 0; left--) {
@@ -29,12 +35,12 @@ async function attempts(placement: object | undefined, kind: ErrorKind, failures
 
 describe('the messages of a closed stream', () => {
   it('are requeued with a limited number of retries while their leader is unreachable', async () => {
-    expect(await attempts({}, 'unavailable', 2)).toBe(3);
-    expect(await attempts({}, 'unavailable', Infinity)).toBe(NATIVE_LIMITS.requeueAttemptsMax);
+    expect(await attempts(true, 'unavailable', 2)).toBe(3);
+    expect(await attempts(true, 'unavailable', Infinity)).toBe(NATIVE_LIMITS.requeueAttemptsMax);
   });
 
   it('are not retried on a single node, or after a permanent error', async () => {
-    expect(await attempts(undefined, 'unavailable', 2)).toBe(1);
-    expect(await attempts({}, 'draining', 2)).toBe(1);
+    expect(await attempts(false, 'unavailable', 2)).toBe(1);
+    expect(await attempts(true, 'draining', 2)).toBe(1);
   });
 });

@@ -22,7 +22,7 @@ async function requeueWithRetries(service: NativeService, tokens: readonly Lease
       await ownBroker.settle({ tokens, settlement: { kind: 'nack', to: 'tail' } });
       return;
     } catch (caught) {
-      const isAway = placement !== undefined && BrokerError.from(caught).kind === 'unavailable';
+      const isAway = placement.isPartitioned && BrokerError.from(caught).kind === 'unavailable';
       if (!isAway || sessions.draining || attempt >= NATIVE_LIMITS.requeueAttemptsMax) {
         const error = nativeText(caught);
         log.warn('Failed to requeue the messages of a closed stream', { messages: tokens.length, error });

@@ -9,6 +9,7 @@ import { DEFAULT_SETTINGS, type AuthorizationRule } from '../entities/entity.js'
 import { Grants, GRANTS_MAX, TOKEN_CHARS_MAX } from './grants.js';
 import { Keys } from './keys.js';
 import type { Credentials } from '../../kit/access/logins.js';
+import { LOCAL_PLACEMENT } from '../../../core/ports/placement.js';
 
 const KEYS: ServiceBusConfig['keys'] = [
   { name: 'root', key: 'root-secret' },
@@ -36,7 +37,12 @@ function setUp(keys = KEYS, required = false) {
         : undefined,
     watch: watchIn(watchers),
   };
-  const context = { clock, ownBroker: { registry }, identity: { required, watch: watchIn(tokenWatchers) } };
+  const context = {
+    clock,
+    placement: LOCAL_PLACEMENT,
+    ownBroker: { registry },
+    identity: { required, watch: watchIn(tokenWatchers) },
+  };
   const logIn = async ({ token, verifiedUser, claimedId }: Credentials) => {
     if (token !== undefined && token !== 'good') throw new BrokerError('unauthenticated', 'no');
     return {

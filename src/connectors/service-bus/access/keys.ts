@@ -140,7 +140,7 @@ export class Keys {
     await this.#context.identity.users?.current(keyName);
     let permit = this.#namespacePermit(keyName, (key) => isSignedWith(signature, key));
     if (permit === undefined) {
-      await this.#context.placement?.current();
+      await this.#context.placement.current();
       permit = this.#entityPermit(signature);
     }
     if (permit === undefined) throw unauthorized('InvalidSignature: The token has an invalid signature.');

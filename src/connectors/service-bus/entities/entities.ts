@@ -106,7 +106,7 @@ export class Entities {
       this.#check(client, entity);
       const taps = kind === 'topic' ? topicTaps(this.#context, entity) : [];
       await ownBroker.change([...creationOf(entity, record, topic), ...taps]);
-      if (kind === 'topic' && this.#context.placement !== undefined)
+      if (kind === 'topic' && this.#context.placement.isPartitioned)
         await untilTapped(
           { broker: ownBroker, clock },
           { kind: 'servicebus-topic', id: entity.key, channel: entity.channel },

@@ -17,7 +17,6 @@ import {
 import { ENTITY_KIND } from './names.js';
 import { isInUse, lastUsedAt } from '../../../core/queue-state.js';
 import { UseReports } from './use-reports.js';
-import { isFinalized } from '../../../core/ports/store-features.js';
 
 /** How often idle entities are looked for. */
 export const SWEEP_MS = 10_000;
@@ -77,12 +76,12 @@ export class Usage {
 
   /** Reports a use that may not reach the entity's queue, such as a send to a topic or a peek. */
   touch(entity: Entity): void {
-    const { clock, placement, ownBroker } = this.#context;
+    const { clock, placement } = this.#context;
     const now = clock.now();
     this.#touchedAt.set(entity.key, now);
-    if (placement === undefined || now - this.#sharedAt(entity) < STORE_EVERY_MS || idleMsOf(entity) === 0)
+    if (!placement.isPartitioned || now - this.#sharedAt(entity) < STORE_EVERY_MS || idleMsOf(entity) === 0)
       return;
-    if (isFinalized(ownBroker.registry)) this.#reports.send(entity);
+    if (placement.isSpread) this.#reports.send(entity);
     else this.#store(entity.key, now);
   }
 
@@ -110,7 +109,7 @@ export class Usage {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#unwatch();
-    this.#reports.stop?.();
+    this.#reports.stop();
     await this.#sweeping;
   }
 
@@ -161,7 +160,7 @@ export class Usage {
     const { ownBroker, placement, log } = this.#context;
     for (const entity of this.#ongoing.values()) this.touch(entity);
     const led = Array.from(ownBroker.registry.scanGroup<EntityRecord>(AUTO_DELETED, ''), entityOf).filter(
-      ({ channel }) => placement?.isHere({ queue: channel }) !== false,
+      ({ channel }) => placement.isHere({ queue: channel }),
     );
     this.#observations = new Map(led.map((entity) => [entity.id, this.#observe(entity)]));
     for (const { key } of led) {

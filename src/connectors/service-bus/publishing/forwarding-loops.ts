@@ -33,7 +33,7 @@ export class ForwardingLoops {
     };
     // The rest of a change, such as the entity's queue, may not have been applied when its registry entry is reported.
     const review = (key: string): void => queueMicrotask(() => this.#review(key));
-    this.#unwatch = [ownBroker.registry.watch(ENTITY_KIND, review), placement?.watch(reviewAll)];
+    this.#unwatch = [ownBroker.registry.watch(ENTITY_KIND, review), placement.watch(reviewAll)];
     reviewAll();
   }
 
@@ -49,7 +49,7 @@ export class ForwardingLoops {
     const entity = findEntity(this.#context.ownBroker.registry, key);
     for (const channel of [channelOf(key), channelOf(key + DEAD_LETTERS)]) {
       const wanted =
-        entity && forwards(entity, channel) && this.#context.placement?.owns({ queue: channel }) !== false
+        entity && forwards(entity, channel) && this.#context.placement.owns({ queue: channel })
           ? entity
           : undefined;
       if (this.#loops.get(channel)?.id === wanted?.id) continue;

@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../../base/clock.js';
 import { nameInToken, type UserDirectory } from '../../../connectors/kit/access/identity.js';
 import { plainSecret, type Secret } from '../../../connectors/kit/access/secrets.js';
 import type { Policy } from '../../../core/access/policy.js';
-import type { Placement } from '../../../core/ports/placement.js';
+import { LOCAL_PLACEMENT, type Placement } from '../../../core/ports/placement.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 import type { DeclaredUser, Rights } from '../../config/users.js';
 import { policyWithUsers, type ConnectorRights } from './rights.js';
@@ -39,7 +39,7 @@ export class Directory implements UserDirectory {
   readonly #watches = new Set<Watch>();
   readonly #removalListeners = new Set<(name: string) => void>();
   #registry: RegistryView | undefined;
-  #placement: Placement | undefined;
+  #placement: Placement = LOCAL_PLACEMENT;
 
   constructor(declared: readonly DeclaredUser[], clock: Clock) {
     this.#clock = clock;
@@ -57,7 +57,7 @@ export class Directory implements UserDirectory {
   }
 
   /** Until this is called, only the declared users exist. `onChange` runs before the connections that a change ends are closed. */
-  follow(registry: RegistryView, placement: Placement | undefined, onChange: () => void): void {
+  follow(registry: RegistryView, placement: Placement, onChange: () => void): void {
     this.#registry = registry;
     this.#placement = placement;
     registry.watch(USER_KIND, (name, entry) =>
@@ -93,7 +93,7 @@ export class Directory implements UserDirectory {
 
   /** A declared user never waits, so an administrator can look at a cluster that has no leader. */
   current(name: string): Promise<void> | undefined {
-    return this.declared.has(name) ? undefined : this.#placement?.current();
+    return this.declared.has(name) ? undefined : this.#placement.current();
   }
 
   secretsOf(name: string): readonly Secret[] {

@@ -20,7 +20,7 @@ export class RoutedCalls {
 
   /** Returns the handlers to give to the transports instead of the service's own. */
   wrap({ definition, handlers, targets, waiting, emptyAnswers, open }: RoutedService): ServiceHandlers {
-    if (this.#options.context.placement === undefined) return handlers;
+    if (!this.#options.context.placement.isPartitioned) return handlers;
     return Object.fromEntries(
       Object.entries(handlers).map(([name, handler]) => {
         const method = definition[name];
@@ -41,7 +41,7 @@ export class RoutedCalls {
   /** Starts serving calls from other nodes. Call it before the connector listens. */
   async start(): Promise<void> {
     const { placement } = this.#options.context;
-    if (placement === undefined) return;
+    if (!placement.isPartitioned) return;
     const { Router } = await import('./router.js');
     if (!this.#isStopped) this.#router ??= new Router(this.#options, placement, this.#methods);
   }

@@ -12,6 +12,7 @@ import { NO_IDENTITY, type Identity } from '../../access/identity.js';
 import { RoutedCalls } from './index.js';
 import { ROUTED_LIMITS, type Bidi, type Unary } from './methods.js';
 import { encodeHead, joinRecords, Kind } from './records.js';
+import { LOCAL_PLACEMENT } from '../../../../core/ports/placement.js';
 
 const text = {
   encode: (value: string) => Buffer.from(value),
@@ -118,9 +119,9 @@ async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}) {
   return { placements, served, state, nodes, call };
 }
 
-it('leaves the handlers as they are without a placement', () => {
+it('leaves the handlers as they are on a single node', () => {
   const handlers = { ask: () => undefined };
-  const routed = new RoutedCalls({ context: {}, name: 'test' } as never);
+  const routed = new RoutedCalls({ context: { placement: LOCAL_PLACEMENT }, name: 'test' } as never);
   expect(routed.wrap({ definition, handlers, targets: {} })).toBe(handlers);
 });
 
