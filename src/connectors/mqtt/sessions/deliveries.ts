@@ -11,7 +11,7 @@ import { FIRST_FAILURE, protocolError, REASON } from '../wire/reasons.js';
 import type { Link } from './link.js';
 import { ownPacketId, SharedPacketIds } from './packet-ids.js';
 import type { Session } from './session.js';
-import { keepForSession, moveToSession, OTHER_MEMBER_MS } from './shared-messages.js';
+import { LeftShares, moveToSession, OTHER_MEMBER_MS } from './shared-messages.js';
 import { Source, type Pending, type SourceOptions } from './source.js';
 
 /** The value of a packet identifier in the state map, where an empty one would delete it. */
@@ -33,6 +33,7 @@ export class Deliveries {
   /** QoS 2 messages on their way from a shared queue to the session's own. */
   #moving = 0;
   readonly #sharedIds = new SharedPacketIds();
+  #leftShares: LeftShares | undefined;
   #awaitsWritable = false;
   #isStopped = false;
 
@@ -85,6 +86,11 @@ export class Deliveries {
     if (source === undefined) return;
     this.#sources.delete(key);
     source.cancel();
+    const { share } = source.options;
+    if (share !== undefined && this.#inFlight.some((one) => one.source.options.share === share)) {
+      this.#leftShares ??= new LeftShares(this.#parts, this.#session, this.#inFlight, () => this.#onMoved());
+      this.#leftShares.add(share);
+    }
     const side = source.options.subscription === undefined ? 0 : 1;
     const unsent = this.#waiting[side].filter((one) => one.source === source);
     this.#waiting[side] = this.#waiting[side].filter((one) => one.source !== source);
@@ -101,7 +107,7 @@ export class Deliveries {
     this.cancelAll();
     const unsettled = this.#inFlight.values().filter(({ isSettling }) => !isSettling);
     this.#inFlight.clear();
-    keepForSession(this.#parts, this.#session, unsettled);
+    this.#leftShares?.stop(unsettled);
     for (const source of new Set(unsettled.map((one) => one.source)))
       source.release(
         unsettled.filter((one) => one.source === source),
@@ -185,13 +191,22 @@ export class Deliveries {
 
   #finish(packetId: number, pending: Pending): void {
     this.#inFlight.delete(packetId);
-    pending.source.ack(pending);
+    if (!pending.isSettling) pending.source.ack(pending);
     this.#pump();
   }
 
   #take(source: Source, deliveries: readonly Delivery[]): void {
-    const waiting = this.#waiting[source.options.subscription === undefined ? 0 : 1];
-    for (const delivery of deliveries) waiting.push(source.hold(delivery));
+    const isOwn = source.options.subscription === undefined;
+    const waiting = this.#waiting[isOwn ? 0 : 1];
+    for (const delivery of deliveries) {
+      const pending = source.hold(delivery);
+      if (!isOwn || this.#leftShares?.claim(pending) !== true) waiting.push(pending);
+    }
+    this.#pump();
+  }
+
+  #onMoved(): void {
+    this.#waiting[0] = this.#waiting[0].filter((one) => this.#leftShares?.claim(one) !== true);
     this.#pump();
   }
 
@@ -227,6 +242,7 @@ export class Deliveries {
     const { released } = this.#session;
     const room = this.#link.receiveMaximum - this.#inFlight.size - (released?.size ?? 0);
     if (source.options.subscription !== undefined) return room > this.#moving;
+    if (this.#leftShares?.isMoving === true) return false;
     const packetId = ownPacketId(this.#session, delivery);
     return room > 0 && !this.#inFlight.has(packetId) && released?.has(packetId) !== true;
   }

@@ -11,6 +11,7 @@ import { MQTT_RIGHTS } from '../topics/declarations.js';
 import { SHARE_PREFIX, shareChannel } from '../topics/names.js';
 import type { Qos } from '../wire/packets.js';
 import type { Session } from './session.js';
+import type { LeftShares } from './shared-messages.js';
 
 export interface ShareRecord {
   readonly group: string;
@@ -25,6 +26,10 @@ export interface ShareRecord {
 export class Share implements Subscriber {
   readonly channel: ChannelName;
   readonly members = new Set<Session>();
+  /** The connections that have stopped consuming its queue, and may still hold messages of it. */
+  readonly formerMembers = new Set<LeftShares>();
+  /** The members whose subscription is being removed. */
+  readonly leaving = new Set<Session>();
   record: ShareRecord;
   /** Its queue has been deleted, or is about to be. */
   isEnded = false;
@@ -51,6 +56,11 @@ export class Share implements Subscriber {
   hasMember(test: (session: Session) => boolean): boolean {
     for (const member of this.members) if (test(member)) return true;
     return false;
+  }
+
+  /** Moves the unacknowledged messages of its former members to their sessions. It begins to write before it returns. */
+  async moveHeldMessages(): Promise<void> {
+    await Promise.all(Array.from(this.formerMembers, (one) => one.moveFrom(this)));
   }
 }
 
@@ -142,6 +152,23 @@ export class Shares {
     });
   }
 
+  /**
+   * Runs `store`, which removes a member's subscriptions to these. A restart deletes a shared subscription without stored members, so the
+   * messages that would be lost with one move to their sessions first.
+   */
+  async storeLeaving(shares: readonly Share[], member: Session, store: () => Promise<void>): Promise<void> {
+    for (const share of shares) share.leaving.add(member);
+    try {
+      const ending = shares.filter(
+        (share) => share.record.isKept !== true && !share.hasMember((one) => !share.leaving.has(one)),
+      );
+      await Promise.all(ending.map((share) => share.moveHeldMessages()));
+      await store();
+    } finally {
+      for (const share of shares) share.leaving.delete(member);
+    }
+  }
+
   leave(share: Share | undefined, member: Session | undefined): void {
     if (share === undefined) return;
     if (member !== undefined) share.members.delete(member);
@@ -167,10 +194,17 @@ export class Shares {
   }
 
   #end(share: Share): Promise<void> {
-    const { queues } = this.#parts;
+    const { queues, warn } = this.#parts;
     share.isEnded = true;
+    // At once, so that the journal has the moves before the removal of the last member's session.
+    const moved = share
+      .moveHeldMessages()
+      .catch((error: unknown) =>
+        warn('Failed to move the unacknowledged messages of an MQTT shared subscription', error),
+      );
     this.#forget(share);
     return queues.inTurn(share.channel, async () => {
+      await moved;
       if (!this.#shares.has(share.channel)) await queues.remove(share.channel);
     });
   }
@@ -186,6 +220,7 @@ export class Shares {
 
   #forget(share: Share): void {
     this.#shares.delete(share.channel);
+    for (const one of share.formerMembers) one.remove(share);
     this.#parts.tree.delete(share.record.filter, share);
   }
 }

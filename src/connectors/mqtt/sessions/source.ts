@@ -31,6 +31,8 @@ export interface Pending {
   readonly qos: Qos;
   /** Its acknowledgement is part of a write that has begun. */
   isSettling: boolean;
+  /** For a message of a shared subscription that has moved to the session's queue: its sequence there. */
+  movedTo?: number;
 }
 
 /** Consumes one queue. The acknowledgements of one tick are settled together, and only then does the queue send more. */

@@ -20,7 +20,7 @@ import { shareChannel } from '../topics/names.js';
 import { Deliveries, OWN_QUEUE } from './deliveries.js';
 import type { Link } from './link.js';
 import type { Session } from './session.js';
-import type { Shares } from './shares.js';
+import type { Share, Shares } from './shares.js';
 import type { SourceOptions } from './source.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
@@ -141,10 +141,17 @@ export class Subscriptions {
       const before = session.subscriptions;
       const after = (session.subscriptions = new Map(before));
       const existed = filters.map((filter) => after.delete(filter));
+      const shared = [...(before?.values() ?? [])].filter(
+        (one) => !after.has(one.filter) && this.#shareOf(one) !== undefined,
+      );
+      const shares = shared.flatMap((one) => this.#shareOf(one) ?? []);
+      // A message that is sent from now on would miss the move to the session.
+      for (const { filter } of shared) session.deliveries?.cancel(filter);
       try {
-        await this.save(session);
+        await this.#shares.storeLeaving(shares, session, () => this.save(session));
       } catch (error) {
         if (!session.isEnded) session.subscriptions = before;
+        await this.deliver(session, shared).catch((failure: unknown) => session.link?.fail(failure));
         throw error;
       } finally {
         await inSlices(filters, (filter) => {
@@ -251,6 +258,11 @@ export class Subscriptions {
       link?.client ?? (createdBy === undefined ? undefined : this.#parts.context.clients.clientOf(createdBy));
     const joined = client && this.#shares.groupToJoin(client, group, filter);
     return joined === group ? undefined : joined;
+  }
+
+  #shareOf(subscription: Subscription): Share | undefined {
+    const { group, filter } = parseSubscription(subscription);
+    return group === undefined ? undefined : this.#shares.get(group, filter);
   }
 
   #deactivate(session: Session, subscription: Pick<Subscription, 'filter' | 'ownGroup'>): void {

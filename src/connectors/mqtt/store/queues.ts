@@ -49,14 +49,15 @@ export class Queues {
     return this.#broker.registry;
   }
 
-  /** Stores the copy and acknowledges the delivery atomically. */
-  async move(delivery: LeaseToken, copy: OutgoingMessage): Promise<void> {
+  /** Stores the copy and acknowledges the delivery atomically. Resolves with the copy's sequence. */
+  async move(delivery: LeaseToken, copy: OutgoingMessage): Promise<number> {
     const [outcome] = await this.#broker.send([copy], {
       acks: [delivery],
       allOrNothing: true,
       quotas: 'pass',
     });
     if (outcome?.ok === false) throw outcome.error;
+    return outcome?.sequence ?? 0;
   }
 
   /** Runs `work` after the earlier work on this queue. `save` and `remove` read the store before they change it, so they need this. */
