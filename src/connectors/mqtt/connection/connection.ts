@@ -19,6 +19,7 @@ import { MqttError, REASON } from '../wire/reasons.js';
 import { dispatch, reportOversize } from './dispatch.js';
 import { Output } from './output.js';
 import type { Peer } from './peer.js';
+import type { PeerConnection } from './peer-connection.js';
 import { Replies } from './replies.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
 
@@ -32,7 +33,7 @@ const JOINED_SUBSCRIBES_MAX = 500;
 const REASON_LENGTH_MAX = 500;
 
 /** Reads the packets of one client and runs them in order. */
-export class Connection implements KitSession {
+export class Connection implements KitSession, PeerConnection {
   readonly context: SessionContext;
   readonly shared: Shared;
   readonly output: Output;
@@ -40,7 +41,6 @@ export class Connection implements KitSession {
   readonly #slice = new Slice();
   /** Undefined until the CONNECT has named one. */
   askedVersion: Version | undefined;
-  /** The client's Maximum Packet Size. */
   packetBytesMax = Infinity;
   peer: Peer | undefined;
   readonly #stream: Duplex;
@@ -90,7 +90,6 @@ export class Connection implements KitSession {
     if (keepAliveSeconds > 0) this.#watch(keepAliveSeconds * 1500);
   }
 
-  /** Takes the SUBSCRIBE packets that have arrived directly behind the current one. */
   takeSubscribes(): readonly Subscribe[] {
     const framer = this.#framer;
     const packets: Subscribe[] = [];
@@ -103,14 +102,12 @@ export class Connection implements KitSession {
     return packets;
   }
 
-  /** Leaves out a reason string that would make the packet too large for the client. */
   writeWithReason(encode: (reasonString?: string) => Buffer, text: string | undefined): void {
     const packet = encode(text && withValidCharacters(text.slice(0, REASON_LENGTH_MAX)));
     const fitting = packet.length > this.packetBytesMax ? encode() : packet;
     if (fitting.length <= this.packetBytesMax) this.output.write(fitting);
   }
 
-  /** Closes the connection at once. With an error, the client is told the reason if its version can tell it. */
   fail(error: unknown): void {
     if (this.isClosed) return;
     this.#state = 'closed';
@@ -127,7 +124,6 @@ export class Connection implements KitSession {
     if (this.peer !== undefined) this.shared.sessions.close(this.peer.session);
   }
 
-  /** Like `fail`, but the packets that have been read are answered first. */
   end(error: unknown): void {
     if (this.#state === 'ending' || this.isClosed) return;
     this.#state = 'ending';

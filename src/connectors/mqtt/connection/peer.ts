@@ -9,7 +9,7 @@ import { topicChannel } from '../topics/names.js';
 import { encodeAcknowledgement, encodePublish, type OutgoingPublish } from '../wire/encode.js';
 import type { Acknowledgement, Connect, Publish } from '../wire/packets.js';
 import { MqttError, protocolError, REASON } from '../wire/reasons.js';
-import type { Connection } from './connection.js';
+import type { PeerConnection } from './peer-connection.js';
 
 const TOO_SLOW: Drop = {
   dropReason: 'slow-subscriber',
@@ -26,7 +26,7 @@ const ALIASED_LENGTH_MAX = 1024;
 
 /** A client whose CONNECT has been accepted, with what it has asked for. */
 export class Peer implements Link {
-  readonly connection: Connection;
+  readonly connection: PeerConnection;
   readonly session: Session;
   /** As the client knows it. Its session's id may also name the user. */
   readonly clientId: string;
@@ -40,7 +40,7 @@ export class Peer implements Link {
   #receivedAliases: Map<number, string> | undefined;
 
   constructor(
-    connection: Connection,
+    connection: PeerConnection,
     session: Session,
     client: ProtocolClient,
     { clientId, properties, isBridge }: Connect,

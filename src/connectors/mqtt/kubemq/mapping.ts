@@ -4,7 +4,6 @@ import type { Client } from '../../../core/access/gatekeeper.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { LiveMessage, LiveReply } from '../../../core/live/types.js';
 import type { OutgoingMessage, Tags } from '../../../core/message.js';
-import type { Peer } from '../connection/peer.js';
 import { NO_IDS, originOf, userPropertiesOf, type Message } from '../messages/message.js';
 import { attributesOf } from '../messages/view.js';
 import type { Parts } from '../parts.js';
@@ -26,6 +25,11 @@ import { MQTT_RIGHTS } from '../topics/declarations.js';
 
 /** Events of a log that are read at a time. */
 const EVENTS_PER_READ = 100;
+
+/** The client that publishes. Replies go to the connection that its session has when they arrive. */
+interface Sender extends Pick<Link, 'client' | 'clientId'> {
+  readonly session: Session;
+}
 
 const unsupported = (text: string): MqttError => new MqttError(REASON.implementationSpecificError, text);
 
@@ -49,14 +53,14 @@ export class KubeMqMapping implements Mapping {
   }
 
   /** Resolves when the channel has the message and `state` is stored. Undefined for an ordinary topic. */
-  publish(peer: Peer, message: Message, state: OutgoingMessage | undefined): Promise<void> | undefined {
+  publish(sender: Sender, message: Message, state: OutgoingMessage | undefined): Promise<void> | undefined {
     const { config, counters, writer } = this.#parts;
     if (isOrdinary(message.topic, config)) return undefined;
     const send = async (): Promise<void> => {
       const target = targetOf(message.topic, config, REASON.topicNameInvalid);
-      requireNeeds(peer.client, MQTT_RIGHTS.publish.each.mapped, target);
-      if (target.kind === 'commands' || target.kind === 'queries') this.#request(peer, target, message);
-      else await this.#send(peer.client, target, message);
+      requireNeeds(sender.client, MQTT_RIGHTS.publish.each.mapped, target);
+      if (target.kind === 'commands' || target.kind === 'queries') this.#request(sender, target, message);
+      else await this.#send(sender.client, target, message);
       counters.published_messages_total++;
       if (state !== undefined) await writer.store([state]);
     };
@@ -175,10 +179,10 @@ export class KubeMqMapping implements Mapping {
     if (outcome?.ok === false) throw outcome.error;
   }
 
-  #request(peer: Peer, { kind, channel }: Target, message: Message): void {
+  #request(sender: Sender, { kind, channel }: Target, message: Message): void {
     const { config, context } = this.#parts;
     const { responseTopic, correlationData } = readForwarded(message.forwarded);
-    const prefix = this.replyPrefixOf(peer.clientId);
+    const prefix = this.replyPrefixOf(sender.clientId);
     if (responseTopic?.startsWith(prefix) !== true)
       throw unsupported(`A command or a query needs MQTT 5 and a response topic that begins with ${prefix}`);
     if (this.#pendingRequests >= config.rpcMaxPending)
@@ -186,10 +190,10 @@ export class KubeMqMapping implements Mapping {
         'limit',
         `${config.rpcMaxPending} requests wait for their replies (CONNECTORS_MQTT_RPC_MAX_PENDING)`,
       );
-    const { reply } = peer.client.broker.live.request({
+    const { reply } = sender.client.broker.live.request({
       kind: kind === 'commands' ? kind : 'queries',
       id: context.ids.uuid(),
-      clientId: peer.client.clientId,
+      clientId: sender.client.clientId,
       channel,
       metadata: '',
       tags: attributesOf(message),
@@ -203,8 +207,8 @@ export class KubeMqMapping implements Mapping {
       .catch(() => undefined)
       .then((answer) => {
         this.#pendingRequests--;
-        const { link } = peer.session;
-        const subscription = peer.session
+        const { link } = sender.session;
+        const subscription = sender.session
           .listSubscriptions()
           .find(({ filter }) => matcherOf(filter)(responseTopic));
         if (link === undefined || subscription === undefined) return;
