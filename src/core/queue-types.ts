@@ -168,6 +168,12 @@ export interface SendRefusal {
 /** The outcome of one message, at the same index as in its batch. */
 export type SendOutcome = SendResult | SendRefusal;
 
+export interface Ack extends LeaseToken {
+  /** What the removal means, for traces. It needs `needsValidAcks`, and does not cross nodes. */
+  readonly report?: SettleReport | undefined;
+}
+
+/** Background work does not combine `acks`, `needsValidAcks`, `onlyAsLeader` and `transfer` itself, but calls the kit's `move`. */
 export interface SendOptions {
   /** Create missing queues with default settings instead of rejecting their messages. */
   readonly createMissing?: boolean;
@@ -177,7 +183,7 @@ export interface SendOptions {
    * Deliveries to acknowledge atomically with the send. They stay in flight if the batch is rejected or its
    * write fails. Invalid tokens are ignored. The caller must not settle them in any other way meanwhile.
    */
-  readonly acks?: readonly LeaseToken[];
+  readonly acks?: readonly Ack[];
   /** Makes an invalid token in `acks` fail the send with `lease-lost`. Only a finalized cluster passes this between nodes. */
   readonly needsValidAcks?: boolean;
   /**

@@ -3,7 +3,7 @@ import type { ServiceHandlers } from '../../transport/grpc/service-calls.js';
 import { declareSchemas } from './declared/declared-schemas.js';
 import { keyPages } from './push/key-pages.js';
 import { checkPush } from './push/push-endpoint.js';
-import { PushWorkers } from './push/push-workers.js';
+import { pushClient, pushWorkers } from './push/push-workers.js';
 import { TokenSigner } from './push/token-signer.js';
 import type { Page } from './rest/gateway.js';
 import { SCHEMA_OPERATIONS } from './schemas/operations/index.js';
@@ -17,19 +17,23 @@ import { transformDelivered, transformPublished } from './transforms/transform-s
 import { unaryHandlers } from './requests/unary.js';
 import { checkSubscriptionStrictly, checkTopicStrictly } from './strict/resource-rules.js';
 import type { RelaxedSettings } from '../kit/relaxed-settings.js';
+import type { PushContext } from './push/push-sender.js';
 
 /** Wires schemas, push delivery and message transforms into the connector. */
 export class Features {
   readonly #schemas: SchemaStore;
   readonly #signer: TokenSigner;
-  readonly #push: PushWorkers;
+  readonly #pushContext: PushContext;
+  readonly #push: ReturnType<typeof pushWorkers>;
   readonly #sandbox: Sandbox;
 
   constructor(services: GcpServices, log: Log, relaxed: RelaxedSettings) {
     const { broker, catalog, clock, config, extensions } = services;
     this.#schemas = new SchemaStore(broker);
     this.#signer = new TokenSigner(broker, clock);
-    this.#push = new PushWorkers(services, this.#signer, log);
+    const counters = { acknowledged: 0, refused: 0, failed: 0 };
+    this.#pushContext = { services, http: pushClient(services), signer: this.#signer, log, counters };
+    this.#push = pushWorkers(this.#pushContext);
     this.#sandbox = new Sandbox(clock, { enabled: config.transforms, dataBytesMax: config.maxMessageBytes });
     extensions.topicChecks.push(
       checkTopicSchema(this.#schemas, catalog.projects),
@@ -73,14 +77,9 @@ export class Features {
     this.#push.start();
   }
 
-  /** Called when partitions may have moved between nodes. */
-  placed(): void {
-    this.#push.placed();
-  }
-
   /** See `Connector.clear`. */
   clear(): void {
-    this.#push.restart();
+    void this.#push.restart();
   }
 
   /** Starts no new pushes, and waits at most `graceMs` for the running ones. */
@@ -93,15 +92,16 @@ export class Features {
     this.#schemas.close();
     // Both at once, because pushes wait for their transforms.
     await Promise.all([this.#push.stop(), this.#sandbox.stop()]);
+    this.#pushContext.http.close();
   }
 
   /** Current stats for the connector's status. */
   counters(): Readonly<Record<string, number>> {
-    const { acknowledged, refused, failed } = this.#push.counters;
+    const { acknowledged, refused, failed } = this.#pushContext.counters;
     return {
       schemas: this.#schemas.count,
-      push_subscriptions: this.#push.count,
-      push_requests_open: this.#push.inFlight,
+      push_subscriptions: this.#push.size,
+      push_requests_open: this.#push.all().reduce((sum, { inFlight }) => sum + inFlight, 0),
       push_acknowledged_total: acknowledged,
       push_refused_total: refused,
       push_failed_total: failed,

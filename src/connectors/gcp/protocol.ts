@@ -364,7 +364,6 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
     const { placement, messageIds, subscriptions } = this.#services;
     this.#unwatch = placement.watch(() => {
       subscriptions.placed(placement);
-      this.#features.placed();
       this.#cleanup.placed();
       messageIds.prepare?.();
     });

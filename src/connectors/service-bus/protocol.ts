@@ -14,7 +14,7 @@ import { DeadLetterNumbers } from './management/dead-letter-numbers.js';
 import { deadLetterRouter } from './messages/dead-letters.js';
 import { TRANSLATORS } from './messages/translator.js';
 import { Forwarder } from './publishing/forwarder.js';
-import { ForwardingLoops } from './publishing/forwarding-loops.js';
+import { forwardingLoops } from './publishing/forwarding-loops.js';
 import { Publisher } from './publishing/publisher.js';
 import { Router } from './publishing/router.js';
 import { SendCounts } from './publishing/send-counts.js';
@@ -43,10 +43,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     sendCounts.add(entity, count);
     usage.touch(entity);
   };
-  const forwarding = new ForwardingLoops(
-    context,
-    new Forwarder({ config, context, router, entities, onSent }),
-  );
+  const forwarding = forwardingLoops(context, new Forwarder({ config, context, router, entities, onSent }));
   const shared: Shared = {
     config,
     counters,

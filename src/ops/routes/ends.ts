@@ -1,7 +1,8 @@
 import type { PortableMessage } from '../../connectors/kit/portable/message.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { StoredMessage } from '../../core/message.js';
-import type { Removal, SendOptions, SendOutcome } from '../../core/queue-types.js';
+import type { Removal, SendOutcome } from '../../core/queue-types.js';
+import type { MoveSource } from '../../connectors/kit/delivery/move.js';
 
 /** A batch has at most this many messages, and this many bytes unless it has only one. */
 export const BATCH = { messagesMax: 1_000, bytesMax: 2 * 1024 * 1024 } as const;
@@ -41,7 +42,7 @@ export type Result = Removal & {
 };
 
 /** Makes one send with these options. It rejects unless that send has stored its entry. */
-export type Store = (source: Pick<SendOptions, 'acks' | 'transfer'>) => Promise<readonly SendOutcome[]>;
+export type Store = (source: MoveSource) => Promise<readonly SendOutcome[]>;
 
 export interface RouteBatch {
   /** In the order of the source. */

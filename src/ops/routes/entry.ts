@@ -2,9 +2,10 @@ import type { Copies } from '../../connectors/kit/portable/writer.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { OutgoingMessage } from '../../core/message.js';
-import type { SendOptions, SendOutcome } from '../../core/queue-types.js';
+import type { SendOutcome } from '../../core/queue-types.js';
 import type { RouteBatch } from './ends.js';
 import type { Step } from './planner.js';
+import { move, requireStored } from '../../connectors/kit/delivery/move.js';
 
 /** An entry takes no further message once it has this much. */
 const FULL = { copies: 2_000, bytes: 16 * 2 ** 20 } as const;
@@ -57,22 +58,26 @@ export class Entry {
     await Promise.all(this.#copies.flatMap(({ ready }) => ready ?? []));
     const createMissing = this.hasDeadLetters;
     const allOrNothing = createMissing || !toleratesRefusals;
-    const send = async (sends: readonly OutgoingMessage[], options?: SendOptions) => {
-      const outcomes = await broker.send(sends, { ...options, createMissing, allOrNothing });
-      if (allOrNothing) for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
+    const checked = (outcomes: readonly SendOutcome[]): readonly SendOutcome[] => {
+      if (allOrNothing) requireStored(outcomes);
       return outcomes;
     };
     const parts = split(this.#sends);
     const last = parts.pop() ?? [];
     const outcomes: (readonly SendOutcome[])[] = [];
-    for (const part of parts) outcomes.push(await send(part));
+    for (const part of parts)
+      outcomes.push(checked(await broker.send(part, { createMissing, allOrNothing })));
     const results = this.steps.map(({ result }) => result);
     const rest = await batch.finish(results, (source) =>
-      send(last, {
+      move(broker, {
         ...source,
-        ...(source.transfer && { transfer: { ...source.transfer, mayDrop } }),
-        append: this.#appends,
-      }),
+        sends: last,
+        appends: this.#appends,
+        createMissing,
+        whenFull: 'wait',
+        mayDrop,
+        whenRefused: allOrNothing ? 'keep' : 'skip',
+      }).then(checked),
     );
     return outcomes.flat().concat(rest);
   }

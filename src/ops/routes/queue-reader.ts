@@ -1,4 +1,4 @@
-import type { Delivery, ReceiveRequest, SendOutcome, SettleReport } from '../../core/queue-types.js';
+import type { Delivery, ReceiveRequest, SendOutcome, Ack } from '../../core/queue-types.js';
 import { requeue } from '../../connectors/kit/delivery/outcome.js';
 import { BATCH, type Result, type RouteBatch, type RouteSource, type Store } from './ends.js';
 import { readTaken, type Reading } from './message.js';
@@ -91,13 +91,18 @@ export class QueueReader implements RouteSource {
 
   async #finish(results: readonly Result[], store: Store): Promise<readonly SendOutcome[]> {
     const { isObserved } = this.#reading.parts.events;
-    const acks = this.#held.slice(0, results.length);
-    const reports = results.map((result, i): SettleReport | undefined => {
-      if (!isObserved && result.event === 'moved') return undefined;
+    const deliveries = results.map((result, i): Ack => {
+      const { channel, sequence, attempt } = this.#held[i] as Delivery;
+      if (!isObserved && result.event === 'moved') return { channel, sequence, attempt };
       const { copyId, ...report } = result;
-      return copyId ? { ...report, copyIds: { [(acks[i] as Delivery).sequence]: copyId } } : report;
+      return {
+        channel,
+        sequence,
+        attempt,
+        report: copyId ? { ...report, copyIds: { [sequence]: copyId } } : report,
+      };
     });
-    const outcomes = await store({ acks, transfer: { positions: [], reports } });
+    const outcomes = await store({ deliveries });
     this.#held = this.#held.slice(results.length);
     return outcomes;
   }

@@ -1,4 +1,4 @@
-import { MandateWatch } from '../../kit/delivery/mandate.js';
+import type { PauseState } from '../../kit/delivery/mandate.js';
 import { GrowthGate } from '../transforms/growth-gate.js';
 import { TRANSFORM_LIMITS } from '../transforms/limits.js';
 import type { Log } from '../../../base/log.js';
@@ -15,7 +15,6 @@ import type { SubscriptionInfo } from '../registry/records.js';
 import { subscriptionChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 import { PUSH_LIMITS } from './limits.js';
-import { pushMandate } from './push-owner.js';
 import { pushRequest } from './push-request.js';
 import { PushWindow } from './push-window.js';
 import type { TokenSigner } from './token-signer.js';
@@ -48,24 +47,20 @@ export class PushSender {
   readonly #context: PushContext;
   readonly #window = new PushWindow();
   readonly #growth = new GrowthGate(TRANSFORM_LIMITS.growthBytesMax);
-  readonly #mandate: MandateWatch;
+  readonly #pause: PauseState;
   readonly #source: ConsumerSource;
   readonly #loop: DeliveryLoop<Delivery>;
   #info: SubscriptionInfo;
 
-  constructor(context: PushContext, info: SubscriptionInfo) {
+  constructor(context: PushContext, info: SubscriptionInfo, pause: PauseState) {
     const { log } = context;
     const { broker, clock } = context.services;
     const subscription = info.id;
     this.#context = context;
     this.#info = info;
-    this.#mandate = new MandateWatch(context.services, {
-      label: `Pub/Sub subscription ${subscription}`,
-      mandate: () => pushMandate(subscription, this.#info.record),
-      onChange: () => this.#source.applyWindow(),
-    });
+    this.#pause = pause;
     this.#source = new ConsumerSource({
-      mandate: this.#mandate,
+      mandate: pause,
       broker,
       clock,
       window: { room: () => this.#window.room(clock.now()), pausedUntil: () => this.#window.pausedUntil },
@@ -104,9 +99,9 @@ export class PushSender {
   }
 
   /** Updates the subscription's settings for the requests that start from now on. */
-  set info(info: SubscriptionInfo) {
+  update(info: SubscriptionInfo): void {
     this.#info = info;
-    this.#mandate.check();
+    this.#source.applyWindow();
   }
 
   /** Starts no more requests, and waits for those in flight. Idempotent. */
@@ -215,7 +210,7 @@ export class PushSender {
       const { serviceAccountEmail, audience } = method.value;
       token = await signer.token(serviceAccountEmail, audience === '' ? pushEndpoint : audience);
     }
-    if (this.#mandate.reason !== undefined) return { kind: 'aborted' };
+    if (this.#pause.reason !== undefined) return { kind: 'aborted' };
     const url = new URL(pushEndpoint);
     const isEvent = services.config.pushFormat === 'cloudevents' || url.searchParams.has(EVENTARC_PARAMETER);
     const request = pushRequest({

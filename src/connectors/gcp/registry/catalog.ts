@@ -158,8 +158,9 @@ export class Catalog {
   }
 
   /** Calls `seen` after each change of a subscription. `info` is undefined if it was removed. */
-  onSubscription(seen: (id: string, info: SubscriptionInfo | undefined) => void): void {
+  onSubscription(seen: (id: string, info: SubscriptionInfo | undefined) => void): () => void {
     this.#changed.add(seen);
+    return () => void this.#changed.delete(seen);
   }
 
   #topicSeen(id: string, entry: RegistryEntry | undefined): void {

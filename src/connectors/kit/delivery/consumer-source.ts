@@ -3,7 +3,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Consumer, ConsumeRequest, ConsumerProfile, Delivery } from '../../../core/queue-types.js';
 import { RECOVERY_MS, type Intake, type Source } from './delivery-loop.js';
-import type { MandateWatch } from './mandate.js';
+import type { PauseState } from './mandate.js';
 import { requeue } from './outcome.js';
 
 /** Limits the number of attempts that run at once. */
@@ -24,8 +24,8 @@ export interface ConsumerSourceOptions {
   readonly window: ConcurrencyWindow;
   /** The limit on the bodies of all running attempts. One larger message still passes. Absent: no limit. */
   readonly bytesMax?: number;
-  /** While it has a reason, no messages are taken. Its `onChange` must call `applyWindow`. The source closes it. */
-  readonly mandate?: MandateWatch;
+  /** While it has a reason, no messages are taken. Call `applyWindow` when that changes. */
+  readonly mandate?: PauseState & { close?(): void };
   readonly heldFor?: ConsumerProfile['heldFor'];
   /** Says what to consume. It is called for each new consumer, so it can follow changed settings. */
   request(): Pick<ConsumeRequest, 'channel' | 'dispatchMode' | 'consumer' | 'perSubChannelMax'>;
@@ -76,7 +76,7 @@ export class ConsumerSource implements Source<Delivery> {
     this.#intake = intake;
     intake.closing.addEventListener('abort', () => {
       this.#intake = undefined;
-      this.#options.mandate?.close();
+      this.#options.mandate?.close?.();
       this.#timer?.cancel();
       this.#cancelConsumer();
     });
@@ -89,8 +89,8 @@ export class ConsumerSource implements Source<Delivery> {
 
   async recover(delivery: Delivery, caught: unknown): Promise<void> {
     const error = BrokerError.from(caught);
-    // A broker that shuts down ends the lease itself.
-    if (error.kind === 'draining') return;
+    // A broker that shuts down ends the lease itself. After a lost lease, the message has been purged or is delivered again.
+    if (error.kind === 'draining' || error.kind === 'lease-lost') return;
     this.#options.onAttemptError(error);
     try {
       await this.#options.broker.settle({ tokens: [delivery], settlement: requeue(false, RECOVERY_MS) });

@@ -1,7 +1,6 @@
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { isPlainName, nameOf } from '../../../core/access/principal.js';
 import type { Log } from '../../../base/log.js';
-import type { Clients } from '../access/clients.js';
 import type { Need, Right } from '../access/declarations.js';
 
 /** The user on whose behalf something delivers, and the rights that this user must keep (ADR-0078). */
@@ -61,8 +60,21 @@ export function ownerAfterRepeat(
   return takesOver ? ownerFor(client) : mandate.owner;
 }
 
+/** The clients of a connector, or the gatekeeper. */
+export interface RightsSource extends Gate {
+  watch?(seen: () => void): () => void;
+}
+
+/** Whether a worker must wait for its owner. */
+export interface PauseState {
+  /** See `pauseReason`. */
+  readonly reason: string | undefined;
+}
+
+export const NEVER_PAUSED: PauseState = { reason: undefined };
+
 interface WatchParts {
-  readonly clients: Clients;
+  readonly clients: RightsSource;
   readonly log: Log;
 }
 
@@ -78,7 +90,7 @@ interface WatchedMandate {
 /** Follows one mandate until `close`, and logs when its deliveries pause and resume. */
 export class MandateWatch {
   readonly close: () => void;
-  readonly #clients: Clients;
+  readonly #clients: RightsSource;
   readonly #log: Log;
   readonly #watched: WatchedMandate;
   #reason: string | undefined;
@@ -88,7 +100,7 @@ export class MandateWatch {
     this.#log = log;
     this.#watched = watched;
     this.#update();
-    this.close = clients.watch(() => this.check());
+    this.close = clients.watch?.(() => this.check()) ?? (() => undefined);
   }
 
   /** See `pauseReason`. */

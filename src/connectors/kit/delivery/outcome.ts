@@ -2,6 +2,8 @@ import type { Drop, DropReason } from '../../../core/drop-reasons.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { asSideCopy, keptBySender, type OutgoingMessage } from '../../../core/message.js';
 import type { Delivery, Settlement, SettleReport } from '../../../core/queue-types.js';
+import { BrokerError } from '../../../core/errors.js';
+import { move, requireStored } from './move.js';
 
 /** The delay before a message is delivered again after its dead letter could not be stored. */
 export const DEAD_LETTER_RETRY_MS = 20_000;
@@ -89,10 +91,17 @@ async function deadLetter(
   decision: DeadLetterDecision,
 ): Promise<void> {
   try {
-    const letter = { ...decision.message, provenance: keptBySender(asSideCopy(decision.message.provenance)) };
-    const [sent] = await broker.send([letter], { acks: [delivery], allOrNothing: true, onlyAsLeader: true });
-    if (sent?.ok === false) throw sent.error;
+    const copy = { ...decision.message, provenance: keptBySender(asSideCopy(decision.message.provenance)) };
+    requireStored(
+      await move(broker, {
+        deliveries: [delivery],
+        sends: [copy],
+        whenFull: 'overflow',
+        whenRefused: 'keep',
+      }),
+    );
   } catch (error) {
+    if (BrokerError.from(error).kind === 'lease-lost') return;
     decision.onRefused(error);
     await broker.settle({ tokens: [delivery], settlement: requeue(false, DEAD_LETTER_RETRY_MS) });
     return;

@@ -14,6 +14,7 @@ import { checkSend } from './checks.js';
 import { deadLetterTo, inBatches, type Sending } from './outgoing.js';
 import { sendAll } from './publisher.js';
 import type { Router } from './router.js';
+import { move, requireStored } from '../../kit/delivery/move.js';
 
 const HOPS_MAX = 4;
 
@@ -107,11 +108,23 @@ export class Forwarder {
   }
 
   /** A fan-out that needs several journal entries removes the message with the last, so a crash can repeat copies but not lose one. */
-  async #replace(token: Delivery, sends: readonly OutgoingMessage[], report: SettleReport): Promise<void> {
+  async #replace(
+    { channel, sequence, attempt }: Delivery,
+    sends: readonly OutgoingMessage[],
+    report: SettleReport,
+  ): Promise<void> {
     const { ownBroker } = this.#parts.context;
     const batches = inBatches(sends);
     if (batches.length > 1) await Promise.all(batches.slice(0, -1).map((batch) => sendAll(ownBroker, batch)));
-    await ownBroker.commit({ settlements: [{ token, outcome: 'ack', report }], sends: batches.at(-1) });
+    const deliveries = [{ channel, sequence, attempt, report }];
+    requireStored(
+      await move(ownBroker, {
+        deliveries,
+        sends: batches.at(-1) ?? [],
+        whenFull: 'overflow',
+        whenRefused: 'keep',
+      }),
+    );
   }
 }
 

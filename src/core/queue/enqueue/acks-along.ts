@@ -3,7 +3,7 @@ import type { EntryWriter } from '../../records/entry-writer.js';
 import { RecordType, writeSequences } from '../../records/records.js';
 import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
-import type { LeaseToken, SettleReport, SendOptions } from '../../queue-types.js';
+import type { Ack, LeaseToken, SettleReport, SendOptions } from '../../queue-types.js';
 import { reportAcked, reportLeasesEnded } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
 import { BrokerError } from '../../errors.js';
@@ -15,16 +15,12 @@ export class AcksAlong implements SourceAlong {
   readonly #tokens: readonly LeaseToken[];
   /** These messages cannot be redelivered until the outcome of the entry is known. */
   readonly #leaving = new Map<number, EarlyDelivery>();
-  /** By slot. Only a transfer has any. */
+  /** By slot. Only acks that must be valid have any. */
   #reports: Map<number, SettleReport> | undefined;
   #hasBegun = false;
 
   /** For a transfer and with `needsValidAcks`, it throws `lease-lost` unless every token is valid. */
-  constructor(
-    core: CoreContext,
-    tokens: readonly LeaseToken[],
-    { transfer, needsValidAcks }: SendOptions = {},
-  ) {
+  constructor(core: CoreContext, tokens: readonly Ack[], { transfer, needsValidAcks }: SendOptions = {}) {
     this.#core = core;
     this.#tokens = tokens;
     if (transfer === undefined && needsValidAcks !== true) return;
@@ -33,12 +29,12 @@ export class AcksAlong implements SourceAlong {
     const seen = new Set<number>();
     const isTaken = (slot: number): boolean =>
       transfer === undefined ? early.isLeaving(slot) || seen.has(slot) : early.at(slot) !== undefined;
-    for (const [i, { channel, sequence, attempt }] of tokens.entries()) {
+    for (const [i, { channel, sequence, attempt, report: own }] of tokens.entries()) {
       const slot = byName.get(channel)?.groupedQueue.inFlight.get(sequence);
       if (slot === undefined || table.count(slot) !== attempt || isTaken(slot))
         throw new BrokerError('lease-lost', `The lease on message ${sequence} of '${channel}' has ended`);
       if (transfer === undefined) seen.add(slot);
-      const report = transfer?.reports[i];
+      const report = transfer?.reports[i] ?? own;
       if (report !== undefined) (this.#reports ??= new Map()).set(slot, report);
     }
   }

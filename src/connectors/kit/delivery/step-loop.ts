@@ -1,0 +1,68 @@
+import { realTime, type Clock } from '../../../base/clock.js';
+import { nextTurn } from '../../../base/turn.js';
+import { RECOVERY_MS } from './delivery-loop.js';
+import type { PauseState } from './mandate.js';
+import { pause } from './pause.js';
+
+export interface StepLoopOptions {
+  readonly clock: Clock;
+  readonly pause: PauseState;
+  /** Does a bounded part of the work and stores its progress. Returns whether more is left. `stopping` fires when the worker must end. */
+  step(stopping: AbortSignal): Promise<boolean>;
+  /** Reports a step that has rejected. It is tried again after a pause. */
+  onFailure(error: unknown): void;
+}
+
+/** A worker that repeats one step until the work is done, such as a replay. A jump of the test clock waits for it unless it is paused. */
+export class StepLoop {
+  readonly finished: Promise<void>;
+  readonly #options: StepLoopOptions;
+  readonly #stopping = new AbortController();
+  #resume: (() => void) | undefined;
+
+  constructor(options: StepLoopOptions) {
+    this.#options = options;
+    this.finished = this.#run();
+  }
+
+  update(): void {
+    this.#resume?.();
+  }
+
+  /** Resolves when the current step has ended. */
+  stop(): Promise<void> {
+    this.#stopping.abort();
+    this.#resume?.();
+    return this.finished;
+  }
+
+  async #run(): Promise<void> {
+    for (;;) {
+      const steps = this.#runUntilPaused();
+      this.#options.clock.track?.(steps);
+      if (!(await steps)) return;
+      if (this.#mustWait()) await new Promise<void>((resume) => (this.#resume = resume));
+    }
+  }
+
+  #mustWait(): boolean {
+    return this.#options.pause.reason !== undefined && !this.#stopping.signal.aborted;
+  }
+
+  /** Returns false when the work is done or stopped. */
+  async #runUntilPaused(): Promise<boolean> {
+    const options = this.#options;
+    const { signal } = this.#stopping;
+    for (;;) {
+      await nextTurn();
+      if (signal.aborted) return false;
+      if (this.#mustWait()) return true;
+      try {
+        if (!(await options.step(signal))) return false;
+      } catch (error) {
+        options.onFailure(error);
+        await pause(realTime(options.clock), RECOVERY_MS, signal);
+      }
+    }
+  }
+}
