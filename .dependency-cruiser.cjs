@@ -20,10 +20,58 @@ const CORE_ORDER = [
 ];
 const inCore = (parts) => parts.map((part) => `^src/core/${part}`);
 
+/** The layers of the AMQP connector, from the bottom up, as src/connectors/README.md lists them. */
+const AMQP_ORDER = [
+  'wire/',
+  '(config|definition-schemas|errors|rabbitmq-versions|strict-points)\\.ts$',
+  'model/',
+  'mapping/',
+  'topology/',
+  'access/',
+  'tracing/',
+  'channel/',
+  'publishing/',
+  'connection/',
+  'translated/',
+  'amqp10/',
+  'stomp/',
+  'bridge/',
+  'delays/',
+  'shovels/',
+  'management/',
+  'portable/',
+  'declared/',
+  'migration/',
+  'images/',
+  'cluster/',
+  '(server|protocol|descriptor)\\.ts$',
+];
+
+/** The rules that let each part of a folder import only itself and those before it in `order`, type imports included. */
+function importsDownwards(folder, order) {
+  const name = folder.split('/').at(-1);
+  const inFolder = (parts) => parts.map((part) => `^${folder}/${part}`);
+  return [
+    ...order.map((part, index) => ({
+      name: `${name}-imports-downwards`,
+      severity: 'error',
+      from: { path: inFolder([part]), pathNot: '\\.test\\.ts$' },
+      to: { path: `^${folder}/`, pathNot: inFolder(order.slice(0, index + 1)) },
+    })),
+    {
+      name: `${name}-part-has-a-place`,
+      comment: `add a new file or folder of ${folder} to the list of its parts`,
+      severity: 'error',
+      from: { path: '^src/' },
+      to: { path: `^${folder}/`, pathNot: inFolder(order) },
+    },
+  ];
+}
+
 /** The code that runs a client's requests, below `src/connectors/`. */
 const SESSION_CODE = [
   '.+/operations/',
-  'amqp/(amqp10|channel|connection|stomp|translated)/',
+  'amqp/((amqp10|channel|connection|stomp|translated)/|(access/permissions|topology/direct-replies)\\.ts$)',
   'aws/(sns/(mobile-push|publishing|sms)|events|inspection|requests|scheduler)/',
   'gcp/(requests/|rest/|subscriber/(pull-stream|settle|subscription-changes)\\.ts$)',
   'kafka/(requests|session)/',
@@ -33,19 +81,8 @@ const SESSION_CODE = [
 
 module.exports = {
   forbidden: [
-    ...CORE_ORDER.map((part, index) => ({
-      name: 'core-imports-downwards',
-      severity: 'error',
-      from: { path: inCore([part]), pathNot: '\\.test\\.ts$' },
-      to: { path: '^src/core/', pathNot: inCore(CORE_ORDER.slice(0, index + 1)) },
-    })),
-    {
-      name: 'core-part-has-a-place',
-      comment: 'add a new file or folder of the core to CORE_ORDER',
-      severity: 'error',
-      from: { path: '^src/' },
-      to: { path: '^src/core/', pathNot: inCore(CORE_ORDER) },
-    },
+    ...importsDownwards('src/core', CORE_ORDER),
+    ...importsDownwards('src/connectors/amqp', AMQP_ORDER),
     {
       name: 'sessions-have-no-own-authority',
       comment: "session code uses its client's broker or a grant (ADR-0010)",

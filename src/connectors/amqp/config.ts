@@ -1,5 +1,10 @@
 import * as v from 'valibot';
-import { declaredBindings, declaredExchanges, declaredQueues, inlineDefinitions } from './declared/schema.js';
+import {
+  declaredBindings,
+  declaredExchanges,
+  declaredQueues,
+  inlineDefinitions,
+} from './definition-schemas.js';
 import { allowListSetting } from '../../transport/outgoing/allow-list-setting.js';
 import {
   choiceSetting,

@@ -238,7 +238,7 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
     const { readMessage } = await import('./bridge/messages.js');
     return (stored) => readMessage(stored, plan?.exchange);
   },
-  loadStored: async () => (await import('./stored.js')).stored,
+  loadStored: async () => (await import('./declared/stored.js')).stored,
   foreignVariables: {
     prefix: 'RABBITMQ_',
     load: async () => (await import('./images/variables.js')).readRabbitMqVariables,

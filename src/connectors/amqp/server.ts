@@ -5,32 +5,39 @@ import type { ConnectorResources } from '../kit/resources/resources.js';
 import { ConnectorAccess } from './access/connector-access.js';
 import { rulesOf } from './rabbitmq-versions.js';
 import { Limits } from './access/limits.js';
-import type { Occupant } from './access/limits.js';
+import type { Occupant } from './model/clients.js';
 import { LocalAccess } from './access/local-access.js';
-import { DirectReplies } from './channel/direct-replies.js';
+import { DirectReplies } from './topology/direct-replies.js';
 import type { AmqpConfig } from './config.js';
 import type { AmqpCounters, ConnectionContext } from './connection/context.js';
 import { PublishScheduler } from './connection/publish-scheduler.js';
 import type { Api } from './management/api.js';
-import { QueueChannelMapping } from './mapping/queue-channel.js';
+import { QueueChannelMapping, PREFIX } from './mapping/queue-channel.js';
 import { clientConnections } from './connection/client-connections.js';
-import { RunningShovels } from './shovels/running.js';
+import { RunningShovels, type AdminContext } from './shovels/running.js';
 import { resourceKey } from './topology/records.js';
 import { saveTopology } from './topology/saved-topology.js';
-import { TRANSIENT } from './topology/sharing.js';
 import { Topology } from './topology/topology.js';
 import { DelayQueues } from './delays/delay-queues.js';
-import { amqpHooks } from './hooks.js';
 import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import type { ApiConnections } from '../../transport/api/listener.js';
 import { createGrants } from '../../core/access/own-authority.js';
-import type { Queue } from './topology/types.js';
+import type { Queue } from './model/types.js';
 import { ExchangeTaps } from './topology/exchange-taps.js';
 import { ImportedUsers } from './access/imported-users.js';
 import type { MigrationSteps } from '../kit/migration.js';
 import { MIGRATION } from './migration/descriptor.js';
 import { awaitedBindings } from './shovels/awaited-bindings.js';
 import { RESET_POINTS } from '../kit/strict-points.js';
+import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
+import { AMQP_VIEW } from './mapping/event-view.js';
+import { ORIGIN_PROTOCOL } from './mapping/message-origin.js';
+import { neutralView } from './mapping/neutral-view.js';
+import { deadLetterRouter } from './topology/dead-letter-router.js';
+import { DUE_SCHEME, dueRouter } from './topology/stream-delays.js';
+import { FAULT_ERRORS } from './errors.js';
+import type { ShovelContext } from './shovels/shovel.js';
+import type { Sharing } from './topology/sharing.js';
 
 /** What the sessions of all AMQP and STOMP listeners share. */
 export interface AmqpShared {
@@ -42,7 +49,7 @@ export interface AmqpShared {
 export class AmqpServer implements ProtocolServer<AmqpShared> {
   readonly hooks: CoreHooks;
   readonly #context: ServerContext;
-  readonly #shared: ConnectionContext;
+  readonly #shared: AdminContext;
   readonly #local: LocalAccess;
   readonly shared: AmqpShared;
   #stopSampling: (() => void) | undefined;
@@ -81,7 +88,8 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       guestLoopbackOnly,
     });
     const limits = new Limits(broker, () => this.#occupants());
-    this.#shared = {
+    const topology = new Topology(broker, mapping, clock, supervise);
+    const services: ShovelContext = {
       broker,
       grants: createGrants(broker),
       clients,
@@ -97,30 +105,29 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       browserOrigins: context.browserOrigins,
       config,
       log: context.log.child({ connector: 'amqp' }),
-      topology: new Topology(broker, mapping, clock, supervise),
+      topology,
       access: new ConnectorAccess({
         local: this.#local,
         importedUsers,
         identity,
         clients,
         mapping,
-        cluster: () => this.#shared.cluster,
+        topology,
       }),
       importedUsers,
       limits,
-      replies: new DirectReplies(),
-      shovels: new RunningShovels(() => this.#shared),
+      replies: new DirectReplies(topology),
       publishScheduler: new PublishScheduler(),
       counters: this.#counters,
       connections: new Map(),
       nextConnectionId: () => ++this.#connectionIds,
       supervise,
     };
-    this.#shared.topology.delays = this.#delays = new DelayQueues(this.#shared);
-    this.#shared.topology.taps = new ExchangeTaps(broker, mapping, ids);
-    this.#shared.topology.awaitedBindings = (vhost, exchange) =>
-      awaitedBindings(this.#shared, vhost, exchange);
-    this.hooks = amqpHooks(this.#shared.topology);
+    this.#shared = { ...services, shovels: new RunningShovels(services) };
+    topology.delays = this.#delays = new DelayQueues(services);
+    topology.taps = new ExchangeTaps(broker, topology, ids);
+    topology.awaitedBindings = (vhost, exchange) => awaitedBindings(services, vhost, exchange);
+    this.hooks = amqpHooks(topology);
     this.shared = { amqp: this.#shared, loadManagement: () => this.#loadManagement() };
   }
 
@@ -144,18 +151,16 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     return (this.#management = managementConnections(api, host, consolePort));
   }
 
+  get #sharing(): Sharing {
+    return this.#shared.topology.sharing;
+  }
+
   servesHere(): boolean {
-    return this.#shared.cluster?.servesHere ?? true;
+    return this.#sharing.servesHere;
   }
 
   async declare(): Promise<void> {
-    const { broker, cluster } = this.#shared;
-    if (cluster !== undefined) await cluster.takeOver();
-    else if (broker.registry.hasKinds(TRANSIENT)) {
-      // The store comes from a cluster's backup or export.
-      const { dropTransient } = await import('./cluster/transient.js');
-      await dropTransient(this.#shared);
-    }
+    await this.#sharing.takeOver();
     const { exchanges, queues, bindings, definitionsFile, inlineDefinitions, initialVhost } =
       this.#shared.config;
     if (initialVhost !== '') await this.#shared.topology.vhosts.create(initialVhost);
@@ -176,30 +181,16 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     limits.start();
     topology.quorumOrdering = rulesOf(config).quorumOrdering;
     topology.start(config.quorumDeliveryLimit, log);
-    // The dead-letter router is not installed yet, so messages that expired while the broker was down stay in their queues until then.
-    if (this.#shared.cluster === undefined) await this.#completeStrategies();
+    await this.#sharing.restore();
   }
 
   async #joinCluster(): Promise<void> {
     const { placement, nodes } = this.#context;
     const peers = nodes?.peers;
     if (peers === undefined) return;
-    const { AmqpCluster } = await import('./cluster/amqp-cluster.js');
-    this.#shared.cluster = new AmqpCluster({ context: this.#shared, placement, peers }, () =>
-      this.#loadApi(),
-    );
-  }
-
-  async #completeStrategies(): Promise<void> {
-    const { topology, log } = this.#shared;
-    await topology
-      .completeStrategies()
-      .catch((error: unknown) =>
-        log.warn(
-          'Failed to update the dead-letter strategy or delivery limit of stored quorum queues; they keep the old ones until the next start',
-          { error },
-        ),
-      );
+    const { ClusterSharing } = await import('./cluster/cluster-sharing.js');
+    const parts = { context: this.#shared, placement, peers };
+    this.#shared.topology.share(new ClusterSharing(parts, () => this.#loadApi()));
   }
 
   async #joinBridge(): Promise<void> {
@@ -210,28 +201,13 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async start(): Promise<void> {
-    if (this.#shared.cluster === undefined) await this.#completeStreams();
-    else this.#shared.cluster.start();
-  }
-
-  async #completeStreams(): Promise<void> {
-    const { topology, log } = this.#shared;
-    // The connector must start even if the store is too full for this change.
-    await topology
-      .completeStreams()
-      .catch((error: unknown) =>
-        log.warn(
-          'Failed to prepare AMQP streams for delayed messages; they refuse such messages until the next start',
-          { error },
-        ),
-      );
+    await this.#sharing.start();
   }
 
   async lead(): Promise<void> {
-    const { cluster } = this.#shared;
-    if (cluster !== undefined) await Promise.all([this.#completeStrategies(), this.#completeStreams()]);
+    await this.#sharing.prepareToLead();
     await this.#delays.start();
-    await cluster?.lead();
+    await this.#sharing.lead();
     this.#shared.shovels.start();
   }
 
@@ -240,7 +216,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async stop(): Promise<void> {
-    this.#shared.cluster?.stop();
+    this.#sharing.stop();
     this.#management?.stop();
     this.#stopSampling?.();
     await Promise.all([this.#shared.shovels.stop(), this.#delays.stop()]);
@@ -252,7 +228,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
 
   async loadResources(): Promise<ConnectorResources> {
     const { runningResources } = await import('./declared/topology.js');
-    const { readAddress } = await import('./mapping/addresses.js');
+    const { readAddress } = await import('./declared/addresses.js');
     return {
       ...runningResources(this.#shared),
       migration: { product: MIGRATION.product, load: () => (this.#migration ??= this.#loadMigration()) },
@@ -315,7 +291,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   *#occupants(): Iterable<Occupant> {
-    yield* this.#shared.cluster?.reports.occupants() ?? [];
+    yield* this.#sharing.occupants();
     for (const connection of this.#shared.connections.values()) {
       const session = connection.info()?.session;
       if (session === undefined) continue;
@@ -335,4 +311,17 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       .then(() => void this.#working.delete(owned));
     this.#working.add(owned);
   }
+}
+
+function amqpHooks(topology: Topology): CoreHooks {
+  return {
+    channels: {
+      [PREFIX]: { view: AMQP_VIEW, guaranteesOf: () => FIRST_IN_FIRST_OUT, hasPrivateQueues: true },
+    },
+    // `ConnectorAccess` checks a client's rights before the topology is changed.
+    registryRules: {},
+    translators: { [ORIGIN_PROTOCOL]: neutralView },
+    faultErrors: { [PREFIX]: { names: Object.keys(FAULT_ERRORS) } },
+    routers: { [DUE_SCHEME]: dueRouter, [ORIGIN_PROTOCOL]: deadLetterRouter(topology) },
+  };
 }

@@ -4,7 +4,7 @@ import { deferred } from '../../../src/base/deferred.js';
 import { Holder } from '../../../src/base/memory/holder.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { Reports } from '../../../src/connectors/amqp/cluster/reports.js';
-import { ROSTER } from '../../../src/connectors/amqp/cluster/nodes.js';
+import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { LocalBroker } from '../../../src/core/local-broker.js';
@@ -57,7 +57,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node whose cluster is late
     leader = await start(false);
     gateway = await start(true);
     await balanced([leader]);
-    await vi.waitFor(() => expect(roster(gateway)).toHaveLength(2), PATIENTLY);
+    await vi.waitFor(() => expect(listedNodes(gateway)).toHaveLength(2), PATIENTLY);
     admin = await clientOf(leader);
   });
   afterAll(async () => {
@@ -66,7 +66,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node whose cluster is late
     await nats.stop();
   });
 
-  const roster = ({ broker }: LocalNode) => broker.registry.get(ROSTER.kind, ROSTER.key)?.value;
+  const listedNodes = ({ broker }: LocalNode) => broker.registry.get(MEMBERSHIP.kind, MEMBERSHIP.key)?.value;
 
   async function queueIn(partition: number): Promise<string> {
     for (;;) {
@@ -267,12 +267,12 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node whose cluster is late
   it('does not expire a queue early when the node that knew its last use has gone', async () => {
     const leaving = await start(true);
     onTestFinished(() => leaving.stop(0));
-    await expect.poll(() => roster(leaving)).toHaveLength(3);
+    await expect.poll(() => listedNodes(leaving)).toHaveLength(3);
     await admin.channel.assertQueue('used', { expires: 6_000 });
     clock.advance(5_000);
     await (await clientOf(leaving)).channel.checkQueue('used');
     await leaving.stop(0);
-    await expect.poll(() => roster(leader), PATIENTLY).toHaveLength(2);
+    await expect.poll(() => listedNodes(leader), PATIENTLY).toHaveLength(2);
     await admin.channel.assertQueue('unused', { expires: 1_500 });
     const isLeftAfter = (ms: number, queue: string) => {
       clock.advance(ms);

@@ -6,7 +6,7 @@ import { HOLD_LIMITS } from '../../../src/cluster/catalog/held-names.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { OwnPartition } from '../../../src/cluster/partitions/own-partition.js';
 import { ClusterLocks } from '../../../src/connectors/amqp/cluster/locks.js';
-import { ROSTER } from '../../../src/connectors/amqp/cluster/nodes.js';
+import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import {
@@ -71,8 +71,8 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
     leader = await startLocalNode({ clock, nats: { url: nats.url } });
     gateway = await startLocalNode({ clock, nats: { url: nats.url, gateway: true } });
     await balanced([leader]);
-    const roster = () => gateway.broker.registry.get(ROSTER.kind, ROSTER.key)?.value;
-    await vi.waitFor(() => expect(roster()).toHaveLength(2), PATIENTLY);
+    const listedNodes = () => gateway.broker.registry.get(MEMBERSHIP.kind, MEMBERSHIP.key)?.value;
+    await vi.waitFor(() => expect(listedNodes()).toHaveLength(2), PATIENTLY);
     admin = await clientOf(leader);
     bystander = await clientOf(gateway);
     neighbour = await queueIn(1);

@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, v
 import { silentLog, type Log } from '../../../src/base/log.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { ConnectorAccess } from '../../../src/connectors/amqp/access/connector-access.js';
-import { AmqpCluster } from '../../../src/connectors/amqp/cluster/amqp-cluster.js';
+import { ClusterSharing } from '../../../src/connectors/amqp/cluster/cluster-sharing.js';
 import { InProcessClient } from '../../../src/connectors/amqp/management/in-process-client.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { LinkClient } from '../../support/clients/amqp10-links.js';
@@ -56,7 +56,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node that is cut off', () 
 
     it('finds a queue of which the node learns while it catches up', async () => {
       const client = await connect();
-      vi.spyOn(AmqpCluster.prototype, 'catchUp').mockImplementationOnce(async () => {
+      vi.spyOn(ClusterSharing.prototype, 'catchUp').mockImplementationOnce(async () => {
         await admin.channel.assertQueue(name);
       });
       await use(client, `/queues/${name}`);
@@ -64,7 +64,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node that is cut off', () 
 
     it('is told to reconnect if the node cannot catch up', async () => {
       const client = await connect();
-      vi.spyOn(AmqpCluster.prototype, 'catchUp').mockRejectedValueOnce(NOT_NOW);
+      vi.spyOn(ClusterSharing.prototype, 'catchUp').mockRejectedValueOnce(NOT_NOW);
       await expect(use(client, '/queues/missing')).rejects.toThrow(/^connection amqp:connection:forced/);
     });
   });

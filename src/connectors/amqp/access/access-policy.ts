@@ -1,14 +1,5 @@
 import type { Origin } from '../../../core/access/resource.js';
-
-/** The authenticated user of a connection. */
-export interface Identity {
-  readonly user: string;
-  /** The user with the groups of its token. Read it with `principalIn`. */
-  readonly principal?: string | undefined;
-  /** RabbitMQ's user tags, e.g. `administrator`. */
-  readonly tags: readonly string[];
-  readonly origin?: Origin | undefined;
-}
+import type { Identity } from '../model/clients.js';
 
 /** Whose rights the broker's access rules check. */
 export function principalIn({ principal, user }: Identity): string {

@@ -6,8 +6,7 @@ import { AccessPolicy } from '../../../core/access/policy.js';
 import { openBroker } from '../../../core/broker.js';
 import { BrokerError } from '../../../core/errors.js';
 import { MemoryJournal } from '../../../journal/memory/index.js';
-import { NO_IDENTITY } from '../../kit/access/identity.js';
-import type { Identity } from '../../kit/access/identity.js';
+import { NO_IDENTITY, type Identity } from '../../kit/access/identity.js';
 import { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { createClients } from '../../kit/access/clients.js';
 import { ConnectorAccess } from './connector-access.js';
@@ -41,6 +40,7 @@ async function access(identity: Identity, rules?: ConstructorParameters<typeof A
       ids: new SystemIds(),
     }),
     mapping,
+    topology: { sharing: { login: (check) => check() } },
   });
 }
 

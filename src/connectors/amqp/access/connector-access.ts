@@ -2,13 +2,21 @@ import type { Clients } from '../../kit/access/clients.js';
 import { ACCESSES, ANY_ACCESS, type Origin } from '../../../core/access/resource.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { type Identity as TokenIdentity, passwordToken, watchShown } from '../../kit/access/identity.js';
-import type { AmqpCluster } from '../cluster/amqp-cluster.js';
-import type { QueueChannelMapping } from '../mapping/queue-channel.js';
-import { DEFAULT_EXCHANGE, permissionOf, principalIn, type Asked } from './access-policy.js';
-import type { AccessPolicy, Credentials, Identity, Topic } from './access-policy.js';
+import { type QueueChannelMapping, channelOf } from '../mapping/queue-channel.js';
+import {
+  DEFAULT_EXCHANGE,
+  permissionOf,
+  principalIn,
+  type Asked,
+  type AccessPolicy,
+  type Credentials,
+  type Topic,
+} from './access-policy.js';
+import type { Identity } from '../model/clients.js';
 import type { LocalAccess } from './local-access.js';
 import { checkLogin, isListed } from './login.js';
 import { isImported, type ImportedUsers } from './imported-users.js';
+import type { Sharing } from '../topology/sharing.js';
 
 const ACCESS_OF = { configure: 'manage', write: 'write', read: 'read' } as const;
 
@@ -19,7 +27,7 @@ export interface ConnectorAccessOptions {
   readonly identity: TokenIdentity;
   readonly clients: Clients;
   readonly mapping: QueueChannelMapping;
-  readonly cluster?: () => Pick<AmqpCluster, 'login'> | undefined;
+  readonly topology: { readonly sharing: Pick<Sharing, 'login'> };
 }
 
 /**
@@ -49,9 +57,7 @@ export class ConnectorAccess implements AccessPolicy {
   }
 
   login(credentials: Credentials, origin?: Origin): Identity | undefined | Promise<Identity | undefined> {
-    const check = (): ReturnType<typeof checkLogin> => checkLogin(this.#options, credentials, origin);
-    const cluster = this.#options.cluster?.();
-    return cluster === undefined ? check() : cluster.login(check);
+    return this.#options.topology.sharing.login(() => checkLogin(this.#options, credentials, origin));
   }
 
   async refresh(current: Identity, secret: string): Promise<boolean> {
@@ -172,18 +178,5 @@ export class ConnectorAccess implements AccessPolicy {
   allowsTopic(identity: Identity, vhost: string, permission: 'write' | 'read', topic: Topic): boolean {
     const { local } = this.#options;
     return !this.#hasPermissions(identity) || local.allowsTopic(identity, vhost, permission, topic);
-  }
-}
-
-/**
- * The channel name under which access rules apply to a queue or an exchange. An exchange name that
- * is not a legal queue name is used unchanged.
- */
-export function channelOf(mapping: QueueChannelMapping, vhost: string, resource: string): ChannelName {
-  const segment = mapping.vhostSegment(vhost);
-  try {
-    return mapping.channelOf(segment, resource);
-  } catch {
-    return `amqp.${segment}.${resource}` as ChannelName;
   }
 }

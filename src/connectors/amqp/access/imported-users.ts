@@ -4,7 +4,8 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { isLoopbackHost } from '../../../transport/net/loopback.js';
 import type { Clients } from '../../kit/access/clients.js';
 import type { Identity as LoginService } from '../../kit/access/identity.js';
-import { principalIn, type Credentials, type Identity } from './access-policy.js';
+import { principalIn, type Credentials } from './access-policy.js';
+import type { Identity } from '../model/clients.js';
 import type { LocalAccess } from './local-access.js';
 import { isPlainName, nameOf } from '../../../core/access/principal.js';
 

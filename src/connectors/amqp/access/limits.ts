@@ -3,6 +3,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import { ReplyError } from '../wire/reply.js';
+import type { Occupant } from '../model/clients.js';
 
 /** The limits that an administrator can set, under RabbitMQ's names. */
 export const LIMIT_NAMES = {
@@ -23,15 +24,6 @@ export interface LimitsRecord {
   /** Name of the virtual host or user. */
   readonly of: string;
   readonly values: Readonly<Record<string, number>>;
-}
-
-/** An open connection, as it counts against the limits on connections and channels. */
-export interface Occupant {
-  readonly vhost: string;
-  readonly user: string;
-  readonly channels: number;
-  /** Set if it stands for several connections of another node. */
-  readonly connections?: number;
 }
 
 /**

@@ -5,7 +5,8 @@ import { percentEncode } from '../../../base/percent.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change, RegistryEntry } from '../../../core/registry/types.js';
 import { StoredPattern } from '../mapping/stored-pattern.js';
-import type { AccessPolicy, Credentials, Identity, Permission, Topic } from './access-policy.js';
+import type { AccessPolicy, Credentials, Permission, Topic } from './access-policy.js';
+import type { Identity } from '../model/clients.js';
 import { fitsPassword } from './password.js';
 import { TopicPermissions } from './topic-permissions.js';
 

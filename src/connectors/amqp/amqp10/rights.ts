@@ -1,6 +1,6 @@
 /** What RabbitMQ's AMQP 1.0 needs besides the methods of AMQP 0-9-1 that it runs. A check throws 403. */
 import { ITEM_BY_ITEM, nothing, through, type Declaration } from '../../kit/access/declarations.js';
-import { REDECLARE, requirePermission, requirePublish, requireVisible } from '../channel/checks.js';
+import { REDECLARE, requirePermission, requirePublish, requireVisible } from '../access/permissions.js';
 import type { ChannelHost } from '../channel/host.js';
 import type { Address } from './addresses.js';
 

@@ -12,7 +12,7 @@ import type {
 import type { ConnectionContext } from '../connection/context.js';
 import { encodeOrigin, encodeRoute } from '../mapping/message-origin.js';
 import { DURATION_MS_MAX } from '../mapping/publish-properties.js';
-import { routingTypeOf, type Exchange, type Outlet, type Queue } from '../topology/types.js';
+import { routingTypeOf, type Exchange, type Outlet, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import { encodeProperties } from '../wire/properties.js';

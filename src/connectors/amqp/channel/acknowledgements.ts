@@ -1,7 +1,7 @@
 import { realTime } from '../../../base/clock.js';
 import type { Delivery } from '../../../core/queue-types.js';
-import { refusedPermission } from '../access/refused.js';
-import type { Queue } from '../topology/types.js';
+import { refusedPermission } from '../access/permissions.js';
+import type { Queue } from '../model/types.js';
 import { ReplyError } from '../wire/reply.js';
 import { AckTimeouts } from './ack-timeouts.js';
 import type { Consumer } from './consuming/consumer.js';
@@ -11,7 +11,7 @@ import { isOfDeletedQueue, isStreamDelivery, UnackedDeliveries, type Unacked } f
 import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
 import { AMQP_POINTS } from '../strict-points.js';
 import { requeuesAtTail, retryOf } from '../mapping/delayed-retry.js';
-import { countsOf, type MessageCounts } from '../topology/message-counts.js';
+import { countsOf, type MessageCounts } from '../model/message-counts.js';
 
 /** The channel whose deliveries are acknowledged. */
 export interface AckedChannel {

@@ -1,27 +1,23 @@
 import { BrokerError, isOutage } from '../../../core/errors.js';
 import type { Consumer as BrokerConsumer, Delivery, ConsumeRequest } from '../../../core/queue-types.js';
-import { refusedPermission } from '../access/refused.js';
+import { refusedPermission } from '../access/permissions.js';
 import { AMQP_LIMITS } from '../config.js';
 import { deliveryParts, isRedelivery } from '../mapping/delivery-parts.js';
 import { withEncodedValue } from '../mapping/value-bodies.js';
-import { queueLock } from '../topology/lock-names.js';
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 import type { MethodArgs, MethodName } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import { replyErrorOf } from '../errors.js';
-import type { AckedChannel } from './acknowledgements.js';
-import { Acknowledgements } from './acknowledgements.js';
-import type { DeliveredContent } from './client-writer.js';
+import { type AckedChannel, Acknowledgements } from './acknowledgements.js';
+import type { DeliveredContent, ReplyConsumer } from '../topology/direct-replies.js';
 import { Confirms } from './confirms.js';
-import type { ConsumerOptions } from './consuming/consumer.js';
-import { Consumer, inExclusiveUse } from './consuming/consumer.js';
-import type { ReplyConsumer } from './direct-replies.js';
+import { type ConsumerOptions, Consumer, inExclusiveUse } from './consuming/consumer.js';
 import type { ChannelHost } from './host.js';
 import { StreamReader } from './consuming/stream-reader.js';
 import { ChannelCredit } from './consuming/channel-credit.js';
 import { rulesOf } from '../rabbitmq-versions.js';
 import type { Transaction } from './transaction.js';
-import { countsOf, MessageCounts } from '../topology/message-counts.js';
+import { countsOf, MessageCounts } from '../model/message-counts.js';
 import type { Content } from '../wire/frame-writer.js';
 
 /** The state of one AMQP channel. The operations in `operations/` work on it. */
@@ -123,7 +119,7 @@ export class AmqpChannel implements AckedChannel {
     consumer.stopWatchingAccess = access.whileReadable(identity, vhost.name, options.queue.name, () =>
       this.#onAccessLost(consumer),
     );
-    this.host.cluster?.uses.noteConsumer(vhost, options.queue);
+    this.host.sharing.noteConsumer(vhost, options.queue);
     return consumer;
   }
 
@@ -311,7 +307,7 @@ export class AmqpChannel implements AckedChannel {
       this.host.writer.method(this.number, 'basic.cancel', { consumerTag: tag, nowait: true });
       this.host.flushSoon();
     };
-    const deleting = this.host.cluster && this.host.topology.settles(queueLock(this.host.vhost, queue.name));
+    const deleting = this.host.sharing.beforeCancelNotice(this.host.vhost, queue);
     if (deleting === undefined) setImmediate(notify);
     else void deleting.then(() => setImmediate(notify));
   }
@@ -322,7 +318,7 @@ export class AmqpChannel implements AckedChannel {
    */
   end(): readonly Queue[] {
     this.closed = true;
-    this.host.cluster?.reports.sendSoon();
+    this.host.sharing.noteClientsChanged();
     this.acknowledgements.stop();
     this.dropReplyConsumer();
     // Pending confirms are dropped, because the channel is gone.

@@ -1,40 +1,25 @@
 import type { BrokerView } from '../../../core/broker-api.js';
 import { weightOf } from '../topology/consistent-hash.js';
 import { matchMode } from '../topology/headers-match.js';
-import type { Binding, Exchange, Queue } from '../topology/types.js';
-import { routingTypeOf } from '../topology/types.js';
-import { DEFAULT_EXCHANGE, type Permission, permissionOf, type Asked } from '../access/access-policy.js';
-import { refusedPermission } from '../access/refused.js';
+import { type Binding, type Exchange, type Queue, routingTypeOf } from '../model/types.js';
 import type { Method } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import type { AmqpChannel } from './amqp-channel.js';
-import { isReplyName } from './direct-replies.js';
 import type { ChannelHost } from './host.js';
 import type { Transaction } from './transaction.js';
 import { EVERY_MESSAGE } from '../topology/binding-table.js';
-import { channelOf } from '../access/connector-access.js';
+import { channelOf } from '../mapping/queue-channel.js';
 import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
 import { AMQP_POINTS } from '../strict-points.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { DEFAULT_CORE_LIMITS } from '../../../core/core-context.js';
 import type { Origin } from '../../../core/message.js';
-import { isImported } from '../access/imported-users.js';
 
 /** Resolves `""` to the last queue declared on this channel. Throws 404 if there is none. */
 export function queueName(channel: AmqpChannel, name: string): string {
   if (name !== '') return name;
   if (channel.lastQueue === '') throw new ReplyError(404, 'no previously declared queue');
   return channel.lastQueue;
-}
-
-/** Declaring what exists changes nothing, so any right to it is enough. */
-export const REDECLARE: Asked = { permission: 'configure', rule: 'sight' };
-/** Applications create their own reply and subscriber queues, so those need no right to manage. */
-export const CONFIGURE_TEMPORARY: Asked = { permission: 'configure', rule: 'write' };
-
-/** A permission for redirecting messages. The access rules ask for it only when the redirection is set up. */
-export function toRedirect(permission: Permission, exists: boolean): Asked {
-  return exists ? { permission, rule: 'nothing' } : permission;
 }
 
 /** Tells the audit log that the user has changed a queue or an exchange. */
@@ -44,100 +29,6 @@ export function noteChange(
   name: string,
 ): void {
   access.noteChange(identity, vhost.name, method, name);
-}
-
-/** Throws 403 if the user lacks the permission on the queue or exchange. */
-export function requirePermission(
-  host: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>,
-  asked: Asked,
-  kind: 'queue' | 'exchange',
-  name: string,
-): void {
-  const { access, identity, vhost } = host;
-  const resource = kind === 'exchange' && name === '' ? DEFAULT_EXCHANGE : name;
-  if (access.allows(identity, vhost.name, asked, resource)) return;
-  const permission = permissionOf(asked);
-  access.noteRefusal(identity, vhost.name, asked, resource);
-  throw refusedPermission(`${kind} '${resource}'`, vhost.name, identity, permission);
-}
-
-/**
- * Throws 403 if the user may not see the resource. RabbitMQ needs no permission for a passive
- * declaration, so only the broker's access rules apply.
- */
-export function requireVisible(
-  host: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>,
-  kind: 'queue' | 'exchange',
-  name: string,
-): void {
-  const { access, identity, vhost } = host;
-  if (access.sees(identity, vhost.name, name)) return;
-  access.noteRefusal(identity, vhost.name, { permission: 'read', rule: 'sight' }, name);
-  throw refusedPermission(`${kind} '${name}'`, vhost.name, identity);
-}
-
-/**
- * Throws 403 unless the user may write to any queue. In the access rules, that is write access to
- * `amq.default`.
- */
-export function requireAnyQueue({
-  access,
-  identity,
-  vhost,
-}: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>): void {
-  if (!access.allowsAnyQueue(identity, vhost.name)) {
-    access.noteRefusal(identity, vhost.name, 'write', DEFAULT_EXCHANGE);
-    throw refusedPermission(`exchange '${DEFAULT_EXCHANGE}'`, vhost.name, identity, 'write');
-  }
-}
-
-/**
- * Throws 403 if the user may not publish to the exchange (`''` is the default exchange) with these
- * routing keys.
- */
-export function requirePublish(
-  host: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>,
-  exchange: string,
-  routingKeys: readonly string[],
-): void {
-  requirePermission(host, 'write', 'exchange', exchange);
-  if (exchange !== '' || !host.access.asksAlways) return;
-  // For the default exchange, the access rules apply to the target queues, whether or not they
-  // exist, so that only a user who may write to a queue learns whether it does. Direct replies are
-  // exempt, because they go to the requester.
-  for (const key of routingKeys) {
-    if (!isReplyName(key)) requireTargetQueue(host, key);
-  }
-}
-
-/** For a queue behind the default exchange, on which RabbitMQ asks for no permission. Throws 403. */
-export function requireTargetQueue(
-  host: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>,
-  queue: string,
-): void {
-  const { access, identity, vhost } = host;
-  if (isImported(identity) && access.rulesAllow(identity, vhost.name, 'write', queue)) return;
-  requirePermission(host, 'write', 'queue', queue);
-}
-
-/**
- * Throws 403 if the user may not publish to or bind to this routing key of a topic exchange. Other
- * exchange types are not checked.
- */
-export function requireTopic(
-  host: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>,
-  permission: 'write' | 'read',
-  exchange: Exchange | undefined,
-  routingKey: string,
-): void {
-  if (exchange?.type !== 'topic') return;
-  const { access, identity, vhost } = host;
-  if (access.allowsTopic(identity, vhost.name, permission, { exchange: exchange.name, routingKey })) return;
-  access.noteRefusal(identity, vhost.name, permission, exchange.name);
-  throw new ReplyError(
-    403,
-    `${permission} access to topic '${routingKey}' in exchange '${exchange.name}' in vhost '${vhost.name}' refused for user '${identity.user}'`,
-  );
 }
 
 /**

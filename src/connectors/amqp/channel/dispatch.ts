@@ -1,8 +1,7 @@
 import { exchangeLock, queueLock } from '../topology/lock-names.js';
 import type { Method, MethodName } from '../wire/methods.js';
 import type { AmqpChannel } from './amqp-channel.js';
-import type { Operation } from './operations/index.js';
-import { OPERATIONS } from './operations/index.js';
+import { type Operation, OPERATIONS } from './operations/index.js';
 import { cleanName, namedQueue } from './checks.js';
 import { AMQP_RIGHTS } from './rights.js';
 
@@ -17,11 +16,11 @@ const CHECKED = new Map(
     const { needs } = AMQP_RIGHTS[name as keyof typeof AMQP_RIGHTS];
     if (typeof needs !== 'function' && !REPEATABLE.test(name)) return [name, operation];
     const run: typeof operation.run = (channel, args) => {
-      const { access, cluster } = channel.host;
+      const { access, sharing } = channel.host;
       if (typeof needs === 'function' && (access.asksAlways || access.enforced)) needs(channel, args);
       const running = operation.run(channel, args);
-      if (running === undefined || cluster?.isShared !== true || !REPEATABLE.test(name)) return running;
-      return cluster.repeatAfterFailover(running, async () =>
+      if (running === undefined || !REPEATABLE.test(name)) return running;
+      return sharing.repeatAfterFailover(running, async () =>
         channel.closed ? undefined : runSettled(operation, channel, { name, args } as Method),
       );
     };
@@ -52,7 +51,7 @@ export function runSettled(
   channel: AmqpChannel,
   method: Method,
 ): Promise<void> | undefined {
-  const { broker, cluster, topology, vhost } = channel.host;
+  const { broker, sharing, topology, vhost } = channel.host;
   const queue = operation.readsQueue === true ? namedQueue(channel, method.args) : undefined;
   let lock = queue === undefined ? undefined : queueLock(vhost, queue);
   if (method.name === 'exchange.declare') lock = exchangeLock(vhost, cleanName(method.args.exchange));
@@ -64,10 +63,11 @@ export function runSettled(
     const change = lock === undefined ? undefined : topology.settles(lock);
     if (change !== undefined) return after(change, deadLettersArrived);
     const target = queue === undefined || deadLettersArrived ? undefined : vhost.queues.get(queue);
-    if (target !== undefined && method.name === 'queue.declare' && cluster?.isShared === true)
-      return after(cluster.uses.beforeDeclare(vhost, target), true);
-    const deadLetters = target === undefined ? undefined : broker.pendingDeadLetters(target.channel);
-    if (deadLetters !== undefined) return after(deadLetters, true);
+    if (target !== undefined) {
+      const counting = method.name === 'queue.declare' ? sharing.beforeDeclare(vhost, target) : undefined;
+      const deadLetters = counting ?? broker.pendingDeadLetters(target.channel);
+      if (deadLetters !== undefined) return after(deadLetters, true);
+    }
     return operation.run(channel, method.args as never) ?? undefined;
   };
   return attempt(false);

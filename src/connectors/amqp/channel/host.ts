@@ -5,9 +5,9 @@ import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Faults } from '../../../core/faults/faults.js';
-import type { AccessPolicy, Identity } from '../access/access-policy.js';
+import type { AccessPolicy } from '../access/access-policy.js';
+import type { Identity } from '../model/clients.js';
 import type { Limits } from '../access/limits.js';
-import type { AmqpCluster } from '../cluster/amqp-cluster.js';
 import type { AmqpConfig } from '../config.js';
 import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
@@ -15,12 +15,14 @@ import type { ReplyError } from '../wire/reply.js';
 import type { AmqpChannel } from './amqp-channel.js';
 import type { ClientWriter } from './client-writer.js';
 import type { Consumer } from './consuming/consumer.js';
-import type { DirectReplies } from './direct-replies.js';
+import type { DirectReplies } from '../topology/direct-replies.js';
 import type { HeldBytes } from './transaction.js';
 import type { ConsumerConnection, MessageEvents } from '../../../core/ports/observer.js';
 import type { Grants } from '../../../core/access/grants.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { Retry } from '../mapping/delayed-retry.js';
+import type { Clients } from '../../kit/access/clients.js';
+import type { Sharing } from '../topology/sharing.js';
 
 /** The capabilities that a client announced. */
 export interface ClientCapabilities {
@@ -32,27 +34,34 @@ export interface ClientCapabilities {
 /** A session can always settle what it holds. To send or take messages, it needs a grant from `access/grants.ts`. */
 export type SessionBroker = BrokerView & Pick<Broker, 'settle'>;
 
-/** What a channel needs of its connection. */
-export interface ChannelHost {
+/** What every session uses of the connector. */
+export interface SessionServices {
   readonly broker: SessionBroker;
   readonly grants: Grants;
+  readonly clients: Clients;
+  readonly events: MessageEvents;
+  /** Undefined when all channels are on this node. */
+  readonly placement: Placement | undefined;
+  readonly clock: Clock;
+  readonly ids: IdSource;
+  readonly config: AmqpConfig;
+  readonly topology: Topology;
+  readonly replies: DirectReplies;
+  readonly access: AccessPolicy;
+  readonly limits: Limits;
+}
+
+/** What a channel needs of its connection. */
+export interface ChannelHost extends SessionServices {
+  readonly sharing: Sharing;
   /** Absent without the test API, and for clients inside the broker. */
   readonly faults?: Faults | undefined;
   /** Absent for the management API and the configuration, whose stored declarations must never be refused. */
   readonly strict?: StrictMode | undefined;
-  /** Undefined when all channels are on this node. */
-  readonly placement: Placement | undefined;
-  readonly cluster?: AmqpCluster | undefined;
-  readonly ids: IdSource;
-  readonly clock: Clock;
-  readonly events: MessageEvents;
   /** Logs the setting that caused a refusal. Absent for clients inside the broker. */
   logRefusal?(setting: string, reason: string): void;
-  readonly config: AmqpConfig;
-  readonly topology: Topology;
   readonly vhost: Vhost;
   readonly writer: ClientWriter;
-  readonly replies: DirectReplies;
   /** Bytes the socket has not taken yet. */
   readonly bufferedBytes: number;
   readonly connectionId: number;
@@ -60,8 +69,6 @@ export interface ChannelHost {
   readonly connection?: ConsumerConnection;
   readonly frameMax: number;
   readonly identity: Identity;
-  readonly access: AccessPolicy;
-  readonly limits: Limits;
   readonly capabilities: ClientCapabilities;
   /** Flushes the frame writer at the end of this tick. */
   flushSoon(): void;

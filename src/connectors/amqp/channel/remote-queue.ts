@@ -1,6 +1,6 @@
 import type { BrokerView } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 import type { ChannelHost } from './host.js';
 import type { ReadGrant } from '../../../core/access/grants.js';
 

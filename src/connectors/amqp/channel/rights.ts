@@ -2,16 +2,14 @@
  * What each method needs, of RabbitMQ's permissions and of the access rules. A check throws 403. STOMP, AMQP 1.0, shovels and the
  * management APIs run these same methods.
  */
-import { ITEM_BY_ITEM, nothing, type Declaration } from '../../kit/access/declarations.js';
+import { nothing, type Declaration } from '../../kit/access/declarations.js';
 import type { FieldValue } from '../wire/field-table.js';
 import type { MethodArgs, MethodName } from '../wire/methods.js';
 import type { AmqpChannel } from './amqp-channel.js';
+import { cleanName, queueName, refuseDefaultExchange, bindingKeyOf } from './checks.js';
 import {
-  cleanName,
   CONFIGURE_TEMPORARY,
-  queueName,
   REDECLARE,
-  refuseDefaultExchange,
   requireAnyQueue,
   requirePermission,
   requirePublish,
@@ -19,9 +17,9 @@ import {
   requireTopic,
   requireVisible,
   toRedirect,
-  bindingKeyOf,
-} from './checks.js';
-import { isReplyName, REPLY_QUEUE } from './direct-replies.js';
+  PUBLISH_RIGHTS,
+} from '../access/permissions.js';
+import { isReplyName, REPLY_QUEUE } from '../topology/direct-replies.js';
 import type { ChannelHost } from './host.js';
 import { belongsToAnother } from './private-queues.js';
 
@@ -147,11 +145,7 @@ export const AMQP_RIGHTS = {
   'queue.unbind': { needs: toBindQueue, audit: 'effects' },
   'queue.purge': { needs: toRead, audit: 'effects' },
   'queue.delete': { needs: toDeleteQueue, audit: 'effects' },
-  'basic.publish': {
-    needs: ITEM_BY_ITEM,
-    each: { target: requirePublish, topic: requireTopic },
-    audit: 'none',
-  },
+  'basic.publish': PUBLISH_RIGHTS,
   'basic.get': { needs: toRead, audit: 'none' },
   'basic.consume': {
     needs: (channel, args) => {

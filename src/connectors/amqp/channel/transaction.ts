@@ -1,7 +1,7 @@
 import type { Holder } from '../../../base/memory/holder.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import { AMQP_LIMITS } from '../config.js';
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 import type { Content } from '../wire/frame-writer.js';
 import { ReplyError } from '../wire/reply.js';
 import type { SettleHow } from './host.js';

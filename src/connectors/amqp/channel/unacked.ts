@@ -1,6 +1,6 @@
 import { NumberMap } from '../../../base/number-map.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Consumer } from './consuming/consumer.js';
 

@@ -6,7 +6,7 @@ export const CLUSTER_LIMITS = {
   /** The same for an answer that is large, or that waits for the store. */
   slowAnswerMs: 10_000,
   /** How long a client's request is repeated while a partition has no leader or a node does not answer. */
-  patienceMs: 30_000,
+  failoverMs: 30_000,
   retryMs: 100,
   /** A node that has been silent for this long loses its exclusive queues. It must outlast a move to another NATS server. */
   silenceMs: 8_000,
@@ -14,8 +14,6 @@ export const CLUSTER_LIMITS = {
   tickMs: 1_000,
   /** How long a node may take to hear of a deletion that a partition has applied. */
   deletionLagMs: 1_000,
-  /** Definitions in one change of the registry. */
-  recordsPerChange: 250,
   /** The requesters on other nodes that are remembered to be gone. */
   absentRequesters: 1_000,
 } as const;

@@ -1,7 +1,6 @@
 import { BrokerError } from '../../../core/errors.js';
 import { ON_CONTROLLER, type NodeStream } from '../../../core/ports/placement.js';
-import { NameLocks, type Names } from '../topology/name-locks.js';
-import type { Locks } from '../topology/sharing.js';
+import { NameLocks, type Names, type Locks } from '../topology/name-locks.js';
 import { type Nodes, decodeJson, encodeJson } from './nodes.js';
 
 const SERVICE = 'amqp.locks';

@@ -5,18 +5,15 @@ import { BrokerError } from '../../../core/errors.js';
 import type { ConnectorPeers } from '../../kit/cluster-nodes.js';
 import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
 import { pause } from '../../kit/delivery/pause.js';
-import type { ConnectionContext } from '../connection/context.js';
 import { isTransient, replyErrorOf } from '../errors.js';
-import { TRANSIENT } from '../topology/sharing.js';
 import { CLUSTER_LIMITS } from './limits.js';
+import type { AdminContext } from '../shovels/running.js';
+import { MEMBERSHIP } from '../topology/sharing.js';
 
 const SERVICE = 'amqp.nodes';
 
-/** The entry that lists the nodes which may serve clients. While it exists, the registry has all transient definitions. */
-export const ROSTER = { kind: `${TRANSIENT}nodes`, key: 'all' } as const;
-
 export interface NodesParts {
-  readonly context: ConnectionContext;
+  readonly context: AdminContext;
   readonly placement: Placement;
   readonly peers: ConnectorPeers;
 }
@@ -25,7 +22,7 @@ export interface NodesParts {
 export interface Call<Question, Answer> {
   /** Resolves with undefined if that node does not run the connector, and so has no clients. */
   one(node: string, question: Question): Promise<Answer | undefined>;
-  /** Asks the other nodes of the roster. Never rejects. It stops waiting after `optionalAnswerMs` if the answers so far `suffice`. */
+  /** Asks the other nodes that are listed. Never rejects. It stops waiting after `optionalAnswerMs` if the answers so far `suffice`. */
   all(
     question: Question,
     suffice?: (answers: readonly Answer[]) => boolean,
@@ -47,12 +44,12 @@ export function isFailover(caught: unknown): boolean {
 
 /** The other nodes that serve AMQP, and the calls to them. */
 export class Nodes {
-  readonly context: ConnectionContext;
+  readonly context: AdminContext;
   readonly placement: Placement;
   readonly peers: ConnectorPeers;
   readonly self: string;
-  /** Undefined until the topology is shared. */
-  roster: readonly string[] | undefined;
+  /** The nodes that may serve clients. Undefined until the topology is shared. */
+  listed: readonly string[] | undefined;
   readonly #handlers = new Map<string, (question: never, from: string) => unknown>();
   readonly #stopping = new AbortController();
   readonly #clock = new SystemClock();
@@ -65,11 +62,11 @@ export class Nodes {
     setMaxListeners(0, this.#stopping.signal);
     const { registry } = context.broker;
     const read = (): void => {
-      this.roster = registry.get<string[]>(ROSTER.kind, ROSTER.key)?.value;
+      this.listed = registry.get<string[]>(MEMBERSHIP.kind, MEMBERSHIP.key)?.value;
     };
     read();
     this.onStop(
-      registry.watch(ROSTER.kind, read),
+      registry.watch(MEMBERSHIP.kind, read),
       peers.serve(SERVICE, (body, from) => this.#answer(body, from)),
       placement.serve(SERVICE, { call: (body) => this.#answer(body, '') }),
     );
@@ -93,7 +90,7 @@ export class Nodes {
   }
 
   /** Repeats `attempt` while it fails because of a failover. */
-  async patiently<T>(attempt: () => Promise<T>, forMs: number = CLUSTER_LIMITS.patienceMs): Promise<T> {
+  async retryOnFailover<T>(attempt: () => Promise<T>, forMs: number = CLUSTER_LIMITS.failoverMs): Promise<T> {
     const until = performance.now() + forMs;
     for (;;) {
       try {
@@ -136,7 +133,7 @@ export class Nodes {
     return {
       one,
       all: async (question, suffice) => {
-        const others = this.roster?.filter((node) => node !== this.self) ?? [];
+        const others = this.listed?.filter((node) => node !== this.self) ?? [];
         const members = new Set(this.peers.members());
         const answers = new Map<string, Answer>();
         let answered = 0;

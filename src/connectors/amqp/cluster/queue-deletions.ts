@@ -6,11 +6,11 @@ import { isEmpty } from '../../../core/queue-state.js';
 import { queueLock } from '../topology/lock-names.js';
 import { delayQueueOf } from '../topology/stream-delays.js';
 import type { QueueDeletion } from '../topology/topology.js';
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
-import type { MethodArgs } from '../wire/methods.js';
 import type { Nodes } from './nodes.js';
 import { unanswered, type QueueUses } from './queue-uses.js';
+import type { DeletionConditions } from '../topology/sharing.js';
 
 type Where = QueueDeletion['where'];
 
@@ -32,12 +32,7 @@ export class QueueDeletions {
   }
 
   /** A client's deletion with `if-unused` or `if-empty`. It rejects like `Topology.deleteQueue`. */
-  deleteIf(
-    vhost: Vhost,
-    queue: Queue,
-    { ifUnused, ifEmpty }: MethodArgs<'queue.delete'>,
-    check: () => void,
-  ): Promise<void> {
+  deleteIf(vhost: Vhost, queue: Queue, { ifUnused, ifEmpty, check }: DeletionConditions): Promise<void> {
     const { context, placement } = this.#nodes;
     const waiting: ChannelName = queue.type === 'stream' ? delayQueueOf(queue.channel) : queue.channel;
     const channels = [...new Set([queue.channel, waiting])];
@@ -111,7 +106,7 @@ export class QueueDeletions {
       const queues = names.flatMap((name) => vhost.queues.get(name) ?? []);
       for (const queue of queues) if (!where(queue)) spared.add(queue);
       const held = queues.filter(where).flatMap(namesToHold);
-      if (held.length === 0 || this.#nodes.roster === undefined) return [];
+      if (held.length === 0 || this.#nodes.listed === undefined) return [];
       deletion.check?.();
       holds.push(await peers.holds.take(held));
       await refresh();

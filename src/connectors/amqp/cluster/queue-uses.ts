@@ -1,14 +1,14 @@
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { BrokerError } from '../../../core/errors.js';
-import { recount } from '../channel/remote-queue.js';
 import { lastUseOf } from '../topology/idle-queues.js';
 import { queueLock } from '../topology/lock-names.js';
 import { resourceKey, type QueueRecord } from '../topology/records.js';
-import { ON_ANOTHER_NODE, type Locks } from '../topology/sharing.js';
-import { consumerCount, type Queue } from '../topology/types.js';
+import { ON_ANOTHER_NODE } from '../topology/sharing.js';
+import type { Locks } from '../topology/name-locks.js';
+import { consumerCount, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Nodes, Call } from './nodes.js';
-import { CONSUMED, consumedChange, consumedKey, TRANSIENT_QUEUES } from './transient.js';
+import { CONSUMED, consumedChange, consumedKey, TRANSIENT_QUEUES } from '../topology/transient.js';
 
 interface Question {
   readonly vhost: string;
@@ -58,7 +58,7 @@ export class QueueUses {
 
   async #awaitOwner(vhost: Vhost, queue: Queue): Promise<void> {
     const question = { vhost: vhost.name, names: [queue.name], waits: true };
-    await this.#nodes.patiently(async () => {
+    await this.#nodes.retryOnFailover(async () => {
       const owner = queue.alive ? this.ownerOf(vhost, queue) : undefined;
       if (owner !== undefined && (await this.#uses.one(owner, question)) === undefined) throw unanswered();
     });
@@ -69,20 +69,11 @@ export class QueueUses {
     return this.#count(vhost, queues, false);
   }
 
-  /** Resolves when the queues' leaders know that consumers have ended. */
-  async afterCancel(queues: readonly Queue[]): Promise<void> {
-    if (queues.length > 0)
-      await recount(
-        this.#nodes.context.broker,
-        queues.map(({ channel }) => channel),
-      );
-  }
-
   /** Records the first consumer of a transient auto-delete queue, which must go even if this node fails. A durable one survives a crash. */
   noteConsumer(vhost: Vhost, queue: Queue): void {
-    const { context, roster, self: node } = this.#nodes;
+    const { context, listed, self: node } = this.#nodes;
     if (
-      roster === undefined ||
+      listed === undefined ||
       !queue.autoDelete ||
       queue.durable ||
       queue.exclusiveTo !== undefined ||

@@ -1,11 +1,16 @@
 import { LinkedMap } from '../../../base/linked-map.js';
-import type { DeliveredContent } from '../channel/client-writer.js';
-import { isReplyName, REPLY_QUEUE, type ReplyConsumer } from '../channel/direct-replies.js';
+import {
+  type DeliveredContent,
+  isReplyName,
+  REPLY_QUEUE,
+  type ReplyConsumer,
+} from '../topology/direct-replies.js';
 import { AMQP_LIMITS } from '../config.js';
 import { resourceKey } from '../topology/records.js';
 import type { Vhost } from '../topology/vhost.js';
 import { CLUSTER_LIMITS } from './limits.js';
 import type { Nodes, Call } from './nodes.js';
+import type { RemoteRequesters } from '../topology/sharing.js';
 
 interface Reply {
   readonly vhost: string;
@@ -20,7 +25,7 @@ interface Outgoing {
 }
 
 /** Carries direct replies to the requester's node, whose id ends the reply's name. As on one node, they arrive in order and at most once. */
-export class RemoteReplies {
+export class RemoteReplies implements RemoteRequesters {
   readonly suffix: string;
   readonly #nodes: Nodes;
   /** The answer lists the requesters that are gone. */
@@ -39,7 +44,6 @@ export class RemoteReplies {
     );
   }
 
-  /** A requester on another node counts as present until that node has said otherwise. */
   find(vhost: Vhost, name: string): ReplyConsumer | undefined {
     const node = this.#nodeOf(name);
     const place = { vhost: vhost.name, name };
@@ -47,7 +51,6 @@ export class RemoteReplies {
     return { name, vhost, tag: '', deliver: (content) => this.#send(node, place, content) };
   }
 
-  /** Makes `find` exact. Undefined unless the name is that of a requester on another node. Never rejects. */
   verify(vhost: Vhost, name: string): Promise<void> | undefined {
     const node = this.#nodeOf(name);
     return node === undefined ? undefined : this.#call(node, [{ vhost: vhost.name, name }]);
@@ -56,7 +59,7 @@ export class RemoteReplies {
   #nodeOf(name: string): string | undefined {
     if (!isReplyName(name)) return undefined;
     const node = name.slice(name.lastIndexOf('.') + 1);
-    return node !== this.#nodes.self && this.#nodes.roster?.includes(node) === true ? node : undefined;
+    return node !== this.#nodes.self && this.#nodes.listed?.includes(node) === true ? node : undefined;
   }
 
   #send(node: string, place: Reply, { route, properties, body, sections }: DeliveredContent): boolean {

@@ -1,9 +1,10 @@
 import type { ResourceAlarm } from '../../../core/queue-types.js';
-import type { Occupant } from '../access/limits.js';
-import type { ShovelStatus } from '../shovels/records.js';
+import type { Occupant } from '../model/clients.js';
+import type { ShovelStatus } from '../model/shovels.js';
 import { resourceKey } from '../topology/records.js';
 import { CLUSTER_LIMITS } from './limits.js';
 import type { Nodes, Call } from './nodes.js';
+import type { ShovelAction } from '../topology/sharing.js';
 
 interface Report {
   /** Empty unless a virtual host or a user has a limit. */
@@ -12,7 +13,7 @@ interface Report {
   readonly alarms: readonly ResourceAlarm[];
 }
 
-type ShovelAction = readonly [action: 'settled' | 'restart', key: string];
+type ShovelRequest = readonly [action: ShovelAction, key: string];
 
 const EMPTY = JSON.stringify({ occupants: [], shovels: {}, alarms: [] });
 
@@ -21,7 +22,7 @@ export class Reports {
   readonly #nodes: Nodes;
   readonly #tell: Call<Report, null>;
   readonly #askToTell: Call<null, unknown>;
-  readonly #afterShovel: Call<ShovelAction, Report>;
+  readonly #afterShovel: Call<ShovelRequest, Report>;
   readonly #received = new Map<string, Report>();
   /** The report that each node has, as JSON. */
   readonly #sent = new Map<string, string>();
@@ -34,7 +35,7 @@ export class Reports {
       return null;
     });
     this.#askToTell = nodes.define('send-report', (_: null, from) => this.#sendTo(from, this.#own()));
-    const act = async ([action, key]: ShovelAction): Promise<Report> => {
+    const act = async ([action, key]: ShovelRequest): Promise<Report> => {
       await nodes.context.shovels[action](key);
       return this.#own();
     };
@@ -46,7 +47,6 @@ export class Reports {
     for (const node of this.#nodes.peers.members()) yield* this.#received.get(node)?.occupants ?? [];
   }
 
-  /** The alarms of all partitions, each kind once. */
   alarms(): readonly ResourceAlarm[] {
     const { peers } = this.#nodes;
     const elsewhere = peers.members().flatMap((node) => this.#received.get(node)?.alarms ?? []);
@@ -63,18 +63,15 @@ export class Reports {
     );
   }
 
-  /** Call it before checking a limit, because what the client has just opened or closed on another node may not be reported yet. */
   refresh(): Promise<unknown> {
     return this.#askToTell.all(null, () => true);
   }
 
-  /** Also fetches the state of all shovels. */
-  async afterShovel(...action: ShovelAction): Promise<void> {
+  async afterShovel(...action: ShovelRequest): Promise<void> {
     for (const [node, report] of (await this.#afterShovel.all(action)).answers)
       this.#received.set(node, report);
   }
 
-  /** Call it when a connection or a channel opens or closes. */
   sendSoon(): void {
     if (this.#isDue || this.#nodes.context.limits.isEmpty) return;
     this.#isDue = true;
@@ -82,13 +79,13 @@ export class Reports {
   }
 
   send(): void {
-    const { roster = [], self } = this.#nodes;
+    const { listed = [], self } = this.#nodes;
     this.#isDue = false;
     for (const known of [this.#received, this.#sent])
-      for (const node of known.keys()) if (!roster.includes(node)) known.delete(node);
+      for (const node of known.keys()) if (!listed.includes(node)) known.delete(node);
     const report = this.#own();
     const text = JSON.stringify(report);
-    for (const node of roster)
+    for (const node of listed)
       if (node !== self && (this.#sent.get(node) ?? EMPTY) !== text) void this.#sendTo(node, report);
   }
 

@@ -1,11 +1,10 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import { hasLengthLimit, roomIn } from '../../../core/queue-state.js';
-import type { HeldPublish } from '../channel/transaction.js';
-import type { Unacked } from '../channel/unacked.js';
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Nodes } from './nodes.js';
+import type { QueueLease, UncommittedPublish } from '../topology/sharing.js';
 
 /** A transaction is one entry in the partition of its acknowledgements. Its messages for other partitions go through that one's outbox. */
 export class Transactions {
@@ -16,7 +15,7 @@ export class Transactions {
   }
 
   /** Throws 406 for a transaction that could take effect only in part. It waits for a leader here, because a commit cannot be repeated. */
-  async prepare(acks: readonly Unacked[], publishes: readonly HeldPublish[]): Promise<void> {
+  async prepare(acks: readonly QueueLease[], publishes: readonly UncommittedPublish[]): Promise<void> {
     const { context, placement } = this.#nodes;
     const { broker } = context;
     // An alias has always been acknowledged after the commit.
@@ -37,13 +36,13 @@ export class Transactions {
     const counted = [...new Set(messages.map(({ channel }) => channel))].filter(
       (channel) => acks.length === 0 || hasLengthLimit(broker, channel),
     );
-    await this.#nodes.patiently(async () => broker.refresh(counted));
+    await this.#nodes.retryOnFailover(async () => broker.refresh(counted));
     const partitions = new Set(
       [...acks, ...messages].map(({ channel }) => placement.partitionOf({ queue: channel })),
     );
     if (partitions.size > 1) this.#requireRoom(messages);
     if (acks.length === 0) return;
-    const { refused } = await this.#nodes.patiently(() =>
+    const { refused } = await this.#nodes.retryOnFailover(() =>
       broker.settle({ tokens: acks, settlement: { kind: 'extend', leaseMs: 0 } }),
     );
     if (refused.length > 0)

@@ -5,7 +5,7 @@ import { VHOST_KIND } from '../topology/records.js';
 import type { Vhost } from '../topology/vhost.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Nodes } from './nodes.js';
-import { TRANSIENT_VHOSTS, type TransientVhost } from './transient.js';
+import { TRANSIENT_VHOSTS, type TransientVhost } from '../topology/transient.js';
 
 /** Follows the virtual hosts that other nodes open, trace and delete. */
 export function followSharedVhosts(nodes: Nodes): void {

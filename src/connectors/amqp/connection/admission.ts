@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Identity } from '../access/access-policy.js';
+import type { Identity } from '../model/clients.js';
 import type { Vhost } from '../topology/vhost.js';
 import { ReplyError } from '../wire/reply.js';
 import type { ConnectionContext } from './context.js';

@@ -1,14 +1,12 @@
 import type { Slice } from '../../../base/slices.js';
 import { AmqpChannel } from '../channel/amqp-channel.js';
-import type { Command } from '../channel/command-queue.js';
-import { CommandQueue } from '../channel/command-queue.js';
+import { type Command, CommandQueue } from '../channel/command-queue.js';
 import { isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
 import type { ChannelHost } from '../channel/host.js';
 import { deleteUnused } from '../channel/consuming/auto-delete.js';
 import { replyErrorOf } from '../errors.js';
 import type { OversizeContent, PublishMethod } from '../wire/command-reader.js';
-import type { Method, MethodName } from '../wire/methods.js';
-import { shapeOf } from '../wire/methods.js';
+import { type Method, type MethodName, shapeOf } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Publisher } from '../publishing/publisher.js';
 import { reportRefusedPublish, type RefusalHost } from '../tracing/refused-publishes.js';
@@ -81,10 +79,10 @@ export class Channels {
     const open = this.#open.get(number);
     if (method.name === 'channel.open') {
       if (open !== undefined) throw new ReplyError(504, "second 'channel.open' seen");
-      const { cluster, identity, limits } = this.#host;
-      if (cluster?.isShared === true && limits.limitsChannels(identity.user))
-        this.#openAfter(number, cluster.reports.refresh());
-      else this.open(number);
+      const { identity, limits, sharing } = this.#host;
+      const counted = limits.limitsChannels(identity.user) ? sharing.refreshOccupants() : undefined;
+      if (counted === undefined) this.open(number);
+      else this.#openAfter(number, counted);
     } else if (open === undefined) {
       throw new ReplyError(504, "expected 'channel.open'");
     } else {
@@ -187,7 +185,7 @@ export class Channels {
 
   #admit(number: number): void {
     this.#host.vhost.churn.channels++;
-    this.#host.cluster?.reports.sendSoon();
+    this.#host.sharing.noteClientsChanged();
     this.#host.writer.method(number, 'channel.open-ok', { reserved1: Buffer.alloc(0) });
   }
 
@@ -241,7 +239,7 @@ export class Channels {
 
   #run(open: OpenChannel, command: Command): Promise<void> | undefined {
     const { channel } = open;
-    const behind = nameOf(command) === 'channel.close' ? undefined : this.#host.cluster?.catchUp();
+    const behind = nameOf(command) === 'channel.close' ? undefined : this.#host.sharing.catchUp();
     if (behind !== undefined)
       return behind.then(() => (channel.closed ? undefined : this.#run(open, command)));
     switch (command.kind) {
@@ -263,9 +261,9 @@ export class Channels {
     channel: AmqpChannel,
     { publish, properties, body }: Command & { kind: 'publish' },
   ): Promise<void> | undefined {
-    const { publisher, replies, vhost } = this.#host;
+    const { publisher, sharing, vhost } = this.#host;
     const asking = publish.args.mandatory
-      ? replies.remote?.verify(vhost, publish.args.routingKey)
+      ? sharing.replies.verify(vhost, publish.args.routingKey)
       : undefined;
     if (asking === undefined) publisher.publish(channel, publish, properties, body);
     return asking?.then(() => publisher.publish(channel, publish, properties, body));

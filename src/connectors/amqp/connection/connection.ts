@@ -8,29 +8,27 @@ import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
 import { AMQP_LIMITS } from '../config.js';
 import { isTransient, replyErrorOf } from '../errors.js';
-import type { CommandSink, PublishMethod } from '../wire/command-reader.js';
-import { CommandReader } from '../wire/command-reader.js';
+import {
+  type CommandSink,
+  type PublishMethod,
+  CommandReader,
+  type OversizeContent,
+} from '../wire/command-reader.js';
 import { FrameParser } from '../wire/frame-parser.js';
 import { HEARTBEAT_FRAME, PROTOCOL_HEADER } from '../wire/frames.js';
-import type { Method, MethodName } from '../wire/methods.js';
-import { shapeOf } from '../wire/methods.js';
+import { type Method, type MethodName, shapeOf } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Channels } from './channels.js';
 import { ContentBudget } from './content-budget.js';
 import type { ConnectionContext } from './context.js';
 import { Handshake } from './handshake.js';
-import type { HeartbeatLine } from './heartbeat.js';
-import { Heartbeat } from './heartbeat.js';
-import type { ConnectionEnds, ConnectionInfo } from './connection-info.js';
-import { endsOf } from './connection-info.js';
-import type { SessionLine } from './open-session.js';
-import { OpenSession } from './open-session.js';
+import { type HeartbeatLine, Heartbeat } from './heartbeat.js';
+import { type ConnectionEnds, type ConnectionInfo, endsOf } from './connection-info.js';
+import { type SessionLine, OpenSession } from './open-session.js';
 import { LoginLease } from './login-lease.js';
 import { Outbound } from './outbound.js';
 import type { PeerSocket } from './peer-socket.js';
-import { ProtocolHeader } from './protocol-header.js';
 import { peerAddress } from '../../../transport/net/client-connection.js';
-import type { OversizeContent } from '../wire/command-reader.js';
 import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { SHARED_PORT } from '../access/login.js';
 import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
@@ -445,5 +443,32 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.#heartbeat?.stop();
     this.#session?.onSocketClosed();
     this.#endSession();
+  }
+}
+
+/** Versions that are answered with 0-9-1: itself, and how older clients ask for 0-9 and 0-8. */
+const VERSIONS: readonly string[] = ['\x00\x00\x09\x01', '\x01\x01\x00\x09', '\x01\x01\x08\x00'];
+
+const NAME_BYTES = 4;
+const NAME = PROTOCOL_HEADER.subarray(0, NAME_BYTES);
+
+/** The first eight bytes of a connection, which may come in parts. */
+class ProtocolHeader {
+  #bytes: Buffer = Buffer.alloc(0);
+
+  /**
+   * Consumes a chunk. Returns the bytes after a complete, supported header, `refused` for any other
+   * header, or undefined while it is incomplete.
+   */
+  take(chunk: Buffer): Buffer | 'refused' | undefined {
+    const before = this.#bytes.length;
+    const bytes = Buffer.concat([this.#bytes, chunk.subarray(0, PROTOCOL_HEADER.length - before)]);
+    this.#bytes = bytes;
+    const name = bytes.subarray(0, NAME_BYTES);
+    // Refuse at the first wrong byte, without waiting for the rest of, for example, a TLS hello.
+    if (!name.equals(NAME.subarray(0, name.length))) return 'refused';
+    if (bytes.length < PROTOCOL_HEADER.length) return undefined;
+    if (!VERSIONS.includes(bytes.toString('latin1', NAME_BYTES))) return 'refused';
+    return chunk.subarray(PROTOCOL_HEADER.length - before);
   }
 }

@@ -1,9 +1,9 @@
-import type { AccessPolicy, Identity } from '../access/access-policy.js';
+import type { AccessPolicy } from '../access/access-policy.js';
+import type { Identity } from '../model/clients.js';
 import type { AmqpConfig } from '../config.js';
 import type { ClientCapabilities } from '../channel/host.js';
 import type { Vhost } from '../topology/vhost.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { stringField } from '../wire/field-table.js';
+import { type FieldTable, type FieldValue, stringField } from '../wire/field-table.js';
 import type { FrameWriter } from '../wire/frame-writer.js';
 import { FRAME_MIN_SIZE } from '../wire/frames.js';
 import type { Method, MethodArgs } from '../wire/methods.js';

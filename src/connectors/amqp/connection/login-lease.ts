@@ -1,4 +1,5 @@
-import type { AccessPolicy, Identity } from '../access/access-policy.js';
+import type { AccessPolicy } from '../access/access-policy.js';
+import type { Identity } from '../model/clients.js';
 
 /**
  * Watches the credentials that a client sent last, and calls `onOver` with the reason when they are

@@ -1,49 +1,35 @@
 import type { Slice } from '../../../base/slices.js';
-import type { Clock } from '../../../base/clock.js';
-import type { IdSource } from '../../../base/ids.js';
 import { linkHolder, type Holder } from '../../../base/memory/holder.js';
 import { logRefusal } from '../../../base/refusal-log.js';
-import type { Placement } from '../../../core/ports/placement.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Faults } from '../../../core/faults/faults.js';
-import type { AccessPolicy, Identity } from '../access/access-policy.js';
-import type { Limits } from '../access/limits.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { ClientWriter } from '../channel/client-writer.js';
 import type { Consumer } from '../channel/consuming/consumer.js';
-import type { ClientCapabilities, SettleHow, SessionBroker } from '../channel/host.js';
-import type { DirectReplies } from '../channel/direct-replies.js';
+import type { ClientCapabilities, SettleHow } from '../channel/host.js';
 import { HeldBytes } from '../channel/transaction.js';
-import type { AmqpCluster } from '../cluster/amqp-cluster.js';
-import type { AmqpConfig } from '../config.js';
 import { AMQP_LIMITS } from '../config.js';
 import { isTransient, replyErrorOf } from '../errors.js';
-import type { Topology } from '../topology/topology.js';
-import type { Vhost } from '../topology/vhost.js';
 import type { FieldTable } from '../wire/field-table.js';
 import type { MethodName } from '../wire/methods.js';
 import type { ReplyError } from '../wire/reply.js';
-import type { ChannelsHost } from './channels.js';
-import { Channels } from './channels.js';
+import { type ChannelsHost, Channels } from './channels.js';
 import type { ConnectionContext } from './context.js';
 import type { Session } from './handshake.js';
 import type { Outbound } from './outbound.js';
-import type { PublisherHost } from '../publishing/publisher.js';
-import { Publisher } from '../publishing/publisher.js';
+import { type PublisherHost, Publisher } from '../publishing/publisher.js';
 import { Settlements } from './settlements.js';
 import { FaultyPublisher } from '../publishing/faulty-publisher.js';
-import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import { connectionId } from '../../../transport/net/client-connection.js';
-import { describeConnection } from '../../../transport/net/consumer-connection.js';
-import { clientTextsOf } from './client-texts.js';
-import type { Clients } from '../../kit/access/clients.js';
-import type { Grants } from '../../../core/access/grants.js';
+import { describeConnection, type ClientTexts } from '../../../transport/net/consumer-connection.js';
 import type { Quota } from '../../kit/quotas/quota.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { Retry } from '../mapping/delayed-retry.js';
 import type { PauseReason } from '../../../transport/net/connection-input.js';
+import { SessionBase } from './session-base.js';
+import { fieldToJson } from '../mapping/json-headers.js';
 
 /** The connection under an open session. */
 export interface SessionLine {
@@ -76,24 +62,9 @@ export interface SessionLine {
  * The state of a connection after connection.open: its channels, publishes, settlements and
  * exclusive queues.
  */
-export class OpenSession implements ChannelsHost, PublisherHost {
-  readonly broker: SessionBroker;
-  readonly grants: Grants;
-  readonly events: MessageEvents;
-  readonly clients: Clients;
+export class OpenSession extends SessionBase implements ChannelsHost, PublisherHost {
   readonly faults: Faults | undefined;
   readonly strict: StrictMode;
-  readonly placement: Placement | undefined;
-  readonly cluster: AmqpCluster | undefined;
-  readonly clock: Clock;
-  readonly ids: IdSource;
-  readonly config: AmqpConfig;
-  readonly topology: Topology;
-  readonly replies: DirectReplies;
-  readonly vhost: Vhost;
-  readonly identity: Identity;
-  readonly access: AccessPolicy;
-  readonly limits: Limits;
   readonly quota: Quota | undefined;
   readonly capabilities: ClientCapabilities;
   readonly clientProperties: FieldTable;
@@ -116,26 +87,12 @@ export class OpenSession implements ChannelsHost, PublisherHost {
 
   constructor(line: SessionLine, session: Session) {
     const { context } = line;
+    super(context, session.vhost, session.identity);
     this.#line = line;
-    this.broker = context.broker;
-    this.grants = context.grants;
-    this.events = context.events;
-    this.clients = context.clients;
     this.faults = context.faults;
     this.strict = context.strict;
-    this.placement = context.placement;
-    this.cluster = context.cluster;
-    this.clock = context.clock;
-    this.ids = context.ids;
-    this.config = context.config;
-    this.topology = context.topology;
-    this.replies = context.replies;
-    this.vhost = session.vhost;
     this.vhost.churn.connections++;
-    this.cluster?.reports.sendSoon();
-    this.identity = session.identity;
-    this.access = context.access;
-    this.limits = context.limits;
+    this.sharing.noteClientsChanged();
     this.quota = context.clients.quotas?.of(session.identity.user);
     this.capabilities = session.capabilities;
     this.clientProperties = session.clientProperties;
@@ -150,7 +107,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.heldBytes = new HeldBytes(line.memory);
     this.frameMax = line.frameMax;
     this.writer = line.out.writer;
-    this.#settlements = new Settlements(context, (caught) => line.onFailure(caught));
+    this.#settlements = new Settlements(this, (caught) => line.onFailure(caught));
     this.publisher = this.faults === undefined ? new Publisher(this) : new FaultyPublisher(this, this.faults);
     this.channels = new Channels(this);
   }
@@ -282,10 +239,21 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   onSocketClosed(): void {
     this.publisher.batches.flush();
     this.publisher.batches.stop();
-    this.cluster?.reports.sendSoon();
+    this.sharing.noteClientsChanged();
     const { counters } = this.#line.context;
     counters.settled_deliveries_total += this.#settlements.settled;
     counters.published_messages_total += this.publisher.published;
     counters.returned_messages_total += this.publisher.returned;
   }
+}
+
+/** The connection's name and the client library, from the properties in connection.start-ok. */
+function clientTextsOf(properties: FieldTable): ClientTexts {
+  const textOf = (name: string): string | undefined => {
+    const field = properties.get(name);
+    const value = field && fieldToJson(field);
+    return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
+  };
+  const library = ['product', 'version', 'platform'].flatMap((name) => textOf(name) ?? []).join(' ');
+  return { name: textOf('connection_name'), library };
 }

@@ -1,10 +1,8 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Faults } from '../../../core/faults/faults.js';
-import type { SettleHow } from '../channel/host.js';
-import { settlementOf } from '../channel/host.js';
+import { type SettleHow, settlementOf, type ChannelHost } from '../channel/host.js';
 import { isOfDeletedQueue } from '../channel/unacked.js';
-import type { ConnectionContext } from './context.js';
 import type { Retry } from '../mapping/delayed-retry.js';
 
 const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return', 'return-uncounted'];
@@ -15,7 +13,7 @@ const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return', 'retu
 const ATTEMPTS_MAX = 20;
 const RETRY_MS = 500;
 
-type Context = Pick<ConnectionContext, 'broker' | 'faults' | 'placement' | 'clock' | 'cluster'>;
+type Context = Pick<ChannelHost, 'broker' | 'faults' | 'clock' | 'sharing'>;
 
 /** Collects the settlements of one tick, so that each kind takes one call to the broker. */
 export class Settlements {
@@ -86,16 +84,13 @@ export class Settlements {
   }
 
   #settle(tokens: readonly LeaseToken[], how: SettleHow | Retry, attempt: number): void {
-    const { broker, placement, clock } = this.#context;
-    const isShared = this.#context.cluster?.isShared === true;
+    const { broker, clock, sharing } = this.#context;
     // The outcomes are ignored: a refused token means that the message was purged or its queue was
     // deleted.
     const answered = broker.settle({ tokens, settlement: settlementOf(how) }).catch((caught: unknown) => {
       // These message leases never expire. Without a retry, the other node would keep them even
       // after this connection has closed.
-      const isAway =
-        BrokerError.from(caught).kind === 'unavailable' &&
-        (isShared || tokens.some(({ channel }) => placement?.isHere({ queue: channel }) === false));
+      const isAway = BrokerError.from(caught).kind === 'unavailable' && sharing.mayFailOver(tokens);
       if (isAway && attempt < ATTEMPTS_MAX)
         clock.after(RETRY_MS, () =>
           this.#settle(
@@ -106,7 +101,7 @@ export class Settlements {
         );
       else this.#onFailure(caught);
     });
-    if (!isShared && how !== 'return-uncounted') return;
+    if (how !== 'return-uncounted' && sharing.mayBeOvertaken(answered) === undefined) return;
     this.#unanswered.add(answered);
     void answered.then(() => this.#unanswered.delete(answered));
   }

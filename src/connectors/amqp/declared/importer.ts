@@ -13,10 +13,10 @@ import { isPluginKey } from '../mapping/policy-definition.js';
 import { checkQueueArguments } from '../mapping/queue-arguments.js';
 import { checkQueueType, isArgumentOf, queueTypeOf } from '../mapping/queue-type.js';
 import { InvalidShovel, planOf } from '../shovels/plan.js';
-import { SHOVEL_COMPONENT } from '../shovels/records.js';
-import { EXCHANGE_TYPES } from '../topology/types.js';
+import { SHOVEL_COMPONENT } from '../model/shovels.js';
+import { EXCHANGE_TYPES } from '../model/types.js';
 import { ReplyError } from '../wire/reply.js';
-import { bindingDefinition, exchangeDefinition, queueDefinition } from './schema.js';
+import { bindingDefinition, exchangeDefinition, queueDefinition } from '../definition-schemas.js';
 
 /** The sections that have no setting of their own and go into `inlineDefinitions`, with the fields that their entries need. */
 const INLINE: Readonly<Record<string, readonly string[]>> = {

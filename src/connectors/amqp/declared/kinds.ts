@@ -1,5 +1,5 @@
 import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.js';
-import { EXCHANGE_TYPES } from '../topology/types.js';
+import { EXCHANGE_TYPES } from '../model/types.js';
 
 const protocolName = 'AMQP 0-9-1';
 

@@ -1,10 +1,11 @@
 import type { Destination } from '../../kit/resources/resources.js';
-import { channelOf } from '../access/connector-access.js';
-import { keysOf, PublishRouter } from '../publishing/router.js';
+import { channelOf } from '../mapping/queue-channel.js';
+import { keysOf } from '../mapping/publish-properties.js';
+import { PublishRouter } from '../publishing/router.js';
 import type { InProcessClient } from '../management/in-process-client.js';
 import { tableToJson } from '../mapping/json-headers.js';
 import { encodeRoute } from '../mapping/message-origin.js';
-import { routingTypeOf, type Binding, type Exchange, type Queue } from '../topology/types.js';
+import { routingTypeOf, type Binding, type Exchange, type Queue } from '../model/types.js';
 import { encodeProperties, type Properties } from '../wire/properties.js';
 
 /** Routes a message with the checks of basic.publish, and stores nothing. */

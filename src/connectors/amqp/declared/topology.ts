@@ -18,22 +18,22 @@ import {
 } from '../../kit/resources/resources.js';
 import { FREE_ACCESS, rulesOnly } from '../access/access-policy.js';
 import type { AmqpConfig } from '../config.js';
-import type { ConnectionContext } from '../connection/context.js';
 import { InProcessClient } from '../management/in-process-client.js';
 import { readable } from '../mapping/edited-properties.js';
 import { METADATA_HEADER } from '../mapping/foreign-message.js';
 import { tableFromJson } from '../mapping/json-headers.js';
-import { amqpResources, appendToStream, type VhostView } from '../resources.js';
+import { amqpResources, appendToStream, type VhostView } from './resources.js';
 import { withShovels } from '../shovels/resources.js';
-import { withChannelQueues } from '../stored.js';
+import { withChannelQueues } from './stored.js';
 import { bindingKey, resourceKey } from '../topology/records.js';
-import type { Binding } from '../topology/types.js';
+import type { Binding } from '../model/types.js';
 import type { FieldTable } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
 import { previewPublish } from './preview.js';
 import { hasOwnProperties, propertyListOf, restoreToQueue } from './restore.js';
-import { bindingDefinition, exchangeDefinition, queueDefinition } from './schema.js';
+import { bindingDefinition, exchangeDefinition, queueDefinition } from '../definition-schemas.js';
 import { withAmqpRouteEnds } from './route-ends.js';
+import type { AdminContext } from '../shovels/running.js';
 
 type Declared<List extends 'exchanges' | 'queues' | 'bindings'> = AmqpConfig[List][number];
 
@@ -50,7 +50,7 @@ const KIND_OF_REPLY: Readonly<Record<number, ErrorKind>> = {
 };
 
 /** Declares what the configuration lists. As for a client, a resource that exists with other settings is an error. */
-export function declareTopology(context: ConnectionContext): Promise<void> {
+export function declareTopology(context: AdminContext): Promise<void> {
   const { exchanges, queues, bindings } = context.config;
   return applyDeclarations(runningResources(context), [
     ...declarationsIn('connectors.amqp.exchanges', 'amqp-exchange', exchanges),
@@ -65,14 +65,14 @@ export function declareTopology(context: ConnectionContext): Promise<void> {
 }
 
 /** The resources of the running connector. AMQP has no method that changes one, so there are no updates. */
-export function runningResources(context: ConnectionContext): ConnectorResources {
+export function runningResources(context: AdminContext): ConnectorResources {
   const known = (): readonly VhostView[] => context.topology.vhosts.all;
   const guessed = withChannelQueues(context.broker, context.config, known);
   const publish = publisherOf(context);
   const preview = previewerOf(context);
-  const publishesHere = (): boolean => context.cluster?.servesHere ?? true;
+  const publishesHere = (): boolean => context.topology.sharing.servesHere;
   const running = withOperations(
-    amqpResources(context.config, () => (context.cluster?.hasTopology === false ? guessed() : known())),
+    amqpResources(context.config, () => (context.topology.sharing.hasTopology ? known() : guessed())),
     brokerErrorOf,
     {
       'amqp-exchange': { operations: exchangeOperations(context), publish, preview, publishesHere },
@@ -90,7 +90,7 @@ export function runningResources(context: ConnectionContext): ConnectorResources
   );
 }
 
-function exchangeOperations(context: ConnectionContext): ResourceOperations<Declared<'exchanges'>> {
+function exchangeOperations(context: AdminContext): ResourceOperations<Declared<'exchanges'>> {
   return {
     schema: withShortStrings(exchangeDefinition),
     idOf: ({ vhost, name }) => resourceKey(vhost, name),
@@ -105,7 +105,7 @@ function exchangeOperations(context: ConnectionContext): ResourceOperations<Decl
   };
 }
 
-function queueOperations(context: ConnectionContext): ResourceOperations<Declared<'queues'>> {
+function queueOperations(context: AdminContext): ResourceOperations<Declared<'queues'>> {
   return {
     schema: withShortStrings(queueDefinition),
     idOf: ({ vhost, name }) => resourceKey(vhost, name),
@@ -127,7 +127,7 @@ function queueOperations(context: ConnectionContext): ResourceOperations<Declare
   };
 }
 
-function bindingOperations(context: ConnectionContext): ResourceOperations<Declared<'bindings'>> {
+function bindingOperations(context: AdminContext): ResourceOperations<Declared<'bindings'>> {
   const bindingOf = (one: Declared<'bindings'>): Binding => ({
     source: one.source,
     destination: { kind: one.destinationType, name: one.destination },
@@ -161,7 +161,7 @@ function bindingOperations(context: ConnectionContext): ResourceOperations<Decla
 }
 
 /** Publishes persistent messages whose headers are the tags. A queue is reached through the default exchange. */
-function publisherOf(context: ConnectionContext): Publish {
+function publisherOf(context: AdminContext): Publish {
   return async (request) => {
     const { resource, messages } = request;
     if (resource.usesLog && !messages.some(hasOwnProperties)) return appendToStream(request);
@@ -185,7 +185,7 @@ function publisherOf(context: ConnectionContext): Publish {
   };
 }
 
-function previewerOf(context: ConnectionContext): Preview {
+function previewerOf(context: AdminContext): Preview {
   return async (request, message) => {
     const { resource } = request;
     try {
@@ -201,7 +201,7 @@ function previewerOf(context: ConnectionContext): Preview {
 
 /** The exchange, routing key and headers of a message. Throws `invalid-argument` if AMQP cannot carry it. */
 function checked(
-  { config }: ConnectionContext,
+  { config }: AdminContext,
   resource: Resource,
   message: AdminMessage,
 ): { exchange: string; key: string; headers: FieldTable } {
@@ -223,13 +223,14 @@ function checked(
 
 /** An actor is a client of the broker and no RabbitMQ user, so only the broker's access rules apply to it. */
 async function clientOf(
-  context: ConnectionContext,
+  context: AdminContext,
   { client, senderId }: Actor,
   name: string,
 ): Promise<InProcessClient> {
-  if (context.cluster?.hasTopology === false) throw notRunning();
-  if (context.cluster !== undefined) await context.cluster.catchUp();
   const { topology, access: all } = context;
+  if (!topology.sharing.hasTopology) throw notRunning();
+  const behind = topology.sharing.catchUp();
+  if (behind !== undefined) await behind;
   const prefix = topology.mapping.ruleChannel(name, '');
   // A request that is going to be refused must not leave a virtual host behind.
   if (topology.vhosts.known(name) === undefined && client?.reaches(prefix) === false)

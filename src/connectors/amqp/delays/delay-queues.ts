@@ -5,7 +5,7 @@ import type { ConnectionContext } from '../connection/context.js';
 import { PREFIX } from '../mapping/queue-channel.js';
 import { NameLocks } from '../topology/name-locks.js';
 import type { Delays } from '../topology/topology.js';
-import { isDelayed, type Queue } from '../topology/types.js';
+import { isDelayed, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
@@ -58,10 +58,11 @@ export class DelayQueues implements Delays {
   }
 
   queuesOf(vhost: Vhost): readonly [Queue] | undefined {
-    const { broker, supervise } = this.#context;
+    const { broker, supervise, topology } = this.#context;
+    // In a finalized cluster every node fills the queues, and the controller's leader routes their messages.
     const queues =
       this.#running.get(vhost.name)?.queues ??
-      (this.#isShared ? ([{ ...QUEUE, channel: this.#channelOf(vhost) }] as const) : undefined);
+      (topology.sharing.isShared ? ([{ ...QUEUE, channel: this.#channelOf(vhost) }] as const) : undefined);
     if (queues !== undefined && broker.queueStats(queues[0].channel) !== undefined) return queues;
     supervise(this.review(vhost));
     return undefined;
@@ -87,11 +88,6 @@ export class DelayQueues implements Delays {
       );
   }
 
-  /** Every node then fills the queues, and the controller's leader routes their messages. */
-  get #isShared(): boolean {
-    return this.#context.cluster?.isShared === true;
-  }
-
   #channelOf({ name }: Vhost): ChannelName {
     return `${PREFIX}${this.#context.topology.mapping.vhostSegment(name)}${DELAYS_SUFFIX}` as ChannelName;
   }
@@ -99,7 +95,7 @@ export class DelayQueues implements Delays {
   async #review(vhost: Vhost, isDeleted: boolean): Promise<void> {
     const broker = ownBrokerOf(this.#context);
     if (!this.#isStarted) {
-      if (this.#isShared) await this.#context.cluster?.reviewDelays(vhost, isDeleted);
+      await this.#context.topology.sharing.reviewDelays(vhost, isDeleted);
       return;
     }
     const channel = this.#channelOf(vhost);

@@ -1,13 +1,13 @@
 import type { Table } from '../../../input/schemas/read.js';
-import { principalIn, type Identity } from '../access/access-policy.js';
+import { principalIn } from '../access/access-policy.js';
+import type { Identity, ListedClient, Wants, Suffice } from '../model/clients.js';
 import type { LocalAccess } from '../access/local-access.js';
 import { recount } from '../channel/remote-queue.js';
-import type { ConnectionContext } from '../connection/context.js';
-import type { Binding } from '../topology/types.js';
+import type { Binding } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { notAuthorised, notFound } from './http-error.js';
 import { InProcessClient } from './in-process-client.js';
-import { listClient, type ListedClient, type Wants, type Suffice } from './views/clients.js';
+import { listClient } from './views/clients.js';
 import { History } from './views/history.js';
 import { allFigures } from './views/figures.js';
 import { Statistics } from './views/statistics.js';
@@ -16,6 +16,7 @@ import { redirectionAccess } from './redirection.js';
 import { Views } from './views/views.js';
 import { channelName } from '../../../core/channel-name.js';
 import type { Tag } from './routes/rights.js';
+import type { AdminContext } from '../shovels/running.js';
 
 /** The RabbitMQ user tags that give access to the management API. */
 const TAGS = ['administrator', 'monitoring', 'policymaker', 'management'];
@@ -25,7 +26,7 @@ const NOT_AUTHORISED = 'User not authorised to access object';
 
 /** What the handlers of the management API work with. */
 export class Api {
-  readonly context: ConnectionContext;
+  readonly context: AdminContext;
   readonly users: LocalAccess;
   readonly views: Views;
   /** Ports that are open, for the overview and health checks. */
@@ -38,7 +39,7 @@ export class Api {
   readonly node: NodeFacts | undefined;
   readonly #history: History;
 
-  constructor(context: ConnectionContext, users: LocalAccess, listeners: Api['listeners'], node?: NodeFacts) {
+  constructor(context: AdminContext, users: LocalAccess, listeners: Api['listeners'], node?: NodeFacts) {
     this.context = context;
     this.users = users;
     this.listeners = listeners;
@@ -49,17 +50,9 @@ export class Api {
 
   /** Returns the function that stops it. */
   startSampling(): () => void {
-    const { broker, cluster, supervise, topology } = this.context;
+    const { supervise, topology } = this.context;
     const list = (): ReturnType<typeof allFigures> => allFigures(this.context, this.views.connections());
-    const fetch = (): Promise<unknown> =>
-      Promise.all([
-        cluster?.census.clients(new URLSearchParams(), {}),
-        recount(
-          broker,
-          topology.vhosts.all.flatMap(({ queues }) => Array.from(queues.values(), ({ channel }) => channel)),
-        ),
-      ]);
-    return this.#history.start(() => (cluster?.isShared === true ? fetch().then(list) : list()), supervise);
+    return this.#history.start(() => topology.sharing.refreshStats()?.then(list) ?? list(), supervise);
   }
 
   /** The open connections of all nodes. In a cluster, this also brings the counters and the numbers of consumers up to date. */
@@ -70,7 +63,7 @@ export class Api {
   ): Promise<readonly ListedClient[]> {
     return [
       ...this.ownClients(query, wants),
-      ...((await this.context.cluster?.census.clients(query, wants, suffice)) ?? []),
+      ...(await this.context.topology.sharing.clients(query, wants, suffice)),
     ];
   }
 
@@ -122,10 +115,11 @@ export class Api {
 
   /** Fetches from other nodes the counts that the answer for a path shows. */
   async recount([first = '', vhostName, queueName]: readonly string[], identity: Identity): Promise<void> {
-    const { broker, cluster, placement } = this.context;
-    if (first === 'exchanges' || first === 'vhosts') await cluster?.census.clients(new URLSearchParams(), {});
-    if (first === 'shovels') await cluster?.reports.afterShovel('settled', '');
-    if (placement === undefined || !COUNTING.includes(first)) return;
+    const { broker, topology } = this.context;
+    if (first === 'exchanges' || first === 'vhosts')
+      await topology.sharing.clients(new URLSearchParams(), {});
+    if (first === 'shovels') await topology.sharing.afterShovel('settled', '');
+    if (!COUNTING.includes(first)) return;
     const channels = this.vhosts(identity)
       .filter(({ name }) => vhostName === undefined || name === vhostName)
       .flatMap(({ queues }) =>

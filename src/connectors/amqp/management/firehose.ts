@@ -1,9 +1,9 @@
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { Identity } from '../access/access-policy.js';
+import type { Identity } from '../model/clients.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { decodeRoute, encodeOrigin, encodeRoute } from '../mapping/message-origin.js';
 import { withEncodedValue } from '../mapping/value-bodies.js';
-import type { Queue, TracedChannel, TracedMessage, Tracer } from '../topology/types.js';
+import type { Queue, TracedChannel, TracedMessage, Tracer } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { stringField, type FieldValue } from '../wire/field-table.js';
 import { decodeProperties, encodeProperties, type Properties } from '../wire/properties.js';

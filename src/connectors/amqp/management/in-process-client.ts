@@ -1,36 +1,29 @@
-import type { Clock } from '../../../base/clock.js';
-import type { IdSource } from '../../../base/ids.js';
 import { Holder } from '../../../base/memory/holder.js';
-import type { Placement } from '../../../core/ports/placement.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
-import type { AccessPolicy, Identity } from '../access/access-policy.js';
+import type { Identity } from '../model/clients.js';
 import { AmqpChannel } from '../channel/amqp-channel.js';
 import { Confirms } from '../channel/confirms.js';
 import { operationOf, runSettled } from '../channel/dispatch.js';
-import type { Limits } from '../access/limits.js';
-import type { ChannelHost, ClientCapabilities, SettleHow, SessionBroker } from '../channel/host.js';
-import { settlementOf } from '../channel/host.js';
-import type { DirectReplies } from '../channel/direct-replies.js';
+import {
+  type ChannelHost,
+  type ClientCapabilities,
+  type SettleHow,
+  settlementOf,
+  type SessionServices,
+} from '../channel/host.js';
 import { HeldBytes } from '../channel/transaction.js';
-import type { AmqpCluster } from '../cluster/amqp-cluster.js';
-import type { AmqpConfig } from '../config.js';
-import type { ConnectionContext } from '../connection/context.js';
 import { isTransient, replyErrorOf } from '../errors.js';
-import { Publisher } from '../publishing/publisher.js';
-import type { PublisherHost } from '../publishing/publisher.js';
+import { Publisher, type PublisherHost } from '../publishing/publisher.js';
 import { encodeRoute } from '../mapping/message-origin.js';
-import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
 import { FrameWriter, type Content } from '../wire/frame-writer.js';
 import type { Method, MethodArgs, MethodName } from '../wire/methods.js';
-import type { Properties } from '../wire/properties.js';
-import { encodeProperties } from '../wire/properties.js';
+import { type Properties, encodeProperties } from '../wire/properties.js';
 import type { ReplyError } from '../wire/reply.js';
-import type { MessageEvents } from '../../../core/ports/observer.js';
-import type { Clients } from '../../kit/access/clients.js';
-import type { Queue } from '../topology/types.js';
-import type { Grants } from '../../../core/access/grants.js';
+import type { Queue } from '../model/types.js';
 import type { Retry } from '../mapping/delayed-retry.js';
+import { SessionBase } from '../connection/session-base.js';
+import type { Log } from '../../../base/log.js';
 
 const NO_CAPABILITIES: ClientCapabilities = {
   consumerCancelNotify: false,
@@ -51,22 +44,7 @@ export interface PublishOutcome {
  * A client without a connection. It runs the same operations as network clients, so the same rules
  * and errors apply. The frames written to it are discarded.
  */
-export class InProcessClient implements ChannelHost, PublisherHost {
-  readonly broker: SessionBroker;
-  readonly grants: Grants;
-  readonly events: MessageEvents;
-  readonly clients: Clients;
-  readonly placement: Placement | undefined;
-  readonly cluster: AmqpCluster | undefined;
-  readonly clock: Clock;
-  readonly ids: IdSource;
-  readonly config: AmqpConfig;
-  readonly topology: Topology;
-  readonly replies: DirectReplies;
-  readonly access: AccessPolicy;
-  readonly limits: Limits;
-  readonly identity: Identity;
-  readonly vhost: Vhost;
+export class InProcessClient extends SessionBase implements ChannelHost, PublisherHost {
   readonly writer = new FrameWriter();
   /** Its callers report the publishes that it refuses. */
   readonly isInProcess = true;
@@ -76,27 +54,13 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   readonly frameMax = FRAME_MAX;
   readonly capabilities = NO_CAPABILITIES;
   readonly heldBytes = new HeldBytes(new Holder());
-  readonly #context: ConnectionContext;
+  readonly #log: Log;
   readonly #publisher: Publisher;
   readonly #channel: AmqpChannel;
 
-  constructor(context: ConnectionContext, vhost: Vhost, identity: Identity) {
-    this.#context = context;
-    this.broker = context.broker;
-    this.grants = context.grants;
-    this.events = context.events;
-    this.clients = context.clients;
-    this.placement = context.placement;
-    this.cluster = context.cluster;
-    this.clock = context.clock;
-    this.ids = context.ids;
-    this.config = context.config;
-    this.topology = context.topology;
-    this.replies = context.replies;
-    this.access = context.access;
-    this.limits = context.limits;
-    this.vhost = vhost;
-    this.identity = identity;
+  constructor(context: SessionServices & { readonly log: Log }, vhost: Vhost, identity: Identity) {
+    super(context, vhost, identity);
+    this.#log = context.log;
     this.#publisher = new Publisher(this);
     this.#channel = new AmqpChannel(1, this);
   }
@@ -172,6 +136,6 @@ export class InProcessClient implements ChannelHost, PublisherHost {
 
   onFailure(error: unknown): void {
     if (!isTransient(replyErrorOf(error)))
-      this.#context.log.error('Internal error while serving an AMQP client', { error });
+      this.#log.error('Internal error while serving an AMQP client', { error });
   }
 }

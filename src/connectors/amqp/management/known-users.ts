@@ -1,4 +1,4 @@
-import type { Identity } from '../access/access-policy.js';
+import type { Identity } from '../model/clients.js';
 import type { PermissionRecord, UserRecord } from '../access/local-access.js';
 import { DEFAULT_HASHING, hashPassword } from '../access/password.js';
 import type { VhostRecord } from '../topology/records.js';

@@ -1,9 +1,9 @@
-import { type AccessPolicy, type Identity, rulesOnly, permissionOf } from '../access/access-policy.js';
-import { requireAnyQueue, requirePermission } from '../channel/checks.js';
+import { type AccessPolicy, rulesOnly, permissionOf } from '../access/access-policy.js';
+import type { Identity } from '../model/clients.js';
+import { requireAnyQueue, requirePermission } from '../access/permissions.js';
 import type { ChannelHost } from '../channel/host.js';
-import type { Policy } from '../topology/policy-set.js';
-import { PolicySet } from '../topology/policy-set.js';
-import type { Queue } from '../topology/types.js';
+import { type Policy, PolicySet } from '../topology/policy-set.js';
+import type { Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 
 type Caller = Pick<ChannelHost, 'access' | 'identity' | 'vhost'>;

@@ -2,7 +2,8 @@ import { unescape } from 'node:querystring';
 import { ApiConnections, lazyApp } from '../../../transport/api/listener.js';
 import type { GetKind } from '../../../transport/browser-guard/guard.js';
 import type { Api } from './api.js';
-import { isHomePage, sendHomePage } from './home-page.js';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { isSecure } from '../../../transport/net/tls-gate.js';
 
 /** Serves RabbitMQ's management API. */
 export function managementConnections(
@@ -25,4 +26,31 @@ export function managementConnections(
 function kindOfGet(url: string): GetKind {
   if (isHomePage(url)) return 'page';
   return unescape(url).includes('aliveness-test') ? 'action' : 'read';
+}
+
+/** Only such a name is written into the page. */
+const HOST_NAME = /^([\w.-]+|\[[\da-f:.]+\])(?::\d+)?$/i;
+
+/** Whether the URL is that of RabbitMQ's web UI, which health checks and people open. */
+function isHomePage(url: string): boolean {
+  return /^\/(index\.html)?(\?|$)/.test(url);
+}
+
+/** Answers with a link to the console. It is no redirect, because health checks expect 200 and a container may not publish that port. */
+function sendHomePage(
+  request: IncomingMessage,
+  response: ServerResponse,
+  consolePort: number | undefined,
+): void {
+  const host = HOST_NAME.exec(request.headers.host ?? '')?.[1] ?? 'localhost';
+  const url = `${isSecure(request.socket) ? 'https' : 'http'}://${host}:${consolePort ?? 0}/`;
+  const link =
+    consolePort === undefined
+      ? 'The console is on the port API_PORT.'
+      : `<a href="${url}">Open the console</a>. If Polymq runs in a container, publish port ${consolePort} too.`;
+  response.writeHead(200, { 'content-type': 'text/html; charset=utf-8', 'cache-control': 'no-store' });
+  response.end(
+    `<!doctype html>\n<html lang="en">\n<title>Polymq</title>\n<h1>Polymq</h1>\n<p>${link}</p>\n` +
+      '<p>This port serves the RabbitMQ Management API under <code>/api</code>.</p>\n</html>\n',
+  );
 }

@@ -1,5 +1,5 @@
 /** The delayed retries of quorum queues in RabbitMQ 4.3. */
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 import { DURATION_MS_MAX, integerOf } from './queue-arguments.js';
 import type { AmqpConfig } from '../config.js';
 import { announcedRules } from '../rabbitmq-versions.js';

@@ -1,10 +1,9 @@
 import type { Delivery } from '../../../core/queue-types.js';
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 import { withFittingDeaths } from './death-headers.js';
 import { withIntegerHeader } from './extra-header.js';
 import { foreignParts } from './foreign-message.js';
-import type { MessageParts } from './message-origin.js';
-import { partsOf } from './message-origin.js';
+import { type MessageParts, partsOf } from './message-origin.js';
 import { countsOnlyFailures } from './delayed-retry.js';
 import { PREFIX } from './queue-channel.js';
 import type { AmqpConfig } from '../config.js';

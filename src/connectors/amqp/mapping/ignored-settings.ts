@@ -1,6 +1,6 @@
 import type { Log, LogFields } from '../../../base/log.js';
 import { RABBITMQ_VERSIONS, type RabbitMqVersion } from '../rabbitmq-versions.js';
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 import { fieldToJson } from './json-headers.js';
 import { isAtLeastOnce } from './queue-arguments.js';
 import { DELAYED_RETRY_KEYS, delayedRetryOf } from './delayed-retry.js';

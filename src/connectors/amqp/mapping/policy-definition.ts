@@ -2,7 +2,7 @@ import { closestName } from '../../../input/files/suggest.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { ageMs, DURATION_MS_MAX, integerOf, OVERFLOW_VALUES } from './queue-arguments.js';
 import { isArgumentOf } from './queue-type.js';
-import type { PolicyDefinition, PolicyValue, QueueType } from '../topology/types.js';
+import type { PolicyDefinition, PolicyValue, QueueType } from '../model/types.js';
 import { DELAYED_RETRY_TYPES } from './delayed-retry.js';
 
 interface Setting {

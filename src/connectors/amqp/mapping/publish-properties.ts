@@ -1,9 +1,9 @@
 import type { MessagePolicy } from '../../../core/message.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import type { Properties } from '../wire/properties.js';
-import { decodeProperties, encodeProperties } from '../wire/properties.js';
+import { type Properties, decodeProperties, encodeProperties } from '../wire/properties.js';
 import { scanProperties } from '../wire/property-scan.js';
 import { ReplyError } from '../wire/reply.js';
+import type { PublishMethod } from '../wire/command-reader.js';
 
 /** An encoded property list. For a message that was sent over AMQP 1.0, it comes with the sections from which it was converted. */
 export type PropertyList = Buffer & {
@@ -93,8 +93,8 @@ function readSpecialHeaders(bytes: Buffer): SpecialHeaders {
   const properties = decodeProperties(bytes);
   const headers = new Map(properties.headers);
   const delayMs = delayOf(headers.get('x-delay'));
-  const bccKeys = keysOf(headers, 'BCC');
-  const extraKeys = [...keysOf(headers, 'CC'), ...bccKeys];
+  const bccKeys = keysInHeader(headers, 'BCC');
+  const extraKeys = [...keysInHeader(headers, 'CC'), ...bccKeys];
   headers.delete('BCC');
   if (delayMs !== undefined) headers.delete('x-delay');
   const kept: Properties = { ...properties, headers };
@@ -125,7 +125,7 @@ export function numberOf(field: FieldValue | undefined): number | undefined {
   return /^\d{1,15}$/.test(text) ? Number(text) : undefined;
 }
 
-function keysOf(headers: FieldTable, name: 'CC' | 'BCC'): readonly string[] {
+function keysInHeader(headers: FieldTable, name: 'CC' | 'BCC'): readonly string[] {
   const field = headers.get(name);
   if (field === undefined) return NO_KEYS;
   if (field.tag !== 'A') {
@@ -168,4 +168,9 @@ const ERLANG_TYPES: Readonly<Record<FieldValue['tag'], string>> = {
 /** RabbitMQ's own word for a field's type, as its error texts use it. */
 export function erlangType(field: FieldValue): string {
   return ERLANG_TYPES[field.tag];
+}
+
+/** The routing keys of a publish: its own, and those of its CC and BCC headers. */
+export function keysOf({ args }: PublishMethod, { extraKeys }: PublishProperties): readonly string[] {
+  return extraKeys.length === 0 ? [args.routingKey] : [args.routingKey, ...extraKeys];
 }

@@ -1,5 +1,4 @@
-import { channelNameProblem } from '../../../core/channel-name.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+import { channelNameProblem, type ChannelName } from '../../../core/channel-name.js';
 import { ReplyError } from '../wire/reply.js';
 
 /** First token of every channel of this connector. */
@@ -125,4 +124,17 @@ function encode(char: string): string {
   let out = '';
   for (const byte of Buffer.from(char, 'utf8')) out += `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
   return out;
+}
+
+/**
+ * The channel name under which access rules apply to a queue or an exchange. An exchange name that
+ * is not a legal queue name is used unchanged.
+ */
+export function channelOf(mapping: QueueChannelMapping, vhost: string, resource: string): ChannelName {
+  const segment = mapping.vhostSegment(vhost);
+  try {
+    return mapping.channelOf(segment, resource);
+  } catch {
+    return `amqp.${segment}.${resource}` as ChannelName;
+  }
 }

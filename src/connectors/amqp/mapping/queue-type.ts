@@ -1,4 +1,4 @@
-import type { QueueType } from '../topology/types.js';
+import type { QueueType } from '../model/types.js';
 import type { FieldTable } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
 

@@ -15,7 +15,7 @@ import {
 import { readPublishProperties, type PublishProperties } from '../mapping/publish-properties.js';
 import { forStream, isAppended } from '../topology/stream-delays.js';
 import { holdsProperty, invalid, isShortString, writeProperties } from './properties.js';
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 
 interface Converted {
   readonly id: string;

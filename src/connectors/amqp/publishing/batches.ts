@@ -1,37 +1,28 @@
-import { realTime, type Clock, type Timer } from '../../../base/clock.js';
-import type { Holder } from '../../../base/memory/holder.js';
+import { realTime, type Timer } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { SessionBroker } from '../channel/host.js';
-import type { AmqpCluster } from '../cluster/amqp-cluster.js';
-import type { Lanes } from '../cluster/lanes.js';
 import { AMQP_LIMITS } from '../config.js';
 import { queueLock } from '../topology/lock-names.js';
 import { isAppended, streamOf } from '../topology/stream-delays.js';
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 import { dropCopy, NOT_STORED, QUEUE_DELETED, withoutDeletedStreams } from '../tracing/dropped-copies.js';
 import { reportRefusedCopy, type RefusalHost } from '../tracing/refused-publishes.js';
 import type { Content } from '../wire/frame-writer.js';
 import type { PublishRouter } from './router.js';
+import type { SendingClient, Sharing, PartitionedSender } from '../topology/sharing.js';
 
-export interface BatchesHost extends RefusalHost {
+export interface BatchesHost extends RefusalHost, SendingClient {
   /** Set for a client without a connection, whose caller reports what is refused. */
   readonly isInProcess?: boolean;
-  /** Charged for the publishes that wait while it is blocked. */
-  readonly memory?: Holder;
   /** Only a shovel has it. See `SessionLine`. */
   readonly isMoving?: (() => boolean) | undefined;
   readonly broker: SessionBroker;
-  readonly clock: Clock;
-  readonly cluster?: AmqpCluster | undefined;
+  readonly sharing: Sharing;
   flushSoon(): void;
-  /** Gets the reason when the broker stops accepting publishes, and undefined when it accepts them again. */
-  onBlocked?(reason: string | undefined): void;
-  /** Called when `pendingBytes` has gone down. */
-  updateReading?(): void;
   onFailure(caught: unknown): void;
 }
 
@@ -96,7 +87,7 @@ export class Batches {
   readonly #held: Batch[] = [];
   #retry: Timer | undefined;
   #isStopped = false;
-  #lanes: Lanes | undefined;
+  #sender: PartitionedSender | undefined;
 
   constructor(host: BatchesHost, router: Pick<PublishRouter, 'grant'>) {
     this.#host = host;
@@ -104,11 +95,11 @@ export class Batches {
   }
 
   get pendingBytes(): number {
-    return Math.max(this.#bodyBytes, this.#lanes?.pendingBytes ?? 0);
+    return Math.max(this.#bodyBytes, this.#sender?.pendingBytes ?? 0);
   }
 
   get isBlocked(): boolean {
-    return this.#held.length > 0 || this.#lanes?.isBlocked === true;
+    return this.#held.length > 0 || this.#sender?.isBlocked === true;
   }
 
   /** The reason for `connection.blocked` during a resource alarm. As in RabbitMQ, a publish that stores nothing blocks too. */
@@ -126,12 +117,8 @@ export class Batches {
     copyBytes: number,
   ): void {
     // A batch is confirmed as a whole, and one channel's confirms must not wait for the failover of another's queue.
-    const { cluster, vhost } = this.#host;
-    if (
-      cluster !== undefined &&
-      this.#batch.publishes.at(-1)?.channel !== publish.channel &&
-      cluster.spreads(vhost.name)
-    )
+    const { sharing, vhost } = this.#host;
+    if (this.#batch.publishes.at(-1)?.channel !== publish.channel && sharing.spreads(vhost.name))
       this.flush();
     const batch = this.#batch;
     if (publish.batchesLeft++ === 0) {
@@ -182,7 +169,7 @@ export class Batches {
   /** Discards the held batches and stops retrying. */
   stop(): void {
     this.#isStopped = true;
-    this.#lanes?.stop();
+    this.#sender?.stop();
     this.#retry?.cancel();
     for (const batch of this.#held.splice(0)) {
       const reason = `the connection closed while it was blocked: ${this.alarm() ?? 'the broker had no room'}`;
@@ -207,19 +194,17 @@ export class Batches {
   }
 
   #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
-    const { cluster } = this.#host;
-    const isShared = cluster?.isShared === true;
+    const { sharing } = this.#host;
+    const direct = this.#router.grant;
     const grant =
-      isShared && commit === undefined
-        ? (this.#lanes ??= cluster.openLanes(this.#host, this.#router.grant))
-        : this.#router.grant;
+      commit === undefined ? ((this.#sender ??= sharing.openSender(this.#host, direct)) ?? direct) : direct;
     const isMove = this.#host.isMoving?.() === true;
     if (commit === undefined && events.length === 0 && !isMove) return grant.send(messages, EARLY);
     const append = withoutDeletedStreams(this.#host, events);
     const options =
       commit === undefined
         ? { append, isMove }
-        : { append, allOrNothing: true, acks: commit.acks, needsValidAcks: isShared };
+        : { append, allOrNothing: true, acks: commit.acks, needsValidAcks: sharing.needsValidAcks };
     // A shovel waits for a storage quota. `Publisher` has checked each publish of a client.
     return grant.send(messages, this.#host.isMoving === undefined ? { ...options, quotas: 'pass' } : options);
   }
@@ -277,11 +262,7 @@ export class Batches {
   }
 
   #onRefused(batch: Batch, error: BrokerError): void {
-    // A transaction that may have been stored cannot be repeated.
-    const isInDoubt =
-      batch.commit !== undefined &&
-      this.#host.cluster?.isShared === true &&
-      error.errorCode !== 'not-admitted';
+    const isInDoubt = batch.commit !== undefined && this.#host.sharing.isInDoubt(error);
     if (error.kind !== 'unavailable' || this.#isStopped || isInDoubt) {
       this.#reportRefused([...batch.messages, ...batch.events], error);
       if (isInDoubt && (error.kind === 'unavailable' || error.kind === 'draining')) batch.commit?.fail(error);

@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import type { InjectedFault } from '../../../core/ports/faults.js';
-import { channelOf } from '../access/connector-access.js';
+import { channelOf } from '../mapping/queue-channel.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import { replyErrorOf } from '../errors.js';
 import { publishedContent } from '../mapping/event-view.js';

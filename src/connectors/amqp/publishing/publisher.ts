@@ -1,26 +1,32 @@
 import type { IdSource } from '../../../base/ids.js';
 import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.js';
-import { keptBySender, type OutgoingMessage } from '../../../core/message.js';
+import { keptBySender, type OutgoingMessage, type MessagePolicy } from '../../../core/message.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
-import type { DirectReplies, ReplyConsumer } from '../channel/direct-replies.js';
-import { isReplyName, REPLY_QUEUE } from '../channel/direct-replies.js';
+import {
+  type DirectReplies,
+  type ReplyConsumer,
+  isReplyName,
+  REPLY_QUEUE,
+} from '../topology/direct-replies.js';
 import { AMQP_LIMITS, type AmqpConfig } from '../config.js';
-import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
-import type { PublishProperties } from '../mapping/publish-properties.js';
+import { RABBITMQ_4_DEFAULTS, rulesOf } from '../rabbitmq-versions.js';
+import { keysOf, DURATION_MS_MAX, type PublishProperties } from '../mapping/publish-properties.js';
 import { forStream } from '../topology/stream-delays.js';
-import type { Exchange, Queue } from '../topology/types.js';
+import type { Exchange, Queue } from '../model/types.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import type { Content } from '../wire/frame-writer.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import { ReplyError } from '../wire/reply.js';
 import { PublishEvents, type Published, type Reached } from '../tracing/publish-events.js';
-import { keysOf, PublishRouter } from './router.js';
+import { PublishRouter } from './router.js';
 import type { Grants } from '../../../core/access/grants.js';
 import { checkLargeMessage, checkUserId } from '../channel/checks.js';
 import { Batches, type BatchesHost, PendingPublish } from './batches.js';
-import { policyFor } from './version-features.js';
 import { quotaRefusalOf, refuseForQuota } from './quota-refusal.js';
+import type { Clock } from '../../../base/clock.js';
+import type { Topology } from '../topology/topology.js';
+import type { Vhost } from '../topology/vhost.js';
 
 export interface PublisherHost extends BatchesHost {
   readonly grants: Grants;
@@ -264,8 +270,32 @@ export class Publisher {
   ): Promise<boolean> {
     if (messages.length > 0 || events.length > 0) return this.batches.commit(messages, events, acks);
     if (acks.length === 0) return true;
-    const { broker, cluster } = this.#host;
+    const { broker, sharing } = this.#host;
     const { refused } = await broker.settle({ tokens: acks, settlement: { kind: 'ack' }, durable: true });
-    return refused.length === 0 || cluster?.isShared !== true;
+    return refused.length === 0 || !sharing.needsValidAcks;
   }
+}
+
+interface Host {
+  readonly clock: Clock;
+  readonly config: AmqpConfig;
+  readonly topology: Topology;
+  readonly vhost: Vhost;
+}
+
+/** The policy of one queue's copy of a message that has a priority or a delivery time. It warns if the queue ignores either. */
+function policyFor(
+  { clock, config, topology: { ignored }, vhost }: Host,
+  { name, type }: Queue,
+  { policy, priority = 0, deliveryTime = 0 }: PublishProperties,
+): MessagePolicy | undefined {
+  const where = { vhost: vhost.name, queue: name };
+  if (type === 'quorum' && priority > 0 && config.rabbitmqVersion === undefined)
+    ignored.needsVersion('A quorum queue ignores the priority of a message', '4.0', where);
+  if (deliveryTime === 0 || deliveryTime <= clock.now()) return policy;
+  if (type !== 'quorum') ignored.check('message annotation', ['x-opt-delivery-time'], where);
+  else if (rulesOf(config).delaysByDeliveryTime)
+    return { ...policy, dueAt: Math.min(deliveryTime, clock.now() + DURATION_MS_MAX) };
+  else ignored.needsVersion('A quorum queue delivers a message before its x-opt-delivery-time', '4.4', where);
+  return policy;
 }

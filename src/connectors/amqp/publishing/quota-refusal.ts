@@ -1,6 +1,6 @@
 import type { BrokerError } from '../../../core/errors.js';
-import { channelOf } from '../access/connector-access.js';
-import type { Queue } from '../topology/types.js';
+import { channelOf } from '../mapping/queue-channel.js';
+import type { Queue } from '../model/types.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import { reportRefusedPublish } from '../tracing/refused-publishes.js';

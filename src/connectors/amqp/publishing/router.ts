@@ -1,18 +1,17 @@
 import type { Origin } from '../../../core/message.js';
-import type { AccessPolicy, Identity } from '../access/access-policy.js';
+import type { AccessPolicy } from '../access/access-policy.js';
+import type { Identity } from '../model/clients.js';
 import { encodeOrigin, withSections } from '../mapping/message-origin.js';
-import type { PublishProperties } from '../mapping/publish-properties.js';
-import { readPublishProperties } from '../mapping/publish-properties.js';
+import { type PublishProperties, readPublishProperties, keysOf } from '../mapping/publish-properties.js';
 import type { Topology } from '../topology/topology.js';
-import { isDelayed, type Exchange, type Queue } from '../topology/types.js';
+import { isDelayed, type Exchange, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { PublishMethod } from '../wire/command-reader.js';
-import type { Properties } from '../wire/properties.js';
-import { decodeProperties } from '../wire/properties.js';
+import { type Properties, decodeProperties } from '../wire/properties.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Grants, PublishGrant } from '../../../core/access/grants.js';
 import { grantPublish } from '../access/grants.js';
-import { AMQP_RIGHTS } from '../channel/rights.js';
+import { PUBLISH_RIGHTS } from '../access/permissions.js';
 
 /** The cached route of the last publish, because the next one is usually the same. */
 interface LastRoute {
@@ -29,11 +28,6 @@ interface PublishRouterHost {
   readonly topology: Topology;
   readonly identity: Identity;
   readonly access: AccessPolicy;
-}
-
-/** The routing keys of a publish: its own, and those of its CC and BCC headers. */
-export function keysOf({ args }: PublishMethod, { extraKeys }: PublishProperties): readonly string[] {
-  return extraKeys.length === 0 ? [args.routingKey] : [args.routingKey, ...extraKeys];
 }
 
 function originOf({ route }: PublishMethod, { bytes, bccKeys, sections }: PublishProperties): Origin {
@@ -97,7 +91,7 @@ export class PublishRouter {
       last.accessVersion === accessVersion
     ) {
       if (this.#host.access.asksAlways)
-        AMQP_RIGHTS['basic.publish'].each.target(this.#host, publish.args.exchange, last.keys);
+        PUBLISH_RIGHTS.each.target(this.#host, publish.args.exchange, last.keys);
       return last.queues;
     }
     const keys = keysOf(publish, read);
@@ -139,7 +133,7 @@ export class PublishRouter {
     if (name === '') return undefined;
     const exchange = vhost.exchanges.get(name);
     if (exchange === undefined) throw new ReplyError(404, `no exchange '${name}' in vhost '${vhost.name}'`);
-    for (const key of keys) AMQP_RIGHTS['basic.publish'].each.topic(this.#host, 'write', exchange, key);
+    for (const key of keys) PUBLISH_RIGHTS.each.topic(this.#host, 'write', exchange, key);
     if (exchange.internal) {
       throw new ReplyError(403, `cannot publish to internal exchange '${name}' in vhost '${vhost.name}'`);
     }

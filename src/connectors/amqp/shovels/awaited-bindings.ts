@@ -1,10 +1,10 @@
 import { nameOf } from '../../../core/access/principal.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { weightOf } from '../topology/consistent-hash.js';
-import { routingTypeOf, type Binding, type ExchangeDefinition } from '../topology/types.js';
+import { routingTypeOf, type Binding, type ExchangeDefinition } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
-import { SHOVEL_KIND, type ShovelRecord } from './records.js';
+import { SHOVEL_KIND, type ShovelRecord } from '../model/shovels.js';
 
 /** The bindings of the shovels that copy from a new exchange. A shovel's queue is in the virtual host of its source. */
 export function awaitedBindings(

@@ -10,9 +10,10 @@ import { resourceKey } from '../topology/records.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import { InvalidShovel, planOf, type ShovelPlan } from './plan.js';
 import { COPY_QUEUE_PREFIX } from './descriptor.js';
-import { SHOVEL_KIND, type ShovelRecord } from './records.js';
+import { SHOVEL_KIND, type ShovelRecord } from '../model/shovels.js';
 import { HIDDEN, mapUris, withoutPasswords } from './uri.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import type { AdminContext } from './running.js';
 
 type NewShovel = Omit<ShovelRecord, 'value' | 'copyQueue'> & { readonly value: unknown };
 
@@ -45,7 +46,10 @@ export function putShovel(
 }
 
 /** Resolves when the shovel has stopped. */
-export async function removeShovel({ grants, shovels }: ConnectionContext, key: string): Promise<void> {
+export async function removeShovel(
+  { grants, shovels }: Pick<AdminContext, 'grants' | 'shovels'>,
+  key: string,
+): Promise<void> {
   await ownBrokerOf({ grants }).change([{ do: 'remove', kind: SHOVEL_KIND, key }]);
   await shovels.everywhere('settled', key);
 }

@@ -2,7 +2,7 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { QueueFeeds } from '../../kit/channel-prefixes.js';
 import type { QueueRecord } from '../topology/records.js';
-import type { ShovelRecord } from './records.js';
+import type { ShovelRecord } from '../model/shovels.js';
 
 export const COPY_QUEUE_PREFIX = 'polymq-shovel-';
 

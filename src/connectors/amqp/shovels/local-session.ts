@@ -5,7 +5,7 @@ import type { Table } from '../../../input/schemas/read.js';
 import { FREE_ACCESS, rulesOnly } from '../access/access-policy.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { tableFromJson } from '../mapping/json-headers.js';
-import { decodeRoute } from '../mapping/message-origin.js';
+import { decodeRoute, encodeRoute } from '../mapping/message-origin.js';
 import { withPlainValue } from '../mapping/value-bodies.js';
 import { publishTarget, type ChannelDelivery, type TranslatedChannel } from '../translated/channel.js';
 import { TranslatedConnection } from '../translated/connection.js';
@@ -17,12 +17,15 @@ import {
   REFUSED,
   UNROUTABLE,
   type Session,
-  type ShovelMessage,
   type Subscription,
+  type ShovelMessage,
 } from './session.js';
 import { silentLog } from '../../../base/log.js';
 import { StrictMode } from '../../../core/strict/strict-mode.js';
-import { fitsBehindOutlet, keptRoute, reachesOutlet, SUBSCRIBER_FULL } from './local-delivery.js';
+import type { BrokerView } from '../../../core/broker-api.js';
+import { contentOf, roomIn } from '../../../core/queue-state.js';
+import { readable } from '../mapping/edited-properties.js';
+import type { Vhost } from '../topology/vhost.js';
 
 export interface LocalLogin {
   readonly vhost: string;
@@ -208,4 +211,40 @@ export class LocalSession implements Session {
     void this.close();
     return false;
   }
+}
+
+// Where a shovel into this broker must differ from a client, so that the broker drops nothing that it has moved.
+
+const SUBSCRIBER_FULL = 'the queue of an MQTT subscriber is full';
+
+function reachesOutlet(vhost: Vhost, { exchange, routingKey, properties }: ShovelMessage): boolean {
+  const found = vhost.exchanges.get(exchange);
+  if (vhost.outlet === undefined || found === undefined) return false;
+  return vhost.route(found, [routingKey], () => readable(properties)).includes(vhost.outlet.queue);
+}
+
+/** Every message that waits in the outlet may be for the same subscribers. */
+function fitsBehindOutlet(
+  broker: BrokerView,
+  { outlet }: Vhost,
+  { routingKey, body }: ShovelMessage,
+): boolean {
+  const stats = outlet && broker.queueStats(outlet.queue.channel);
+  if (outlet === undefined || stats === undefined) return true;
+  const { bytes, messages } = contentOf(stats);
+  return (
+    roomIn(broker, outlet.queue.channel)?.fits(body.length) !== false &&
+    outlet
+      .queuesBehind(routingKey)
+      .every((queue) => roomIn(broker, queue)?.fits(bytes + body.length, messages + 1) !== false)
+  );
+}
+
+/** A queue that dead-letters by its messages' own keys needs those that they had in its namesake. */
+function keptRoute(vhost: Vhost, { routingKey: queue, namesakeRoute }: ShovelMessage): Buffer | undefined {
+  if (namesakeRoute === undefined) return undefined;
+  const table = vhost.queues.get(queue)?.effective;
+  if (table?.has('x-dead-letter-exchange') !== true || table.has('x-dead-letter-routing-key'))
+    return undefined;
+  return encodeRoute(namesakeRoute.exchange, namesakeRoute.routingKey);
 }

@@ -15,12 +15,12 @@ import {
   type ResourceOperations,
 } from '../../kit/resources/resources.js';
 import { filledText, structure, tableOf } from '../../../input/schemas/shapes.js';
-import type { ConnectionContext } from '../connection/context.js';
 import { resourceKey } from '../topology/records.js';
 import { putShovel, removeShovel } from './changes.js';
 import { InvalidShovel, planOf, type EndPlan } from './plan.js';
-import { SHOVEL, SHOVEL_KIND, type ShovelRecord } from './records.js';
+import { SHOVEL, SHOVEL_KIND, type ShovelRecord } from '../model/shovels.js';
 import { shownValue } from './uri.js';
+import type { AdminContext } from './running.js';
 
 /** Whoever has every right to this name is an administrator of the management API too. */
 const ALL_OF_AMQP = 'amqp' as ChannelName;
@@ -54,7 +54,7 @@ const DEFINITION = structure({
 export function withShovels(
   resources: ConnectorResources,
   registry: RegistryView,
-  context?: ConnectionContext,
+  context?: AdminContext,
 ): ConnectorResources {
   const collection = {
     kind: SHOVEL,
@@ -70,7 +70,7 @@ export function withShovels(
 function resourceOf(
   id: string,
   { vhost, name, value, owner }: ShovelRecord,
-  context: ConnectionContext | undefined,
+  context: AdminContext | undefined,
 ): Resource {
   const routing: Resource['routing'] = () => {
     const { source, destination } = planOf(value);
@@ -118,7 +118,7 @@ function requireAdministrator({ client }: Actor): void {
   for (const access of ACCESSES) client?.require('queue', access, ALL_OF_AMQP);
 }
 
-function operationsOf(context: ConnectionContext): ResourceOperations<v.InferOutput<typeof DEFINITION>> {
+function operationsOf(context: AdminContext): ResourceOperations<v.InferOutput<typeof DEFINITION>> {
   const put = async ({ client }: Actor, definition: v.InferOutput<typeof DEFINITION>): Promise<void> => {
     try {
       context.topology.vhosts.open(definition.vhost);

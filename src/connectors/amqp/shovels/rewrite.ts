@@ -2,7 +2,7 @@ import { tableFromJson } from '../mapping/json-headers.js';
 import type { FieldValue } from '../wire/field-table.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import type { EndPlan, ShovelPlan } from './plan.js';
-import type { ShovelRecord } from './records.js';
+import type { ShovelRecord } from '../model/shovels.js';
 import type { ShovelMessage } from './session.js';
 
 /** What the header `x-shovelled` says besides the definition. */

@@ -1,14 +1,19 @@
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { MetricFamily } from '../../kit/connector.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { SHOVEL, SHOVEL_KIND, type ShovelRecord, type ShovelStatus } from './records.js';
-import type { Shovel } from './shovel.js';
+import { SHOVEL, SHOVEL_KIND, type ShovelRecord, type ShovelStatus } from '../model/shovels.js';
+import type { Shovel, ShovelContext } from './shovel.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { USER_KIND } from '../access/local-access.js';
+import type { ShovelAction } from '../topology/sharing.js';
+
+/** What the APIs that manage the connector use: the context of its connections, and its shovels. */
+export interface AdminContext extends ShovelContext {
+  readonly shovels: RunningShovels;
+}
 
 /** Runs the shovels of the registry. Their code is loaded with the first one. */
 export class RunningShovels {
-  readonly #context: () => ConnectionContext;
+  readonly #context: ShovelContext;
   readonly #running = new Map<string, Shovel>();
   /** The last of the starts and stops of each shovel, which run one after another. */
   readonly #steps = new Map<string, Promise<void>>();
@@ -16,13 +21,13 @@ export class RunningShovels {
   readonly #sampled = new WeakMap<Shovel, number>();
   #unwatch: (() => void) | undefined;
 
-  constructor(context: () => ConnectionContext) {
+  constructor(context: ShovelContext) {
     this.#context = context;
   }
 
   start(): void {
     if (this.#unwatch !== undefined) return;
-    const { registry } = this.#context().broker;
+    const { registry } = this.#context.broker;
     const stops = [
       registry.watch(SHOVEL_KIND, (key) => void this.restart(key)),
       registry.watch(USER_KIND, () => {
@@ -43,7 +48,7 @@ export class RunningShovels {
 
   /** Undefined until the shovel has been started. */
   statusOf(key: string): ShovelStatus | undefined {
-    return this.#running.get(key)?.status() ?? this.#context().cluster?.reports.shovelStatus(key);
+    return this.#running.get(key)?.status() ?? this.#context.topology.sharing.shovelStatus(key);
   }
 
   /** Those that run on this node. */
@@ -54,18 +59,18 @@ export class RunningShovels {
   /** Starts and stops the shovels whose source has changed its leader. */
   follow(): void {
     if (this.#unwatch === undefined) return;
-    for (const { key } of this.#context().broker.registry.list(SHOVEL_KIND))
+    for (const { key } of this.#context.broker.registry.list(SHOVEL_KIND))
       if (!this.#steps.has(key) && this.#runsHere(key) !== this.#running.has(key)) void this.restart(key);
   }
 
   #runsHere(key: string): boolean {
     const entry = this.#entryOf(key);
-    return entry !== undefined && this.#context().cluster?.runsShovel(entry.value) !== false;
+    return entry !== undefined && this.#context.topology.sharing.runsShovel(entry.value);
   }
 
   /** Like `settled` or `restart`, on whichever node runs the shovel. */
-  async everywhere(action: 'settled' | 'restart', key: string): Promise<void> {
-    await Promise.all([this[action](key), this.#context().cluster?.reports.afterShovel(action, key)]);
+  async everywhere(action: ShovelAction, key: string): Promise<void> {
+    await Promise.all([this[action](key), this.#context.topology.sharing.afterShovel(action, key)]);
   }
 
   /** Resolves when the changes of the shovel so far have taken effect. */
@@ -84,8 +89,11 @@ export class RunningShovels {
       const entry = this.#entryOf(key);
       if (entry === undefined) return;
       // A virtual host that a client created by connecting is not stored.
-      this.#context().topology.vhosts.open(entry.value.vhost);
-      const shovel: Shovel = new Shovel(this.#context(), entry.value, () => void this.#finish(shovel, entry));
+      this.#context.topology.vhosts.open(entry.value.vhost);
+      const shovel: Shovel = new Shovel(this.#context, entry.value, {
+        onFinished: () => void this.#finish(shovel, entry),
+        onRightsChanged: () => void this.restart(key),
+      });
       this.#running.set(key, shovel);
       await shovel.prepared;
     });
@@ -132,21 +140,19 @@ export class RunningShovels {
     return this.#inTurn(key, async () => {
       if (this.#running.get(key) !== shovel || this.#entryOf(key)?.version !== version) return;
       await shovel.stop(false);
-      await ownBrokerOf(this.#context()).change([
-        { do: 'remove', kind: SHOVEL_KIND, key, expected: version },
-      ]);
+      await ownBrokerOf(this.#context).change([{ do: 'remove', kind: SHOVEL_KIND, key, expected: version }]);
     });
   }
 
   #entryOf(key: string): RegistryEntry<ShovelRecord> | undefined {
-    return this.#context().broker.registry.get<ShovelRecord>(SHOVEL_KIND, key);
+    return this.#context.broker.registry.get<ShovelRecord>(SHOVEL_KIND, key);
   }
 
   #inTurn(key: string, step: () => Promise<void>): Promise<void> {
     const done = (this.#steps.get(key) ?? Promise.resolve())
       .then(step)
       .catch((error: unknown) =>
-        this.#context().log.error('Failed to start, stop or delete a shovel', { shovel: key, error }),
+        this.#context.log.error('Failed to start, stop or delete a shovel', { shovel: key, error }),
       )
       .then(() => {
         if (this.#steps.get(key) === done) this.#steps.delete(key);

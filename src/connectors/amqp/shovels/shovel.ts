@@ -2,22 +2,23 @@ import { setTimeout } from 'node:timers/promises';
 import { realTime, type Clock } from '../../../base/clock.js';
 import { pause } from '../../kit/delivery/pause.js';
 import type { Table } from '../../../input/schemas/read.js';
-import { channelOf } from '../access/connector-access.js';
+import { channelOf } from '../mapping/queue-channel.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { propertiesByName } from '../mapping/neutral-view.js';
 import { clusterNameOf } from '../topology/cluster-name.js';
 import { ANY_MESSAGE, CYCLE, Cycles } from './cycles.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import { LocalSession } from './local-session.js';
-import { planOf, type EndPlan, type ShovelPlan } from './plan.js';
-import type { ShovelRecord, ShovelStatus } from './records.js';
+import { type ShovelPlan, planOf, type EndPlan } from './plan.js';
+import type { ShovelStatus, ShovelRecord } from '../model/shovels.js';
 import { rewrite } from './rewrite.js';
 import { reasonOf, type Session } from './session.js';
 import { Transfer } from './transfer.js';
 import type { ShovelUri } from './uri.js';
-import { MandateWatch } from '../../kit/delivery/mandate.js';
-import { mandateOf } from './mandate.js';
-import { resourceKey } from '../topology/records.js';
+import { MandateWatch, type Mandate } from '../../kit/delivery/mandate.js';
+import { ACCESSES } from '../../../core/access/resource.js';
+import { need, type Need } from '../../kit/access/declarations.js';
+import type { ImportedUsers } from '../access/imported-users.js';
 
 interface End {
   readonly title: 'source' | 'destination';
@@ -27,6 +28,17 @@ interface End {
   session: Session | undefined;
   /** Why its last session ended. */
   problem: string | undefined;
+}
+
+/** An endpoint in this broker is a session like a client's. */
+export interface ShovelContext extends ConnectionContext {
+  readonly importedUsers: ImportedUsers;
+}
+
+interface ShovelEvents {
+  /** The shovel has moved as many messages as `src-delete-after` asks for. */
+  readonly onFinished: () => void;
+  readonly onRightsChanged: () => void;
 }
 
 const STOP_POLL_MS = 5;
@@ -39,7 +51,7 @@ export class Shovel {
   #onPrepared = (): void => undefined;
   /** While its owner lacks a right, it makes no connection. It is started again at each change. */
   readonly mandate: MandateWatch;
-  readonly #context: ConnectionContext;
+  readonly #context: ShovelContext;
   readonly #clock: Clock;
   readonly #plan: ShovelPlan;
   readonly #source: End;
@@ -56,8 +68,7 @@ export class Shovel {
   #since: number;
   #logged: string | undefined;
 
-  /** `onFinished` is called when it has moved as many messages as `src-delete-after` asks for. */
-  constructor(context: ConnectionContext, record: ShovelRecord, onFinished: () => void) {
+  constructor(context: ShovelContext, record: ShovelRecord, { onFinished, onRightsChanged }: ShovelEvents) {
     const plan = planOf(record.value);
     const endOf = (title: End['title']): End => ({
       title,
@@ -96,7 +107,7 @@ export class Shovel {
     this.mandate = new MandateWatch(context, {
       label: `shovel ${record.name}`,
       mandate: () => mandateOf(context, record),
-      onChange: () => void context.shovels.restart(resourceKey(record.vhost, record.name)),
+      onChange: onRightsChanged,
     });
     this.#destination.problem = this.mandate.reason;
     if (this.mandate.reason !== undefined) this.#closing.abort();
@@ -333,4 +344,21 @@ async function ensureQueue(
   if ((await session.countReady(queue)) !== undefined) return;
   if (end.isPredeclared) throw new Error(`the predeclared queue '${queue}' does not exist`);
   await session.declare(queue, end.queueArguments);
+}
+
+/** A shovel runs while its owner could create it, and may use its ends in this broker. */
+function mandateOf({ importedUsers, topology }: ShovelContext, { owner, value }: ShovelRecord): Mandate {
+  if (owner === undefined || importedUsers.isAdministrator(owner)) return { owner, needs: [] };
+  const { source, destination } = planOf(value);
+  // With several URIs, the shovel goes on to the next one by itself.
+  const ofEnd = (right: Need['right'], { uris: [uri, other], queue, exchange }: EndPlan): readonly Need[] => {
+    const name = queue ?? exchange;
+    return !name || uri.remote || other
+      ? []
+      : [need(right, 'queue', topology.mapping.ruleChannel(uri.vhost, name))];
+  };
+  // Without the broker's own logins, RabbitMQ's tags say who is an administrator.
+  const toCreate =
+    importedUsers.standing === 'secured' ? ACCESSES.map((right) => need(right, 'queue', 'amqp')) : [];
+  return { owner, needs: [...toCreate, ...ofEnd('read', source), ...ofEnd('write', destination)] };
 }

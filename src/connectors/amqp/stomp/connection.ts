@@ -10,7 +10,6 @@ import type { PeerSocket } from '../connection/peer-socket.js';
 import { TranslatedConnection } from '../translated/connection.js';
 import { ReplyError } from '../wire/reply.js';
 import { STOMP_LIMITS } from './config.js';
-import { runFrame } from './dispatch.js';
 import { StompError } from './errors.js';
 import { startHeartbeats } from './heartbeats.js';
 import { heartbeatsOf, logIn, versionOf } from './login.js';
@@ -24,6 +23,7 @@ import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
 import { FRAMING_BYTES } from '../connection/publish-scheduler.js';
+import { OPERATIONS } from './operations/index.js';
 
 export interface StompLine {
   readonly listener: string;
@@ -125,7 +125,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
 
   #run(frame: Frame): void {
     const session = this.#session;
-    const behind = session && this.#context.amqp.cluster?.catchUp();
+    const behind = session && this.#context.amqp.topology.sharing.catchUp();
     const paced = session && frame.command === 'SEND' ? this.#countSend(frame) : undefined;
     const pause = behind?.then(() => paced) ?? paced;
     if (session === undefined) this.#waitFor('pending-requests', this.#connect(frame), frame);
@@ -280,4 +280,20 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     this.#timer?.cancel();
     this.#timer = realTime(this.#context.amqp.clock).after(delayMs, () => this.destroy());
   }
+}
+
+/** These decide themselves when their receipt is due. */
+const OWN_RECEIPTS: ReadonlySet<string> = new Set(['SEND', 'COMMIT', 'DISCONNECT']);
+
+/** Runs a frame of a client that has logged in. Later frames must wait for the promise, if there is one. */
+function runFrame(session: StompSession, frame: Frame): Promise<void> | undefined {
+  const operation = OPERATIONS.get(frame.command);
+  if (operation === undefined)
+    throw new StompError('Bad command', `Could not interpret command "${frame.command}"\n`);
+  const running = operation(session, frame) ?? undefined;
+  if (OWN_RECEIPTS.has(frame.command)) return running;
+  const receipt = frame.headers.get('receipt');
+  if (running !== undefined) return running.then(() => session.parts.output.receipt(receipt));
+  session.parts.output.receipt(receipt);
+  return undefined;
 }

@@ -1,7 +1,7 @@
 import type { SettleHow } from '../channel/host.js';
 import type { ChannelDelivery, TranslatedChannel } from '../translated/channel.js';
 import type { TranslatedConnection } from '../translated/connection.js';
-import type { Queue } from '../topology/types.js';
+import type { Queue } from '../model/types.js';
 import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.js';
 import type { MethodArgs } from '../wire/methods.js';
 import { STOMP_LIMITS } from './config.js';

@@ -3,7 +3,7 @@ import { fieldToJson } from '../mapping/json-headers.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { conditionsOf, matchMode, meetsCondition } from './headers-match.js';
 import { wordsOf } from './topic-trie.js';
-import type { Binding } from './types.js';
+import type { Binding } from '../model/types.js';
 
 /** How far a binding is from matching a message. Lower is closer, and the whole part counts the words or headers that are wrong. */
 export interface Miss {

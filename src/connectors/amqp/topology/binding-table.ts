@@ -4,8 +4,7 @@ import { chooseByHash, hashedText } from './consistent-hash.js';
 import { HeadersIndex } from './headers-index.js';
 import { sameTable, tableKey } from './headers-match.js';
 import { TopicTrie } from './topic-trie.js';
-import type { Binding, Exchange, RoutingType } from './types.js';
-import { routingTypeOf } from './types.js';
+import { type Binding, type Exchange, type RoutingType, routingTypeOf } from '../model/types.js';
 
 /** The bindings of one exchange, indexed for its routing type. */
 interface BindingIndex {

@@ -1,17 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { BrokerView } from '../../../core/broker-api.js';
 import { channelName, type ChannelName } from '../../../core/channel-name.js';
-import { DEFAULT_LOG_SETTINGS } from '../../../core/log-types.js';
-import type { LogSettings } from '../../../core/log-types.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue-types.js';
-import type { OrderingSettings, QueueSettings } from '../../../core/queue-types.js';
+import { DEFAULT_LOG_SETTINGS, type LogSettings } from '../../../core/log-types.js';
+import {
+  DEFAULT_QUEUE_SETTINGS,
+  type OrderingSettings,
+  type QueueSettings,
+} from '../../../core/queue-types.js';
 import type { Change } from '../../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.js';
 import type { FieldTable } from '../wire/field-table.js';
 import type { Sharing } from './sharing.js';
 import { delayQueueChanges, delayQueueOf } from './stream-delays.js';
-import type { Queue, QueueDefinition, QueueType } from './types.js';
+import type { Queue, QueueDefinition, QueueType } from '../model/types.js';
 import type { Vhost } from './vhost.js';
 
 /**
@@ -59,12 +61,12 @@ export function creationOf(
   of: {
     readonly type: QueueType;
     readonly effective: FieldTable;
-    readonly sharing: Sharing | undefined;
+    readonly sharing: Sharing;
     readonly quorumOrdering?: OrderingSettings | undefined;
   },
 ): readonly Change[] {
   const { name, channel } = queue;
-  const isSpread = of.sharing?.spreads(vhost) === true;
+  const isSpread = of.sharing.spreads(vhost);
   const place = isSpread ? { isSpread } : ({ at: ON_CONTROLLER } as const);
   if (of.type === 'stream') {
     const settings = logSettingsOf(vhost, name, of.effective);
@@ -77,7 +79,7 @@ export function creationOf(
     ...settingsOf(vhost, name, of.effective),
     ...(of.type === 'quorum' && { ordering: of.quorumOrdering }),
     // A shared queue keeps its messages while its partition changes leaders, because its clients stay connected.
-    durable: isDurable(queue) || of.sharing?.isShared === true,
+    durable: of.sharing.stores(isDurable(queue)),
     ...(queue.owner !== undefined && { owner: queue.owner }),
   };
   return [

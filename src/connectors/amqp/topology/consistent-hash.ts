@@ -2,7 +2,7 @@ import { valueKey } from './headers-match.js';
 import { ReplyError } from '../wire/reply.js';
 import type { FieldTable } from '../wire/field-table.js';
 import type { Properties } from '../wire/properties.js';
-import type { Binding } from './types.js';
+import type { Binding } from '../model/types.js';
 
 /** The properties that a consistent-hash exchange can hash, by their names in `hash-property`. */
 const HASHED_PROPERTIES: Readonly<Record<string, (properties: Properties) => string>> = {

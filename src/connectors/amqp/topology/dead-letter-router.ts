@@ -1,7 +1,8 @@
 import type { Origin } from '../../../core/message.js';
 import type { DeadLetter, DeadLetterRouter } from '../../../core/dead-letter-types.js';
-import type { Death, DeathEntry } from '../mapping/death-headers.js';
 import {
+  type Death,
+  type DeathEntry,
   DEATH_REASONS,
   deathHeaders,
   deathsOf,
@@ -10,15 +11,19 @@ import {
   withDeath,
 } from '../mapping/death-headers.js';
 import { foreignParts } from '../mapping/foreign-message.js';
-import { decodeRoute, encodeOrigin, encodeRoute, partsOf, withSections } from '../mapping/message-origin.js';
-import type { MessageParts } from '../mapping/message-origin.js';
+import {
+  decodeRoute,
+  encodeOrigin,
+  encodeRoute,
+  partsOf,
+  withSections,
+  type MessageParts,
+} from '../mapping/message-origin.js';
 import type { DeadLetterRoute } from '../mapping/queue-arguments.js';
-import type { FieldTable } from '../wire/field-table.js';
-import { EMPTY_TABLE } from '../wire/field-table.js';
-import type { Properties } from '../wire/properties.js';
-import { decodeProperties, encodeProperties } from '../wire/properties.js';
+import { type FieldTable, EMPTY_TABLE } from '../wire/field-table.js';
+import { type Properties, decodeProperties, encodeProperties } from '../wire/properties.js';
 import type { Topology } from './topology.js';
-import type { Queue } from './types.js';
+import type { Queue } from '../model/types.js';
 import type { Vhost } from './vhost.js';
 
 /**

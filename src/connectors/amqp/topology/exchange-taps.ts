@@ -10,21 +10,25 @@ import { EVERY_MESSAGE } from './binding-table.js';
 import { creationOf } from './channel-settings.js';
 import { resourceKey, queueChange, bindingChange } from './records.js';
 import { recorded, type Sharing } from './sharing.js';
-import type { Binding, ExchangeDefinition, QueueDefinition } from './types.js';
+import type { Binding, ExchangeDefinition, QueueDefinition } from '../model/types.js';
 import type { Vhost } from './vhost.js';
 
 const TAP_ARGUMENTS: FieldTable = new Map([[EVERY_MESSAGE, { tag: 't', value: true }]]);
 
+interface TopologyParts {
+  readonly mapping: QueueChannelMapping;
+  readonly sharing: Sharing;
+}
+
 /** Binds the routes that wait for a new exchange. */
 export class ExchangeTaps {
   readonly #broker: Broker;
-  readonly #mapping: QueueChannelMapping;
+  readonly #topology: TopologyParts;
   readonly #ids: IdSource;
-  sharing: Sharing | undefined;
 
-  constructor(broker: Broker, mapping: QueueChannelMapping, ids: IdSource) {
+  constructor(broker: Broker, topology: TopologyParts, ids: IdSource) {
     this.#broker = broker;
-    this.#mapping = mapping;
+    this.#topology = topology;
     this.#ids = ids;
   }
 
@@ -54,13 +58,8 @@ export class ExchangeTaps {
       vhost.opening = undefined;
       vhost.reportExchanges();
     };
-    if (this.sharing?.isShared === true) {
-      vhost.opening = this.sharing.announce(vhost, plan).then(opened, opened);
-      return;
-    }
-    const changes = plan();
-    if (changes.length === 0) opened();
-    else vhost.opening = this.#broker.change(changes).then(opened, opened);
+    vhost.opening = this.#topology.sharing.announce(vhost, plan)?.then(opened, opened);
+    if (vhost.opening === undefined) opened();
   }
 
   untilTapped(vhost: Vhost, exchange: string, clock: Clock): Promise<void> {
@@ -71,7 +70,7 @@ export class ExchangeTaps {
     return {
       kind: 'amqp-exchange',
       id: resourceKey(vhost.name, name),
-      channel: this.#mapping.ruleChannel(vhost.name, name),
+      channel: this.#topology.mapping.ruleChannel(vhost.name, name),
       isShadowed: vhost.queues.has(name),
     };
   }
@@ -81,10 +80,11 @@ export class ExchangeTaps {
     { name: source, durable }: ExchangeDefinition,
   ): { readonly changes: readonly Change[]; readonly bindings: readonly Binding[] } {
     const broker = this.#broker;
+    const { sharing } = this.#topology;
     const bindings: Binding[] = [];
     const exchange = this.#sourceOf(vhost, source);
     const changes = attachTaps({ broker, ids: this.#ids }, exchange, (name) => {
-      const channel = this.#mapping.ruleChannel(vhost.name, name);
+      const channel = this.#topology.mapping.ruleChannel(vhost.name, name);
       const queue: QueueDefinition = {
         name,
         channel,
@@ -101,9 +101,9 @@ export class ExchangeTaps {
         durable,
       };
       const stored: Change[] = [
-        ...creationOf(broker, vhost.name, queue, { ...vhost.resolve(queue), sharing: this.sharing }),
+        ...creationOf(broker, vhost.name, queue, { ...vhost.resolve(queue), sharing }),
         queueChange(vhost.name, queue),
-        ...recorded(this.sharing, durable, bindingChange(vhost.name, binding)),
+        ...recorded(sharing, durable, bindingChange(vhost.name, binding)),
       ];
       bindings.push(binding);
       return { queue: channel, changes: stored };

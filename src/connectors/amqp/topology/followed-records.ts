@@ -16,7 +16,7 @@ import {
   type VhostRecord,
 } from './records.js';
 import { ON_ANOTHER_NODE, transientKind } from './sharing.js';
-import type { Queue, QueueDefinition } from './types.js';
+import type { Queue, QueueDefinition } from '../model/types.js';
 import type { Vhost } from './vhost.js';
 
 /** Stops watching the registry. */
@@ -36,8 +36,7 @@ export function followVhosts(registry: RegistryView, vhost: (name: string) => Vh
 }
 
 export interface ResourceTargets {
-  /** This node, in a cluster. */
-  readonly node: string | undefined;
+  readonly node: string;
   readonly vhost: (name: string) => Vhost;
   readonly putQueue: (vhost: Vhost, definition: QueueDefinition) => Queue;
   readonly removeQueue: (vhost: Vhost, name: string) => void;

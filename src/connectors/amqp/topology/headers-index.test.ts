@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { HeadersIndex } from './headers-index.js';
 import { headersMatch } from './headers-match.js';
-import type { Binding } from './types.js';
+import type { Binding } from '../model/types.js';
 
 function binding(args: FieldTable, i: number): Binding {
   const destination = { kind: 'queue', name: `q${String(i)}` } as const;

@@ -3,7 +3,7 @@ import { ManualClock } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { FieldTable } from '../wire/field-table.js';
 import { IdleQueues } from './idle-queues.js';
-import type { Queue } from './types.js';
+import type { Queue } from '../model/types.js';
 
 function queue(name: string, expiresMs: number | undefined): Queue {
   const effective: FieldTable = new Map(

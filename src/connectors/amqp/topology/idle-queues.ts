@@ -3,7 +3,7 @@ import { afterJump, type Clock } from '../../../base/clock.js';
 import { Scheduler, Timeouts } from '../../../base/scheduler.js';
 import type { BrokerView } from '../../../core/broker-api.js';
 import { integerOf } from '../mapping/queue-arguments.js';
-import type { Queue } from './types.js';
+import type { Queue } from '../model/types.js';
 import { lastUsedAt } from '../../../core/queue-state.js';
 
 export interface IdleQueuesOptions {

@@ -1,7 +1,7 @@
 import type { Names } from './name-locks.js';
 import { bindingKey } from './records.js';
 import type { Removal } from './removal.js';
-import type { Binding } from './types.js';
+import type { Binding } from '../model/types.js';
 import type { Vhost } from './vhost.js';
 
 /**

@@ -1,5 +1,3 @@
-import type { Locks } from './sharing.js';
-
 /** The locks that a change holds while it runs. */
 export interface Names {
   /** No other change may hold these at the same time. */
@@ -7,6 +5,12 @@ export interface Names {
   /** Other changes may hold shared locks on these too. */
   readonly shared?: Iterable<string>;
 }
+
+export interface Locks {
+  run<T>(names: Names, change: () => Promise<T>): Promise<T>;
+}
+
+export const NO_LOCKS: Locks = { run: (_names, change) => change() };
 
 /** The changes that hold a name or wait for it. */
 interface Holders {
@@ -23,7 +27,7 @@ export class NameLocks {
   readonly #names = new Map<string, Holders>();
 
   /** A change that has its locks here then takes them there too. */
-  outer: Locks | undefined;
+  outer = NO_LOCKS;
 
   /** Runs `change` once all earlier changes with conflicting locks have ended. */
   async run<T>({ exclusive, shared = [] }: Names, change: () => Promise<T>): Promise<T> {
@@ -31,8 +35,8 @@ export class NameLocks {
     for (const name of exclusiveNames) sharedNames.delete(name);
     const before = [...exclusiveNames].flatMap((name) => this.#all(name));
     for (const name of sharedNames) before.push(...this.#lastExclusive(name));
-    const running = Promise.all(before).then(
-      () => this.outer?.run({ exclusive: exclusiveNames, shared: sharedNames }, change) ?? change(),
+    const running = Promise.all(before).then(() =>
+      this.outer.run({ exclusive: exclusiveNames, shared: sharedNames }, change),
     );
     const end = running.then(
       () => undefined,

@@ -3,7 +3,7 @@ import { REGEX_LIMITS } from '../../../base/regex/bounded-regex.js';
 import { StepBudget } from '../../../base/step-budget.js';
 import { appliesToType, mergedDefinition } from '../mapping/policy-definition.js';
 import { StoredPattern } from '../mapping/stored-pattern.js';
-import type { AppliedPolicies, PolicyDefinition, QueueType } from './types.js';
+import type { AppliedPolicies, PolicyDefinition, QueueType } from '../model/types.js';
 import { isTapName } from '../../../core/channel-name.js';
 
 export const APPLY_TO = ['all', 'queues', 'exchanges', 'classic_queues', 'quorum_queues', 'streams'] as const;

@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { percentEncode } from '../../../base/percent.js';
-import type { FieldTable } from '../wire/field-table.js';
-import { decodeTable, encodeTable } from '../wire/field-table.js';
+import { type FieldTable, decodeTable, encodeTable } from '../wire/field-table.js';
 import type { ApplyTo, Policy } from './policy-set.js';
 import type {
   Binding,
@@ -11,7 +10,7 @@ import type {
   PolicyDefinition,
   QueueDefinition,
   QueueType,
-} from './types.js';
+} from '../model/types.js';
 import type { Change } from '../../../core/registry/types.js';
 
 export const VHOST_KIND = 'amqp.vhost';

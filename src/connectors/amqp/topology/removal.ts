@@ -1,7 +1,7 @@
 import type { Change } from '../../../core/registry/types.js';
 import { BINDING_KIND, bindingKey, EXCHANGE_KIND, resourceKey } from './records.js';
 import { recorded, type Sharing } from './sharing.js';
-import type { Binding, Exchange } from './types.js';
+import type { Binding, Exchange } from '../model/types.js';
 import type { Vhost } from './vhost.js';
 
 /** Everything that must be removed together with some bindings. */
@@ -22,7 +22,7 @@ export interface Removal {
 export function removalOf(
   vhost: Vhost,
   bindings: Iterable<Binding>,
-  sharing: Sharing | undefined,
+  sharing: Sharing,
   kept?: string,
 ): Removal {
   const gone = new Set(bindings);
@@ -39,7 +39,7 @@ export function removalOf(
   }
   const changes: Change[] = [];
   for (const binding of gone) {
-    if (!binding.durable && sharing === undefined) continue;
+    if (!sharing.stores(binding.durable)) continue;
     changes.push(
       ...recorded(sharing, binding.durable, {
         do: 'remove',

@@ -1,6 +1,6 @@
 import { sameTable } from './headers-match.js';
 import type { Topology } from './topology.js';
-import type { Binding, ExchangeDefinition, Queue, QueueDefinition, QueueType } from './types.js';
+import type { Binding, ExchangeDefinition, Queue, QueueDefinition, QueueType } from '../model/types.js';
 import { Vhost } from './vhost.js';
 import { BINDING_KIND, bindingKey, QUEUE_KIND, resourceKey } from './records.js';
 import type { SavedResources } from '../../kit/connector.js';

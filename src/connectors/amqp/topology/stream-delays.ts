@@ -6,7 +6,7 @@ import type { DeadLetterRouter } from '../../../core/dead-letter-types.js';
 import type { Change } from '../../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { DELAY_QUEUE_SUFFIX } from '../mapping/event-view.js';
-import type { Queue } from './types.js';
+import type { Queue } from '../model/types.js';
 
 /*
  * A log cannot delay messages, so each stream has a delay queue without consumers. A delayed

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import { TopicTrie } from './topic-trie.js';
-import type { Binding } from './types.js';
+import type { Binding } from '../model/types.js';
 
 function binding(routingKey: string, queue = 'q'): Binding {
   const destination = { kind: 'queue', name: queue } as const;

@@ -6,31 +6,30 @@ import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import type { OrderingSettings } from '../../../core/queue-types.js';
 import { hasRoute } from '../../../core/queue-state.js';
 import { creationOf, deletionOf, isDurable, quorumUpdateOf, updateOf } from './channel-settings.js';
-import { IdleQueues, lastUseOf } from './idle-queues.js';
+import { IdleQueues } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
 import { followResources, followVhosts } from './followed-records.js';
 import { bindingNames, covers, exchangeLock, queueLock, removalNames, policyLock } from './lock-names.js';
-import type { Names } from './name-locks.js';
-import { NameLocks } from './name-locks.js';
+import { type Names, NameLocks } from './name-locks.js';
 import { Policies } from './policies.js';
-import type { Removal } from './removal.js';
-import { removalOf } from './removal.js';
-import {
-  bindingChange,
-  EXCHANGE_KIND,
-  exchangeChange,
-  QUEUE_KIND,
-  queueChange,
-  resourceKey,
-} from './records.js';
+import { type Removal, removalOf } from './removal.js';
+import { bindingChange, EXCHANGE_KIND, exchangeChange, QUEUE_KIND, resourceKey } from './records.js';
 import { recorded, type Sharing } from './sharing.js';
 import { delayQueueChanges } from './stream-delays.js';
-import type { Binding, Exchange, ExchangeDefinition, Outlet, Queue, QueueDefinition } from './types.js';
-import { isDelayed } from './types.js';
+import {
+  type Binding,
+  type Exchange,
+  type ExchangeDefinition,
+  type Outlet,
+  type Queue,
+  type QueueDefinition,
+  isDelayed,
+} from '../model/types.js';
 import type { Vhost } from './vhost.js';
 import { Vhosts } from './vhosts.js';
 import type { ExchangeTaps } from './exchange-taps.js';
 import type { Change } from '../../../core/registry/types.js';
+import { localSharing } from './local-sharing.js';
 
 /** The queues in which the messages of delayed exchanges wait if they have no queue yet. */
 export interface Delays {
@@ -74,7 +73,9 @@ export class Topology {
   awaitedBindings: ((vhost: Vhost, exchange: ExchangeDefinition) => readonly Binding[]) | undefined;
   /** A binding is confirmed when this has resolved. */
   onBound: ((vhost: Vhost, binding: Binding) => Promise<void>) | undefined;
-  #sharing: Sharing | undefined;
+  /** Local until `share` replaces it. */
+  sharing: Sharing;
+  #log: Log = silentLog;
 
   /** `supervise` tracks background work that no caller awaits. */
   constructor(
@@ -85,16 +86,14 @@ export class Topology {
   ) {
     this.#broker = broker;
     this.mapping = mapping;
+    this.sharing = localSharing(broker, this);
     this.vhosts = new Vhosts(broker, this);
     this.#idle = new IdleQueues({
       clock,
-      lastUse: (queue) => {
-        const vhost = this.#sharing?.isShared === true ? this.vhosts.of(queue) : undefined;
-        return (vhost && this.#sharing?.lastUse(vhost, queue)) ?? lastUseOf(broker, queue);
-      },
+      lastUse: (queue) => this.sharing.lastUse(queue),
       onIdle: (queue) => {
         const vhost = this.vhosts.of(queue);
-        if (vhost !== undefined) supervise(this.#expire(vhost, queue));
+        if (vhost !== undefined) supervise(this.sharing.expire(vhost, queue));
       },
     });
     this.policies = new Policies({
@@ -104,20 +103,10 @@ export class Topology {
     });
   }
 
-  async #expire(vhost: Vhost, queue: Queue): Promise<void> {
-    if (this.#sharing?.isShared !== true) return this.deleteQueue(vhost, queue);
-    try {
-      await this.#sharing.expire(vhost, queue);
-    } finally {
-      if (queue.alive) this.#idle.add(queue);
-    }
-  }
-
   /** Call it before `start`. No queue then expires until `lead`. */
   share(sharing: Sharing): void {
-    this.#sharing = this.vhosts.sharing = sharing;
+    this.sharing = sharing;
     this.#locks.outer = this.policies.locks.outer = sharing.locks;
-    if (this.taps !== undefined) this.taps.sharing = sharing;
     this.#idle.isActive = false;
   }
 
@@ -128,6 +117,7 @@ export class Topology {
 
   /** Reads the registry and follows it from then on. `quorumDeliveryLimit` is the default of quorum queues; -1 means none. */
   start(quorumDeliveryLimit = -1, log: Log = silentLog): void {
+    this.#log = log;
     this.ignored = new IgnoredSettings(log);
     this.vhosts.quorumDeliveryLimit = quorumDeliveryLimit;
     const { registry } = this.#broker;
@@ -136,7 +126,7 @@ export class Topology {
     this.#unwatch.push(
       ...this.policies.start(log, this.ignored),
       ...followResources(registry, {
-        node: this.#sharing?.node,
+        node: this.sharing.node,
         vhost: (name) => this.vhosts.recorded(name),
         putQueue: (vhost, definition) => this.#putQueue(vhost, definition),
         removeQueue: (vhost, name) => this.#removeQueue(vhost, name),
@@ -155,7 +145,10 @@ export class Topology {
     const lacking = streams
       .map(({ channel }) => delayQueueChanges(this.#broker, channel))
       .filter((changes) => changes.length > 0);
-    await Promise.all(lacking.map((changes) => this.#broker.change(changes)));
+    await this.#tryChanges(
+      lacking,
+      'Failed to prepare AMQP streams for delayed messages; they refuse such messages until the next start',
+    );
   }
 
   /** Updates the settings of stored quorum queues: the at-least-once strategy, the default delivery limit and the order of messages. */
@@ -165,7 +158,17 @@ export class Topology {
         [...queues.values()].map((queue) => quorumUpdateOf(this.#broker, name, queue, this.quorumOrdering)),
       )
       .filter((changes) => changes.length > 0);
-    await Promise.all(updates.map((changes) => this.#broker.change(changes)));
+    await this.#tryChanges(
+      updates,
+      'Failed to update the dead-letter strategy or delivery limit of stored quorum queues; they keep the old ones until the next start',
+    );
+  }
+
+  /** Logs a failure, because the connector must start even if the store is too full for these changes. */
+  async #tryChanges(all: readonly (readonly Change[])[], warning: string): Promise<void> {
+    await Promise.all(all.map((changes) => this.#broker.change(changes))).catch((error: unknown) =>
+      this.#log.warn(warning, { error }),
+    );
   }
 
   stop(): void {
@@ -194,6 +197,11 @@ export class Topology {
   /** Records a use of the queue, which restarts its `x-expires` idle time. */
   touch(queue: Queue): void {
     this.#idle.touch(queue);
+  }
+
+  /** Schedules the expiry of a queue again, after one that did not delete it. */
+  watchIdleTime(queue: Queue): void {
+    if (queue.alive) this.#idle.add(queue);
   }
 
   /** The channel of a queue; 406 when the name cannot be mapped. */
@@ -233,16 +241,14 @@ export class Topology {
 
   async #makeQueue(vhost: Vhost, definition: QueueDefinition): Promise<Queue> {
     const made = vhost.resolve(definition);
-    const sharing = this.#sharing;
-    // The cluster's locks end with the controller's leader, and two connections must never both own an exclusive queue.
-    const record = { ...queueChange(vhost.name, definition, sharing?.node), ...(sharing && { expected: 0 }) };
+    const { sharing } = this;
     await this.#broker.change([
       ...creationOf(this.#broker, vhost.name, definition, {
         ...made,
         sharing,
         quorumOrdering: this.quorumOrdering,
       }),
-      ...recorded(sharing, isDurable(definition), record),
+      ...recorded(sharing, isDurable(definition), sharing.queueChange(vhost, definition)),
     ]);
     const queue = this.#putQueue(vhost, definition);
     vhost.churn.queuesCreated++;
@@ -258,7 +264,7 @@ export class Topology {
    * is pending.
    */
   settles(lock: string): Promise<void> | undefined {
-    return this.#locks.exclusiveHolder(lock) ?? this.#sharing?.holdEnded(lock);
+    return this.#locks.exclusiveHolder(lock) ?? this.sharing.holdEnded(lock);
   }
 
   /**
@@ -284,19 +290,19 @@ export class Topology {
     await this.#remove(
       vhost,
       own,
-      () => removalOf(vhost, bindings(), this.#sharing),
+      () => removalOf(vhost, bindings(), this.sharing),
       async (gone) => {
         const queues = selected();
         if (queues.length === 0) return;
         check?.();
         const changes = queues.flatMap((queue) => [
           ...deletionOf(this.#broker, queue, ifEmpty),
-          ...recorded(this.#sharing, isDurable(queue), {
+          ...recorded(this.sharing, isDurable(queue), {
             do: 'remove',
             kind: QUEUE_KIND,
             key: resourceKey(vhost.name, queue.name),
           }),
-          ...(this.#sharing?.forget(vhost, queue) ?? []),
+          ...this.sharing.forget(vhost, queue),
         ]);
         await this.#broker.change([...changes, ...gone.changes]);
         gone.apply();
@@ -315,12 +321,12 @@ export class Topology {
     await this.#locks.run({ exclusive: [exchangeLock(vhost, exchange.name)] }, async () => {
       if (vhost.exchanges.has(exchange.name)) return;
       const awaited = isRestored ? [] : (this.awaitedBindings?.(vhost, exchange) ?? []);
-      const record = recorded(this.#sharing, exchange.durable, exchangeChange(vhost.name, exchange));
+      const record = recorded(this.sharing, exchange.durable, exchangeChange(vhost.name, exchange));
       if (record.length > 0) {
         await this.#broker.change([
           ...record,
           ...(taps?.changesFor(vhost, exchange) ?? []),
-          ...awaited.flatMap((one) => recorded(this.#sharing, one.durable, bindingChange(vhost.name, one))),
+          ...awaited.flatMap((one) => recorded(this.sharing, one.durable, bindingChange(vhost.name, one))),
         ]);
       } else {
         const attaching = taps?.attachTransient(vhost, exchange);
@@ -346,14 +352,14 @@ export class Topology {
       removalOf(
         vhost,
         [...vhost.bindingsFrom(name), ...vhost.bindingsTo({ kind: 'exchange', name })],
-        this.#sharing,
+        this.sharing,
         name,
       );
     await this.#remove(vhost, { exclusive: [exchangeLock(vhost, name)] }, removal, async (gone) => {
       if (vhost.exchanges.get(name) !== exchange) return;
       check?.();
       const record = { do: 'remove', kind: EXCHANGE_KIND, key: resourceKey(vhost.name, name) } as const;
-      const changes = [...gone.changes, ...recorded(this.#sharing, exchange.durable, record)];
+      const changes = [...gone.changes, ...recorded(this.sharing, exchange.durable, record)];
       if (changes.length > 0) await this.#broker.change(changes);
       gone.apply();
       vhost.removeExchange(name);
@@ -371,9 +377,9 @@ export class Topology {
     const create = async (): Promise<void> => {
       const binding = define();
       if (vhost.findBinding(binding) !== undefined) return;
-      if (binding.durable || this.#sharing?.isShared === true)
+      if (this.sharing.stores(binding.durable))
         await this.#broker.change(
-          recorded(this.#sharing, binding.durable, bindingChange(vhost.name, binding)),
+          recorded(this.sharing, binding.durable, bindingChange(vhost.name, binding)),
         );
       vhost.putBinding(binding);
     };
@@ -383,14 +389,14 @@ export class Topology {
       [...names.exclusive, ...(names.shared ?? [])].every((lock) => this.settles(lock) === undefined);
     if (!isSettled) await this.#locks.run(names, create);
     if (this.onBound !== undefined) await this.onBound(vhost, wanted);
-    else if (!isSettled && this.#sharing !== undefined) await this.#sharing.bound(vhost, wanted);
+    else if (!isSettled) await this.sharing.bound(vhost, wanted);
   }
 
   /** Removes a binding if it is there, and its source when that was its last one and it is auto-delete. */
   async unbind(vhost: Vhost, wanted: Binding): Promise<void> {
     const removal = (): Removal => {
       const known = vhost.findBinding(wanted);
-      return removalOf(vhost, known === undefined ? [] : [known], this.#sharing);
+      return removalOf(vhost, known === undefined ? [] : [known], this.sharing);
     };
     await this.#remove(vhost, bindingNames(vhost, wanted), removal, async (gone) => {
       if (gone.changes.length > 0) await this.#broker.change(gone.changes);

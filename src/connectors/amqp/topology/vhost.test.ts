@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { EMPTY_TABLE, stringField } from '../wire/field-table.js';
-import type { Binding, ExchangeType } from './types.js';
+import { type FieldTable, type FieldValue, EMPTY_TABLE, stringField } from '../wire/field-table.js';
+import type { Binding, ExchangeType } from '../model/types.js';
 import { Vhost } from './vhost.js';
 
 const BINDINGS = 100_000;

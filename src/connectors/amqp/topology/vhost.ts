@@ -4,7 +4,6 @@ import type { Properties } from '../wire/properties.js';
 import { effectiveArguments } from '../mapping/policy-definition.js';
 import { queueTypeOf } from '../mapping/queue-type.js';
 import { BindingTable, type BindingList } from './binding-table.js';
-import { ExclusiveNames } from './exclusive-names.js';
 import { sameTable } from './headers-match.js';
 import { PolicySet, type PolicySide } from './policy-set.js';
 import type {
@@ -19,8 +18,8 @@ import type {
   QueueDefinition,
   QueueType,
   Tracer,
-} from './types.js';
-import { MessageCounts, type ExchangeCounts } from './message-counts.js';
+} from '../model/types.js';
+import { MessageCounts, type ExchangeCounts } from '../model/message-counts.js';
 
 /** Exchanges that every virtual host has, with their types. The default exchange `''` is not among them: it has no bindings. */
 const SYSTEM_EXCHANGES: readonly (readonly [string, ExchangeType, boolean])[] = [
@@ -319,4 +318,27 @@ function alternateOf(exchange: ExchangeDefinition, policy: PolicyDefinition): st
 
 function destinationKey({ kind, name }: Destination): string {
   return `${kind} ${name}`;
+}
+
+/** The names of each connection's exclusive queues, including those being created. An undefined id is ignored. */
+class ExclusiveNames {
+  readonly #byConnection = new Map<number, Set<string>>();
+
+  add(connectionId: number | undefined, name: string): void {
+    if (connectionId !== undefined)
+      this.#byConnection.set(
+        connectionId,
+        (this.#byConnection.get(connectionId) ?? new Set<string>()).add(name),
+      );
+  }
+
+  delete(connectionId: number | undefined, name: string): void {
+    if (connectionId === undefined) return;
+    const names = this.#byConnection.get(connectionId);
+    if (names?.delete(name) === true && names.size === 0) this.#byConnection.delete(connectionId);
+  }
+
+  of(connectionId: number): readonly string[] {
+    return [...(this.#byConnection.get(connectionId) ?? [])];
+  }
 }

@@ -5,7 +5,7 @@ import { AMQP_LIMITS } from '../config.js';
 import { ReplyError } from '../wire/reply.js';
 import { VHOST_KIND, type VhostRecord } from './records.js';
 import { recorded, type Sharing } from './sharing.js';
-import type { Outlet, Queue } from './types.js';
+import type { Outlet, Queue } from '../model/types.js';
 import { Vhost } from './vhost.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { ExchangeTaps } from './exchange-taps.js';
@@ -13,6 +13,7 @@ import type { ExchangeTaps } from './exchange-taps.js';
 /** Read whenever a virtual host is created. */
 interface VhostParts {
   readonly mapping: QueueChannelMapping;
+  readonly sharing: Sharing;
   readonly outlet: Outlet | undefined;
   readonly taps: ExchangeTaps | undefined;
 }
@@ -21,7 +22,6 @@ interface VhostParts {
 export class Vhosts {
   /** The default of quorum queues; -1 means none. */
   quorumDeliveryLimit = -1;
-  sharing: Sharing | undefined;
   readonly #broker: Broker;
   readonly #parts: VhostParts;
   readonly #byName = new Map<string, Vhost>();
@@ -92,7 +92,7 @@ export class Vhosts {
    */
   async create(name: string, about: Omit<VhostRecord, 'name'> = {}): Promise<Vhost> {
     const vhost = this.open(name);
-    if (this.sharing !== undefined) await vhost.opening;
+    if (vhost.opening !== undefined) await vhost.opening;
     const value: VhostRecord = { ...this.about(name), ...about, name };
     await this.#broker.change([{ do: 'put', kind: VHOST_KIND, key: percentEncode(name), value }]);
     return vhost;
@@ -100,9 +100,9 @@ export class Vhosts {
 
   async removeRecord(vhost: Vhost): Promise<void> {
     // The other nodes learn of the deletion from this record, which a virtual host may lack after a restart.
-    if (this.sharing?.isShared === true) await this.sharing.announce(vhost, () => []);
+    await this.#parts.sharing.announce(vhost, () => []);
     const removal = { do: 'remove', kind: VHOST_KIND, key: percentEncode(vhost.name) } as const;
-    await this.#broker.change([removal, ...recorded(this.sharing, false, removal)]);
+    await this.#broker.change([removal, ...recorded(this.#parts.sharing, false, removal)]);
   }
 
   forget(vhost: Vhost): void {

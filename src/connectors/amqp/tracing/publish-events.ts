@@ -9,14 +9,13 @@ import {
   type MessageEvent,
   type MissedRoutes,
 } from '../../../core/ports/observer.js';
-import { channelOf } from '../access/connector-access.js';
-import { REPLY_QUEUE } from '../channel/direct-replies.js';
+import { channelOf } from '../mapping/queue-channel.js';
+import { REPLY_QUEUE } from '../topology/direct-replies.js';
 import { headersOf, PublishContent } from '../mapping/event-view.js';
-import type { PublishProperties } from '../mapping/publish-properties.js';
-import { routingTypeOf, type Exchange, type Queue } from '../topology/types.js';
+import { type PublishProperties, keysOf } from '../mapping/publish-properties.js';
+import { routingTypeOf, type Exchange, type Queue } from '../model/types.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { decodeProperties } from '../wire/properties.js';
-import { keysOf } from '../publishing/router.js';
 import { addresseeOf, knownNames, type RefusalHost } from './refused-publishes.js';
 import { missedBindings } from './missed-bindings.js';
 

@@ -1,13 +1,13 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import { principalIn } from '../access/access-policy.js';
+import { principalIn, type AccessPolicy } from '../access/access-policy.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { MessageContent, MessageEvents } from '../../../core/ports/observer.js';
 import type { Clients } from '../../kit/access/clients.js';
 import type { KnownNames } from '../../kit/refusals/nearest-name.js';
-import type { AccessPolicy, Identity } from '../access/access-policy.js';
-import { channelOf } from '../access/connector-access.js';
-import { REPLY_QUEUE } from '../channel/direct-replies.js';
+import type { Identity } from '../model/clients.js';
+import { channelOf } from '../mapping/queue-channel.js';
+import { REPLY_QUEUE } from '../topology/direct-replies.js';
 import { publishedContent } from '../mapping/event-view.js';
 import { decodeRoute, partsOf } from '../mapping/message-origin.js';
 import type { Topology } from '../topology/topology.js';

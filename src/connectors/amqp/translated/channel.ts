@@ -1,5 +1,5 @@
 import type { AmqpChannel } from '../channel/amqp-channel.js';
-import type { DeliveredContent } from '../channel/client-writer.js';
+import type { DeliveredContent } from '../topology/direct-replies.js';
 import { isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
 import type { SettleHow } from '../channel/host.js';
 import type { Unacked } from '../channel/unacked.js';
@@ -93,7 +93,7 @@ export class TranslatedChannel {
   publish(target: PublishMethod, properties: Buffer, body: Buffer, done?: Unconfirmed['done']): void {
     const { model } = this;
     const behind =
-      model.transaction === undefined ? (this.#delayed ?? model.host.cluster?.catchUp()) : undefined;
+      model.transaction === undefined ? (this.#delayed ?? model.host.sharing.catchUp()) : undefined;
     if (behind === undefined) {
       this.#publishNow(target, properties, body, done);
       return;
@@ -185,7 +185,8 @@ export class TranslatedChannel {
     const operation = operationOf(method);
     if (operation === undefined) throw new ReplyError(503, 'unimplemented method');
     try {
-      if (session.cluster !== undefined) await session.cluster.catchUp();
+      const behind = session.sharing.catchUp();
+      if (behind !== undefined) await behind;
       if (isInOrder(operation, this.model, method)) {
         session.endOfTick();
         await this.model.publishesDone();

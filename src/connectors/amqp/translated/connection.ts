@@ -3,7 +3,7 @@ import { holderOf, type Holder } from '../../../base/memory/holder.js';
 import { logRefusal } from '../../../base/refusal-log.js';
 import { peerAddress } from '../../../transport/net/client-connection.js';
 import { isSecure } from '../../../transport/net/tls-gate.js';
-import type { Identity } from '../access/access-policy.js';
+import type { Identity } from '../model/clients.js';
 import type { ClientWriter } from '../channel/client-writer.js';
 import type { Consumer } from '../channel/consuming/consumer.js';
 import { AMQP_LIMITS } from '../config.js';

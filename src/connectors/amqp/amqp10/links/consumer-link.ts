@@ -9,14 +9,14 @@ import type {
 import { refuseSelector } from '../../../../transport/amqp10/jms-selector.js';
 import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
 import { as, NO_FIELDS } from '../../../../transport/amqp10/types/value.js';
-import { channelOf } from '../../access/connector-access.js';
+import { channelOf } from '../../mapping/queue-channel.js';
 import { readyCount } from '../../channel/checks.js';
 import type { Consumer } from '../../channel/consuming/consumer.js';
-import { REPLY_QUEUE } from '../../channel/direct-replies.js';
+import { REPLY_QUEUE } from '../../topology/direct-replies.js';
 import type { SettleHow } from '../../channel/host.js';
 import { isRemote, recount } from '../../channel/remote-queue.js';
 import { AMQP_LIMITS } from '../../config.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import type { ChannelDelivery, TranslatedChannel } from '../../translated/channel.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
 import { EMPTY_TABLE, type FieldTable, type FieldValue } from '../../wire/field-table.js';
@@ -113,7 +113,7 @@ class ConsumerLink {
   /** The messages that do not match stay in the queue for other consumers. */
   #select(queue: Queue, selectorSource: string): void {
     const { session, context } = this.#connection;
-    const isShared = context.cluster?.isShared === true;
+    const { isShared } = session.sharing;
     if (!isShared && isRemote(session, queue))
       throw new AmqpError(
         CONDITIONS.notImplemented,

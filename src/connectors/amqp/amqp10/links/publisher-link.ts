@@ -3,7 +3,7 @@ import { ACCEPTED, RELEASED, type Outcome } from '../../../../transport/amqp10/d
 import type { IncomingDelivery, IncomingLink } from '../../../../transport/amqp10/dialect.js';
 import { readBeginning } from '../../../../transport/amqp10/message/beginning.js';
 import { AmqpError, CONDITIONS, type ErrorInfo } from '../../../../transport/amqp10/types/errors.js';
-import { isReplyName } from '../../channel/direct-replies.js';
+import { isReplyName } from '../../topology/direct-replies.js';
 import type { ChannelHost } from '../../channel/host.js';
 import { reportRefusedPublish } from '../../tracing/refused-publishes.js';
 import { publishTarget, type PublishOutcome, type TranslatedChannel } from '../../translated/channel.js';

@@ -2,7 +2,7 @@ import type { OutgoingLink, Terminus } from '../../../../transport/amqp10/dialec
 import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
 import type { TranslatedChannel } from '../../translated/channel.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import { notFound } from '../errors.js';
 import {
   addressOf,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { as, of, type Value } from '../../../../transport/amqp10/types/value.js';
-import type { Binding } from '../../topology/types.js';
+import type { Binding } from '../../model/types.js';
 import { EMPTY_TABLE, encodeTable, type FieldTable } from '../../wire/field-table.js';
 import { quoted } from '../addresses.js';
 import { fieldsOf } from '../messages/field-values.js';

@@ -73,7 +73,7 @@ async function answer(
   try {
     if (route === undefined) throw new StatusError(400, `There is no request ${method} ${path}`);
     await annotatedOutcomesApplied(connection);
-    await connection.context.cluster?.catchUp();
+    await connection.session.sharing.catchUp();
     // An empty name must not stand for the queue of an earlier request.
     channel.model.lastQueue = '';
     result = await route({

@@ -1,8 +1,8 @@
 import { as, of, type Value } from '../../../../transport/amqp10/types/value.js';
 import { readyCount } from '../../channel/checks.js';
-import { isReplyName } from '../../channel/direct-replies.js';
+import { isReplyName } from '../../topology/direct-replies.js';
 import { recount } from '../../channel/remote-queue.js';
-import { type Queue, consumerCount } from '../../topology/types.js';
+import { type Queue, consumerCount } from '../../model/types.js';
 import { EMPTY_TABLE } from '../../wire/field-table.js';
 import type { Method } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
@@ -43,7 +43,7 @@ export async function getQueue(request: Request): Promise<Answer> {
   const { session } = request.connection;
   const { vhost, broker, replies } = session;
   const name = nameIn(request.segment);
-  await replies.remote?.verify(vhost, name);
+  await session.sharing.replies.verify(vhost, name);
   if (replies.find(vhost, name) !== undefined) {
     const shown = {
       name,
@@ -62,7 +62,7 @@ export async function getQueue(request: Request): Promise<Answer> {
   session.endOfTick();
   await broker.pendingDeadLetters(queue.channel);
   await recount(broker, [queue.channel]);
-  if (session.cluster?.isShared === true) await session.cluster.uses.beforeDeclare(vhost, queue);
+  await session.sharing.beforeDeclare(vhost, queue);
   return { status: 200, body: details(request, queue, readyCount(broker, queue)) };
 }
 

@@ -8,12 +8,12 @@ import {
 } from '../../../../transport/amqp10/message/read.js';
 import { splitMessage } from '../../../../transport/amqp10/message/sections.js';
 import { of, type Value } from '../../../../transport/amqp10/types/value.js';
-import type { DeliveredContent } from '../../channel/client-writer.js';
+import type { DeliveredContent } from '../../topology/direct-replies.js';
 import { countOf, deathsOf, textOf, type DeathEntry } from '../../mapping/death-headers.js';
 import { readable } from '../../mapping/edited-properties.js';
 import { decodeRoute } from '../../mapping/message-origin.js';
 import { ENCODED_BODY, valueSectionOf } from '../../mapping/value-bodies.js';
-import type { QueueType } from '../../topology/types.js';
+import type { QueueType } from '../../model/types.js';
 import { EMPTY_TABLE, type FieldTable } from '../../wire/field-table.js';
 import type { Properties } from '../../wire/properties.js';
 import { scanProperties } from '../../wire/property-scan.js';

@@ -1,5 +1,5 @@
 import { integerOf } from '../../mapping/queue-arguments.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import type { FieldTable } from '../../wire/field-table.js';
 import type { ChannelHost } from '../host.js';
 

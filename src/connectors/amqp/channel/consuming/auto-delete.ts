@@ -1,4 +1,4 @@
-import { type Queue, consumerCount } from '../../topology/types.js';
+import { type Queue, consumerCount } from '../../model/types.js';
 import type { ChannelHost } from '../host.js';
 
 /** Queues in one deletion, which is one step of the event loop. */
@@ -9,7 +9,7 @@ const PART_QUEUES = 250;
  * tick in which the consumers ended: a client that reconnects must not be able to declare a queue that is deleted afterwards.
  */
 export async function deleteUnused(
-  { cluster, topology, vhost }: Pick<ChannelHost, 'cluster' | 'topology' | 'vhost'>,
+  { sharing, topology, vhost }: Pick<ChannelHost, 'sharing' | 'topology' | 'vhost'>,
   left: readonly Queue[],
   endedConnection?: number,
 ): Promise<void> {
@@ -24,12 +24,7 @@ export async function deleteUnused(
     (queue.exclusiveTo !== undefined && queue.exclusiveTo === endedConnection);
   const names = [...[...unused].map(({ name }) => name), ...exclusive];
   const deletions: Promise<void>[] = [];
-  for (let at = 0; at < names.length; at += PART_QUEUES) {
-    const part = names.slice(at, at + PART_QUEUES);
-    deletions.push(
-      cluster?.deletions.deleteUnused(vhost, part, where) ?? topology.deleteQueues(vhost, part, { where }),
-    );
-  }
-  if (cluster?.isShared === true) deletions.push(cluster.uses.afterCancel(left));
-  await Promise.all(deletions);
+  for (let at = 0; at < names.length; at += PART_QUEUES)
+    deletions.push(sharing.deleteUnused(vhost, names.slice(at, at + PART_QUEUES), where));
+  await Promise.all([...deletions, sharing.afterCancel(left)]);
 }

@@ -1,7 +1,7 @@
 import { within } from '../../../../base/within.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { replyErrorOf } from '../../errors.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import type { ReplyError } from '../../wire/reply.js';
 import type { ChannelHost } from '../host.js';
 import { isRemote, recount } from '../remote-queue.js';
@@ -162,7 +162,7 @@ export class ChannelCredit implements ConsumerChannel {
   /** A queue on another node would lose every race for the shared prefetch, so the others wait while it has its turn. */
   #giveHeadStart(): boolean {
     const { host, consumers } = this.#channel;
-    if (host.cluster?.isShared !== true || consumers.size < 2 || this.#sharedRoom <= 0) return false;
+    if (!host.sharing.isShared || consumers.size < 2 || this.#sharedRoom <= 0) return false;
     const [next] = consumers.values();
     if (next === undefined) return false;
     const { queue } = next.options;

@@ -2,7 +2,7 @@ import type { BrokerError } from '../../../../core/errors.js';
 import type { Consumer as BrokerConsumer, ConsumerProfile } from '../../../../core/queue-types.js';
 import type { FieldTable } from '../../wire/field-table.js';
 import { ReplyError } from '../../wire/reply.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import type { ReadGrant } from '../../../../core/access/grants.js';
 
 /** The channel of a consumer, which decides how much credit the consumer gets. */

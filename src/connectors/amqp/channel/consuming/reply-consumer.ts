@@ -1,7 +1,7 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { REPLY_QUEUE } from '../direct-replies.js';
+import { REPLY_QUEUE } from '../../topology/direct-replies.js';
 import { noQueue } from '../checks.js';
 
 /**

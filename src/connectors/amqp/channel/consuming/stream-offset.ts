@@ -1,6 +1,6 @@
 import type { BrokerView } from '../../../../core/broker-api.js';
 import { ageMs, integerOf } from '../../mapping/queue-arguments.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import type { FieldTable, FieldValue } from '../../wire/field-table.js';
 import { ReplyError } from '../../wire/reply.js';
 

@@ -10,8 +10,7 @@ export async function basicCancel(channel: AmqpChannel, args: MethodArgs<'basic.
   const consumer = channel.removeConsumer(args.consumerTag);
   if (channel.replyConsumer?.tag === args.consumerTag) channel.dropReplyConsumer();
   const deleted = consumer && deleteUnused(channel.host, [consumer.options.queue]);
-  // The client's next request may go to another node.
-  if (channel.host.cluster?.isShared === true) await deleted;
+  if (channel.host.sharing.mayBeOvertaken(deleted) !== undefined) await deleted;
   if (!args.nowait) {
     channel.answer('basic.cancel-ok', { consumerTag: args.consumerTag });
   }

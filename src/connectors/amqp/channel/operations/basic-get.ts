@@ -1,6 +1,6 @@
 import { deliveryParts, isRedelivery } from '../../mapping/delivery-parts.js';
 import { withEncodedValue } from '../../mapping/value-bodies.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
@@ -10,7 +10,7 @@ import { recount } from '../remote-queue.js';
 import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 import { grantRead } from '../../access/grants.js';
 import type { ReceiveRequest } from '../../../../core/queue-types.js';
-import { countsOf } from '../../topology/message-counts.js';
+import { countsOf } from '../../model/message-counts.js';
 
 /**
  * basic.get returns at most one message. Neither the prefetch nor an exclusive consumer restricts

@@ -1,4 +1,4 @@
-import type { Binding } from '../../topology/types.js';
+import type { Binding } from '../../model/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import { checkBinding, existingExchange, refuseDefaultExchange, noteChange } from '../checks.js';

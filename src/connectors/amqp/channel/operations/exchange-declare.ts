@@ -1,8 +1,12 @@
 import { erlangType } from '../../mapping/publish-properties.js';
-import { Equivalence } from '../../mapping/equivalence.js';
-import type { ExchangeDefinition, ExchangeType } from '../../topology/types.js';
+import { Equivalence } from '../../topology/equivalence.js';
+import {
+  type ExchangeDefinition,
+  type ExchangeType,
+  delayedTypeOf,
+  EXCHANGE_TYPES,
+} from '../../model/types.js';
 import { checkHashArguments } from '../../topology/consistent-hash.js';
-import { delayedTypeOf, EXCHANGE_TYPES } from '../../topology/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
@@ -37,8 +41,8 @@ export async function exchangeDeclare(
         throw new ReplyError(403, `exchange name '${name}' contains reserved prefix 'amq.*'`);
       await host.topology.createExchange(host.vhost, wanted);
       noteChange(host, 'exchange.declare', name);
-      if (host.cluster?.isShared === true)
-        await host.topology.taps?.untilTapped(host.vhost, name, host.clock);
+      const subscribing = host.sharing.untilRoutesSubscribe(host.vhost, name);
+      if (subscribing !== undefined) await subscribing;
     }
     checkEquivalent(existingExchange(channel, name), wanted, host.vhost.name);
   }

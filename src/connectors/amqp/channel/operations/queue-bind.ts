@@ -1,5 +1,5 @@
 import { isDurable } from '../../topology/channel-settings.js';
-import type { Binding } from '../../topology/types.js';
+import type { Binding } from '../../model/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import {

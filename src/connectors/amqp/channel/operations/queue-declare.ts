@@ -1,16 +1,15 @@
 import type { AmqpConfig } from '../../config.js';
 import { announcedRules } from '../../rabbitmq-versions.js';
-import { Equivalence } from '../../mapping/equivalence.js';
+import { Equivalence } from '../../topology/equivalence.js';
 import { checkQueueArguments, COMPARED_QUEUE_ARGUMENTS } from '../../mapping/queue-arguments.js';
 import { checkQueueType, checkServerNamed, withDefaultType } from '../../mapping/queue-type.js';
 import { unusedChannel } from '../../topology/channel-settings.js';
-import { type Queue, type QueueDefinition, type QueueType, consumerCount } from '../../topology/types.js';
-import type { FieldTable } from '../../wire/field-table.js';
-import { stringField } from '../../wire/field-table.js';
+import { type Queue, type QueueDefinition, type QueueType, consumerCount } from '../../model/types.js';
+import { type FieldTable, stringField } from '../../wire/field-table.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { isReplyName } from '../direct-replies.js';
+import { isReplyName } from '../../topology/direct-replies.js';
 import { cleanName, locked, queueName, readyCount, usableQueue, noteChange } from '../checks.js';
 import { recount } from '../remote-queue.js';
 import { checkReplyName } from '../consuming/reply-consumer.js';
@@ -28,7 +27,7 @@ type Args = MethodArgs<'queue.declare'>;
  */
 export async function queueDeclare(channel: AmqpChannel, args: Args): Promise<void> {
   if (isReplyName(args.queue)) {
-    await channel.host.replies.remote?.verify(channel.host.vhost, args.queue);
+    await channel.host.sharing.replies.verify(channel.host.vhost, args.queue);
     declareReplyName(channel, args);
     return;
   }

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../../core/errors.js';
-import { consumerCount } from '../../topology/types.js';
+import { consumerCount } from '../../model/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
@@ -35,9 +35,7 @@ export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.
         throw notEmpty();
     };
     try {
-      if (host.cluster?.isShared === true && (args.ifUnused || args.ifEmpty))
-        await host.cluster.deletions.deleteIf(host.vhost, queue, args, check);
-      else await host.topology.deleteQueue(host.vhost, queue, { check, ifEmpty: args.ifEmpty });
+      await host.sharing.deleteQueue(host.vhost, queue, { ...args, check });
       noteChange(host, 'queue.delete', name);
     } catch (caught) {
       // `precondition` means that messages arrived between the check and the deletion.

@@ -1,8 +1,7 @@
-import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import { dropCopy, QUEUE_DELETED } from '../../tracing/dropped-copies.js';
 import { isAppended } from '../../topology/stream-delays.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
@@ -29,10 +28,11 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
       : [],
   );
   try {
-    if (host.cluster?.isShared === true) await host.cluster.transactions.prepare(acks, publishes);
+    const preparing = host.sharing.prepareCommit(acks, publishes);
+    if (preparing !== undefined) await preparing;
   } catch (caught) {
     channel.acknowledgements.restore(settlements);
-    throw failoverError(channel, caught, 'the transaction was rolled back');
+    throw host.sharing.commitError(caught, 'the transaction was rolled back');
   }
   for (const { report } of publishes) report?.();
   const orphans = publishes.flatMap(({ queues, messages }) =>
@@ -43,7 +43,7 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   try {
     stored = await host.commit(messagesOf(publishes, false), messagesOf(publishes, true), acks);
   } catch (caught) {
-    throw failoverError(channel, caught, 'the outcome of the transaction is unknown');
+    throw host.sharing.commitError(caught, 'the outcome of the transaction is unknown');
   } finally {
     channel.publishEnded();
     if (!stored) channel.acknowledgements.restore(settlements);
@@ -65,15 +65,6 @@ function successorOf({ queues }: Vhost, queue: Queue): Queue {
   return next?.channel === queue.channel && (next.type === 'stream') === (queue.type === 'stream')
     ? next
     : queue;
-}
-
-/** The failure of another node closes only the channel, so that the connection keeps its other consumers. */
-function failoverError({ host }: AmqpChannel, caught: unknown, outcome: string): unknown {
-  if (host.cluster?.isShared !== true || !(caught instanceof BrokerError)) return caught;
-  if (caught.kind !== 'unavailable' && caught.kind !== 'draining') return caught;
-  return new ReplyError(caught.kind === 'draining' ? 320 : 406, `${outcome}: ${caught.message}`, {
-    cause: caught,
-  });
 }
 
 /** Selects the messages for queues, or with `streams` those for logs, whose target still exists. */

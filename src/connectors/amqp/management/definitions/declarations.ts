@@ -1,5 +1,5 @@
 import type { Table } from '../../../../input/schemas/read.js';
-import type { Binding } from '../../topology/types.js';
+import type { Binding } from '../../model/types.js';
 import type { InProcessClient } from '../in-process-client.js';
 import { fieldTable, flagOr, read, textOr } from '../json-input.js';
 

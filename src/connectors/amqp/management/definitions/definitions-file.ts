@@ -11,7 +11,7 @@ import {
   EXCHANGE_ARGUMENTS,
   EXCHANGE_TYPE,
   QUEUE_ARGUMENTS,
-} from '../../declared/schema.js';
+} from '../../definition-schemas.js';
 import { badRequest, type HttpError } from '../http-error.js';
 
 /** Problems that one answer or one log line lists. */

@@ -5,7 +5,6 @@ import type { Log } from '../../../../base/log.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import { FREE_ACCESS } from '../../access/access-policy.js';
 import type { LocalAccess } from '../../access/local-access.js';
-import type { ConnectionContext } from '../../connection/context.js';
 import { tableToExactJson } from '../../mapping/json-headers.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { Api } from '../api.js';
@@ -13,11 +12,11 @@ import { readDefinitions, uploadedFile } from './definitions-file.js';
 import { importDefinitions } from './definitions-import.js';
 import { globalParameters, parametersOf } from '../routes/parameters.js';
 import { policiesOf } from '../routes/policies.js';
-import type { ApiAnswer, ApiCall, Route } from '../routes/route.js';
-import { adminRoute } from '../routes/route.js';
+import { type ApiAnswer, type ApiCall, type Route, adminRoute } from '../routes/route.js';
 import { aboutJson } from '../routes/vhosts.js';
-import type { Json } from '../views/views.js';
+import type { Json } from '../../model/clients.js';
 import type { Skipped } from './entries.js';
+import type { AdminContext } from '../../shovels/running.js';
 
 /** Proxies and clients limit the size of headers. */
 const SKIPPED_HEADER_CHARS_MAX = 3000;
@@ -43,7 +42,7 @@ export function definitionRoutes(api: Api): readonly Route[] {
  * Imports the definitions file and the inline definitions of the configuration, without permission
  * checks.
  */
-export async function importAtStart(context: ConnectionContext, users: LocalAccess): Promise<void> {
+export async function importAtStart(context: AdminContext, users: LocalAccess): Promise<void> {
   const { definitionsFile: path, inlineDefinitions } = context.config;
   const api = new Api({ ...context, access: FREE_ACCESS }, users, () => []);
   const caller = {

@@ -43,7 +43,6 @@ export function dryRunOf({ context, listeners }: Api): Api {
       grants: createGrants(broker),
       topology,
       limits,
-      cluster: undefined,
       log: silentLog,
     },
     users,

@@ -1,12 +1,11 @@
-import type { Binding, Destination } from '../../topology/types.js';
+import type { Binding, Destination } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { EMPTY_TABLE } from '../../wire/field-table.js';
 import type { Api } from '../api.js';
 import { declareBinding } from '../definitions/declarations.js';
 import { notFound } from '../http-error.js';
 import { listedBindings } from '../views/lists.js';
-import type { ApiAnswer, ApiCall, Route } from './route.js';
-import { route } from './route.js';
+import { type ApiAnswer, type ApiCall, type Route, route } from './route.js';
 import { defaultBinding, propertiesKey } from '../views/views.js';
 import { AMQP_METHOD, VISIBLE } from './rights.js';
 

@@ -1,9 +1,9 @@
 import type { Api } from '../api.js';
 import { notFound } from '../http-error.js';
-import { consumerViews, type ListedClient, type Wants } from '../views/clients.js';
+import { consumerViews } from '../views/clients.js';
+import type { ListedClient, Wants } from '../../model/clients.js';
 import { listed, paged } from '../views/lists.js';
-import type { ApiAnswer, ApiCall, Route } from './route.js';
-import { route } from './route.js';
+import { type ApiAnswer, type ApiCall, type Route, route } from './route.js';
 import { CLOSE_CONNECTION, VISIBLE } from './rights.js';
 
 type View = NonNullable<Wants['view']>;

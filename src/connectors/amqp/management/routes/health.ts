@@ -3,7 +3,8 @@ import { realTime } from '../../../../base/clock.js';
 import type { Api } from '../api.js';
 import { badRequest } from '../http-error.js';
 import { route, type ApiAnswer, type ApiCall, type Route } from './route.js';
-import { NODE, type Json } from '../views/views.js';
+import { NODE } from '../views/views.js';
+import type { Json } from '../../model/clients.js';
 import { ABOUT_BROKER } from './rights.js';
 
 const DAY_MS = 86_400_000;
@@ -70,8 +71,7 @@ export function protocolOf(name: string): string {
 
 /** Fails while a resource alarm would block publishers. */
 function alarms(api: Api): ApiAnswer {
-  const { broker, cluster } = api.context;
-  const raised = (cluster?.reports.alarms() ?? broker.resourceAlarms()).map((resource) => ({
+  const raised = api.context.topology.sharing.alarms().map((resource) => ({
     node: NODE,
     resource,
   }));

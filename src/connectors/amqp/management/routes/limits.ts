@@ -1,12 +1,10 @@
-import type { LimitKind, LimitsRecord } from '../../access/limits.js';
-import { LIMIT_NAMES } from '../../access/limits.js';
+import { type LimitKind, type LimitsRecord, LIMIT_NAMES } from '../../access/limits.js';
 import type { Api } from '../api.js';
 import { badRequest, notFound } from '../http-error.js';
 import { knowsUser } from '../known-users.js';
 import { listed } from '../views/lists.js';
-import type { ApiCall, Route } from './route.js';
-import { adminRoute } from './route.js';
-import type { Json } from '../views/views.js';
+import { type ApiCall, type Route, adminRoute } from './route.js';
+import type { Json } from '../../model/clients.js';
 
 /** Routes to list, get, set and delete the limits of virtual hosts and users. */
 export function limitRoutes(api: Api): readonly Route[] {

@@ -1,4 +1,4 @@
-import { EXCHANGE_TYPES, consumerCount } from '../../topology/types.js';
+import { EXCHANGE_TYPES, consumerCount } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import type { Api } from '../api.js';
 import { declareQueue } from '../definitions/declarations.js';
@@ -8,9 +8,8 @@ import { read, text } from '../json-input.js';
 import { listed } from '../views/lists.js';
 import { CLUSTER_NAME, clusterNameOf } from '../../topology/cluster-name.js';
 import { putGlobalParameter } from './parameters.js';
-import type { ApiAnswer, ApiCall, Route } from './route.js';
-import { adminRoute, route } from './route.js';
-import type { Json } from '../views/views.js';
+import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.js';
+import type { Json } from '../../model/clients.js';
 import { CHURN, CLIENT_STATS, LENGTHS } from '../views/figures.js';
 import { nodeUsage } from '../views/node.js';
 import { totalsSeenBy } from '../views/totals.js';

@@ -4,7 +4,7 @@ import { percentEncode } from '../../../../base/percent.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import { putShovel, removeShovel, shovelsOf } from '../../shovels/changes.js';
 import { InvalidShovel } from '../../shovels/plan.js';
-import { SHOVEL_COMPONENT } from '../../shovels/records.js';
+import { SHOVEL_COMPONENT } from '../../model/shovels.js';
 import { GLOBAL_PARAMETER_KIND } from '../../topology/cluster-name.js';
 import { resourceKey } from '../../topology/records.js';
 import type { Vhost } from '../../topology/vhost.js';
@@ -14,10 +14,9 @@ import { object, read } from '../json-input.js';
 import { limitValues } from './limits.js';
 import { listed } from '../views/lists.js';
 import { policiesOf, policyOf } from './policies.js';
-import type { ApiAnswer, ApiCall, Route } from './route.js';
-import { adminRoute } from './route.js';
+import { type ApiAnswer, type ApiCall, type Route, adminRoute } from './route.js';
 import { NO_FEDERATION, shovelParameter } from './shovels.js';
-import type { Json } from '../views/views.js';
+import type { Json } from '../../model/clients.js';
 import { ownBrokerOf } from '../../../../core/access/own-authority.js';
 
 /** The parameter components that RabbitMQ has without plug-ins. */

@@ -1,12 +1,11 @@
 import { isUtf8 } from 'node:buffer';
-import * as v from 'valibot';
 import type { Delivery } from '../../../../core/queue-types.js';
 import { foreignParts } from '../../mapping/foreign-message.js';
 import { tableToJson } from '../../mapping/json-headers.js';
 import { decodeRoute, partsOf } from '../../mapping/message-origin.js';
 import { withEncodedValue } from '../../mapping/value-bodies.js';
 import type { Content } from '../../wire/frame-writer.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { recount } from '../../channel/remote-queue.js';
 import { decodeProperties } from '../../wire/properties.js';
@@ -14,16 +13,16 @@ import type { Api } from '../api.js';
 import { declareQueue } from '../definitions/declarations.js';
 import { badRequest, notFound } from '../http-error.js';
 import { flagOr, read, text, textOr, wholeNumber } from '../json-input.js';
-import { consumerViews, type ConsumerFacts, type ListedClient, type Suffice } from '../views/clients.js';
+import { consumerViews } from '../views/clients.js';
+import type { ConsumerFacts, ListedClient, Suffice, Json } from '../../model/clients.js';
 import { listedBindings, pagedResources } from '../views/lists.js';
 import { propertiesToJson } from '../views/message-properties.js';
-import type { ApiAnswer, ApiCall, Route } from './route.js';
-import { route } from './route.js';
+import { type ApiAnswer, type ApiCall, type Route, route } from './route.js';
 import { sortedByName, sortedQueues } from '../views/sorted-resources.js';
-import type { Json } from '../views/views.js';
 import { defaultBinding } from '../views/views.js';
-import { countsOf } from '../../topology/message-counts.js';
+import { countsOf } from '../../model/message-counts.js';
 import { AMQP_METHOD, GET_MESSAGES, VISIBLE } from './rights.js';
+import * as v from 'valibot';
 
 /** The maximum number of messages that one request may get. */
 const GET_COUNT_MAX = 10_000;

@@ -1,5 +1,5 @@
 import type { Table } from '../../../../input/schemas/read.js';
-import type { Identity } from '../../access/access-policy.js';
+import type { Identity } from '../../model/clients.js';
 import type { RouteRights } from './rights.js';
 
 /** One request of the management API. */

@@ -1,6 +1,6 @@
 import { removeShovel, shovelsOf } from '../../shovels/changes.js';
 import { planOf } from '../../shovels/plan.js';
-import { SHOVEL_COMPONENT, SHOVEL_KIND, type ShovelRecord } from '../../shovels/records.js';
+import { SHOVEL_COMPONENT, SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.js';
 import { namesOf } from '../../shovels/rewrite.js';
 import { shownValue } from '../../shovels/uri.js';
 import { resourceKey } from '../../topology/records.js';
@@ -8,7 +8,8 @@ import type { Vhost } from '../../topology/vhost.js';
 import type { Api } from '../api.js';
 import { HttpError, notFound } from '../http-error.js';
 import { listed } from '../views/lists.js';
-import { NODE, type Json } from '../views/views.js';
+import { NODE } from '../views/views.js';
+import type { Json } from '../../model/clients.js';
 import { adminRoute, route, type ApiAnswer, type ApiCall, type Route } from './route.js';
 import { ABOUT_BROKER, MONITOR } from './rights.js';
 

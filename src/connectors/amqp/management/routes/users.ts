@@ -5,7 +5,7 @@ import type { Api } from '../api.js';
 import { badRequest, notFound } from '../http-error.js';
 import { read, tagList, textOr } from '../json-input.js';
 import { listed } from '../views/lists.js';
-import type { ApiAnswer, ApiCall, Route } from './route.js';
+import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.js';
 import {
   SALT_BYTES,
   keepUser,
@@ -15,8 +15,7 @@ import {
   userSeenBy,
   usersSeenBy,
 } from '../known-users.js';
-import { adminRoute, route } from './route.js';
-import type { Json } from '../views/views.js';
+import type { Json } from '../../model/clients.js';
 import { AMQP_POINTS } from '../../strict-points.js';
 import { ABOUT_BROKER } from './rights.js';
 

@@ -10,12 +10,11 @@ import { badRequest, notFound } from '../http-error.js';
 import { flagOr, read, tagList, text, textOr } from '../json-input.js';
 import { keepVhost, knowsUser, requireChangeable, permissionsSeenBy } from '../known-users.js';
 import { listedPermissions, paged } from '../views/lists.js';
-import type { ApiAnswer, ApiCall, Route } from './route.js';
-import { adminRoute, route } from './route.js';
+import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.js';
 import { CLIENT_STATS, LENGTHS } from '../views/figures.js';
 import { totalsSeenBy } from '../views/totals.js';
 import { NODE } from '../views/views.js';
-import type { Json } from '../views/views.js';
+import type { Json } from '../../model/clients.js';
 import { VISIBLE } from './rights.js';
 
 export const PATTERNS = { configure: text, write: text, read: text };
@@ -36,7 +35,7 @@ export function vhostRoutes(api: Api): readonly Route[] {
       const { tracing } = read(call.body, { tracing: flagOr(isTracing) });
       const vhost = await keepVhost(api, call, { name, ...aboutOf(api, call.body) });
       vhost.tracer = tracing ? (vhost.tracer ?? new Firehose(api.context, vhost, call.identity)) : undefined;
-      if (tracing !== isTracing) await api.context.cluster?.shareTracing(vhost);
+      if (tracing !== isTracing) await api.context.topology.sharing.shareTracing(vhost);
       return { status: known ? 204 : 201 };
     }),
     adminRoute('DELETE', 'vhosts/:', (call) => removeVhost(api, call)),

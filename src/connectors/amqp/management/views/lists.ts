@@ -3,7 +3,7 @@ import type { Steps } from '../../../../base/slices.js';
 import { BoundedRegex, listBudget } from '../../../../base/regex/bounded-regex.js';
 import { StepLimitError } from '../../../../base/step-budget.js';
 import { HttpError, badRequest } from '../http-error.js';
-import type { Json } from './views.js';
+import type { Json } from '../../model/clients.js';
 
 const PAGE_SIZE_DEFAULT = 100;
 const PAGE_SIZE_MAX = 500;

@@ -14,11 +14,16 @@ const COUNT_MAX = 1_048_576;
 
 /** What the node uses of its memory, disk and descriptors, with the limits. */
 export async function nodeUsage(
-  { broker, clock, cluster, config, connections }: ConnectionContext,
+  {
+    clock,
+    config,
+    connections,
+    topology,
+  }: Pick<ConnectionContext, 'clock' | 'config' | 'connections' | 'topology'>,
   facts: NodeFacts,
 ) {
   const { memory, ports, storeSpace } = facts;
-  const alarms = cluster?.reports.alarms() ?? broker.resourceAlarms();
+  const alarms = topology.sharing.alarms();
   const { freeBytes = UNLIMITED, minFreeBytes = 0 } = storeSpace?.() ?? {};
   const files = (await openFiles()) ?? { used: connections.size, limit: COUNT_MAX };
   const residentBytes = process.memoryUsage.rss();

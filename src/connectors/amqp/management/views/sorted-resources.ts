@@ -1,4 +1,4 @@
-import type { Exchange, Queue } from '../../topology/types.js';
+import type { Exchange, Queue } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 
 /** Sorts by the UTF-8 bytes of the names, as RabbitMQ does. */

@@ -1,4 +1,4 @@
-import type { Identity } from '../../access/access-policy.js';
+import type { Identity } from '../../model/clients.js';
 import type { Vhost } from '../../topology/vhost.js';
 import type { Api } from '../api.js';
 import { connectionsByVhost, queueFigures, vhostFigures } from './figures.js';

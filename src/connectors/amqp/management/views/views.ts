@@ -5,10 +5,10 @@ import type { AmqpChannel } from '../../channel/amqp-channel.js';
 import type { Consumer } from '../../channel/consuming/consumer.js';
 import { tableToJson } from '../../mapping/json-headers.js';
 import { bindingKey } from '../../topology/records.js';
-import { type Binding, type Exchange, type Queue, consumerCount } from '../../topology/types.js';
+import { type Binding, type Exchange, type Queue, consumerCount } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { EMPTY_TABLE } from '../../wire/field-table.js';
-import type { ConsumerFacts } from './clients.js';
+import type { ConsumerFacts, Json } from '../../model/clients.js';
 import {
   channelFigures,
   CLIENT_STATS,
@@ -21,8 +21,6 @@ import {
   queueFigures,
 } from './figures.js';
 import type { Statistics } from './statistics.js';
-
-export type Json = Readonly<Record<string, unknown>>;
 
 /** The node's name in every answer. */
 export const NODE = 'polymq@localhost';

@@ -3,7 +3,7 @@ import { stringifyExactJson, withLongIntegers } from '../../../../base/exact-jso
 import { isObject } from '../../../../base/json.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import { entriesOf, textOf } from '../../management/definitions/entries.js';
-import { SHOVEL_COMPONENT } from '../../shovels/records.js';
+import { SHOVEL_COMPONENT } from '../../model/shovels.js';
 import { resourceKey } from '../../topology/records.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 import { labelOf, type MigratedUser } from '../steps.js';

@@ -12,12 +12,12 @@ import { labelOf, type Answers, type CallStep, type QueueName, type Subscriber }
 import { CATCH_PREFIX, CatchQueue, catchQueueName } from './catch-queue.js';
 import { describeRevoked, entryTexts, partsOf, selectDefinitions, type Definitions } from './definitions.js';
 import { Link } from './link.js';
-import { describeMissingBindings } from './missing-bindings.js';
 import type { Ends, Move } from './move.js';
 import { QueueMove } from './queue-move.js';
 import { SourceApi, type Overview, type SourceQueue } from './source-api.js';
 import { StreamCopy } from './stream-copy.js';
 import { TWIN_PREFIX } from './twins.js';
+import { isObject } from '../../../../base/json.js';
 
 export type Plan = Answers['plan'] & {
   readonly revoked: readonly string[];
@@ -240,4 +240,35 @@ export class Migration implements Ends {
       ? 'it is an auto-delete queue that is empty or has a consumer in RabbitMQ'
       : undefined;
   }
+}
+
+/** A warning for each of these bindings that RabbitMQ lacks although it has the exchange. */
+async function describeMissingBindings(
+  api: SourceApi,
+  subscribers: readonly Subscriber[],
+): Promise<readonly string[]> {
+  if (subscribers.length === 0) return [];
+  const exchanges = new Set((await api.exchanges()).map(({ vhost, name }) => resourceKey(vhost, name)));
+  const present = new Set(
+    (await api.bindings()).map((one) =>
+      bindingId(
+        [one.vhost, one.source, one.routing_key, one.destination_type, one.destination],
+        one.arguments,
+      ),
+    ),
+  );
+  return subscribers.flatMap(({ vhost, name, label, bindings }) =>
+    bindings.flatMap(({ exchange, key, toExchange, arguments: given }) => {
+      const destination = toExchange === undefined ? ['queue', name] : ['exchange', toExchange];
+      const id = bindingId([vhost, exchange, key, ...destination], given);
+      if (present.has(id) || !exchanges.has(resourceKey(vhost, exchange))) return [];
+      const to = toExchange === undefined ? '' : ` to exchange '${toExchange}'`;
+      return `Not forwarded to ${label}: RabbitMQ lacks the binding '${key}' from exchange '${exchange}'${to}. It takes effect when the publishers have moved.`;
+    }),
+  );
+}
+
+function bindingId(names: readonly string[], given: unknown): string {
+  const entries = Object.entries(isObject(given) ? given : {});
+  return JSON.stringify([names, entries.sort(([a], [b]) => (a < b ? -1 : 1))]);
 }

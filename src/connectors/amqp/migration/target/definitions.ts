@@ -7,13 +7,13 @@ import { importDefinitions, rehearseImport } from '../../management/definitions/
 import { entriesOf, textOf } from '../../management/definitions/entries.js';
 import type { Caller } from '../../management/known-users.js';
 import { planOf } from '../../shovels/plan.js';
-import { SHOVEL_KIND, type ShovelRecord } from '../../shovels/records.js';
-import { labelOf, type Answers, type Requests } from '../steps.js';
-import { describeAdditions } from './additions.js';
+import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.js';
+import { type Answers, type Requests, labelOf } from '../steps.js';
 import { differencesOf } from './differences.js';
 import { withoutExisting } from './existing.js';
 import { reviewHeldMessages } from './held-messages.js';
 import { describeAddedUsers, migratedUsers, rememberUsers } from './users.js';
+import { inSlices } from '../../../../base/slices.js';
 
 /** Says what an import would do, and changes nothing. */
 export async function planImport(
@@ -92,4 +92,36 @@ function shovelsInto({ context }: Api, address: string): readonly string[] {
       (shovel) =>
         `${labelOf(shovel, 'shovel')} in Polymq sends to this RabbitMQ, so messages could circle. Delete it`,
     );
+}
+
+/** Names the topology that an import adds. `file` has no policy or parameter that exists here, and `after` is the broker with `file` imported. */
+async function describeAdditions(before: Api, after: Api, file: Table): Promise<readonly string[]> {
+  const added: string[] = [];
+  for (const planned of after.context.topology.vhosts.all) {
+    const vhost = planned.name;
+    const own = before.context.topology.vhosts.known(vhost);
+    if (own === undefined) {
+      added.push(`vhost '${vhost}', with its queues, exchanges and bindings`);
+      continue;
+    }
+    await inSlices(planned.queues.keys(), (name) => {
+      if (!own.queues.has(name)) added.push(labelOf({ vhost, name }));
+    });
+    await inSlices(planned.exchanges.keys(), (name) => {
+      if (!own.exchanges.has(name)) added.push(labelOf({ vhost, name }, 'exchange'));
+    });
+    const bindings = [...planned.exchanges.keys()].flatMap((name) => [...planned.bindingsFrom(name)]);
+    await inSlices(bindings, (binding) => {
+      if (own.findBinding(binding) !== undefined) return;
+      const to = labelOf({ vhost, name: binding.destination.name }, binding.destination.kind);
+      added.push(`binding '${binding.routingKey}' from exchange '${binding.source}' to ${to}`);
+    });
+  }
+  const label = (entry: Table, kind: string): string =>
+    labelOf({ vhost: textOf(entry, 'vhost'), name: textOf(entry, 'name') }, kind);
+  return [
+    ...added,
+    ...entriesOf(file, 'policies').map((one) => label(one, 'policy')),
+    ...entriesOf(file, 'parameters').map((one) => label(one, textOf(one, 'component'))),
+  ];
 }

@@ -7,7 +7,7 @@ import { DELAYED_RETRY_KEYS } from '../../mapping/delayed-retry.js';
 import { EFFECTIVE } from '../../mapping/ignored-settings.js';
 import { sameTable } from '../../topology/headers-match.js';
 import { resourceKey } from '../../topology/records.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import { labelOf } from '../steps.js';
 
 /** Names in one sentence. */

@@ -7,7 +7,7 @@ import { entriesOf, textOf } from '../../management/definitions/entries.js';
 import { integerOf } from '../../mapping/queue-arguments.js';
 import { sameValue } from '../../topology/headers-match.js';
 import { resourceKey } from '../../topology/records.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import { EMPTY_TABLE, type FieldTable } from '../../wire/field-table.js';
 import { labelOf, type Answers } from '../steps.js';
 

@@ -5,7 +5,7 @@ import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import { roomIn } from '../../../../core/queue-state.js';
 import type { ConnectionContext } from '../../connection/context.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 import type { Answers, QueueName, Requests } from '../steps.js';
 import { countMessages } from './held-messages.js';

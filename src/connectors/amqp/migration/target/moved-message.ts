@@ -5,7 +5,7 @@ import { encodeOrigin, encodeRoute } from '../../mapping/message-origin.js';
 import { DURATION_MS_MAX } from '../../mapping/publish-properties.js';
 import type { QueueChannelMapping } from '../../mapping/queue-channel.js';
 import { withPlainValue } from '../../mapping/value-bodies.js';
-import type { Queue } from '../../topology/types.js';
+import type { Queue } from '../../model/types.js';
 import { EMPTY_TABLE } from '../../wire/field-table.js';
 import { scanProperties } from '../../wire/property-scan.js';
 import { takeHeader } from '../broker-headers.js';

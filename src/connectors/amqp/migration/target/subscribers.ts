@@ -9,7 +9,7 @@ import { tableToJson } from '../../mapping/json-headers.js';
 import { EVERY_MESSAGE } from '../../topology/binding-table.js';
 import { isDurable } from '../../topology/channel-settings.js';
 import type { Topology } from '../../topology/topology.js';
-import { routingTypeOf, type Binding, type Queue } from '../../topology/types.js';
+import { routingTypeOf, type Binding, type Queue } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 import { labelOf, type Answers, type Subscriber } from '../steps.js';

@@ -6,7 +6,6 @@ import { BrokerError } from '../../../../core/errors.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import type { MigrationSteps } from '../../../kit/migration.js';
 import type { LocalAccess } from '../../access/local-access.js';
-import type { ConnectionContext } from '../../connection/context.js';
 import { Api } from '../../management/api.js';
 import { httpErrorOf } from '../../management/http-error.js';
 import type { Caller } from '../../management/known-users.js';
@@ -14,13 +13,14 @@ import { REQUESTS, type Answers, type Requests, type Step } from '../steps.js';
 import { importPart, planImport } from './definitions.js';
 import { Intake } from './intake.js';
 import { Subscribers } from './subscribers.js';
+import type { AdminContext } from '../../shovels/running.js';
 
 const REPEATS_KIND = 'amqp.migration-repeats';
 
 type Handlers = { readonly [S in Step]: (request: Requests[S], caller: Caller) => Promise<Answers[S]> };
 
 /** The broker's half of `polymq migrate rabbitmq`. */
-export function migrationSteps(context: ConnectionContext, users: LocalAccess): MigrationSteps {
+export function migrationSteps(context: AdminContext, users: LocalAccess): MigrationSteps {
   const api = new Api(context, users, () => []);
   const intake = new Intake(context);
   const subscribers = new Subscribers(context);
@@ -59,7 +59,7 @@ export function migrationSteps(context: ConnectionContext, users: LocalAccess): 
 }
 
 function addRepeats(
-  context: ConnectionContext,
+  context: AdminContext,
   { source, add, isLast }: Requests['repeats'],
 ): Promise<Answers['repeats']> {
   const broker = ownBrokerOf(context);

@@ -1,6 +1,6 @@
 import type { Api } from '../management/api.js';
-import type { ClientFacts, ListedClient, Wants, Suffice } from '../management/views/clients.js';
-import { countsOf } from '../topology/message-counts.js';
+import type { ClientFacts, ListedClient, Wants, Suffice } from '../model/clients.js';
+import { countsOf } from '../model/message-counts.js';
 import { resourceKey } from '../topology/records.js';
 import type { Topology } from '../topology/topology.js';
 import { ReplyError } from '../wire/reply.js';
@@ -10,7 +10,7 @@ import type { Nodes, Call } from './nodes.js';
 /** The counters of one virtual host, exchange or queue. */
 type Counters = Record<string, number>;
 
-interface Figures {
+interface NodeStats {
   /** By the names of `countersIn`, without what other nodes have contributed. */
   readonly counters: Readonly<Record<string, Counters>>;
   readonly clients: readonly ClientFacts[];
@@ -22,35 +22,34 @@ interface Question {
 }
 
 /** Gives the management API the clients and the counters of the other nodes. */
-export class Census {
+export class ClusterStats {
   readonly #nodes: Nodes;
-  readonly #figures: Call<Question, Figures>;
+  readonly #stats: Call<Question, NodeStats>;
   readonly #close: Call<readonly [id: number, reason: string], null>;
   /** What each node has contributed to this node's counters. */
   readonly #merged = new WeakMap<Counters, Map<string, Counters>>();
 
   constructor(nodes: Nodes, loadApi: () => Promise<Api>) {
     this.#nodes = nodes;
-    const answer = async ({ query, wants }: Question): Promise<Figures> => ({
+    const answer = async ({ query, wants }: Question): Promise<NodeStats> => ({
       clients: (await loadApi()).ownClients(new URLSearchParams(query), wants),
       counters: this.#ownCounters(),
     });
-    this.#figures = nodes.define('figures', answer, CLUSTER_LIMITS.slowAnswerMs);
+    this.#stats = nodes.define('figures', answer, CLUSTER_LIMITS.slowAnswerMs);
     this.#close = nodes.define('close', ([id, reason]: readonly [number, string]) => {
       nodes.context.connections.get(id)?.closeConnection(new ReplyError(320, reason), undefined);
       return null;
     });
   }
 
-  /** Also adds their counters and consumers to this node's. A node that does not answer is left out, and soon if the others' clients `suffice`. */
   async clients(query: URLSearchParams, wants: Wants, suffice?: Suffice): Promise<readonly ListedClient[]> {
-    const { answers } = await this.#figures.all(
+    const { answers } = await this.#stats.all(
       { query: query.toString(), wants },
       suffice && ((some) => suffice(some.flatMap((one) => one.clients))),
     );
-    const clients = [...answers].flatMap(([node, figures]) => {
-      this.#merge(node, figures.counters);
-      return figures.clients.map((facts) => ({
+    const clients = [...answers].flatMap(([node, stats]) => {
+      this.#merge(node, stats.counters);
+      return stats.clients.map((facts) => ({
         ...facts,
         close: (reason: string) => this.#close.one(node, [facts.id, reason]),
       }));
@@ -75,7 +74,7 @@ export class Census {
     }
   }
 
-  #ownCounters(): Figures['counters'] {
+  #ownCounters(): NodeStats['counters'] {
     const all: Record<string, Counters> = {};
     for (const [name, totals] of countersIn(this.#nodes.context.topology, {})) {
       const others = [...(this.#merged.get(totals)?.values() ?? [])];
@@ -89,7 +88,7 @@ export class Census {
     return all;
   }
 
-  #merge(node: string, reported: Figures['counters']): void {
+  #merge(node: string, reported: NodeStats['counters']): void {
     for (const [name, totals] of countersIn(this.#nodes.context.topology, reported)) {
       const counts = reported[name];
       if (counts === undefined) continue;
@@ -106,7 +105,10 @@ export class Census {
 }
 
 /** Creates the counters that are `needed`, because a queue or an exchange gets them only when it is used. */
-function* countersIn(topology: Topology, needed: Figures['counters']): Iterable<readonly [string, Counters]> {
+function* countersIn(
+  topology: Topology,
+  needed: NodeStats['counters'],
+): Iterable<readonly [string, Counters]> {
   const entry = (name: string, counters: object): readonly [string, Counters] => [name, counters as Counters];
   for (const vhost of topology.vhosts.all) {
     const place = resourceKey(vhost.name, '');

@@ -7,13 +7,13 @@ import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import type { SendOptions, SendOutcome } from '../../../core/queue-types.js';
 import { AMQP_LIMITS } from '../config.js';
-import type { BatchesHost } from '../publishing/batches.js';
+import type { SendingClient, PartitionedSender } from '../topology/sharing.js';
 import { withoutDeletedStreams } from '../tracing/dropped-copies.js';
 import { CLUSTER_LIMITS } from './limits.js';
 import { type Nodes, isFailover } from './nodes.js';
 
 /** What one call stores in one partition. */
-class Parcel {
+class Batch {
   readonly messages: OutgoingMessage[] = [];
   readonly events: OutgoingMessage[] = [];
   readonly outcomes = deferred<readonly SendOutcome[]>();
@@ -36,31 +36,28 @@ class Parcel {
  * Stores the publishes of one connection in several partitions. Each partition has one call under way, which is repeated until a leader
  * has stored it. So a failover neither loses nor reorders publishes, and does not hold up those for other partitions.
  */
-export class Lanes {
-  /** The memory of the publishes that wait, which pile up while a partition has no leader. */
+export class SendQueues implements PartitionedSender {
   pendingBytes = 0;
   readonly #nodes: Nodes;
-  readonly #host: BatchesHost;
+  readonly #host: SendingClient;
   readonly #grant: PublishGrant;
-  /** The parcels that wait, for each partition that has a call under way. */
-  readonly #waiting = new Map<number, Parcel[]>();
-  readonly #blocked = new Set<Parcel>();
+  /** The batches that wait, for each partition that has a call under way. */
+  readonly #waiting = new Map<number, Batch[]>();
+  readonly #blocked = new Set<Batch>();
   #givesUpAt = Infinity;
 
-  constructor(nodes: Nodes, host: BatchesHost, grant: PublishGrant) {
+  constructor(nodes: Nodes, host: SendingClient, grant: PublishGrant) {
     this.#nodes = nodes;
     this.#host = host;
     this.#grant = grant;
   }
 
-  /** Whether a partition has no room. */
   get isBlocked(): boolean {
     return this.#blocked.size > 0;
   }
 
-  /** The client has left. What it has published still waits for a failover, but not for room. */
   stop(): void {
-    this.#givesUpAt = performance.now() + CLUSTER_LIMITS.patienceMs;
+    this.#givesUpAt = performance.now() + CLUSTER_LIMITS.failoverMs;
   }
 
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
@@ -83,55 +80,54 @@ export class Lanes {
   ): Promise<readonly SendOutcome[]> {
     const { placement } = this.#nodes;
     const idle: number[] = [];
-    const parcels = new Set<Parcel>();
-    const parcelFor = (partition: number, { body, origin, copyOf }: OutgoingMessage): Parcel => {
-      let lane = this.#waiting.get(partition);
-      if (lane === undefined) {
-        this.#waiting.set(partition, (lane = []));
+    const batches = new Set<Batch>();
+    const batchFor = (partition: number, { body, origin, copyOf }: OutgoingMessage): Batch => {
+      let queue = this.#waiting.get(partition);
+      if (queue === undefined) {
+        this.#waiting.set(partition, (queue = []));
         idle.push(partition);
       }
-      let parcel = lane.at(-1);
+      let batch = queue.at(-1);
       // The copies of one publish stay together, so that its body is stored once.
       const isCopy =
-        parcel !== undefined &&
-        parcels.has(parcel) &&
+        batch !== undefined &&
+        batches.has(batch) &&
         copyOf !== undefined &&
-        parcel.bytes < AMQP_LIMITS.widePublishBytes &&
-        parcel.messages.length < AMQP_LIMITS.widePublish;
-      if (parcel === undefined || !(isCopy || parcel.takes(options)))
-        lane.push((parcel = new Parcel(options)));
+        batch.bytes < AMQP_LIMITS.widePublishBytes &&
+        batch.messages.length < AMQP_LIMITS.widePublish;
+      if (batch === undefined || !(isCopy || batch.takes(options))) queue.push((batch = new Batch(options)));
       const bytes = body.length + (origin?.bytes.length ?? 0) + HELD_MESSAGE_BYTES;
-      parcel.bytes += bytes;
+      batch.bytes += bytes;
       this.pendingBytes += bytes;
-      parcels.add(parcel);
-      return parcel;
+      batches.add(batch);
+      return batch;
     };
     let partition = 0;
     const places = messages.map((message, i) => {
       if (message.channel !== messages[i - 1]?.channel)
         partition = placement.partitionOf({ queue: message.channel });
-      const parcel = parcelFor(partition, message);
-      return { parcel, at: parcel.messages.push(message) - 1 };
+      const batch = batchFor(partition, message);
+      return { batch, at: batch.messages.push(message) - 1 };
     });
     for (const event of append)
-      parcelFor(placement.partitionOf({ log: event.channel }), event).events.push(event);
+      batchFor(placement.partitionOf({ log: event.channel }), event).events.push(event);
     for (const one of idle) void this.#run(one);
     const outcomes = new Map(
-      await Promise.all(Array.from(parcels, async (one) => [one, await one.outcomes.promise] as const)),
+      await Promise.all(Array.from(batches, async (one) => [one, await one.outcomes.promise] as const)),
     );
-    return places.map(({ parcel, at }) => outcomes.get(parcel)?.[at] as SendOutcome);
+    return places.map(({ batch, at }) => outcomes.get(batch)?.[at] as SendOutcome);
   }
 
   async #run(partition: number): Promise<void> {
-    const lane = this.#waiting.get(partition) ?? [];
-    for (let parcel = lane.shift(); parcel !== undefined; parcel = lane.shift())
-      await this.#store(parcel).then(parcel.outcomes.resolve, parcel.outcomes.reject);
+    const queue = this.#waiting.get(partition) ?? [];
+    for (let batch = queue.shift(); batch !== undefined; batch = queue.shift())
+      await this.#store(batch).then(batch.outcomes.resolve, batch.outcomes.reject);
     this.#waiting.delete(partition);
   }
 
-  async #store(parcel: Parcel): Promise<readonly SendOutcome[]> {
-    const { messages, options } = parcel;
-    let append: readonly OutgoingMessage[] = parcel.events;
+  async #store(batch: Batch): Promise<readonly SendOutcome[]> {
+    const { messages, options } = batch;
+    let append: readonly OutgoingMessage[] = batch.events;
     try {
       for (;;) {
         append = withoutDeletedStreams(this.#host, append);
@@ -143,28 +139,28 @@ export class Lanes {
           if (!outcomes.every(({ ok }) => ok)) await this.#awaitDeletions(messages, outcomes);
           return outcomes;
         } catch (caught) {
-          await this.#beforeRetry(parcel, BrokerError.from(caught), append.length > 0);
+          await this.#beforeRetry(batch, BrokerError.from(caught), append.length > 0);
         }
       }
     } finally {
-      this.pendingBytes -= parcel.bytes;
+      this.pendingBytes -= batch.bytes;
       this.#host.updateReading?.();
-      if (this.#blocked.delete(parcel)) {
-        this.#host.memory?.release('unsettled', parcel.bytes);
+      if (this.#blocked.delete(batch)) {
+        this.#host.memory?.release('unsettled', batch.bytes);
         if (!this.isBlocked) this.#host.onBlocked?.(undefined);
       }
     }
   }
 
   /** Throws the error if the call must not be repeated. */
-  async #beforeRetry(parcel: Parcel, error: BrokerError, hasEvents: boolean): Promise<void> {
-    const mayPass = error.kind === 'unavailable' || (error.kind === 'not-found' && hasEvents);
+  async #beforeRetry(batch: Batch, error: BrokerError, hasEvents: boolean): Promise<void> {
+    const isTransient = error.kind === 'unavailable' || (error.kind === 'not-found' && hasEvents);
     const lacksRoom = error.kind === 'unavailable' && !isFailover(error);
-    if (!mayPass || this.#nodes.isStopped || this.#givesUpAt < (lacksRoom ? Infinity : performance.now()))
+    if (!isTransient || this.#nodes.isStopped || this.#givesUpAt < (lacksRoom ? Infinity : performance.now()))
       throw error;
-    if (lacksRoom && !this.#blocked.has(parcel)) {
-      this.#host.memory?.charge('unsettled', parcel.bytes);
-      if (this.#blocked.add(parcel).size === 1) this.#host.onBlocked?.(error.message);
+    if (lacksRoom && !this.#blocked.has(batch)) {
+      this.#host.memory?.charge('unsettled', batch.bytes);
+      if (this.#blocked.add(batch).size === 1) this.#host.onBlocked?.(error.message);
     }
     await this.#nodes.pause(CLUSTER_LIMITS.retryMs);
   }

@@ -1,20 +1,20 @@
 import { unescape } from 'node:querystring';
-import type { Clock } from '../../base/clock.js';
-import type { Broker, BrokerView } from '../../core/broker-api.js';
-import type { StoredData } from '../kit/descriptor.js';
-import { notRunning } from '../kit/resources/resource-manager.js';
-import { withOperations } from '../kit/resources/resources.js';
-import { type AmqpConfig, DELAYS_SUFFIX, spreadsVhost } from './config.js';
-import { ORIGIN_PROTOCOL } from './mapping/message-origin.js';
-import { neutralView } from './mapping/neutral-view.js';
-import { PREFIX, QueueChannelMapping } from './mapping/queue-channel.js';
+import type { Clock } from '../../../base/clock.js';
+import type { Broker, BrokerView } from '../../../core/broker-api.js';
+import type { StoredData } from '../../kit/descriptor.js';
+import { notRunning } from '../../kit/resources/resource-manager.js';
+import { withOperations } from '../../kit/resources/resources.js';
+import { type AmqpConfig, DELAYS_SUFFIX, spreadsVhost } from '../config.js';
+import { ORIGIN_PROTOCOL } from '../mapping/message-origin.js';
+import { neutralView } from '../mapping/neutral-view.js';
+import { PREFIX, QueueChannelMapping } from '../mapping/queue-channel.js';
 import { amqpResources, appendToStream, type VhostView } from './resources.js';
-import { withShovels } from './shovels/resources.js';
-import { deadLetterRouter } from './topology/dead-letter-router.js';
-import { Topology } from './topology/topology.js';
-import { EMPTY_TABLE } from './wire/field-table.js';
-import { readAddress } from './mapping/addresses.js';
-import type { StompConfig } from './stomp/config.js';
+import { withShovels } from '../shovels/resources.js';
+import { deadLetterRouter } from '../topology/dead-letter-router.js';
+import { Topology } from '../topology/topology.js';
+import { EMPTY_TABLE } from '../wire/field-table.js';
+import { readAddress } from './addresses.js';
+import type { StompConfig } from '../stomp/config.js';
 
 /** Its timers never fire, so no queue expires. */
 const STOPPED_CLOCK: Clock = { now: () => 0, after: () => ({ cancel: () => undefined }) };

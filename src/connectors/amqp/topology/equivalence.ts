@@ -1,8 +1,8 @@
-import { sameValue } from '../topology/headers-match.js';
+import { sameValue } from './headers-match.js';
 import { erlangFloat } from '../wire/erlang-terms.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
-import { erlangType } from './publish-properties.js';
+import { erlangType } from '../mapping/publish-properties.js';
 
 /**
  * Compares a declaration with the existing resource, and reports a difference with RabbitMQ's text.

@@ -1,6 +1,7 @@
-import type { RemoteReplies } from '../cluster/remote-replies.js';
-import type { Vhost } from '../topology/vhost.js';
-import type { DeliveredContent } from './client-writer.js';
+import type { Vhost } from './vhost.js';
+import type { Sharing } from './sharing.js';
+import type { Content } from '../wire/frame-writer.js';
+import type { Delivery } from '../../../core/queue-types.js';
 
 /**
  * The pseudo-queue that requesters consume from and put in `reply-to`, where the broker replaces it
@@ -12,6 +13,13 @@ const REPLY_PREFIX = `${REPLY_QUEUE}.`;
 /** Whether a name belongs to direct reply-to. No real queue has such a name. */
 export function isReplyName(name: string): boolean {
   return name === REPLY_QUEUE || name.startsWith(REPLY_PREFIX);
+}
+
+export interface DeliveredContent extends Content {
+  /** Absent for a direct reply, which is never stored. */
+  readonly delivery?: Delivery | undefined;
+  /** Of a message that was sent over AMQP 1.0. */
+  readonly sections?: Uint8Array | undefined;
 }
 
 /** The direct reply-to consumer of a channel. */
@@ -27,12 +35,15 @@ export interface ReplyConsumer {
 /** Consumers of replies, by name. Replies go from channel to channel and are never stored. */
 export class DirectReplies {
   readonly #byName = new Map<string, ReplyConsumer>();
+  readonly #topology: { readonly sharing: Sharing };
 
-  remote: RemoteReplies | undefined;
+  constructor(topology: { readonly sharing: Sharing }) {
+    this.#topology = topology;
+  }
 
   /** A new name; `secret` keeps others from guessing it. */
   nameOf(secret: Uint8Array): string {
-    return `${REPLY_PREFIX}${Buffer.from(secret).toString('base64url')}${this.remote?.suffix ?? ''}`;
+    return `${REPLY_PREFIX}${Buffer.from(secret).toString('base64url')}${this.#topology.sharing.replies.suffix}`;
   }
 
   add(consumer: ReplyConsumer): void {
@@ -46,7 +57,7 @@ export class DirectReplies {
   /** The consumer a routing key of the default exchange reaches. */
   find(vhost: Vhost, name: string): ReplyConsumer | undefined {
     if (!name.startsWith(REPLY_PREFIX)) return undefined;
-    const consumer = this.#byName.get(name) ?? this.remote?.find(vhost, name);
+    const consumer = this.#byName.get(name) ?? this.#topology.sharing.replies.find(vhost, name);
     return consumer?.vhost === vhost ? consumer : undefined;
   }
 }

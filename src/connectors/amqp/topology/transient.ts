@@ -1,10 +1,8 @@
 import { percentEncode } from '../../../base/percent.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Change } from '../../../core/registry/types.js';
-import type { Identity } from '../access/access-policy.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { isDurable, creationOf } from '../topology/channel-settings.js';
+import type { Identity } from '../model/clients.js';
+import { isDurable, creationOf } from './channel-settings.js';
 import {
   BINDING_KIND,
   EXCHANGE_KIND,
@@ -15,11 +13,13 @@ import {
   queueChange,
   resourceKey,
   type QueueRecord,
-} from '../topology/records.js';
-import { TRANSIENT, transientKind } from '../topology/sharing.js';
-import type { Vhost } from '../topology/vhost.js';
-import { CLUSTER_LIMITS } from './limits.js';
-import { ROSTER } from './nodes.js';
+} from './records.js';
+import { TRANSIENT, transientKind, MEMBERSHIP, type Sharing } from './sharing.js';
+import type { Vhost } from './vhost.js';
+import type { Broker } from '../../../core/broker-api.js';
+import type { Vhosts } from './vhosts.js';
+
+const RECORDS_PER_CHANGE = 250;
 
 export const TRANSIENT_QUEUES = transientKind(QUEUE_KIND);
 export const TRANSIENT_VHOSTS = transientKind(VHOST_KIND);
@@ -51,9 +51,9 @@ export function consumedChange(value: ConsumedRecord): Change {
   return { do: 'put', kind: CONSUMED, key: consumedKey(value.vhost, value.name, value.node), value };
 }
 
-/** Writes the definitions that only this node knows. The caller holds `WHOLE_TOPOLOGY`. */
-export async function publishTransient(context: ConnectionContext, node: string): Promise<void> {
-  const changes = context.topology.vhosts.all.flatMap((vhost) => {
+/** Writes the definitions that only this node knows. The caller must have locked the whole topology. */
+export async function publishTransient(broker: Broker, vhosts: Vhosts, node: string): Promise<void> {
+  const changes = vhosts.all.flatMap((vhost) => {
     const exchanges = [...vhost.exchanges.values()];
     const queues = [...vhost.queues.values()];
     const bindings = exchanges.flatMap(({ name }) => [...vhost.bindingsFrom(name)]);
@@ -70,29 +70,27 @@ export async function publishTransient(context: ConnectionContext, node: string)
         .map(({ name }) => consumedChange({ vhost: vhost.name, name, node })),
     ];
   });
-  await changeInParts(context, changes);
+  await changeInParts(broker, changes);
 }
 
 /** Does what a restart does to transient definitions that live in memory. A later call finishes an interrupted one. */
-export async function dropTransient(context: ConnectionContext): Promise<void> {
-  const { broker } = context;
+export async function dropTransient(broker: Broker): Promise<void> {
   const removals = (kind: string): readonly Change[] =>
     broker.registry.list(kind).map(({ key }) => ({ do: 'remove', kind, key }));
   const channels = broker.registry
     .list<QueueRecord>(TRANSIENT_QUEUES)
     .map(({ value }) => value.channel as ChannelName)
     .filter((channel) => broker.resolve(channel) === channel);
-  await changeInParts(context, [
-    ...[ROSTER.kind, CONSUMED, transientKind(BINDING_KIND)].flatMap(removals),
+  await changeInParts(broker, [
+    ...[MEMBERSHIP.kind, CONSUMED, transientKind(BINDING_KIND)].flatMap(removals),
     ...channels.map((channel): Change => ({ do: 'delete-queue', channel })),
     ...[TRANSIENT_QUEUES, transientKind(EXCHANGE_KIND), TRANSIENT_VHOSTS].flatMap(removals),
   ]);
 }
 
-/** A transient queue from before the sharing had its channel in the memory of the controller's former leader. Its clients may still be connected. */
-export function restoreChannels(context: ConnectionContext): Promise<void> {
-  const { broker, cluster: sharing, topology } = context;
-  const changes = topology.vhosts.all.flatMap(({ name, queues }) =>
+/** Creates the channels of transient queues that were declared before the cluster was finalized. They were lost with the controller's former leader, but their clients may still be connected. */
+export function restoreChannels(broker: Broker, vhosts: Vhosts, sharing: Sharing): Promise<void> {
+  const changes = vhosts.all.flatMap(({ name, queues }) =>
     [...queues.values()]
       .filter(
         (one) =>
@@ -100,14 +98,14 @@ export function restoreChannels(context: ConnectionContext): Promise<void> {
       )
       .flatMap((one) => creationOf(broker, name, one, { ...one, sharing })),
   );
-  return changeInParts(context, changes);
+  return changeInParts(broker, changes);
 }
 
 export function* inParts<T>(items: readonly T[]): Iterable<readonly T[]> {
-  const { recordsPerChange } = CLUSTER_LIMITS;
-  for (let at = 0; at < items.length; at += recordsPerChange) yield items.slice(at, at + recordsPerChange);
+  for (let at = 0; at < items.length; at += RECORDS_PER_CHANGE)
+    yield items.slice(at, at + RECORDS_PER_CHANGE);
 }
 
-export async function changeInParts(context: ConnectionContext, changes: readonly Change[]): Promise<void> {
-  for (const part of inParts(changes)) await ownBrokerOf(context).change(part);
+export async function changeInParts(broker: Broker, changes: readonly Change[]): Promise<void> {
+  for (const part of inParts(changes)) await broker.change(part);
 }

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Identity } from '../access/access-policy.js';
+import type { Identity } from './clients.js';
 import type { FieldTable } from '../wire/field-table.js';
 import type { ExchangeCounts, MessageCounts } from './message-counts.js';
 

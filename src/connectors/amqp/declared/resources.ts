@@ -1,8 +1,8 @@
 import { unescape } from 'node:querystring';
-import { percentDecode } from '../../base/percent.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { KindDescription } from '../kit/resources/resource-kinds.js';
+import { percentDecode } from '../../../base/percent.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { KindDescription } from '../../kit/resources/resource-kinds.js';
 import {
   linkTo,
   rejectGroups,
@@ -12,17 +12,17 @@ import {
   type ResourceCollection,
   type ResourceLink,
   type ResourceRouting,
-} from '../kit/resources/resources.js';
-import { DELAYS_SUFFIX, type AmqpConfig } from './config.js';
-import { AMQP_BINDING, AMQP_EXCHANGE, AMQP_QUEUE } from './declared/kinds.js';
-import { fieldToJson, tableToJson } from './mapping/json-headers.js';
-import { AMQP_FORMAT } from './mapping/message-format.js';
-import { tagsOfPortable } from './mapping/neutral-view.js';
-import { PREFIX, QueueChannelMapping } from './mapping/queue-channel.js';
-import { bindingKey, resourceKey } from './topology/records.js';
-import { delayQueueOf } from './topology/stream-delays.js';
-import type { Binding, Exchange, Queue } from './topology/types.js';
-import type { Vhost } from './topology/vhost.js';
+} from '../../kit/resources/resources.js';
+import { DELAYS_SUFFIX, type AmqpConfig } from '../config.js';
+import { AMQP_BINDING, AMQP_EXCHANGE, AMQP_QUEUE } from './kinds.js';
+import { fieldToJson, tableToJson } from '../mapping/json-headers.js';
+import { AMQP_FORMAT } from '../mapping/message-format.js';
+import { tagsOfPortable } from '../mapping/neutral-view.js';
+import { PREFIX, QueueChannelMapping } from '../mapping/queue-channel.js';
+import { bindingKey, resourceKey } from '../topology/records.js';
+import { delayQueueOf } from '../topology/stream-delays.js';
+import type { Binding, Exchange, Queue } from '../model/types.js';
+import type { Vhost } from '../topology/vhost.js';
 
 const HOW_TO_DELETE = "with queue.delete from an AMQP client, or through RabbitMQ's management API.";
 

@@ -1,10 +1,9 @@
 import type { ChannelAddress } from '../../kit/resources/addresses.js';
-import { channelOf } from '../access/connector-access.js';
+import { channelOf, PREFIX, QueueChannelMapping } from '../mapping/queue-channel.js';
 import { parseAddress } from '../amqp10/addresses.js';
 import type { AmqpConfig } from '../config.js';
 import { TopicTrie } from '../topology/topic-trie.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
-import { PREFIX, QueueChannelMapping } from './queue-channel.js';
 
 const BUILT_IN = /^amq\.(?:direct|fanout|topic|headers|match)$/;
 

@@ -2,12 +2,13 @@ import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { isFinalized } from '../../../core/ports/store-features.js';
 import { isDurable } from '../topology/channel-settings.js';
-import type { Locks } from '../topology/sharing.js';
-import { consumerCount, type Queue } from '../topology/types.js';
+import type { Locks } from '../topology/name-locks.js';
+import { consumerCount, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { CLUSTER_LIMITS } from './limits.js';
 import { WHOLE_TOPOLOGY } from './locks.js';
-import { type Nodes, ROSTER, type Call } from './nodes.js';
+import type { Nodes, Call } from './nodes.js';
+import { MEMBERSHIP } from '../topology/sharing.js';
 import type { QueueDeletions } from './queue-deletions.js';
 import type { QueueUses } from './queue-uses.js';
 import {
@@ -18,16 +19,16 @@ import {
   publishTransient,
   type ConsumedRecord,
   restoreChannels,
-} from './transient.js';
+} from '../topology/transient.js';
 import { forgetIfUnrecorded } from './vhosts.js';
 
 /** On the controller's leader: begins the sharing, lists the nodes that serve clients, and cleans up after those that have left. */
-export class Roster {
+export class Membership {
   readonly #nodes: Nodes;
   readonly #locks: Locks;
   readonly #uses: QueueUses;
   readonly #deletions: QueueDeletions;
-  /** The answer says whether the node is in the roster. */
+  /** The answer says whether the node is listed. */
   readonly #ping: Call<null, boolean>;
   readonly #leave: Call<null, null>;
   /** Since when each listed node has been neither a member nor reachable. */
@@ -53,25 +54,25 @@ export class Roster {
   }
 
   get isListed(): boolean {
-    return this.#nodes.roster?.includes(this.#nodes.self) === true;
+    return this.#nodes.listed?.includes(this.#nodes.self) === true;
   }
 
   /** Drops the transient definitions if no node is left that has served them, which is a restart of the whole broker. */
   async takeOver(): Promise<void> {
     const { context } = this.#nodes;
-    if (!this.isListed && !(await this.#nodes.patiently(() => this.#hasSurvivor()).catch(() => true))) {
-      await dropTransient(context);
+    if (!this.isListed && !(await this.#nodes.retryOnFailover(() => this.#hasSurvivor()).catch(() => true))) {
+      await dropTransient(ownBrokerOf(context));
       for (const vhost of context.topology.vhosts.all) forgetIfUnrecorded(context, vhost);
       // The declared queues are then spread too. No node is listed until they exist.
       if (isFinalized(context.broker.registry)) await this.#share([]);
-    } else await restoreChannels(context);
+    } else await restoreChannels(ownBrokerOf(context), context.topology.vhosts, context.topology.sharing);
   }
 
   /** Rejects while a listed member does not answer. */
   async #hasSurvivor(): Promise<boolean> {
-    const { peers, roster = [] } = this.#nodes;
-    const listed = peers.members().filter((node) => roster.includes(node));
-    return (await Promise.all(listed.map((node) => this.#ping.one(node, null)))).includes(true);
+    const { peers, listed = [] } = this.#nodes;
+    const members = peers.members().filter((node) => listed.includes(node));
+    return (await Promise.all(members.map((node) => this.#ping.one(node, null)))).includes(true);
   }
 
   async lead(): Promise<void> {
@@ -80,16 +81,16 @@ export class Roster {
     if (!this.isListed) await updated;
   }
 
-  /** Spares the others the wait for this node's silence. */
+  /** Tells the others that this node is stopping, so that they need not wait until it has been silent for long enough. */
   leave(): void {
     if (this.isListed) void this.#leave.all(null);
   }
 
   /** Never rejects. The next tick repeats what has failed. */
   async update(): Promise<void> {
-    const { context, isStopped, peers, roster } = this.#nodes;
+    const { context, isStopped, peers, listed } = this.#nodes;
     for (const node of this.#left)
-      if (roster?.includes(node) !== true && !peers.members().includes(node)) this.#left.delete(node);
+      if (listed?.includes(node) !== true && !peers.members().includes(node)) this.#left.delete(node);
     if (!this.#isLeading || isStopped || !isFinalized(context.broker.registry)) return;
     await (this.#updating ??= this.#update()
       .catch((error: unknown) =>
@@ -102,26 +103,29 @@ export class Roster {
     const { context, self } = this.#nodes;
     return this.#locks.run({ exclusive: [WHOLE_TOPOLOGY] }, async () => {
       // The lock is kept until it succeeds, because a deletion in between would leave its record behind.
-      await this.#nodes.patiently(() => publishTransient(context, self), Infinity);
-      await this.#nodes.patiently(() => this.#write(listed), Infinity);
+      await this.#nodes.retryOnFailover(
+        () => publishTransient(ownBrokerOf(context), context.topology.vhosts, self),
+        Infinity,
+      );
+      await this.#nodes.retryOnFailover(() => this.#write(listed), Infinity);
     });
   }
 
   #write(value: readonly string[]): Promise<unknown> {
-    return ownBrokerOf(this.#nodes.context).change([{ do: 'put', ...ROSTER, value }]);
+    return ownBrokerOf(this.#nodes.context).change([{ do: 'put', ...MEMBERSHIP, value }]);
   }
 
   async #update(): Promise<void> {
-    const { peers, roster } = this.#nodes;
+    const { peers, listed } = this.#nodes;
     const members = peers.members();
-    if (roster === undefined) return this.#share(members);
-    const wanted = [...new Set([...roster, ...members])].filter((node) => !this.#isGone(node, members));
-    if (roster.some((node) => !wanted.includes(node))) {
+    if (listed === undefined) return this.#share(members);
+    const wanted = [...new Set([...listed, ...members])].filter((node) => !this.#isGone(node, members));
+    if (listed.some((node) => !wanted.includes(node))) {
       this.#isSweepDue = true;
-      // The node takes with it when its clients last used each queue, so the idle times start again.
+      // A departed node's last-use times are lost, so the idle times start again.
       this.#nodes.context.topology.lead();
     }
-    if (wanted.join() !== roster.join()) await this.#write(wanted);
+    if (wanted.join() !== listed.join()) await this.#write(wanted);
     for (const node of this.#silentSince.keys()) if (!wanted.includes(node)) this.#silentSince.delete(node);
     if (!this.#isSweepDue || this.#isSweeping) return;
     this.#isSweepDue = false;
@@ -167,7 +171,7 @@ export class Roster {
       ({ key, value }) => this.#isUnlisted(value.node) && registry.get(CONSUMED, key) !== undefined,
     );
     await changeInParts(
-      context,
+      ownBrokerOf(context),
       stale.map(({ kind, key }) => ({ do: 'remove', kind, key })),
     );
   }
@@ -178,6 +182,6 @@ export class Roster {
   }
 
   #isUnlisted(node: string): boolean {
-    return this.#nodes.roster?.includes(node) === false;
+    return this.#nodes.listed?.includes(node) === false;
   }
 }

@@ -1,0 +1,41 @@
+import type { SessionServices } from '../channel/host.js';
+import type { Sharing } from '../topology/sharing.js';
+import type { Vhost } from '../topology/vhost.js';
+import type { Identity } from '../model/clients.js';
+
+/** A user's session in one virtual host, with or without a connection. */
+export abstract class SessionBase implements SessionServices {
+  readonly broker: SessionServices['broker'];
+  readonly grants: SessionServices['grants'];
+  readonly clients: SessionServices['clients'];
+  readonly events: SessionServices['events'];
+  readonly placement: SessionServices['placement'];
+  readonly clock: SessionServices['clock'];
+  readonly ids: SessionServices['ids'];
+  readonly config: SessionServices['config'];
+  readonly topology: SessionServices['topology'];
+  readonly replies: SessionServices['replies'];
+  readonly access: SessionServices['access'];
+  readonly limits: SessionServices['limits'];
+  readonly sharing: Sharing;
+  readonly vhost: Vhost;
+  readonly identity: Identity;
+
+  constructor(services: SessionServices, vhost: Vhost, identity: Identity) {
+    this.broker = services.broker;
+    this.grants = services.grants;
+    this.clients = services.clients;
+    this.events = services.events;
+    this.placement = services.placement;
+    this.clock = services.clock;
+    this.ids = services.ids;
+    this.config = services.config;
+    this.topology = services.topology;
+    this.replies = services.replies;
+    this.access = services.access;
+    this.limits = services.limits;
+    this.sharing = services.topology.sharing;
+    this.vhost = vhost;
+    this.identity = identity;
+  }
+}
