@@ -23,7 +23,7 @@ import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import type { ApiConnections } from '../../transport/api/listener.js';
 import { createGrants } from '../../core/access/own-authority.js';
 import type { Queue } from './model/types.js';
-import { ExchangeTaps } from './topology/exchange-taps.js';
+import { InternalSubscriptions } from './topology/internal-subscriptions.js';
 import { ImportedUsers } from './access/imported-users.js';
 import type { MigrationSteps } from '../kit/migration.js';
 import { MIGRATION } from './migration/descriptor.js';
@@ -125,7 +125,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     };
     this.#shared = { ...services, shovels: new RunningShovels(services) };
     topology.delays = this.#delays = new DelayQueues(services);
-    topology.taps = new ExchangeTaps(broker, topology, ids);
+    topology.internalSubscriptions = new InternalSubscriptions(broker, topology, ids);
     topology.awaitedBindings = (vhost, exchange) => awaitedBindings(services, vhost, exchange);
     this.hooks = amqpHooks(topology);
     this.shared = { amqp: this.#shared, loadManagement: () => this.#loadManagement() };
@@ -196,8 +196,12 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   async #joinBridge(): Promise<void> {
     const { bridge } = this.#context;
     if (bridge?.plan === undefined) return;
-    const { ExchangeEnd } = await import('./bridge/exchange.js');
-    bridge.exchange = this.#shared.topology.outlet = new ExchangeEnd(this.#shared, bridge, bridge.plan);
+    const { ExchangeEndpoint } = await import('./bridge/exchange.js');
+    bridge.exchange = this.#shared.topology.bridgeQueue = new ExchangeEndpoint(
+      this.#shared,
+      bridge,
+      bridge.plan,
+    );
   }
 
   async start(): Promise<void> {

@@ -12,7 +12,7 @@ import type {
 import type { ConnectionContext } from '../connection/context.js';
 import { encodeOrigin, encodeRoute } from '../mapping/message-origin.js';
 import { DURATION_MS_MAX } from '../mapping/publish-properties.js';
-import { routingTypeOf, type Exchange, type Outlet, type Queue } from '../model/types.js';
+import { routingTypeOf, type Exchange, type BridgeQueue, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import { encodeProperties } from '../wire/properties.js';
@@ -24,11 +24,11 @@ const NO_COPIES: BridgedCopies = { messages: [], appends: [], isBlocked: false }
 /** What a content header frame has besides its property list. */
 const HEADER_FRAME_BYTES = 20;
 
-/** The exchange's end of the bridge to MQTT's topics. */
-export class ExchangeEnd implements BridgedExchange, Outlet {
+/** The exchange's side of the bridge to MQTT's topics. */
+export class ExchangeEndpoint implements BridgedExchange, BridgeQueue {
   readonly vhost: string;
   readonly queue: Queue;
-  onSubscribing: Outlet['onSubscribing'];
+  onSubscribing: BridgeQueue['onSubscribing'];
   readonly #context: ConnectionContext;
   readonly #bridge: TopicBridge;
   readonly #name: string;
@@ -70,7 +70,7 @@ export class ExchangeEnd implements BridgedExchange, Outlet {
     return this.#bridge.queuesOf?.(topicOf(routingKey)) ?? [];
   }
 
-  bindings(coming: Iterable<string>): ReturnType<Outlet['bindings']> {
+  bindings(coming: Iterable<string>): ReturnType<BridgeQueue['bindings']> {
     return [...new Set([...(this.#bridge.filters?.() ?? []), ...coming])]
       .map((filter) => ({ exchange: this.#name, key: routingKeyOf(filter).replaceAll('+', '*') }))
       .filter(({ key }) => Buffer.byteLength(key) <= SHORT_STRING_BYTES_MAX);

@@ -78,7 +78,7 @@ export function readMessage(
   const correlationData = correlationId === undefined ? take(CORRELATION) : Buffer.from(correlationId);
   const attributes: Attribute[] = [];
   for (const [name, field] of headers) {
-    const text = textOf(field);
+    const text = formatField(field);
     if (text !== undefined) attributes.push({ name, value: text });
   }
   return {
@@ -100,7 +100,7 @@ function keyInAddress(address: string | undefined, exchange: string | undefined)
 }
 
 /** Undefined for tables, arrays, decimals and binary data. */
-function textOf(field: FieldValue): string | undefined {
+function formatField(field: FieldValue): string | undefined {
   if (field.tag === 'V') return '';
   if (field.tag === 'S') return isText(field.value) ? Buffer.from(field.value).toString() : undefined;
   return typeof field.value === 'object' ? undefined : String(field.value);

@@ -3,7 +3,6 @@
  * management APIs run these same methods.
  */
 import { nothing, type Declaration } from '../../kit/access/declarations.js';
-import type { FieldValue } from '../wire/field-table.js';
 import type { MethodArgs, MethodName } from '../wire/methods.js';
 import type { AmqpChannel } from './amqp-channel.js';
 import { cleanName, queueName, refuseDefaultExchange, bindingKeyOf } from './checks.js';
@@ -22,6 +21,7 @@ import {
 import { isReplyName, REPLY_QUEUE } from '../topology/direct-replies.js';
 import type { ChannelHost } from './host.js';
 import { belongsToAnother } from './private-queues.js';
+import { decodeString } from '../wire/field-table.js';
 
 type Check<N extends MethodName> = (channel: AmqpChannel, args: MethodArgs<N>) => void;
 
@@ -31,10 +31,6 @@ interface MethodRights<N extends MethodName> extends Declaration<
   (...subject: never[]) => void
 > {
   readonly audit: 'effects' | 'none';
-}
-
-function textOf(field: FieldValue | undefined): string | undefined {
-  return field?.tag === 'S' ? Buffer.from(field.value).toString('utf8') : undefined;
 }
 
 function toRead(channel: AmqpChannel, { queue }: { readonly queue: string }): void {
@@ -52,7 +48,7 @@ const toDeclareExchange: Check<'exchange.declare'> = ({ host }, args) => {
   const exists = host.vhost.exchanges.has(name);
   const toCreate = args.autoDelete ? CONFIGURE_TEMPORARY : 'configure';
   requirePermission(host, exists ? REDECLARE : toCreate, 'exchange', name);
-  const alternate = textOf(args.arguments.get('alternate-exchange'));
+  const alternate = decodeString(args.arguments.get('alternate-exchange'));
   if (alternate === undefined) return;
   requirePermission(host, toRedirect('read', exists), 'exchange', name);
   requirePermission(host, toRedirect('write', exists), 'exchange', alternate);
@@ -88,14 +84,14 @@ function toDeclareQueue(host: ChannelHost, name: string, args: MethodArgs<'queue
   const isTemporary = args.queue === '' || ((args.exclusive || args.autoDelete) && mayNameIt);
   const toCreate = isTemporary ? CONFIGURE_TEMPORARY : 'configure';
   requirePermission(host, exists ? REDECLARE : toCreate, 'queue', name);
-  const exchange = textOf(args.arguments.get('x-dead-letter-exchange'));
+  const exchange = decodeString(args.arguments.get('x-dead-letter-exchange'));
   if (exchange === undefined) return;
   requirePermission(host, toRedirect('read', exists), 'queue', name);
   requirePermission(host, toRedirect('write', exists), 'exchange', exchange);
   if (exists || exchange !== '' || !access.asksAlways) return;
   // With the default exchange, the dead-letter routing key names the target queue. Without that
   // key, messages keep their own keys and can reach any queue.
-  const key = textOf(args.arguments.get('x-dead-letter-routing-key'));
+  const key = decodeString(args.arguments.get('x-dead-letter-routing-key'));
   if (key === undefined) requireAnyQueue(host);
   else requireTargetQueue(host, key);
 }

@@ -105,7 +105,7 @@ export class ClusterSharing implements Sharing {
 
   /** An exchange that is joined with MQTT routes by MQTT's subscriptions, which only the controller's leader knows. */
   get #isBridged(): boolean {
-    return this.#context.topology.outlet !== undefined;
+    return this.#context.topology.bridgeQueue !== undefined;
   }
 
   restore(): undefined {
@@ -220,7 +220,9 @@ export class ClusterSharing implements Sharing {
 
   untilRoutesSubscribe(vhost: Vhost, exchange: string): Promise<void> | undefined {
     const { clock, topology } = this.#context;
-    return this.isShared ? topology.taps?.untilTapped(vhost, exchange, clock) : undefined;
+    return this.isShared
+      ? topology.internalSubscriptions?.untilSubscribed(vhost, exchange, clock)
+      : undefined;
   }
 
   lastUse(queue: Queue): number | Promise<number> {

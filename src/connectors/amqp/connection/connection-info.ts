@@ -2,8 +2,8 @@ import type { Socket } from 'node:net';
 import type { OpenSession } from './open-session.js';
 import type { PauseReason } from '../../../transport/net/connection-input.js';
 
-/** The two ends of a TCP connection. */
-export interface ConnectionEnds {
+/** The two endpoints of a TCP connection. */
+export interface ConnectionEndpoints {
   readonly host: string;
   readonly port: number;
   readonly peerHost: string;
@@ -11,7 +11,7 @@ export interface ConnectionEnds {
 }
 
 /** A snapshot of an open connection. */
-export interface ConnectionInfo extends ConnectionEnds {
+export interface ConnectionInfo extends ConnectionEndpoints {
   readonly id: number;
   /** As the management API shows it. */
   readonly protocol: string;
@@ -34,7 +34,7 @@ export interface ConnectionInfo extends ConnectionEnds {
   readonly session: OpenSession;
 }
 
-export function endsOf(socket: Socket): ConnectionEnds {
+export function endpointsOf(socket: Socket): ConnectionEndpoints {
   return {
     host: plainAddress(socket.localAddress),
     port: socket.localPort ?? 0,

@@ -23,7 +23,7 @@ import { ContentBudget } from './content-budget.js';
 import type { ConnectionContext } from './context.js';
 import { Handshake } from './handshake.js';
 import { type HeartbeatLine, Heartbeat } from './heartbeat.js';
-import { type ConnectionEnds, type ConnectionInfo, endsOf } from './connection-info.js';
+import { type ConnectionEndpoints, type ConnectionInfo, endpointsOf } from './connection-info.js';
 import { type SessionLine, OpenSession } from './open-session.js';
 import { LoginLease } from './login-lease.js';
 import { Outbound } from './outbound.js';
@@ -67,7 +67,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   #phase: Phase = 'header';
   #timer: Timer | undefined;
   readonly #loginDeadline: LoginDeadline;
-  readonly #ends: ConnectionEnds;
+  readonly #endpoints: ConnectionEndpoints;
   readonly #connectedAt: number;
   #heartbeatSeconds = 0;
   #heartbeat: Heartbeat | undefined;
@@ -94,7 +94,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.#socket = socket;
     this.memory = holderOf(transport);
     this.memory.sayWhy = (reason) => this.closeConnection(new ReplyError(320, reason), undefined);
-    this.#ends = endsOf(transport);
+    this.#endpoints = endpointsOf(transport);
     this.#transport = transport;
     this.#connectedAt = context.clock.now();
     this.#reader = new CommandReader(
@@ -153,7 +153,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   }
 
   get address(): string {
-    return peerAddress(this.#ends.peerHost, this.#ends.peerPort);
+    return peerAddress(this.#endpoints.peerHost, this.#endpoints.peerPort);
   }
 
   /** What is known of an open connection; undefined before connection.open. */
@@ -164,7 +164,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       id: this.connectionId,
       protocol: 'AMQP 0-9-1',
       listener: 'amqp',
-      ...this.#ends,
+      ...this.#endpoints,
       connectedAt: this.#connectedAt,
       heartbeatSeconds: this.#heartbeatSeconds,
       frameMax: this.frameMax,

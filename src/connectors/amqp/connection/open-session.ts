@@ -249,11 +249,11 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
 
 /** The connection's name and the client library, from the properties in connection.start-ok. */
 function clientTextsOf(properties: FieldTable): ClientTexts {
-  const textOf = (name: string): string | undefined => {
+  const readProperty = (name: string): string | undefined => {
     const field = properties.get(name);
     const value = field && fieldToJson(field);
     return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
   };
-  const library = ['product', 'version', 'platform'].flatMap((name) => textOf(name) ?? []).join(' ');
-  return { name: textOf('connection_name'), library };
+  const library = ['product', 'version', 'platform'].flatMap((name) => readProperty(name) ?? []).join(' ');
+  return { name: readProperty('connection_name'), library };
 }

@@ -202,11 +202,11 @@ class Conversion {
     const read = readShape(bindingDefinition, entry);
     if ('problems' in read) return `${read.problems[0].path.join('.')} ${read.problems[0].text}`;
     const binding = read.value;
-    const ends = [
+    const endpoints = [
       ['exchange', binding.source],
       [binding.destinationType, binding.destination],
     ] as const;
-    for (const [kind, name] of ends) {
+    for (const [kind, name] of endpoints) {
       const isBuiltIn = kind === 'exchange' && BUILT_IN_EXCHANGE.test(name);
       if (!isBuiltIn && !this.#known.has(JSON.stringify([kind, binding.vhost, name])))
         return `the ${kind} '${name}' was not imported`;

@@ -32,7 +32,7 @@ import { ReplyError } from '../wire/reply.js';
 import { previewPublish } from './preview.js';
 import { hasOwnProperties, propertyListOf, restoreToQueue } from './restore.js';
 import { bindingDefinition, exchangeDefinition, queueDefinition } from '../definition-schemas.js';
-import { withAmqpRouteEnds } from './route-ends.js';
+import { withAmqpRouteEndpoints } from './route-endpoints.js';
 import type { AdminContext } from '../shovels/running.js';
 
 type Declared<List extends 'exchanges' | 'queues' | 'bindings'> = AmqpConfig[List][number];
@@ -81,7 +81,7 @@ export function runningResources(context: AdminContext): ConnectorResources {
     },
   );
   return withShovels(
-    withAmqpRouteEnds(running, context.topology, async (request) => {
+    withAmqpRouteEndpoints(running, context.topology, async (request) => {
       const { portableWriter } = await import('../portable/write.js');
       return portableWriter(await clientOf(context, request, vhostOf(request.resource)), request);
     }),

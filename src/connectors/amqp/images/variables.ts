@@ -73,19 +73,19 @@ export const readRabbitMqVariables: ForeignReader = (environment) => {
 };
 
 function entriesOf(environment: Environment): readonly ConfigEntry[] {
-  const textOf = (variable: string): string => environment[variable]?.trim() ?? '';
+  const readVariable = (variable: string): string => environment[variable]?.trim() ?? '';
   const entries = Object.entries(VARIABLES).map(([origin, name]) => ({
     name,
-    value: textOf(origin),
+    value: readVariable(origin),
     origin,
   }));
   const name = 'load_definitions';
-  if (asBoolean(textOf('RABBITMQ_LOAD_DEFINITIONS')) === true) {
-    const value = textOf('RABBITMQ_DEFINITIONS_FILE') || BITNAMI_DEFINITIONS;
+  if (asBoolean(readVariable('RABBITMQ_LOAD_DEFINITIONS')) === true) {
+    const value = readVariable('RABBITMQ_DEFINITIONS_FILE') || BITNAMI_DEFINITIONS;
     entries.push({ name, value, origin: 'RABBITMQ_LOAD_DEFINITIONS' });
   }
   for (const origin of ERLANG_ARGUMENTS) {
-    const text = textOf(origin).replaceAll('\\"', '"');
+    const text = readVariable(origin).replaceAll('\\"', '"');
     entries.push(...erlangEntries(text, origin));
     for (const [, double, single, plain] of text.matchAll(DEFINITIONS_ARGUMENT))
       entries.push({ name, value: double ?? single ?? plain ?? '', origin });

@@ -9,7 +9,7 @@ import { notAuthorised, notFound } from './http-error.js';
 import { InProcessClient } from './in-process-client.js';
 import { listClient } from './views/clients.js';
 import { History } from './views/history.js';
-import { allFigures } from './views/figures.js';
+import { allStats } from './views/stats.js';
 import { Statistics } from './views/statistics.js';
 import type { NodeFacts } from './views/node.js';
 import { redirectionAccess } from './redirection.js';
@@ -35,7 +35,7 @@ export class Api {
     readonly host: string;
     readonly port: number;
   }[];
-  /** Absent for an import, which reads no figures. */
+  /** Absent for an import, which reads no stats. */
   readonly node: NodeFacts | undefined;
   readonly #history: History;
 
@@ -51,7 +51,7 @@ export class Api {
   /** Returns the function that stops it. */
   startSampling(): () => void {
     const { supervise, topology } = this.context;
-    const list = (): ReturnType<typeof allFigures> => allFigures(this.context, this.views.connections());
+    const list = (): ReturnType<typeof allStats> => allStats(this.context, this.views.connections());
     return this.#history.start(() => topology.sharing.refreshStats()?.then(list) ?? list(), supervise);
   }
 
@@ -154,8 +154,10 @@ export class Api {
     throw notFound();
   }
 
-  seesBinding(vhost: Vhost, identity: Identity, ends: Pick<Binding, 'source' | 'destination'>): boolean {
-    return [ends.source, ends.destination.name].every((name) => this.seesResource(vhost, identity, name));
+  seesBinding(vhost: Vhost, identity: Identity, endpoints: Pick<Binding, 'source' | 'destination'>): boolean {
+    return [endpoints.source, endpoints.destination.name].every((name) =>
+      this.seesResource(vhost, identity, name),
+    );
   }
 
   /** Logs one warning for a field of a request that RabbitMQ acts on and this broker does not. */

@@ -1,6 +1,11 @@
 import type { DeadLetterReason } from '../../../core/queue-types.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { EMPTY_TABLE, stringField } from '../wire/field-table.js';
+import {
+  type FieldTable,
+  type FieldValue,
+  EMPTY_TABLE,
+  stringField,
+  decodeString,
+} from '../wire/field-table.js';
 import { CONTENT_HEADER_FIXED_BYTES, FRAME_OVERHEAD } from '../wire/frames.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import type { MessageParts } from './message-origin.js';
@@ -42,7 +47,8 @@ export function deathsOf(headers: FieldTable): readonly DeathEntry[] {
  */
 export function withDeath(deaths: readonly DeathEntry[], death: Death): readonly DeathEntry[] {
   const known = deaths.find(
-    (entry) => textOf(entry, 'queue') === death.queue && textOf(entry, 'reason') === death.reason,
+    (entry) =>
+      readDeathField(entry, 'queue') === death.queue && readDeathField(entry, 'reason') === death.reason,
   );
   const newest = known === undefined ? newEntry(death) : withCount(known, countOf(known) + 1);
   return [newest, ...deaths.filter((entry) => entry !== known)].slice(0, DEATHS_MAX);
@@ -50,7 +56,7 @@ export function withDeath(deaths: readonly DeathEntry[], death: Death): readonly
 
 /** The queue of the newest death. */
 export function lastQueueOf([newest]: readonly DeathEntry[]): string | undefined {
-  return newest === undefined ? undefined : textOf(newest, 'queue');
+  return newest === undefined ? undefined : readDeathField(newest, 'queue');
 }
 
 /** An entry whose count is missing or is not a safe integer counts as one death. */
@@ -129,11 +135,10 @@ export function withFittingDeaths(parts: MessageParts, frameMax: number): Messag
  * consumer has rejected it since. Such a message is dropped, or it would loop for ever.
  */
 export function isCycle(deaths: readonly DeathEntry[], queue: string): boolean {
-  const at = deaths.findIndex((entry) => textOf(entry, 'queue') === queue);
-  return at >= 0 && deaths.slice(0, at + 1).every((entry) => textOf(entry, 'reason') !== 'rejected');
+  const at = deaths.findIndex((entry) => readDeathField(entry, 'queue') === queue);
+  return at >= 0 && deaths.slice(0, at + 1).every((entry) => readDeathField(entry, 'reason') !== 'rejected');
 }
 
-export function textOf(entry: DeathEntry, key: string): string | undefined {
-  const field = entry.value.get(key);
-  return field?.tag === 'S' ? Buffer.from(field.value).toString('utf8') : undefined;
+export function readDeathField(entry: DeathEntry, key: string): string | undefined {
+  return decodeString(entry.value.get(key));
 }

@@ -13,7 +13,7 @@ import {
   type Redrive,
 } from '../../kit/resources/message-format.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
-import { countOf, DEATH_REASONS, deathsOf, textOf, type DeathEntry } from './death-headers.js';
+import { countOf, DEATH_REASONS, deathsOf, readDeathField, type DeathEntry } from './death-headers.js';
 import { editedProperties, propertyTexts, readable } from './edited-properties.js';
 import { AMQP_VIEW, headersOf } from './event-view.js';
 import { foreignParts, METADATA_HEADER } from './foreign-message.js';
@@ -127,7 +127,7 @@ function originOf(browsed: BrowsedMessage, { broker }: QueuePlace): DeadLetterOr
   const death = lastDeath(browsed);
   if (death === undefined) return undefined;
   const source = broker.baseOf(browsed.reRoutedFrom as ChannelName);
-  const reason = textOf(death, 'reason') ?? '';
+  const reason = readDeathField(death, 'reason') ?? '';
   // `x-death` counts deaths, not deliveries. Each rejection was a delivery.
   const deliveries: Readonly<Record<string, number | undefined>> = {
     [DEATH_REASONS.rejected]: countOf(death),
@@ -143,7 +143,7 @@ function originOf(browsed: BrowsedMessage, { broker }: QueuePlace): DeadLetterOr
 function originalRoute(death: DeathEntry): Uint8Array | undefined {
   const keys = death.value.get('routing-keys');
   const [key] = keys?.tag === 'A' ? keys.value : [];
-  const exchange = textOf(death, 'exchange');
+  const exchange = readDeathField(death, 'exchange');
   if (key?.tag !== 'S' || exchange === undefined) return undefined;
   const routingKey = Buffer.from(key.value).toString();
   const route = encodeRoute(exchange, routingKey);

@@ -1,5 +1,5 @@
 import type { QueueType } from '../model/types.js';
-import type { FieldTable } from '../wire/field-table.js';
+import { type FieldTable, decodeString } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
 
 export const QUEUE_TYPES: readonly QueueType[] = ['classic', 'quorum', 'stream'];
@@ -68,7 +68,7 @@ const MODULES: Readonly<Record<QueueType, string>> = {
 /** The queue type in validated arguments. The default is classic. */
 export function queueTypeOf(table: FieldTable): QueueType {
   const field = table.get('x-queue-type');
-  const text = field?.tag === 'S' ? Buffer.from(field.value).toString('utf8') : undefined;
+  const text = decodeString(field);
   return text === 'quorum' || text === 'stream' ? text : 'classic';
 }
 

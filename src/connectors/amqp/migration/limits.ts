@@ -12,7 +12,7 @@ export const MIGRATION_LIMITS = {
   turnMs: 500,
   /** The shortest pause between two looks at an empty queue. */
   pollMs: 50,
-  /** The pause after a failure or a refusal, and between two looks at the end of a stream. */
+  /** The pause after a failure or a refusal, and between two polls of the end of a stream. */
   retryMs: 1000,
   /** How long to wait for a message that RabbitMQ has counted. Another consumer may have taken it. */
   deliveryMs: 1000,
@@ -23,7 +23,7 @@ export const MIGRATION_LIMITS = {
   /** Between two lines of progress, and two lists of RabbitMQ's queues and clients. */
   surveyMs: 3000,
   managementRequestMs: 60_000,
-  /** How long a subscriber's binding here waits for its twin in RabbitMQ. */
+  /** How long a subscriber's binding here waits for its proxy queue in RabbitMQ. */
   bindingMs: 5000,
   /** A higher delivery count continues from this one. */
   deliveries: 1000,

@@ -52,7 +52,7 @@ export interface SubscriberBinding {
   readonly arguments: unknown;
   /** Absent if it leads to the queue itself. */
   readonly toExchange?: string;
-  /** Whether a twin can have it. */
+  /** Whether a proxy queue can have it. The field keeps its released name. */
   readonly suitsTwin: boolean;
 }
 

@@ -11,7 +11,7 @@ export interface ShovelRecord {
   readonly name: string;
   /** RabbitMQ's definition, with its passwords. Show it only through `shownValue`. */
   readonly value: Table;
-  /** Whose access rules apply to the ends in this broker. Absent for a shovel of the configuration, which may do everything. */
+  /** Whose access rules apply to the endpoints in this broker. Absent for a shovel of the configuration, which may do everything. */
   readonly owner?: string | undefined;
   /** The queue that collects the messages of a source exchange. Absent if the source is a queue. */
   readonly copyQueue?: string | undefined;

@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Identity } from './clients.js';
-import type { FieldTable } from '../wire/field-table.js';
+import { type FieldTable, decodeString } from '../wire/field-table.js';
 import type { ExchangeCounts, MessageCounts } from './message-counts.js';
 
 const ROUTING_TYPES = ['direct', 'fanout', 'topic', 'headers', 'x-consistent-hash'] as const;
@@ -33,8 +33,7 @@ export interface Exchange extends ExchangeDefinition {
 
 /** The type an `x-delayed-message` exchange routes as; undefined when its argument names none. */
 export function delayedTypeOf(table: FieldTable): RoutingType | undefined {
-  const field = table.get('x-delayed-type');
-  const text = field?.tag === 'S' ? Buffer.from(field.value).toString('utf8') : undefined;
+  const text = decodeString(table.get('x-delayed-type'));
   return ROUTING_TYPES.find((type) => type === text);
 }
 
@@ -87,7 +86,7 @@ export function consumerCount(queue: Pick<Queue, 'consumers' | 'consumersElsewhe
 }
 
 /** A queue outside the virtual host that gets messages as if it were bound to an exchange. No AMQP client can see it. */
-export interface Outlet {
+export interface BridgeQueue {
   readonly vhost: string;
   readonly queue: Queue;
   /** Whoever changes the answer must raise the version of the virtual host. */
@@ -123,7 +122,7 @@ export interface Binding {
   readonly destination: Destination;
   readonly routingKey: string;
   readonly arguments: FieldTable;
-  /** False when an end of it is not durable. */
+  /** False when its source or its destination is not durable. */
   readonly durable: boolean;
 }
 

@@ -63,14 +63,14 @@ function toQueue({ resource, senderId: clientId }: WriterRequest): (message: Con
 }
 
 function reachedQueues(
-  { vhost: { outlet } }: InProcessClient,
+  { vhost: { bridgeQueue } }: InProcessClient,
   queues: readonly Queue[],
   routingKey: string,
 ): readonly ReachedQueue[] {
-  const reached = queues.map((queue) => ({ channel: queue.channel, mayDrop: queue !== outlet?.queue }));
-  if (outlet === undefined || !queues.includes(outlet.queue)) return reached;
-  const via = outlet.queue.channel;
-  return [...reached, ...outlet.queuesBehind(routingKey).map((channel) => ({ channel, via }))];
+  const reached = queues.map((queue) => ({ channel: queue.channel, mayDrop: queue !== bridgeQueue?.queue }));
+  if (bridgeQueue === undefined || !queues.includes(bridgeQueue.queue)) return reached;
+  const via = bridgeQueue.queue.channel;
+  return [...reached, ...bridgeQueue.queuesBehind(routingKey).map((channel) => ({ channel, via }))];
 }
 
 function toExchange(client: InProcessClient, request: WriterRequest): (message: Converted) => Prepared {

@@ -302,7 +302,7 @@ export class Batches {
 
 /** Whether the queue that a copy was sent to is neither gone nor being changed. */
 function queueExists({ topology, vhost }: RefusalHost, channel: ChannelName): boolean {
-  if (vhost.outlet?.queue.channel === channel) return true;
+  if (vhost.bridgeQueue?.queue.channel === channel) return true;
   const queue = vhost.queueOfChannel(channel) ?? vhost.queueOfChannel(streamOf(channel));
   return queue !== undefined && topology.settles(queueLock(vhost, queue.name)) === undefined;
 }

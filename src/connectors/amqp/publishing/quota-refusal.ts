@@ -27,9 +27,10 @@ export function quotaRefusalOf(
     const uncounted = ofExchange.filter((quota) => !quotas.counting(channel).includes(quota));
     return quotas.refusalAmong([channel], () => uncounted, broker.queueStats(channel)?.bytes);
   }
-  const { outlet } = vhost;
-  if (outlet === undefined || !queues.includes(outlet.queue) || quotas.full().length === 0) return undefined;
-  return quotas.refusalOf(outlet.queuesBehind(args.routingKey).map((channel) => ({ channel })));
+  const { bridgeQueue } = vhost;
+  if (bridgeQueue === undefined || !queues.includes(bridgeQueue.queue) || quotas.full().length === 0)
+    return undefined;
+  return quotas.refusalOf(bridgeQueue.queuesBehind(args.routingKey).map((channel) => ({ channel })));
 }
 
 /**

@@ -31,7 +31,7 @@ export function putShovel(
     const before = entry?.value;
     const value = (isObject(given) ? withStoredPasswords(given, before) : given) as Table;
     const plan = planOf(value);
-    checkEnds(context, plan, owner);
+    checkEndpoints(context, plan, owner);
     if (before === undefined && broker.registry.count(SHOVEL_KIND) >= SHOVEL_LIMITS.shovels)
       throw new InvalidShovel(`There can be at most ${SHOVEL_LIMITS.shovels} shovels`);
     if (before?.owner === owner && isDeepStrictEqual(before?.value, value)) return;
@@ -73,7 +73,7 @@ function withStoredPasswords(value: Table, before: ShovelRecord | undefined): Ta
 }
 
 /** A host name is checked when it is resolved, before each connection. */
-function checkEnds(
+function checkEndpoints(
   { config, topology }: ConnectionContext,
   plan: ShovelPlan,
   owner: string | undefined,

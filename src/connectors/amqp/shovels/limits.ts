@@ -1,6 +1,6 @@
 export const SHOVEL_LIMITS = {
   shovels: 1000,
-  /** In the list of one end. */
+  /** In the list of one endpoint. */
   uris: 16,
   /** The largest prefetch count that AMQP can carry. A definition's 0 means this too. */
   prefetch: 65_535,

@@ -182,10 +182,10 @@ export class LocalSession implements Session {
 
   #hasRoom(message: ShovelMessage): boolean {
     const { session } = this.#connection;
-    if (!reachesOutlet(session.vhost, message)) return true;
+    if (!reachesBridgeQueue(session.vhost, message)) return true;
     // The earlier publishes of this tick must be in the counts.
     session.endOfTick();
-    return !this.isBlocked && fitsBehindOutlet(session.broker, session.vhost, message);
+    return !this.isBlocked && fitsBehindBridgeQueue(session.broker, session.vhost, message);
   }
 
   #deliver({ tag, content }: ChannelDelivery): void {
@@ -217,24 +217,24 @@ export class LocalSession implements Session {
 
 const SUBSCRIBER_FULL = 'the queue of an MQTT subscriber is full';
 
-function reachesOutlet(vhost: Vhost, { exchange, routingKey, properties }: ShovelMessage): boolean {
+function reachesBridgeQueue(vhost: Vhost, { exchange, routingKey, properties }: ShovelMessage): boolean {
   const found = vhost.exchanges.get(exchange);
-  if (vhost.outlet === undefined || found === undefined) return false;
-  return vhost.route(found, [routingKey], () => readable(properties)).includes(vhost.outlet.queue);
+  if (vhost.bridgeQueue === undefined || found === undefined) return false;
+  return vhost.route(found, [routingKey], () => readable(properties)).includes(vhost.bridgeQueue.queue);
 }
 
-/** Every message that waits in the outlet may be for the same subscribers. */
-function fitsBehindOutlet(
+/** Every message that waits in the bridge queue may be for the same subscribers. */
+function fitsBehindBridgeQueue(
   broker: BrokerView,
-  { outlet }: Vhost,
+  { bridgeQueue }: Vhost,
   { routingKey, body }: ShovelMessage,
 ): boolean {
-  const stats = outlet && broker.queueStats(outlet.queue.channel);
-  if (outlet === undefined || stats === undefined) return true;
+  const stats = bridgeQueue && broker.queueStats(bridgeQueue.queue.channel);
+  if (bridgeQueue === undefined || stats === undefined) return true;
   const { bytes, messages } = contentOf(stats);
   return (
-    roomIn(broker, outlet.queue.channel)?.fits(body.length) !== false &&
-    outlet
+    roomIn(broker, bridgeQueue.queue.channel)?.fits(body.length) !== false &&
+    bridgeQueue
       .queuesBehind(routingKey)
       .every((queue) => roomIn(broker, queue)?.fits(bytes + body.length, messages + 1) !== false)
   );

@@ -6,8 +6,8 @@ import type { Properties } from '../wire/properties.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import { parseUri, type ShovelUri } from './uri.js';
 
-/** One end of a shovel. */
-export interface EndPlan {
+/** One endpoint of a shovel. */
+export interface EndpointPlan {
   /** They are tried in turn. */
   readonly uris: readonly [ShovelUri, ...ShovelUri[]];
   readonly queue: string | undefined;
@@ -20,8 +20,8 @@ export interface EndPlan {
 
 /** What a shovel's definition asks for, with the defaults filled in. */
 export interface ShovelPlan {
-  readonly source: EndPlan;
-  readonly destination: EndPlan;
+  readonly source: EndpointPlan;
+  readonly destination: EndpointPlan;
   readonly consumerName: string;
   readonly consumerArguments: Table;
   readonly prefetch: number;
@@ -140,7 +140,7 @@ type Definition = v.InferOutput<typeof DEFINITION>;
 /** Reads the `value` of RabbitMQ's parameter. Throws InvalidShovel. */
 export function planOf(value: unknown): ShovelPlan {
   const given = readDefinition(value);
-  const [source, destination] = [endOf(given, 'src'), endOf(given, 'dest')];
+  const [source, destination] = [endpointOf(given, 'src'), endpointOf(given, 'dest')];
   const { 'src-delete-after': deleteAfter, 'ack-mode': ackMode } = given;
   if (source.queue === undefined && source.exchange === undefined)
     throw new InvalidShovel("Must specify 'src-exchange' or 'src-queue'");
@@ -189,7 +189,7 @@ function unsupportedKeys(value: Table, known: object, place: string): string[] {
   return unknown.length === 0 ? [] : [`Unsupported keys in ${place}: ${unknown.join(', ')}`];
 }
 
-function endOf(given: Definition, side: 'src' | 'dest'): EndPlan {
+function endpointOf(given: Definition, side: 'src' | 'dest'): EndpointPlan {
   const [queue, exchange, key] = [
     given[`${side}-queue`],
     given[`${side}-exchange`],

@@ -17,7 +17,7 @@ import {
 import { filledText, structure, tableOf } from '../../../input/schemas/shapes.js';
 import { resourceKey } from '../topology/records.js';
 import { putShovel, removeShovel } from './changes.js';
-import { InvalidShovel, planOf, type EndPlan } from './plan.js';
+import { InvalidShovel, planOf, type EndpointPlan } from './plan.js';
 import { SHOVEL, SHOVEL_KIND, type ShovelRecord } from '../model/shovels.js';
 import { shownValue } from './uri.js';
 import type { AdminContext } from './running.js';
@@ -99,10 +99,10 @@ function resourceOf(
   };
 }
 
-/** Only an end in this broker is a resource. */
+/** Only an endpoint in this broker is a resource. */
 function linksOf(
   relation: ResourceLink['relation'],
-  { uris, queue, exchange }: EndPlan,
+  { uris, queue, exchange }: EndpointPlan,
 ): readonly ResourceLink[] {
   const name = queue ?? exchange ?? '';
   const local = uris.find(({ remote }) => remote === undefined);

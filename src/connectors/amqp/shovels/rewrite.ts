@@ -1,7 +1,7 @@
 import { tableFromJson } from '../mapping/json-headers.js';
 import type { FieldValue } from '../wire/field-table.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
-import type { EndPlan, ShovelPlan } from './plan.js';
+import type { EndpointPlan, ShovelPlan } from './plan.js';
 import type { ShovelRecord } from '../model/shovels.js';
 import type { ShovelMessage } from './session.js';
 
@@ -63,9 +63,9 @@ function hopOf(plan: ShovelPlan, { vhost, name }: ShovelRecord, passage: Omit<Pa
   return { tag: 'F', value: tableFromJson(hop) };
 }
 
-/** The queue, exchange and key that an end has, under the keys of the definition. */
+/** The queue, exchange and key that an endpoint has, under the keys of the definition. */
 export function namesOf(
-  { queue, exchange, key }: EndPlan,
+  { queue, exchange, key }: EndpointPlan,
   side: 'src' | 'dest',
 ): Readonly<Record<string, string>> {
   return {

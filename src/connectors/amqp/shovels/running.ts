@@ -31,7 +31,7 @@ export class RunningShovels {
     const stops = [
       registry.watch(SHOVEL_KIND, (key) => void this.restart(key)),
       registry.watch(USER_KIND, () => {
-        for (const { mandate } of this.#running.values()) mandate.check();
+        for (const { rights } of this.#running.values()) rights.check();
       }),
     ];
     this.#unwatch = () => {

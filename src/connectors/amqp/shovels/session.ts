@@ -22,7 +22,7 @@ export interface Subscription {
 export const UNROUTABLE = 'it reached no queue';
 export const REFUSED = 'a queue refused it, probably because the queue is full';
 
-/** The connection of one end of a shovel, to this broker or to another. */
+/** The connection of one endpoint of a shovel, to this broker or to another. */
 export interface Session {
   /** Resolves with the reason when the session has failed, and after `close`. */
   readonly ended: Promise<string>;

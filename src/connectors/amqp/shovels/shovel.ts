@@ -9,7 +9,7 @@ import { clusterNameOf } from '../topology/cluster-name.js';
 import { ANY_MESSAGE, CYCLE, Cycles } from './cycles.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import { LocalSession } from './local-session.js';
-import { type ShovelPlan, planOf, type EndPlan } from './plan.js';
+import { type ShovelPlan, planOf, type EndpointPlan } from './plan.js';
 import type { ShovelStatus, ShovelRecord } from '../model/shovels.js';
 import { rewrite } from './rewrite.js';
 import { reasonOf, type Session } from './session.js';
@@ -20,11 +20,11 @@ import { ACCESSES } from '../../../core/access/resource.js';
 import { need, type Need } from '../../kit/access/declarations.js';
 import type { ImportedUsers } from '../access/imported-users.js';
 
-interface End {
+interface Endpoint {
   readonly title: 'source' | 'destination';
-  readonly plan: EndPlan;
+  readonly plan: EndpointPlan;
   uri: ShovelUri;
-  /** Set while the end works. */
+  /** Set while the endpoint works. */
   session: Session | undefined;
   /** Why its last session ended. */
   problem: string | undefined;
@@ -43,19 +43,19 @@ interface ShovelEvents {
 
 const STOP_POLL_MS = 5;
 
-/** A running shovel. Each end has its own loop of connections, so that a failure of one does not make the other start again. */
+/** A running shovel. Each endpoint has its own loop of connections, so that a failure of one does not make the other start again. */
 export class Shovel {
   readonly record: ShovelRecord;
   /** Resolves when a source exchange in this broker is being collected from, or the first attempt at that has failed. */
   readonly prepared: Promise<void>;
   #onPrepared = (): void => undefined;
   /** While its owner lacks a right, it makes no connection. It is started again at each change. */
-  readonly mandate: MandateWatch;
+  readonly rights: MandateWatch;
   readonly #context: ShovelContext;
   readonly #clock: Clock;
   readonly #plan: ShovelPlan;
-  readonly #source: End;
-  readonly #destination: End;
+  readonly #source: Endpoint;
+  readonly #destination: Endpoint;
   readonly #transfer: Transfer;
   readonly #closing = new AbortController();
   readonly #loops: Promise<unknown>;
@@ -70,7 +70,7 @@ export class Shovel {
 
   constructor(context: ShovelContext, record: ShovelRecord, { onFinished, onRightsChanged }: ShovelEvents) {
     const plan = planOf(record.value);
-    const endOf = (title: End['title']): End => ({
+    const endpointOf = (title: Endpoint['title']): Endpoint => ({
       title,
       plan: plan[title],
       uri: plan[title].uris[0],
@@ -81,8 +81,8 @@ export class Shovel {
     this.#context = context;
     this.#clock = realTime(context.clock);
     this.#plan = plan;
-    this.#source = endOf('source');
-    this.#destination = endOf('destination');
+    this.#source = endpointOf('source');
+    this.#destination = endpointOf('destination');
     this.#onFinished = onFinished;
     this.#remaining = typeof plan.deleteAfter === 'number' ? plan.deleteAfter : Infinity;
     this.#since = context.clock.now();
@@ -104,13 +104,13 @@ export class Shovel {
     });
     this.prepared = new Promise((resolve) => (this.#onPrepared = resolve));
     if (plan.source.exchange === undefined || this.#source.uri.remote !== undefined) this.#onPrepared();
-    this.mandate = new MandateWatch(context, {
+    this.rights = new MandateWatch(context, {
       label: `shovel ${record.name}`,
-      mandate: () => mandateOf(context, record),
+      mandate: () => runAsUserOf(context, record),
       onChange: onRightsChanged,
     });
-    this.#destination.problem = this.mandate.reason;
-    if (this.mandate.reason !== undefined) this.#closing.abort();
+    this.#destination.problem = this.rights.reason;
+    if (this.rights.reason !== undefined) this.#closing.abort();
     this.#loops = Promise.all([
       this.#keepConnected(this.#source, (session) => this.#serveSource(session)),
       this.#keepConnected(this.#destination, (session) => this.#serveDestination(session)),
@@ -137,7 +137,7 @@ export class Shovel {
   /** Waits a short time for the confirms that are due, so that a stop repeats no message. `isRemoved` deletes the queue of a source exchange. */
   async stop(isRemoved: boolean): Promise<void> {
     this.#isTaking = false;
-    this.mandate.close();
+    this.rights.close();
     // Unlike the clock's timers, this one keeps a stopping process alive.
     for (let ms = 0; this.#transfer.isBusy && ms < SHOVEL_LIMITS.stopStepMs; ms += STOP_POLL_MS)
       await setTimeout(STOP_POLL_MS);
@@ -160,19 +160,19 @@ export class Shovel {
       }));
   }
 
-  async #keepConnected(end: End, serve: (session: Session) => Promise<string>): Promise<void> {
+  async #keepConnected(endpoint: Endpoint, serve: (session: Session) => Promise<string>): Promise<void> {
     const { signal } = this.#closing;
     const { reconnectDelayMs } = this.#plan;
-    const { uris } = end.plan;
+    const { uris } = endpoint.plan;
     for (let attempt = 0, failures = 0; ; attempt++) {
       const [forwarded, startedAt] = [this.#forwarded, this.#clock.now()];
-      end.uri = uris[attempt % uris.length] ?? uris[0];
-      const reason = await this.#withSession(end, signal, serve).catch(reasonOf);
-      if (end === this.#source) this.#onPrepared();
+      endpoint.uri = uris[attempt % uris.length] ?? uris[0];
+      const reason = await this.#withSession(endpoint, signal, serve).catch(reasonOf);
+      if (endpoint === this.#source) this.#onPrepared();
       if (signal.aborted) return;
-      if (end.problem === undefined) this.#since = this.#context.clock.now();
-      end.problem = `The ${end.title} ${end.uri.shown} failed: ${reason}`;
-      this.#log(end.problem);
+      if (endpoint.problem === undefined) this.#since = this.#context.clock.now();
+      endpoint.problem = `The ${endpoint.title} ${endpoint.uri.shown} failed: ${reason}`;
+      this.#log(endpoint.problem);
       if (reconnectDelayMs === 0) {
         this.#closing.abort();
         return;
@@ -186,16 +186,20 @@ export class Shovel {
   }
 
   /** Opens a session, and closes it when `use` has ended or the signal fires. */
-  async #withSession<T>(end: End, signal: AbortSignal, use: (session: Session) => Promise<T>): Promise<T> {
+  async #withSession<T>(
+    endpoint: Endpoint,
+    signal: AbortSignal,
+    use: (session: Session) => Promise<T>,
+  ): Promise<T> {
     signal.throwIfAborted();
-    const session = await this.#open(end.uri, signal);
+    const session = await this.#open(endpoint.uri, signal);
     const close = (): void => void session.close();
     signal.addEventListener('abort', close);
     try {
       signal.throwIfAborted();
       return await use(session);
     } finally {
-      end.session = undefined;
+      endpoint.session = undefined;
       signal.removeEventListener('abort', close);
       await session.close();
     }
@@ -207,7 +211,7 @@ export class Shovel {
       return LocalSession.open(this.#context, {
         vhost,
         name,
-        // After its end, it only deletes its own queue, which needs no right.
+        // A stopped shovel only deletes its own queue, which needs no right.
         owner: this.#closing.signal.aborted ? undefined : this.record.owner,
         isMoving: () => this.#source.uri.remote === undefined,
       });
@@ -286,9 +290,9 @@ export class Shovel {
     if (destination.queue !== undefined) await ensureQueue(session, destination.queue, destination);
   }
 
-  #whileWorking(end: End, session: Session): Promise<string> {
-    end.session = session;
-    end.problem = undefined;
+  #whileWorking(endpoint: Endpoint, session: Session): Promise<string> {
+    endpoint.session = session;
+    endpoint.problem = undefined;
     this.#since = this.#context.clock.now();
     return session.ended;
   }
@@ -339,19 +343,22 @@ export class Shovel {
 async function ensureQueue(
   session: Session,
   queue: string,
-  end: Pick<EndPlan, 'queueArguments' | 'isPredeclared'>,
+  endpoint: Pick<EndpointPlan, 'queueArguments' | 'isPredeclared'>,
 ): Promise<void> {
   if ((await session.countReady(queue)) !== undefined) return;
-  if (end.isPredeclared) throw new Error(`the predeclared queue '${queue}' does not exist`);
-  await session.declare(queue, end.queueArguments);
+  if (endpoint.isPredeclared) throw new Error(`the predeclared queue '${queue}' does not exist`);
+  await session.declare(queue, endpoint.queueArguments);
 }
 
-/** A shovel runs while its owner could create it, and may use its ends in this broker. */
-function mandateOf({ importedUsers, topology }: ShovelContext, { owner, value }: ShovelRecord): Mandate {
+/** A shovel runs while its owner could create it, and may use its endpoints in this broker. */
+function runAsUserOf({ importedUsers, topology }: ShovelContext, { owner, value }: ShovelRecord): Mandate {
   if (owner === undefined || importedUsers.isAdministrator(owner)) return { owner, needs: [] };
   const { source, destination } = planOf(value);
   // With several URIs, the shovel goes on to the next one by itself.
-  const ofEnd = (right: Need['right'], { uris: [uri, other], queue, exchange }: EndPlan): readonly Need[] => {
+  const needsAt = (
+    right: Need['right'],
+    { uris: [uri, other], queue, exchange }: EndpointPlan,
+  ): readonly Need[] => {
     const name = queue ?? exchange;
     return !name || uri.remote || other
       ? []
@@ -360,5 +367,5 @@ function mandateOf({ importedUsers, topology }: ShovelContext, { owner, value }:
   // Without the broker's own logins, RabbitMQ's tags say who is an administrator.
   const toCreate =
     importedUsers.standing === 'secured' ? ACCESSES.map((right) => need(right, 'queue', 'amqp')) : [];
-  return { owner, needs: [...toCreate, ...ofEnd('read', source), ...ofEnd('write', destination)] };
+  return { owner, needs: [...toCreate, ...needsAt('read', source), ...needsAt('write', destination)] };
 }

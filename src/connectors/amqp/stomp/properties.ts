@@ -62,7 +62,7 @@ export function propertyLines(properties: Properties, version: Version): string 
   };
   // As in RabbitMQ, the message's own headers come first, so they win over a property of the same name.
   for (const [name, field] of properties.headers ?? []) {
-    if (name !== '' && !DELIVERY_HEADERS.has(name)) add(name, textOf(field));
+    if (name !== '' && !DELIVERY_HEADERS.has(name)) add(name, formatField(field));
   }
   for (const [header, name] of TEXT_PROPERTIES) {
     const value = properties[name];
@@ -76,7 +76,7 @@ export function propertyLines(properties: Properties, version: Version): string 
 }
 
 /** Tables, arrays, decimals and bytes have no form as a header. */
-function textOf(field: FieldValue): string | undefined {
+function formatField(field: FieldValue): string | undefined {
   if (field.tag === 'S') return Buffer.from(field.value).toString();
   return typeof field.value === 'object' ? undefined : String(field.value);
 }

@@ -1,6 +1,6 @@
 import { valueKey } from './headers-match.js';
 import { ReplyError } from '../wire/reply.js';
-import type { FieldTable } from '../wire/field-table.js';
+import { type FieldTable, decodeString } from '../wire/field-table.js';
 import type { Properties } from '../wire/properties.js';
 import type { Binding } from '../model/types.js';
 
@@ -13,7 +13,7 @@ const HASHED_PROPERTIES: Readonly<Record<string, (properties: Properties) => str
 
 /** Checks the arguments of a consistent-hash exchange; 406 with RabbitMQ's texts. */
 export function checkHashArguments(table: FieldTable): void {
-  const property = textOf(table, 'hash-property');
+  const property = decodeString(table.get('hash-property'));
   if (property === undefined) return;
   if (table.has('hash-header')) {
     throw new ReplyError(406, 'hash-header and hash-property are mutually exclusive');
@@ -41,12 +41,12 @@ export function weightOf(routingKey: string): number {
 
 /** What is hashed of a message: its routing key, or what the exchange's arguments name. */
 export function hashedText(table: FieldTable, routingKey: string, properties: () => Properties): string {
-  const header = textOf(table, 'hash-header');
+  const header = decodeString(table.get('hash-header'));
   if (header !== undefined) {
     const field = properties().headers?.get(header);
     return field === undefined ? '' : valueKey(field);
   }
-  const property = textOf(table, 'hash-property');
+  const property = decodeString(table.get('hash-property'));
   return property === undefined ? routingKey : (HASHED_PROPERTIES[property]?.(properties()) ?? '');
 }
 
@@ -75,9 +75,4 @@ function unit(text: string): number {
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return (((hash ^ (hash >>> 16)) >>> 0) + 0.5) / 0x1_0000_0000;
-}
-
-function textOf(table: FieldTable, name: string): string | undefined {
-  const field = table.get(name);
-  return field?.tag === 'S' ? Buffer.from(field.value).toString('utf8') : undefined;
 }

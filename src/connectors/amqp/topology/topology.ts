@@ -20,14 +20,14 @@ import {
   type Binding,
   type Exchange,
   type ExchangeDefinition,
-  type Outlet,
+  type BridgeQueue,
   type Queue,
   type QueueDefinition,
   isDelayed,
 } from '../model/types.js';
 import type { Vhost } from './vhost.js';
 import { Vhosts } from './vhosts.js';
-import type { ExchangeTaps } from './exchange-taps.js';
+import type { InternalSubscriptions } from './internal-subscriptions.js';
 import type { Change } from '../../../core/registry/types.js';
 import { localSharing } from './local-sharing.js';
 
@@ -65,10 +65,10 @@ export class Topology {
   readonly policies: Policies;
   ignored = new IgnoredSettings(silentLog);
   /** Must be set before `start`. */
-  outlet: Outlet | undefined;
+  bridgeQueue: BridgeQueue | undefined;
   quorumOrdering: OrderingSettings | undefined;
   delays: Delays | undefined;
-  taps: ExchangeTaps | undefined;
+  internalSubscriptions: InternalSubscriptions | undefined;
   /** The bindings that a new exchange has from its first moment, besides those of routes. */
   awaitedBindings: ((vhost: Vhost, exchange: ExchangeDefinition) => readonly Binding[]) | undefined;
   /** A binding is confirmed when this has resolved. */
@@ -317,7 +317,7 @@ export class Topology {
     exchange: ExchangeDefinition,
     { isRestored = false } = {},
   ): Promise<void> {
-    const taps = isRestored ? undefined : this.taps;
+    const internalSubscriptions = isRestored ? undefined : this.internalSubscriptions;
     await this.#locks.run({ exclusive: [exchangeLock(vhost, exchange.name)] }, async () => {
       if (vhost.exchanges.has(exchange.name)) return;
       const awaited = isRestored ? [] : (this.awaitedBindings?.(vhost, exchange) ?? []);
@@ -325,11 +325,11 @@ export class Topology {
       if (record.length > 0) {
         await this.#broker.change([
           ...record,
-          ...(taps?.changesFor(vhost, exchange) ?? []),
+          ...(internalSubscriptions?.changesFor(vhost, exchange) ?? []),
           ...awaited.flatMap((one) => recorded(this.sharing, one.durable, bindingChange(vhost.name, one))),
         ]);
       } else {
-        const attaching = taps?.attachTransient(vhost, exchange);
+        const attaching = internalSubscriptions?.attachTransient(vhost, exchange);
         if (attaching !== undefined) await attaching;
       }
       vhost.putExchange(exchange);

@@ -12,7 +12,7 @@ import type {
   Exchange,
   ExchangeDefinition,
   ExchangeType,
-  Outlet,
+  BridgeQueue,
   PolicyDefinition,
   Queue,
   QueueDefinition,
@@ -62,7 +62,7 @@ export class Vhost {
   /** Set while the firehose is on. As in RabbitMQ, that does not survive a restart. */
   tracer: Tracer | undefined;
   /** Set if one of its exchanges is bridged to MQTT's topics. */
-  outlet: Outlet | undefined;
+  bridgeQueue: BridgeQueue | undefined;
   /** Hears the name of each queue and exchange that comes or goes, and of each queue that loses a binding. */
   onChanged: ((name: string) => void) | undefined;
   /** Set while routes are being bound to its built-in exchanges. It never rejects. */
@@ -288,8 +288,8 @@ export class Vhost {
         if (kind === 'queue' ? this.#reachQueue(name, walk) : this.#followName(name, walk)) isRouted = true;
       }
     }
-    if (this.outlet?.takes(exchange, walk.keys[0] ?? '') === true) {
-      walk.reached.add(this.outlet.queue);
+    if (this.bridgeQueue?.takes(exchange, walk.keys[0] ?? '') === true) {
+      walk.reached.add(this.bridgeQueue.queue);
       isRouted = true;
     }
     if (exchange.alternate !== undefined) isRouted ||= this.#followName(exchange.alternate, walk);

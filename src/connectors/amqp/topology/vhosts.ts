@@ -5,17 +5,17 @@ import { AMQP_LIMITS } from '../config.js';
 import { ReplyError } from '../wire/reply.js';
 import { VHOST_KIND, type VhostRecord } from './records.js';
 import { recorded, type Sharing } from './sharing.js';
-import type { Outlet, Queue } from '../model/types.js';
+import type { BridgeQueue, Queue } from '../model/types.js';
 import { Vhost } from './vhost.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { ExchangeTaps } from './exchange-taps.js';
+import type { InternalSubscriptions } from './internal-subscriptions.js';
 
 /** Read whenever a virtual host is created. */
 interface VhostParts {
   readonly mapping: QueueChannelMapping;
   readonly sharing: Sharing;
-  readonly outlet: Outlet | undefined;
-  readonly taps: ExchangeTaps | undefined;
+  readonly bridgeQueue: BridgeQueue | undefined;
+  readonly internalSubscriptions: InternalSubscriptions | undefined;
 }
 
 /** The virtual hosts that this node knows, and their records. */
@@ -44,7 +44,7 @@ export class Vhosts {
     vhost.onChanged = (changed) => {
       for (const seen of this.#watchers) seen(this.#parts.mapping.ruleChannel(name, changed));
     };
-    if (this.#parts.outlet?.vhost === name) vhost.outlet = this.#parts.outlet;
+    if (this.#parts.bridgeQueue?.vhost === name) vhost.bridgeQueue = this.#parts.bridgeQueue;
     return vhost;
   }
 
@@ -67,7 +67,7 @@ export class Vhosts {
     if (this.#byName.has(name)) return this.recorded(name);
     this.#parts.mapping.noteNew(name);
     const vhost = this.recorded(name);
-    this.#parts.taps?.attachBuiltIn(vhost);
+    this.#parts.internalSubscriptions?.attachBuiltIn(vhost);
     return vhost;
   }
 

@@ -52,13 +52,13 @@ export function missedBindings(
   const exchange = vhost.exchanges.get(publish.args.exchange);
   if (exchange === undefined) return undefined;
   const list = vhost.bindingList(exchange.name);
-  const outlets = vhost.outlet !== undefined && queues.includes(vhost.outlet.queue) ? 1 : 0;
+  const bridgeQueues = vhost.bridgeQueue !== undefined && queues.includes(vhost.bridgeQueue.queue) ? 1 : 0;
   let passed = ALONE.get(list);
   if (list.leadsToExchange || exchange.alternate !== undefined)
     passed = vhost
       .exchangesVisited(exchange, keysOf(publish, read), () => decodeProperties(read.bytes))
       .map((one) => ({ exchange: one, list: vhost.bindingList(one.name) }));
-  else if (list.bindings.length <= queues.length - outlets) return undefined;
+  else if (list.bindings.length <= queues.length - bridgeQueues) return undefined;
   else if (passed?.[0]?.exchange !== exchange) ALONE.set(list, (passed = [{ exchange, list }]));
   if (previous instanceof MissedBindings && previous.fits(passed, routed)) return previous;
   return new MissedBindings(place.topology.mapping, vhost.name, passed, routed);

@@ -8,7 +8,7 @@ import type { ClientWriter } from '../channel/client-writer.js';
 import type { Consumer } from '../channel/consuming/consumer.js';
 import { AMQP_LIMITS } from '../config.js';
 import { admitToVhost } from '../connection/admission.js';
-import { endsOf, type ConnectionEnds, type ConnectionInfo } from '../connection/connection-info.js';
+import { endpointsOf, type ConnectionEndpoints, type ConnectionInfo } from '../connection/connection-info.js';
 import type { ConnectionContext, OpenConnection } from '../connection/context.js';
 import { LoginLease } from '../connection/login-lease.js';
 import { OpenSession, type SessionLine } from '../connection/open-session.js';
@@ -71,7 +71,7 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
   readonly memory: Holder;
   running = true;
   readonly #line: ClientLine;
-  readonly #ends: ConnectionEnds;
+  readonly #endpoints: ConnectionEndpoints;
   readonly #connectedAt: number;
   readonly #login: LoginLease;
   readonly #channels = new Map<number, TranslatedChannel>();
@@ -87,7 +87,7 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
     this.#line = line;
     this.memory = holderOf(line.transport);
     this.memory.sayWhy ??= (reason) => this.closeConnection(new ReplyError(320, reason));
-    this.#ends = endsOf(line.transport);
+    this.#endpoints = endpointsOf(line.transport);
     this.#connectedAt = context.clock.now();
     this.out = {
       writer: this.#writer(),
@@ -117,7 +117,7 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
   }
 
   get address(): string {
-    return peerAddress(this.#ends.peerHost, this.#ends.peerPort);
+    return peerAddress(this.#endpoints.peerHost, this.#endpoints.peerPort);
   }
 
   /** Throws 530 at the user's limit on channels. */
@@ -203,7 +203,7 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
       protocol,
       listener,
       containerId: this.#line.containerId,
-      ...this.#ends,
+      ...this.#endpoints,
       connectedAt: this.#connectedAt,
       heartbeatSeconds,
       frameMax: this.context.config.maxFrameSize,

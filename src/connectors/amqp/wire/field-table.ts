@@ -211,3 +211,8 @@ export function decodeTable(bytes: Uint8Array): FieldTable {
 export function stringField(text: string): FieldValue {
   return { tag: 'S', value: Buffer.from(text, 'utf8') };
 }
+
+/** Undefined unless the field is a string. */
+export function decodeString(field: FieldValue | undefined): string | undefined {
+  return field?.tag === 'S' ? Buffer.from(field.value).toString('utf8') : undefined;
+}

@@ -17,7 +17,7 @@ import {
 } from './request.js';
 import { NODE_RIGHTS } from '../rights.js';
 
-type Ends = Pick<Binding, 'source' | 'destination' | 'routingKey'>;
+type Endpoints = Pick<Binding, 'source' | 'destination' | 'routingKey'>;
 
 const DIGEST_CHARACTERS = 16;
 
@@ -28,7 +28,7 @@ function digestOf(table: FieldTable): string {
     : createHash('sha256').update(encodeTable(table)).digest('base64url').slice(0, DIGEST_CHARACTERS);
 }
 
-function between({ connection }: Request, { source, destination, routingKey }: Ends): Binding[] {
+function between({ connection }: Request, { source, destination, routingKey }: Endpoints): Binding[] {
   return [...connection.session.vhost.bindingsTo(destination)].filter(
     (binding) => binding.source === source && binding.routingKey === routingKey,
   );
@@ -37,10 +37,10 @@ function between({ connection }: Request, { source, destination, routingKey }: E
 async function change(
   request: Request,
   verb: 'bind' | 'unbind',
-  ends: Ends,
+  endpoints: Endpoints,
   table: FieldTable,
 ): Promise<Answer> {
-  const { source, destination, routingKey } = ends;
+  const { source, destination, routingKey } = endpoints;
   const { kind, name } = destination;
   if (source === '' || (kind === 'exchange' && name === '')) refuseReserved(request, 'exchange', '');
   if (name === '') throw new StatusError(400, 'A binding needs the name of its queue');
@@ -51,12 +51,12 @@ async function change(
   return NO_CONTENT;
 }
 
-function endsOf(
+function endpointsOf(
   source: string | undefined,
   queue: string | undefined,
   exchange: string | undefined,
   key: string | undefined,
-): Ends {
+): Endpoints {
   if (source === undefined || key === undefined || (queue ?? exchange) === undefined)
     throw new StatusError(400, 'A binding needs a source, a destination and a key');
   return {
@@ -75,13 +75,13 @@ export async function postBinding(request: Request): Promise<Answer> {
     arguments: 'map',
   });
   const text = (name: string): string | undefined => as.text(fields.get(name));
-  const ends = endsOf(
+  const endpoints = endpointsOf(
     text('source'),
     text('destination_queue'),
     text('destination_exchange'),
     text('binding_key'),
   );
-  return change(request, 'bind', ends, argumentsIn(fields));
+  return change(request, 'bind', endpoints, argumentsIn(fields));
 }
 
 export async function deleteBinding(request: Request): Promise<Answer> {
@@ -89,31 +89,31 @@ export async function deleteBinding(request: Request): Promise<Answer> {
   if (match === null) throw new StatusError(400, `bad binding path segment '${request.segment}'`);
   const [, source = '', kind, name = '', key = '', digest] = match;
   const destination = { kind: kind === 'q' ? 'queue' : 'exchange', name: nameIn(name) } as const;
-  const ends = { source: nameIn(source), destination, routingKey: nameIn(key) };
-  const found = between(request, ends).find((binding) => digestOf(binding.arguments) === digest);
+  const endpoints = { source: nameIn(source), destination, routingKey: nameIn(key) };
+  const found = between(request, endpoints).find((binding) => digestOf(binding.arguments) === digest);
   if (found === undefined && digest !== '') return NO_CONTENT;
-  return change(request, 'unbind', ends, found?.arguments ?? EMPTY_TABLE);
+  return change(request, 'unbind', endpoints, found?.arguments ?? EMPTY_TABLE);
 }
 
 export async function getBindings(request: Request): Promise<Answer> {
   const text = (name: string): string | undefined => request.query.get(name) ?? undefined;
-  const ends = endsOf(text('src'), text('dstq'), text('dste'), text('key'));
-  NODE_RIGHTS['GET /bindings'].each.named(request.connection.session, 'exchange', ends.source);
+  const endpoints = endpointsOf(text('src'), text('dstq'), text('dste'), text('key'));
+  NODE_RIGHTS['GET /bindings'].each.named(request.connection.session, 'exchange', endpoints.source);
   NODE_RIGHTS['GET /bindings'].each.named(
     request.connection.session,
-    ends.destination.kind,
-    ends.destination.name,
+    endpoints.destination.kind,
+    endpoints.destination.name,
   );
-  return { status: 200, body: of.list(between(request, ends).map(bindingValue)) };
+  return { status: 200, body: of.list(between(request, endpoints).map(bindingValue)) };
 }
 
 function bindingValue({ source, destination: { kind, name }, routingKey, arguments: table }: Binding): Value {
-  const ends = `src=${quoted(source)};dst${kind.charAt(0)}=${quoted(name)};key=${quoted(routingKey)}`;
+  const endpoints = `src=${quoted(source)};dst${kind.charAt(0)}=${quoted(name)};key=${quoted(routingKey)}`;
   return of.stringMap({
     source: of.string(source),
     [`destination_${kind}`]: of.string(name),
     binding_key: of.string(routingKey),
     arguments: of.stringMap(fieldsOf(table)),
-    location: of.string(`/bindings/${ends};args=${digestOf(table)}`),
+    location: of.string(`/bindings/${endpoints};args=${digestOf(table)}`),
   });
 }

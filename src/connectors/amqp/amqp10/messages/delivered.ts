@@ -9,7 +9,7 @@ import {
 import { splitMessage } from '../../../../transport/amqp10/message/sections.js';
 import { of, type Value } from '../../../../transport/amqp10/types/value.js';
 import type { DeliveredContent } from '../../topology/direct-replies.js';
-import { countOf, deathsOf, textOf, type DeathEntry } from '../../mapping/death-headers.js';
+import { countOf, deathsOf, readDeathField, type DeathEntry } from '../../mapping/death-headers.js';
 import { readable } from '../../mapping/edited-properties.js';
 import { decodeRoute } from '../../mapping/message-origin.js';
 import { ENCODED_BODY, valueSectionOf } from '../../mapping/value-bodies.js';
@@ -94,8 +94,8 @@ export class Presenter {
   /** How often the quorum queue from which a dead letter has come saw it rejected. */
   #rejections(list: Buffer): number {
     const [death] = deathsOf(readable(list).headers ?? EMPTY_TABLE);
-    if (death === undefined || textOf(death, 'reason') !== 'rejected') return 0;
-    const isCounted = this.#typeOf(textOf(death, 'queue') ?? '') === 'quorum';
+    if (death === undefined || readDeathField(death, 'reason') !== 'rejected') return 0;
+    const isCounted = this.#typeOf(readDeathField(death, 'queue') ?? '') === 'quorum';
     return isCounted ? Math.min(Math.max(countOf(death), 0), UINT_MAX) : 0;
   }
 }
@@ -126,15 +126,15 @@ function annotated(
 function deathValue(death: DeathEntry): Value {
   const [time, keys] = [death.value.get('time'), death.value.get('routing-keys')];
   const texts = keys?.tag === 'A' ? keys.value.map(valueOf).filter(({ type }) => type === 'string') : [];
-  const ttlMs = Number(textOf(death, 'original-expiration'));
+  const ttlMs = Number(readDeathField(death, 'original-expiration'));
   return of.symbolMap({
     ttl: Number.isInteger(ttlMs) && ttlMs >= 0 ? of.uint(Math.min(ttlMs, UINT_MAX)) : undefined,
-    queue: of.string(textOf(death, 'queue') ?? ''),
-    reason: of.symbol(textOf(death, 'reason') ?? ''),
+    queue: of.string(readDeathField(death, 'queue') ?? ''),
+    reason: of.symbol(readDeathField(death, 'reason') ?? ''),
     count: of.ulong(Math.max(countOf(death), 0)),
     'first-time': time && valueOf(time),
     'last-time': time && valueOf(time),
-    exchange: of.string(textOf(death, 'exchange') ?? ''),
+    exchange: of.string(readDeathField(death, 'exchange') ?? ''),
     'routing-keys': of.array('string', texts),
   });
 }

@@ -1,7 +1,7 @@
 import type { BrokerView } from '../../../../core/broker-api.js';
 import { ageMs, integerOf } from '../../mapping/queue-arguments.js';
 import type { Queue } from '../../model/types.js';
-import type { FieldTable, FieldValue } from '../../wire/field-table.js';
+import { type FieldTable, type FieldValue, decodeString } from '../../wire/field-table.js';
 import { ReplyError } from '../../wire/reply.js';
 
 /**
@@ -27,7 +27,7 @@ export function streamSequence<T>(
   if (field.tag === 'T') return sequenceAt(Number(field.value) * 1000);
   const offset = integerOf(field);
   if (offset !== undefined) return Math.max(offset, 0) + 1;
-  const text = field.tag === 'S' ? Buffer.from(field.value).toString('utf8') : undefined;
+  const text = decodeString(field);
   switch (text) {
     case 'first':
       return 1;

@@ -23,7 +23,7 @@ import { isKnownComponent, putGlobalParameter, putParameter } from '../routes/pa
 import { policyOf } from '../routes/policies.js';
 import { requirePolicyAccess } from '../redirection.js';
 import { aboutOf } from '../routes/vhosts.js';
-import { entriesOf, textOf, type ImportStep, type Skipped } from './entries.js';
+import { entriesOf, readText, type ImportStep, type Skipped } from './entries.js';
 import { UsersImport } from './users-import.js';
 
 const LOGGED_ENTRIES_MAX = 100;
@@ -136,9 +136,9 @@ class Import {
     ] as const;
     if (this.#only !== undefined) return ofVhost;
     return [
-      ['vhosts', (item) => this.#storeVhost(textOf(item, 'name'), item)],
+      ['vhosts', (item) => this.#storeVhost(readText(item, 'name'), item)],
       ...ofVhost,
-      ['global_parameters', (item) => putGlobalParameter(api, textOf(item, 'name'), item)],
+      ['global_parameters', (item) => putGlobalParameter(api, readText(item, 'name'), item)],
       ...new UsersImport(api, this.#caller, this.#file, (...entry) => this.#skip(...entry)).steps(),
     ];
   }
@@ -157,7 +157,12 @@ class Import {
   }
 
   #skip(kind: Skipped['kind'], item: Table, name: string, reason: string): void {
-    this.#skipped.push({ kind, vhost: this.#only ?? textOf({ vhost: '/', ...item }, 'vhost'), name, reason });
+    this.#skipped.push({
+      kind,
+      vhost: this.#only ?? readText({ vhost: '/', ...item }, 'vhost'),
+      name,
+      reason,
+    });
   }
 
   async #storeVhost(name: string, item: Table = {}): Promise<Vhost> {
@@ -169,7 +174,7 @@ class Import {
   /** The virtual host of an entry. It is created if the file does not list it. */
   async #vhost(item: Table): Promise<Vhost> {
     if (this.#only !== undefined) return this.#api.vhost(this.#only, this.#caller.identity);
-    const name = textOf(item, 'vhost');
+    const name = readText(item, 'vhost');
     return this.#vhosts.get(name) ?? this.#storeVhost(name);
   }
 
@@ -183,7 +188,7 @@ class Import {
 
   /** The keys of plug-ins are left out. A policy that has no other keys is skipped. */
   async #policy(item: Table): Promise<void> {
-    const name = textOf(item, 'name');
+    const name = readText(item, 'name');
     const { definition } = item;
     const foreign = isObject(definition) ? Object.keys(definition).filter(isPluginKey) : [];
     const rest = isObject(definition) ? without(definition, foreign) : definition;
@@ -205,7 +210,7 @@ class Import {
   }
 
   async #parameter(item: Table): Promise<void> {
-    const [component, name] = [textOf(item, 'component'), textOf(item, 'name')];
+    const [component, name] = [readText(item, 'component'), readText(item, 'name')];
     if (isKnownComponent(component))
       await putParameter(this.#api, await this.#vhost(item), { component, name, values: item });
     else if (component !== SHOVEL_COMPONENT)
@@ -216,7 +221,7 @@ class Import {
   async #shovel(item: Table): Promise<void> {
     if (item['component'] !== SHOVEL_COMPONENT) return;
     const { identity, password } = this.#caller;
-    const [name, vhost] = [textOf(item, 'name'), (await this.#vhost(item)).name];
+    const [name, vhost] = [readText(item, 'name'), (await this.#vhost(item)).name];
     const owner = password === undefined && identity.user === '' ? undefined : principalIn(identity);
     try {
       await putShovel(this.#api.context, { vhost, name, owner, value: item['value'] });
@@ -227,7 +232,7 @@ class Import {
   }
 
   async #exchange(item: Table): Promise<void> {
-    const name = textOf(item, 'name');
+    const name = readText(item, 'name');
     if (name === '') return;
     const client = await this.#client(item);
     if (name.startsWith('amq.')) {
@@ -235,7 +240,7 @@ class Import {
         this.#skip('exchange', item, name, 'the prefix amq. is reserved');
       return;
     }
-    const type = textOf(item, 'type');
+    const type = readText(item, 'type');
     const table = item['arguments'];
     const pluginType = [type, isObject(table) ? table['x-delayed-type'] : undefined].find(isPluginType);
     if (pluginType !== undefined) {
@@ -247,7 +252,7 @@ class Import {
   }
 
   async #queue(item: Table): Promise<void> {
-    const name = textOf(item, 'name');
+    const name = readText(item, 'name');
     if (name.startsWith('amq.')) {
       this.#skip('queue', item, name, 'the prefix amq. is reserved');
       return;
@@ -269,12 +274,12 @@ class Import {
   }
 
   async #binding(item: Table): Promise<void> {
-    const [source, destination] = [textOf(item, 'source'), textOf(item, 'destination')];
+    const [source, destination] = [readText(item, 'source'), readText(item, 'destination')];
     // Every queue is bound to the default exchange already.
     if (source === '') return;
     const client = await this.#client(item);
     const { vhost } = client;
-    const toQueue = textOf(item, 'destination_type') === 'queue';
+    const toQueue = readText(item, 'destination_type') === 'queue';
     const isSkipped = (exchange: string): boolean =>
       exchange.startsWith('amq.')
         ? !vhost.exchanges.has(exchange)

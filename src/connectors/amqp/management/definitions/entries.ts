@@ -20,6 +20,6 @@ export function entriesOf(file: Table, section: string): readonly Table[] {
   return read(file, { [section]: v.nullish(v.array(object, 'is not a list of objects'), []) })[section] ?? [];
 }
 
-export function textOf(item: Table, field: string): string {
+export function readText(item: Table, field: string): string {
   return read(item, { [field]: text })[field] ?? '';
 }

@@ -10,7 +10,7 @@ import { limitValues } from '../routes/limits.js';
 import { TOPIC_PATTERNS } from '../routes/topic-permissions.js';
 import { userOf } from '../routes/users.js';
 import { PATTERNS } from '../routes/vhosts.js';
-import { entriesOf, textOf, type ImportStep, type Skipped } from './entries.js';
+import { entriesOf, readText, type ImportStep, type Skipped } from './entries.js';
 
 type Skip = (kind: Skipped['kind'], item: Table, name: string, reason: string) => void;
 
@@ -35,7 +35,7 @@ export class UsersImport {
 
   steps(): readonly ImportStep[] {
     return [
-      ['users', (item) => this.#prepare(textOf(item, 'name'))],
+      ['users', (item) => this.#prepare(readText(item, 'name'))],
       ['permissions', (item) => this.#permission(item)],
       ['topic_permissions', (item) => this.#topicPermission(item)],
       // Last, because passwords are checked as soon as there is a user.
@@ -72,7 +72,7 @@ export class UsersImport {
     // RabbitMQ before 3.6 hashed with MD5, and did not say so.
     const isMd5 = /^3\.[0-5]\./.test(String(this.#file['rabbit_version']));
     const values = { ...(isMd5 && { hashing_algorithm: 'rabbit_password_hashing_md5' }), ...item };
-    const user = userOf(textOf(item, 'name'), values, context.ids.bytes(SALT_BYTES));
+    const user = userOf(readText(item, 'name'), values, context.ids.bytes(SALT_BYTES));
     if (!this.#accepts('user', item, user.name)) return;
     const { limits } = item;
     await context.limits.put('user', user.name, limitValues('user', isObject(limits) ? limits : {}));

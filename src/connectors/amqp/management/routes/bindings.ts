@@ -9,7 +9,7 @@ import { type ApiAnswer, type ApiCall, type Route, route } from './route.js';
 import { defaultBinding, propertiesKey } from '../views/views.js';
 import { AMQP_METHOD, VISIBLE } from './rights.js';
 
-interface Ends {
+interface Endpoints {
   readonly vhost: Vhost;
   readonly source: string;
   readonly destination: Destination;
@@ -35,20 +35,20 @@ export function bindingRoutes(api: Api): readonly Route[] {
       const path = `bindings/:/e/:/${kind}/:`;
       return [
         route('GET', path, VISIBLE, (call) => {
-          const ends = endsOf(api, call, kind);
+          const endpoints = endpointsOf(api, call, kind);
           return {
             body: listedBindings(
-              between(ends).map((binding) => views.binding(ends.vhost, binding)),
+              between(endpoints).map((binding) => views.binding(endpoints.vhost, binding)),
               call.query,
             ),
           };
         }),
-        route('POST', path, AMQP_METHOD, (call) => bind(api, call, endsOf(api, call, kind))),
+        route('POST', path, AMQP_METHOD, (call) => bind(api, call, endpointsOf(api, call, kind))),
         route('GET', `${path}/:`, VISIBLE, (call) => {
-          const ends = endsOf(api, call, kind);
-          return { body: views.binding(ends.vhost, named(ends, call)) };
+          const endpoints = endpointsOf(api, call, kind);
+          return { body: views.binding(endpoints.vhost, named(endpoints, call)) };
         }),
-        route('DELETE', `${path}/:`, AMQP_METHOD, (call) => unbind(api, call, endsOf(api, call, kind))),
+        route('DELETE', `${path}/:`, AMQP_METHOD, (call) => unbind(api, call, endpointsOf(api, call, kind))),
       ];
     }),
   ];
@@ -61,7 +61,7 @@ function bindingsOf(vhost: Vhost): readonly Binding[] {
   ];
 }
 
-function endsOf(api: Api, call: ApiCall, kind: 'q' | 'e'): Ends {
+function endpointsOf(api: Api, call: ApiCall, kind: 'q' | 'e'): Endpoints {
   const [vhostName, source = '', name = ''] = call.parameters;
   const vhost = api.vhost(vhostName, call.identity);
   const destination: Destination = { kind: kind === 'q' ? 'queue' : 'exchange', name };
@@ -71,7 +71,7 @@ function endsOf(api: Api, call: ApiCall, kind: 'q' | 'e'): Ends {
   return { vhost, source, destination };
 }
 
-function between({ vhost, source, destination }: Ends): readonly Binding[] {
+function between({ vhost, source, destination }: Endpoints): readonly Binding[] {
   const bindings = [...vhost.bindingsTo(destination)].filter((binding) => binding.source === source);
   const queue = destination.kind === 'queue' ? vhost.queues.get(destination.name) : undefined;
   return source === '' && queue !== undefined ? [defaultBinding(queue)] : bindings;
@@ -79,42 +79,42 @@ function between({ vhost, source, destination }: Ends): readonly Binding[] {
 
 /** Finds a binding without visiting the other bindings of its destination. */
 function exactly(
-  { vhost, source, destination }: Ends,
+  { vhost, source, destination }: Endpoints,
   routingKey: string,
   table: Binding['arguments'],
 ): Binding | undefined {
   return vhost.findBinding({ source, destination, routingKey, arguments: table, durable: false });
 }
 
-function named(ends: Ends, call: ApiCall): Binding {
+function named(endpoints: Endpoints, call: ApiCall): Binding {
   const key = call.parameters[3] ?? '';
   const hasKey = (binding: Binding): boolean => {
-    const own = propertiesKey(ends.vhost.name, binding);
+    const own = propertiesKey(endpoints.vhost.name, binding);
     return own === key || decodeURIComponent(own) === key;
   };
   // The key of a binding without arguments is its routing key.
-  const plain = exactly(ends, key, EMPTY_TABLE);
-  const found = plain !== undefined && hasKey(plain) ? plain : between(ends).find(hasKey);
+  const plain = exactly(endpoints, key, EMPTY_TABLE);
+  const found = plain !== undefined && hasKey(plain) ? plain : between(endpoints).find(hasKey);
   if (found === undefined) throw notFound();
   return found;
 }
 
-async function bind(api: Api, call: ApiCall, ends: Ends): Promise<ApiAnswer> {
-  const bound = await declareBinding(api.client(ends.vhost, call.identity), ends, call.body);
-  const made = exactly(ends, bound.routingKey, bound.arguments);
-  const key = made === undefined ? '~' : propertiesKey(ends.vhost.name, made);
+async function bind(api: Api, call: ApiCall, endpoints: Endpoints): Promise<ApiAnswer> {
+  const bound = await declareBinding(api.client(endpoints.vhost, call.identity), endpoints, call.body);
+  const made = exactly(endpoints, bound.routingKey, bound.arguments);
+  const key = made === undefined ? '~' : propertiesKey(endpoints.vhost.name, made);
   // Relative to the request's own path, as RabbitMQ's: clients take the key from its second segment.
   return {
     status: 201,
-    headers: { location: `${encodeURIComponent(ends.destination.name)}/${encodeURIComponent(key)}` },
+    headers: { location: `${encodeURIComponent(endpoints.destination.name)}/${encodeURIComponent(key)}` },
   };
 }
 
-async function unbind(api: Api, call: ApiCall, ends: Ends): Promise<ApiAnswer> {
-  const binding = named(ends, call);
-  const client = api.client(ends.vhost, call.identity);
+async function unbind(api: Api, call: ApiCall, endpoints: Endpoints): Promise<ApiAnswer> {
+  const binding = named(endpoints, call);
+  const client = api.client(endpoints.vhost, call.identity);
   const common = { ticket: 0, routingKey: binding.routingKey, arguments: binding.arguments };
-  const { source, destination } = ends;
+  const { source, destination } = endpoints;
   if (destination.kind === 'queue') {
     await client.call('queue.unbind', { ...common, queue: destination.name, exchange: source });
   } else {

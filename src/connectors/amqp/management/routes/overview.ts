@@ -10,7 +10,7 @@ import { CLUSTER_NAME, clusterNameOf } from '../../topology/cluster-name.js';
 import { putGlobalParameter } from './parameters.js';
 import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.js';
 import type { Json } from '../../model/clients.js';
-import { CHURN, CLIENT_STATS, LENGTHS } from '../views/figures.js';
+import { CHURN, CLIENT_STATS, LENGTHS } from '../views/stats.js';
 import { nodeUsage } from '../views/node.js';
 import { totalsSeenBy } from '../views/totals.js';
 import { NODE } from '../views/views.js';

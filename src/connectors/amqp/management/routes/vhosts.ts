@@ -11,7 +11,7 @@ import { flagOr, read, tagList, text, textOr } from '../json-input.js';
 import { keepVhost, knowsUser, requireChangeable, permissionsSeenBy } from '../known-users.js';
 import { listedPermissions, paged } from '../views/lists.js';
 import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.js';
-import { CLIENT_STATS, LENGTHS } from '../views/figures.js';
+import { CLIENT_STATS, LENGTHS } from '../views/stats.js';
 import { totalsSeenBy } from '../views/totals.js';
 import { NODE } from '../views/views.js';
 import type { Json } from '../../model/clients.js';

@@ -11,7 +11,7 @@ const KEPT_MS = 3_600_000;
 const SAMPLED_MAX = 1_000;
 
 /** The current numbers of a queue, an exchange, a virtual host, a connection or a channel. */
-export interface Figures {
+export interface Stats {
   /** Its history ends when this object is gone. */
   readonly subject: object;
   /** Always with the same names in the same order. */
@@ -23,7 +23,7 @@ interface Sample {
   readonly values: readonly number[];
 }
 
-/** The past values of one subject, by their position in its `Figures`. */
+/** The past values of one subject, by their position in its `Stats`. */
 export class Series {
   /** The change per second between the last two samples. */
   rates: readonly number[] = [];
@@ -63,7 +63,7 @@ export class Series {
   }
 }
 
-/** Samples the figures every five seconds, on real time. It begins with the first request, so an unused management API costs nothing. */
+/** Samples the stats every five seconds, on real time. It begins with the first request, so an unused management API costs nothing. */
 export class History {
   readonly #clock: Clock;
   readonly #series = new WeakMap<object, Series>();
@@ -81,7 +81,7 @@ export class History {
 
   /** `list` gives the most important subjects first. Returns the function that stops the sampling. */
   start(
-    list: () => Iterable<Figures | undefined> | Promise<Iterable<Figures | undefined>>,
+    list: () => Iterable<Stats | undefined> | Promise<Iterable<Stats | undefined>>,
     supervise: (work: Promise<void>) => void,
   ): () => void {
     let timer: Timer | undefined;
@@ -94,15 +94,15 @@ export class History {
     return () => timer?.cancel();
   }
 
-  seriesOf(figures: Figures): Series {
-    const series = this.#find(figures);
+  seriesOf(stats: Stats): Series {
+    const series = this.#find(stats);
     if (series.isNew && this.#completeSince !== undefined && this.#sampled.size < SAMPLED_MAX)
       this.#adopt(series, this.#sampled);
-    if (series.isDue(this.now())) series.add({ at: this.now(), values: Object.values(figures.values) });
+    if (series.isDue(this.now())) series.add({ at: this.now(), values: Object.values(stats.values) });
     return series;
   }
 
-  #find({ subject }: Figures): Series {
+  #find({ subject }: Stats): Series {
     const series = this.#series.get(subject) ?? new Series();
     this.#series.set(subject, series);
     return series;
@@ -115,15 +115,15 @@ export class History {
     series.knownFrom = this.#completeSince ?? this.now();
   }
 
-  async #sample(all: Iterable<Figures | undefined>): Promise<void> {
+  async #sample(all: Iterable<Stats | undefined>): Promise<void> {
     const at = this.now();
     const before = this.#sampled;
     const sampled = (this.#sampled = new Set<Series>());
-    await inSlices(firstOf(all, SAMPLED_MAX), (figures) => {
-      if (figures === undefined) return;
-      const series = this.#find(figures);
+    await inSlices(firstOf(all, SAMPLED_MAX), (stats) => {
+      if (stats === undefined) return;
+      const series = this.#find(stats);
       this.#adopt(series, sampled);
-      series.add({ at: this.now(), values: Object.values(figures.values) });
+      series.add({ at: this.now(), values: Object.values(stats.values) });
     });
     for (const series of before) if (!sampled.has(series)) series.changes = undefined;
     this.#completeSince = sampled.size < SAMPLED_MAX ? (this.#completeSince ?? at) : undefined;

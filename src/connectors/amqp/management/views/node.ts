@@ -4,7 +4,7 @@ import { realTime } from '../../../../base/clock.js';
 import type { ServerContext } from '../../../kit/hosting/protocol.js';
 import type { ConnectionContext } from '../../connection/context.js';
 
-/** What the figures of the node are read from. */
+/** What the stats of the node are read from. */
 export type NodeFacts = Pick<ServerContext, 'memory' | 'ports' | 'storeSpace'>;
 
 /** Stands for no limit. Zero would make tools report that the node is exhausted. */

@@ -1,23 +1,23 @@
 import { badRequest } from '../http-error.js';
-import type { Figures, History, Series } from './history.js';
+import type { Stats, History, Series } from './history.js';
 
 /** RabbitMQ's limit for `age / incr`. */
 const STEPS_MAX = 500;
-/** An item of a list has at most this many samples of each figure. */
+/** An item of a list has at most this many samples of each value. */
 const LISTED_SAMPLES_MAX = 61;
 
 /** The prefixes of the query's `_age` and `_incr`. */
 const RANGE_NAMES = ['lengths', 'msg_rates', 'data_rates'] as const;
 type RangeName = (typeof RANGE_NAMES)[number];
 
-/** Where a figure of one subject is found. */
+/** Where a value of one subject is found. */
 interface Source {
   readonly value: number;
   readonly series: Series;
   readonly position: number;
 }
 
-/** Shows figures as RabbitMQ does: each with `_details`, which has its rate and the samples that the query asks for. */
+/** Shows stats as RabbitMQ does: each with `_details`, which has its rate and the samples that the query asks for. */
 export class Statistics {
   readonly #history: History;
   /** Unix ms, newest first. */
@@ -41,12 +41,8 @@ export class Statistics {
     }
   }
 
-  /** The sums of the named figures over all subjects. */
-  show(
-    all: readonly Figures[],
-    names: readonly string[],
-    range: RangeName,
-  ): Readonly<Record<string, unknown>> {
+  /** The sums of the named stats over all subjects. */
+  show(all: readonly Stats[], names: readonly string[], range: RangeName): Readonly<Record<string, unknown>> {
     const subjects = all.map((one) => ({
       values: one.values,
       names: Object.keys(one.values),

@@ -10,16 +10,16 @@ import type { Vhost } from '../../topology/vhost.js';
 import { EMPTY_TABLE } from '../../wire/field-table.js';
 import type { ConsumerFacts, Json } from '../../model/clients.js';
 import {
-  channelFigures,
+  channelStats,
   CLIENT_STATS,
-  connectionFigures,
+  connectionStats,
   EXCHANGE_STATS,
-  exchangeFigures,
+  exchangeStats,
   LENGTHS,
   OCTETS,
   QUEUE_STATS,
-  queueFigures,
-} from './figures.js';
+  queueStats,
+} from './stats.js';
 import type { Statistics } from './statistics.js';
 
 /** The node's name in every answer. */
@@ -77,7 +77,7 @@ export class Views {
 
   #contents(queue: Queue): Json {
     const { broker } = this.#context;
-    const figures = queueFigures(broker, queue);
+    const sampled = queueStats(broker, queue);
     const stats = queue.type === 'stream' ? undefined : broker.queueStats(queue.channel);
     const { ready = 0, delayed = 0, inFlight = 0, heldDeadLetters = 0 } = stats ?? {};
     const bytes = stats?.bodyBytes ?? stats?.bytes ?? broker.logStats(queue.channel)?.bytes ?? 0;
@@ -88,13 +88,13 @@ export class Views {
         : [bytes - stats.readyBodyBytes, delayed + inFlight];
     const unackedBytes = inFlight === 0 ? 0 : Math.round((sharedBytes * inFlight) / sharers);
     const isStored = queue.durable && queue.exclusiveTo === undefined;
-    const messages = figures.values['messages'];
+    const messages = sampled.values['messages'];
     // RabbitMQ averages this over time for a classic queue, and asks only for a consumer otherwise.
     const capacity = Number(consumerCount(queue) > 0 && (queue.type !== 'classic' || ready === 0));
     return {
       consumer_utilisation: capacity,
       consumer_capacity: capacity,
-      ...this.statistics.show([figures], LENGTHS, 'lengths'),
+      ...this.statistics.show([sampled], LENGTHS, 'lengths'),
       ...(isAtLeastOnce(queue.effective) && { messages_dlx: heldDeadLetters }),
       messages_persistent: isStored ? messages : 0,
       messages_ram: isStored ? 0 : messages,
@@ -103,7 +103,7 @@ export class Views {
       message_bytes_unacknowledged: unackedBytes,
       message_bytes_persistent: isStored ? bytes : 0,
       message_bytes_ram: isStored ? 0 : bytes,
-      message_stats: this.statistics.show([figures], QUEUE_STATS, 'msg_rates'),
+      message_stats: this.statistics.show([sampled], QUEUE_STATS, 'msg_rates'),
       disk_reads: 0,
       disk_writes: 0,
       memory: 0,
@@ -125,7 +125,7 @@ export class Views {
       policy: exchange.policies.user ?? null,
       user_who_performed_action: 'rmq-internal',
       message_stats: this.statistics.show(
-        [exchangeFigures(vhost, name === '' ? undefined : exchange)],
+        [exchangeStats(vhost, name === '' ? undefined : exchange)],
         EXCHANGE_STATS,
         'msg_rates',
       ),
@@ -186,7 +186,7 @@ export class Views {
       timeout: info.heartbeatSeconds,
       client_properties: properties,
       connected_at: info.connectedAt,
-      ...this.statistics.show([connectionFigures(info)], OCTETS, 'data_rates'),
+      ...this.statistics.show([connectionStats(info)], OCTETS, 'data_rates'),
       recv_cnt: 0,
       send_cnt: 0,
       send_pend: info.sendPending,
@@ -212,7 +212,7 @@ export class Views {
       messages_unconfirmed: channel.confirms === undefined ? 0 : channel.publishesInFlight,
       messages_uncommitted: channel.transaction?.publishes.length ?? 0,
       acks_uncommitted: channel.transaction?.settlements.length ?? 0,
-      message_stats: this.statistics.show([channelFigures(channel)], CLIENT_STATS, 'msg_rates'),
+      message_stats: this.statistics.show([channelStats(channel)], CLIENT_STATS, 'msg_rates'),
     };
   }
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Message } from 'amqplib';
 import { silentLog } from '../../../../base/log.js';
-import { deathsOf, textOf, type DeathEntry } from '../../mapping/death-headers.js';
+import { deathsOf, readDeathField, type DeathEntry } from '../../mapping/death-headers.js';
 import { readable } from '../../mapping/edited-properties.js';
 import { StoredPattern } from '../../mapping/stored-pattern.js';
 import { messageOf } from '../../shovels/raw-properties.js';
@@ -87,7 +87,7 @@ function ownPolicy(policies: readonly SourcePolicy[], queue: string): SourcePoli
 /** Whether a caught message was rejected, has expired or has overflowed, so that RabbitMQ would have dropped it anyway. */
 export function isDiscarded(message: Message): boolean {
   const [death] = deathsOf(readable(messageOf(message).properties).headers ?? EMPTY_TABLE);
-  return death !== undefined && textOf(death, 'reason') !== 'delivery_limit';
+  return death !== undefined && readDeathField(death, 'reason') !== 'delivery_limit';
 }
 
 /** A caught message as it was in its own queue. */
@@ -100,10 +100,10 @@ export function encodeCaught(message: Message): TakenMessage {
   const [key, ...copies] = keys?.tag === 'A' ? keys.value : [];
   const restored = new Map(withDeaths(headers, earlier));
   if (copies.length > 0) restored.set('CC', { tag: 'A', value: copies });
-  const expiration = textOf(death, 'original-expiration');
+  const expiration = readDeathField(death, 'original-expiration');
   return {
     ...taken,
-    exchange: textOf(death, 'exchange') ?? '',
+    exchange: readDeathField(death, 'exchange') ?? '',
     routingKey: key?.tag === 'S' ? Buffer.from(key.value).toString() : '',
     properties: encodeProperties({
       ...properties,
@@ -119,6 +119,6 @@ function withDeaths(headers: FieldTable, deaths: readonly DeathEntry[]): FieldTa
     return new Map([...headers].filter(([name]) => !/^x-(death$|(first|last)-death-)/.test(name)));
   const changed = new Map(headers).set('x-death', { tag: 'A', value: deaths });
   for (const key of ['exchange', 'queue', 'reason'])
-    changed.set(`x-last-death-${key}`, stringField(textOf(last, key) ?? ''));
+    changed.set(`x-last-death-${key}`, stringField(readDeathField(last, key) ?? ''));
   return changed;
 }

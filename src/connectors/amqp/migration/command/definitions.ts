@@ -2,7 +2,7 @@
 import { stringifyExactJson, withLongIntegers } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
 import type { Table } from '../../../../input/schemas/read.js';
-import { entriesOf, textOf } from '../../management/definitions/entries.js';
+import { entriesOf, readText } from '../../management/definitions/entries.js';
 import { SHOVEL_COMPONENT } from '../../model/shovels.js';
 import { resourceKey } from '../../topology/records.js';
 import { MIGRATION_LIMITS } from '../limits.js';
@@ -42,11 +42,11 @@ export function selectDefinitions(
   const sections = Object.fromEntries(SECTIONS.map((section) => [section, entriesOf(file, section)]));
   const definitions = { ...sections, rabbit_version: file['rabbit_version'] } as Definitions;
   const queueOf = (entry: Table, field: string) =>
-    queues.get(resourceKey(textOf(entry, 'vhost'), textOf(entry, field)));
+    queues.get(resourceKey(readText(entry, 'vhost'), readText(entry, field)));
   const skipped = definitions.parameters.filter((one) => !isPortable(one)).map(describeParameter);
   definitions.parameters = definitions.parameters.filter(isPortable).sort(strongestFirst);
   definitions.policies = definitions.policies
-    .filter((one) => !textOf(one, 'name').startsWith(CATCH_PREFIX))
+    .filter((one) => !readText(one, 'name').startsWith(CATCH_PREFIX))
     .sort(strongestFirst);
   definitions.global_parameters = definitions.global_parameters.filter(
     ({ name }) => name !== 'internal_cluster_id',
@@ -71,7 +71,7 @@ export function selectDefinitions(
 export function describeRevoked(file: Table, migrated: readonly MigratedUser[]): readonly string[] {
   const users = new Set(entriesOf(file, 'users').map(({ name }) => name));
   const permissions = new Set(
-    entriesOf(file, 'permissions').map((one) => resourceKey(textOf(one, 'vhost'), textOf(one, 'user'))),
+    entriesOf(file, 'permissions').map((one) => resourceKey(readText(one, 'vhost'), readText(one, 'user'))),
   );
   return migrated.flatMap(({ name, vhosts }) =>
     users.has(name)
@@ -107,7 +107,7 @@ export function* partsOf(definitions: Definitions): Iterable<string> {
 function strongestFirst(a: Table, b: Table): number {
   const priorityOf = ({ value, priority }: Table): number =>
     Number((isObject(value) ? value['priority'] : priority) ?? 0);
-  return priorityOf(b) - priorityOf(a) || (textOf(a, 'name') < textOf(b, 'name') ? -1 : 1);
+  return priorityOf(b) - priorityOf(a) || (readText(a, 'name') < readText(b, 'name') ? -1 : 1);
 }
 
 /** A shovel to or from another host would compete with the one in RabbitMQ, or close a circle. Its URIs also have passwords. */
@@ -121,8 +121,8 @@ function isPortable({ component, value }: Table): boolean {
 }
 
 function describeParameter(entry: Table): string {
-  const component = textOf(entry, 'component');
-  const label = labelOf({ vhost: textOf(entry, 'vhost'), name: textOf(entry, 'name') }, component);
+  const component = readText(entry, 'component');
+  const label = labelOf({ vhost: readText(entry, 'vhost'), name: readText(entry, 'name') }, component);
   return component === SHOVEL_COMPONENT
     ? `${label}: it keeps running in RabbitMQ. If you still need it afterwards, create it in Polymq`
     : `${label}: Polymq lacks this plug-in`;

@@ -3,7 +3,7 @@ import { stringifyExactJson } from '../../../../base/exact-json.js';
 import { SystemIds } from '../../../../base/ids.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { MigrationRun } from '../../../kit/migration.js';
-import { textOf } from '../../management/definitions/entries.js';
+import { readText } from '../../management/definitions/entries.js';
 import { QUEUE_TYPES } from '../../mapping/queue-type.js';
 import { reasonOf } from '../../shovels/session.js';
 import type { RemoteBroker } from '../../shovels/uri.js';
@@ -12,11 +12,11 @@ import { labelOf, type Answers, type CallStep, type QueueName, type Subscriber }
 import { CATCH_PREFIX, CatchQueue, catchQueueName } from './catch-queue.js';
 import { describeRevoked, entryTexts, partsOf, selectDefinitions, type Definitions } from './definitions.js';
 import { Link } from './link.js';
-import type { Ends, Move } from './move.js';
+import type { Endpoints, Move } from './move.js';
 import { QueueMove } from './queue-move.js';
 import { SourceApi, type Overview, type SourceQueue } from './source-api.js';
 import { StreamCopy } from './stream-copy.js';
-import { TWIN_PREFIX } from './twins.js';
+import { PROXY_PREFIX } from './proxy-queues.js';
 import { isObject } from '../../../../base/json.js';
 
 export type Plan = Answers['plan'] & {
@@ -37,10 +37,10 @@ export function keyOf({ vhost, name }: QueueName): string {
 }
 
 /** The connections to both brokers, and the queues that move between them. */
-export class Migration implements Ends {
+export class Migration implements Endpoints {
   readonly source: string;
   readonly title: string;
-  readonly clock: Ends['clock'];
+  readonly clock: Endpoints['clock'];
   readonly call: CallStep;
   /** Both by `keyOf`. `staying` says why a queue does not move. */
   readonly moves = new Map<string, Move>();
@@ -79,8 +79,8 @@ export class Migration implements Ends {
     return link;
   }
 
-  /** Whether a queue in Polymq gets nothing from RabbitMQ unless it has a twin there. */
-  needsTwin(queue: QueueName): boolean {
+  /** Whether a queue in Polymq gets nothing from RabbitMQ unless it has a proxy queue there. */
+  needsProxy(queue: QueueName): boolean {
     const key = keyOf(queue);
     return this.#links.has(queue.vhost) && !(this.moves.has(key) && this.#present.has(key));
   }
@@ -95,7 +95,7 @@ export class Migration implements Ends {
     const all = await this.#api.queues();
     this.#catchQueues = new Set(all.filter(({ name }) => name.startsWith(CATCH_PREFIX)).map(keyOf));
     const queues = all.filter(
-      ({ exclusive, name }) => !name.startsWith(exclusive ? TWIN_PREFIX : CATCH_PREFIX),
+      ({ exclusive, name }) => !name.startsWith(exclusive ? PROXY_PREFIX : CATCH_PREFIX),
     );
     this.#present = new Map(queues.map((one) => [keyOf(one), one]));
     return { queues, clients, delayed };
@@ -139,7 +139,7 @@ export class Migration implements Ends {
       );
     for (const part of partsOf(definitions)) await this.call('import', { definitions: part });
     for (const text of entryTexts(definitions)) this.#imported.add(text);
-    for (const vhost of definitions.vhosts) this.linkTo(textOf(vhost, 'name'));
+    for (const vhost of definitions.vhosts) this.linkTo(readText(vhost, 'name'));
     this.#hasDelayedExchange ||= definitions.exchanges.some(({ type }) => type === 'x-delayed-message');
     for (const queue of queues) {
       const from = {

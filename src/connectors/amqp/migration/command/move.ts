@@ -5,7 +5,7 @@ import type { CallStep, QueueName, Requests } from '../steps.js';
 import type { Link } from './link.js';
 
 /** The two brokers. */
-export interface Ends {
+export interface Endpoints {
   /** The id of RabbitMQ's cluster. */
   readonly source: string;
   readonly clock: Clock;
@@ -28,20 +28,20 @@ export abstract class Move {
   failure: string | undefined;
   /** Says where messages went that are not in their own queue. */
   detour: string | undefined;
-  protected readonly ends: Ends;
+  protected readonly endpoints: Endpoints;
   protected readonly link: Link;
   protected batchSize = 1;
   #restsUntil = 0;
 
-  constructor(ends: Ends, { vhost, name }: QueueName) {
-    this.ends = ends;
-    this.link = ends.linkTo(vhost);
-    this.target = { vhost, name, source: ends.source };
+  constructor(endpoints: Endpoints, { vhost, name }: QueueName) {
+    this.endpoints = endpoints;
+    this.link = endpoints.linkTo(vhost);
+    this.target = { vhost, name, source: endpoints.source };
   }
 
   /** Moves batches until there are no more or its turn is over. It does not reject. */
   async takeTurn(): Promise<void> {
-    const { clock } = this.ends;
+    const { clock } = this.endpoints;
     const startedAt = clock.now();
     if (startedAt < this.#restsUntil) return;
     try {
@@ -61,7 +61,7 @@ export abstract class Move {
   protected abstract moveBatch(): Promise<string | undefined>;
 
   protected rest(): void {
-    this.#restsUntil = this.ends.clock.now() + MIGRATION_LIMITS.retryMs;
+    this.#restsUntil = this.endpoints.clock.now() + MIGRATION_LIMITS.retryMs;
   }
 }
 

@@ -3,7 +3,7 @@ import { MIGRATION_LIMITS } from '../limits.js';
 import type { QueueName, TakenMessage } from '../steps.js';
 import { consumeBatch, encodeMessage, getBatch, inRequests, nextBatchSize } from './batches.js';
 import { encodeCaught, isDiscarded, type CatchQueue } from './catch-queue.js';
-import { Move, type Ends } from './move.js';
+import { Move, type Endpoints } from './move.js';
 
 /** Messages that have been taken and are not stored yet. They are never requeued, which would use up their deliveries. */
 interface Held {
@@ -33,8 +33,8 @@ export class QueueMove extends Move {
   /** Whether the queue may begin with a batch that it has got back. */
   #mayHaveReturns = false;
 
-  constructor(ends: Ends, target: QueueName, from: From) {
-    super(ends, target);
+  constructor(endpoints: Endpoints, target: QueueName, from: From) {
+    super(endpoints, target);
     this.#from = from;
   }
 
@@ -48,7 +48,7 @@ export class QueueMove extends Move {
     this.backlog ??= this.ready;
     if (this.ready === 0) return undefined;
     if (this.detour !== undefined) return this.refusal;
-    const { room, position, refusal } = await this.ends.call('room', this.target);
+    const { room, position, refusal } = await this.endpoints.call('room', this.target);
     if (refusal !== undefined) return refusal;
     this.#review(position);
     this.#held ??= await this.#takeCaught(caught, room);
@@ -71,7 +71,7 @@ export class QueueMove extends Move {
 
   /** Stores messages whose channel has closed. RabbitMQ normally delivers them again, but its crash can lose those that were transient or on their last delivery. */
   async #storeOrphans(held: Held): Promise<void> {
-    const { position, refusal } = await this.ends.call('room', this.target);
+    const { position, refusal } = await this.endpoints.call('room', this.target);
     this.#review(position);
     if (refusal === undefined) await this.#store(held, position);
     this.#held = undefined;
@@ -141,7 +141,7 @@ export class QueueMove extends Move {
   }
 
   async #store(held: Held, position: number): Promise<string | undefined> {
-    const { call, source } = this.ends;
+    const { call, source } = this.endpoints;
     if (this.#repeats > 0) await call('repeats', { source, add: this.#repeats, isLast: false });
     this.#repeats = 0;
     let refusal: string | undefined;

@@ -3,7 +3,7 @@ import type { MigrationRun } from '../../../kit/migration.js';
 import { Drain } from './drain.js';
 import { Migration, type Survey } from './migration.js';
 import { printCounts, printPlan } from './report.js';
-import { Twins } from './twins.js';
+import { ProxyQueues } from './proxy-queues.js';
 
 /** `polymq migrate rabbitmq`. Only this process knows RabbitMQ's password. */
 export async function migrate(run: MigrationRun): Promise<readonly string[]> {
@@ -58,10 +58,10 @@ async function followUntilInterrupted(
   drain: Drain,
 ): Promise<readonly string[]> {
   const signal = run.interruption();
-  const twins = new Twins(migration, (line) => drain.warn(line));
-  await twins.update();
+  const proxies = new ProxyQueues(migration, (line) => drain.warn(line));
+  await proxies.update();
   run.print('Following RabbitMQ. Move the consumers, then the publishers, and then press Ctrl-C.');
-  const [missed] = await Promise.all([twins.follow(signal), drain.follow(signal)]);
+  const [missed] = await Promise.all([proxies.follow(signal), drain.follow(signal)]);
   run.print('Checking that RabbitMQ is empty.');
   return missed;
 }

@@ -13,7 +13,7 @@ export class StreamCopy extends Move {
   #end = 0;
 
   protected async moveBatch(): Promise<string | undefined> {
-    const { position, refusal } = await this.ends.call('room', this.target);
+    const { position, refusal } = await this.endpoints.call('room', this.target);
     if (position >= this.#end) this.#end = (await this.#findEnd()) ?? position;
     if (position > this.#end)
       throw new Error(
@@ -30,7 +30,10 @@ export class StreamCopy extends Move {
     const taken = await this.#read({ '!': 'long', value: position }, most, most);
     this.batchSize = nextBatchSize(this.batchSize, taken);
     for (const messages of inRequests(taken.slice(0, most))) {
-      const answer = await this.ends.call('store', { ...this.target, messages: messages.map(encodeMessage) });
+      const answer = await this.endpoints.call('store', {
+        ...this.target,
+        messages: messages.map(encodeMessage),
+      });
       if (answer.refusal !== undefined) return answer.refusal;
       this.moved += answer.stored;
     }

@@ -4,7 +4,7 @@ import { isFromRabbitMq4, RABBITMQ_4_DEFAULTS } from '../../rabbitmq-versions.js
 import type { Api } from '../../management/api.js';
 import { readDefinitions } from '../../management/definitions/definitions-file.js';
 import { importDefinitions, rehearseImport } from '../../management/definitions/definitions-import.js';
-import { entriesOf, textOf } from '../../management/definitions/entries.js';
+import { entriesOf, readText } from '../../management/definitions/entries.js';
 import type { Caller } from '../../management/known-users.js';
 import { planOf } from '../../shovels/plan.js';
 import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.js';
@@ -29,7 +29,7 @@ export async function planImport(
   if (isFromRabbitMq4(values))
     for (const vhost of entriesOf(values, 'vhosts'))
       result.context.topology.vhosts
-        .known(textOf(vhost, 'name'))
+        .known(readText(vhost, 'name'))
         ?.limitDeliveries(RABBITMQ_4_DEFAULTS.quorumDeliveryLimit);
   const held = await reviewHeldMessages(api, result, values);
   const migrated = migratedUsers(api);
@@ -65,7 +65,7 @@ export async function importPart(
 /** An argument would make the applications' declarations fail, and a policy would hide theirs. So the virtual host gets the default. */
 async function limitDeliveries({ context: { topology } }: Api, vhosts: readonly Table[]): Promise<void> {
   const { quorumDeliveryLimit } = RABBITMQ_4_DEFAULTS;
-  for (const vhost of vhosts) await topology.vhosts.create(textOf(vhost, 'name'), { quorumDeliveryLimit });
+  for (const vhost of vhosts) await topology.vhosts.create(readText(vhost, 'name'), { quorumDeliveryLimit });
   if (vhosts.length > 0) await topology.completeStrategies();
 }
 
@@ -118,10 +118,10 @@ async function describeAdditions(before: Api, after: Api, file: Table): Promise<
     });
   }
   const label = (entry: Table, kind: string): string =>
-    labelOf({ vhost: textOf(entry, 'vhost'), name: textOf(entry, 'name') }, kind);
+    labelOf({ vhost: readText(entry, 'vhost'), name: readText(entry, 'name') }, kind);
   return [
     ...added,
     ...entriesOf(file, 'policies').map((one) => label(one, 'policy')),
-    ...entriesOf(file, 'parameters').map((one) => label(one, textOf(one, 'component'))),
+    ...entriesOf(file, 'parameters').map((one) => label(one, readText(one, 'component'))),
   ];
 }

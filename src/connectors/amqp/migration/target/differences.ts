@@ -2,7 +2,7 @@ import { inSlices } from '../../../../base/slices.js';
 import { isFromRabbitMq4 } from '../../rabbitmq-versions.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import type { Api } from '../../management/api.js';
-import { entriesOf, textOf } from '../../management/definitions/entries.js';
+import { entriesOf, readText } from '../../management/definitions/entries.js';
 import { DELAYED_RETRY_KEYS } from '../../mapping/delayed-retry.js';
 import { EFFECTIVE } from '../../mapping/ignored-settings.js';
 import { sameTable } from '../../topology/headers-match.js';
@@ -35,7 +35,7 @@ export async function differencesOf(before: Api, after: Api, file: Table): Promi
     found.get(sentence)?.push(label);
   };
   const keysOf = (section: string): readonly string[] =>
-    entriesOf(file, section).map((one) => resourceKey(textOf(one, 'vhost'), textOf(one, 'name')));
+    entriesOf(file, section).map((one) => resourceKey(readText(one, 'vhost'), readText(one, 'name')));
   const moving = new Set(keysOf('queues'));
   const policies = new Set([...keysOf('policies'), ...keysOf('parameters')]);
   const limited = new Set(isFromRabbitMq4(file) ? entriesOf(file, 'vhosts').map(({ name }) => name) : []);
@@ -66,7 +66,7 @@ export async function differencesOf(before: Api, after: Api, file: Table): Promi
   for (const one of entriesOf(file, 'exchanges'))
     note(
       OF_EXCHANGES.get(String(one['type'])),
-      labelOf({ vhost: textOf(one, 'vhost'), name: textOf(one, 'name') }, 'exchange'),
+      labelOf({ vhost: readText(one, 'vhost'), name: readText(one, 'name') }, 'exchange'),
     );
   return [
     ...ofBroker(before, after, file).filter((one) => one !== false),
@@ -117,7 +117,7 @@ function ofBroker({ context, users }: Api, after: Api, file: Table): readonly (s
     hasGuest &&
       after.users.needsPermissions('guest') &&
       "The user 'guest' logs in only from Polymq's own machine",
-    topology.outlet === undefined &&
+    topology.bridgeQueue === undefined &&
       entriesOf(file, 'queues').some(({ name }) => String(name).startsWith('mqtt-subscription-')) &&
       "MQTT subscribers get RabbitMQ's messages only with CONNECTORS_MQTT_EXCHANGE=amq.topic",
     !config.managementEnable &&

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Table } from '../../../../input/schemas/read.js';
 import type { Api } from '../../management/api.js';
-import { entriesOf, textOf } from '../../management/definitions/entries.js';
+import { entriesOf, readText } from '../../management/definitions/entries.js';
 import { globalParameters, parametersOf } from '../../management/routes/parameters.js';
 import { policiesOf } from '../../management/routes/policies.js';
 import { aboutOf } from '../../management/routes/vhosts.js';
@@ -40,10 +40,10 @@ export function withoutExisting(
     file[section] = entriesOf(given, section).filter((entry) => {
       const own = here.get(keyOf(entry));
       const isGrant = fields[0] === 'user';
-      if ((isGrant || section === 'users') && removed.has(textOf(entry, fields[0]))) return false;
+      if ((isGrant || section === 'users') && removed.has(readText(entry, fields[0]))) return false;
       if (isGrant ? !users.has(entry['user']) : own === undefined) return true;
       const label = labelOf(
-        { name: textOf(entry, fields[0]), vhost: textOf({ vhost: '/', ...entry }, 'vhost') },
+        { name: readText(entry, fields[0]), vhost: readText({ vhost: '/', ...entry }, 'vhost') },
         kind,
       );
       if (own === undefined || Object.keys(own).some((key) => !isDeepStrictEqual(own[key], entry[key])))
@@ -52,7 +52,7 @@ export function withoutExisting(
     });
   }
   file['vhosts'] = entriesOf(given, 'vhosts').filter((entry) => {
-    const name = textOf(entry, 'name');
+    const name = readText(entry, 'name');
     const own = api.context.topology.vhosts.about(name).defaultQueueType;
     if (own !== undefined && own !== (aboutOf(api, entry).defaultQueueType ?? 'classic'))
       kept.push(`the default queue type of vhost '${name}': it stays ${own} in Polymq`);

@@ -3,7 +3,7 @@ import { ownBrokerOf } from '../../../../core/access/own-authority.js';
 import type { BrokerView } from '../../../../core/broker-api.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import type { Api } from '../../management/api.js';
-import { entriesOf, textOf } from '../../management/definitions/entries.js';
+import { entriesOf, readText } from '../../management/definitions/entries.js';
 import { integerOf } from '../../mapping/queue-arguments.js';
 import { sameValue } from '../../topology/headers-match.js';
 import { resourceKey } from '../../topology/records.js';
@@ -29,7 +29,7 @@ export async function reviewHeldMessages(
 ): Promise<Pick<Answers['plan'], 'existing' | 'conflicts'>> {
   const broker = ownBrokerOf(before.context);
   const moving = new Set(
-    entriesOf(file, 'queues').map((one) => resourceKey(textOf(one, 'vhost'), textOf(one, 'name'))),
+    entriesOf(file, 'queues').map((one) => resourceKey(readText(one, 'vhost'), readText(one, 'name'))),
   );
   const existing: string[] = [];
   const conflicts: string[] = [];

@@ -127,8 +127,8 @@ export class Intake {
   }
 
   async #find({ vhost, name }: QueueName): Promise<Queue | undefined> {
-    const { queues, outlet } = this.#context.topology.vhosts.known(vhost) ?? {};
-    const queue = queues?.get(name) ?? (outlet?.queue.name === name ? outlet.queue : undefined);
+    const { queues, bridgeQueue } = this.#context.topology.vhosts.known(vhost) ?? {};
+    const queue = queues?.get(name) ?? (bridgeQueue?.queue.name === name ? bridgeQueue.queue : undefined);
     if (queue !== undefined) await this.#broker.refresh([queue.channel]);
     return queue;
   }

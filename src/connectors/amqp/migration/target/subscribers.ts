@@ -38,8 +38,8 @@ export class Subscribers {
     this.#topology = topology;
     this.#clock = realTime(clock);
     topology.onBound = (vhost, binding) => this.#onBound(vhost, binding);
-    if (topology.outlet !== undefined)
-      topology.outlet.onSubscribing = (filters) => this.#onSubscribing(filters);
+    if (topology.bridgeQueue !== undefined)
+      topology.bridgeQueue.onSubscribing = (filters) => this.#onSubscribing(filters);
   }
 
   /** Waits a moment for a new binding, unless there is one after the version `mirrored`. */
@@ -49,7 +49,7 @@ export class Subscribers {
     this.#followedUntil = mirrored === undefined ? 0 : this.#clock.now() + 2 * MIGRATION_LIMITS.bindingMs;
     if (mirrored === this.#version) await pause(this.#clock, MIGRATION_LIMITS.retryMs, this.#changed.signal);
     const version = this.#version;
-    const subscribers: Subscriber[] = this.#ofOutlet();
+    const subscribers: Subscriber[] = this.#ofBridgeQueue();
     const routeNames = new Map(
       this.#registry.list<StoredRoute>(ROUTE_KIND).map(({ key, value }) => [value.id, key]),
     );
@@ -75,18 +75,18 @@ export class Subscribers {
     };
   }
 
-  /** All MQTT subscribers share one twin, whose messages go to the bridge's queue. */
-  #ofOutlet(): Subscriber[] {
-    const { outlet } = this.#topology;
-    if (outlet === undefined) return [];
+  /** All MQTT subscribers share one proxy queue, whose messages go to the bridge's queue. */
+  #ofBridgeQueue(): Subscriber[] {
+    const { bridgeQueue } = this.#topology;
+    if (bridgeQueue === undefined) return [];
     for (const [filter, until] of this.#coming) if (until < this.#clock.now()) this.#coming.delete(filter);
-    const bindings = outlet
+    const bindings = bridgeQueue
       .bindings(this.#coming.keys())
       .map((one) => ({ ...one, arguments: {}, suitsTwin: true }));
     return [
       {
-        vhost: outlet.vhost,
-        name: outlet.queue.name,
+        vhost: bridgeQueue.vhost,
+        name: bridgeQueue.queue.name,
         label: 'MQTT subscribers',
         isTemporary: true,
         bindings,
@@ -98,17 +98,17 @@ export class Subscribers {
     const now = this.#clock.now();
     if (now > this.#followedUntil) return;
     for (const filter of filters) this.#coming.set(filter, now + 2 * MIGRATION_LIMITS.bindingMs);
-    await this.#awaitTwin();
+    await this.#awaitProxy();
   }
 
   /** An application that moves repeats its bindings, and need not wait for those. */
   async #onBound(vhost: Vhost, binding: Binding): Promise<void> {
     if (this.#clock.now() > this.#followedUntil) return;
     if ((this.#reported.get(vhost.findBinding(binding) ?? binding) ?? Infinity) < this.#polls) return;
-    await this.#awaitTwin();
+    await this.#awaitProxy();
   }
 
-  async #awaitTwin(): Promise<void> {
+  async #awaitProxy(): Promise<void> {
     const version = ++this.#version;
     const waiting = new AbortController();
     this.#waiting.set(version, waiting);
@@ -130,10 +130,10 @@ function bindingsOf(vhost: Vhost, queue: Queue): Subscriber['bindings'] {
   // Both sets grow during their loops.
   const all = new Set(own);
   for (const { source } of all) for (const earlier of into(source)) all.add(earlier);
-  const suitable = new Set(own.filter((one) => suitsTwin(vhost, queue, one)));
+  const suitable = new Set(own.filter((one) => suitsProxy(vhost, queue, one)));
   for (const { source } of suitable) {
     if (vhost.exchanges.get(source)?.type !== 'fanout') continue;
-    for (const earlier of into(source)) if (suitsTwin(vhost, queue, earlier)) suitable.add(earlier);
+    for (const earlier of into(source)) if (suitsProxy(vhost, queue, earlier)) suitable.add(earlier);
   }
   return Array.from(all, (one) => ({
     exchange: one.source,
@@ -144,13 +144,13 @@ function bindingsOf(vhost: Vhost, queue: Queue): Subscriber['bindings'] {
   }));
 }
 
-function suitsTwin(vhost: Vhost, queue: Queue, binding: Binding): boolean {
+function suitsProxy(vhost: Vhost, queue: Queue, binding: Binding): boolean {
   const exchange = vhost.exchanges.get(binding.source);
   // A stream takes only copies that have an offset.
   if (exchange === undefined || queue.type === 'stream') return false;
   const type = routingTypeOf(exchange);
   if (isTemporary(queue)) return type !== 'x-consistent-hash' || binding.destination.kind === 'queue';
-  // The twin would take messages away from durable queues, and a kill would lose them.
+  // The proxy queue would take messages away from durable queues, and a kill would lose them.
   if (type === 'x-consistent-hash' || exchange.alternate !== undefined) return false;
   // No binding in RabbitMQ matches every key of a direct exchange.
   return type !== 'direct' || !binding.arguments.has(EVERY_MESSAGE);

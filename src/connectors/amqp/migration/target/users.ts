@@ -3,7 +3,7 @@ import { ownBrokerOf } from '../../../../core/access/own-authority.js';
 import type { Change } from '../../../../core/registry/types.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import type { Api } from '../../management/api.js';
-import { entriesOf, textOf } from '../../management/definitions/entries.js';
+import { entriesOf, readText } from '../../management/definitions/entries.js';
 import type { MigratedUser } from '../steps.js';
 
 /** Has the name of each migrated user, and outlives that user. */
@@ -43,5 +43,5 @@ function wasMigrated({ context }: Api, name: string): boolean {
 }
 
 function namesIn(file: Table): readonly string[] {
-  return entriesOf(file, 'users').map((one) => textOf(one, 'name'));
+  return entriesOf(file, 'users').map((one) => readText(one, 'name'));
 }

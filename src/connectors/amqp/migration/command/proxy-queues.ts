@@ -4,75 +4,75 @@ import { reasonOf } from '../../shovels/session.js';
 import { resourceKey } from '../../topology/records.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 import { labelOf, type QueueName, type Subscriber, type SubscriberBinding } from '../steps.js';
-import { idlePauseMs, takeTurns, type Ends } from './move.js';
+import { idlePauseMs, takeTurns, type Endpoints } from './move.js';
 import { QueueMove } from './queue-move.js';
 
-export const TWIN_PREFIX = 'polymq-migrate-';
+export const PROXY_PREFIX = 'polymq-migrate-';
 
-interface TwinEnds extends Ends {
-  needsTwin(queue: QueueName): boolean;
+interface ProxyEndpoints extends Endpoints {
+  needsProxy(queue: QueueName): boolean;
   missingBindings(subscribers: readonly Subscriber[]): Promise<readonly string[]>;
 }
 
-interface Twin {
+interface Proxy {
   readonly subscriber: Subscriber;
   readonly queue: string;
   /** `Link.breaks` when it was declared. It ends with its connection. */
   readonly breaks: number;
   readonly move: QueueMove;
-  /** By `twinBindingId`. */
+  /** By `proxyBindingId`. */
   readonly bindings: Map<string, SubscriberBinding>;
   /** When to try again each binding whose exchange RabbitMQ lacks. */
   readonly retryAt: Map<string, number>;
 }
 
 /**
- * Gives each queue that only Polymq has an exclusive twin in RabbitMQ, with the same bindings, and moves the twin's messages to it.
- * RabbitMQ therefore routes as if the subscriber were still there, and deletes the twins however the command ends.
+ * Gives each queue that only Polymq has an exclusive proxy queue in RabbitMQ, with the same bindings, and moves the proxy queue's messages to it.
+ * RabbitMQ therefore routes as if the subscriber were still there, and deletes the proxy queues however the command ends.
  */
-export class Twins {
-  readonly #ends: TwinEnds;
+export class ProxyQueues {
+  readonly #endpoints: ProxyEndpoints;
   readonly #warn: (line: string) => void;
-  readonly #twins = new Map<string, Twin>();
+  readonly #proxies = new Map<string, Proxy>();
   readonly #ids = new SystemIds();
   #version = -1;
   #subscribers: readonly Subscriber[] = [];
 
-  constructor(ends: TwinEnds, warn: (line: string) => void) {
-    this.#ends = ends;
+  constructor(endpoints: ProxyEndpoints, warn: (line: string) => void) {
+    this.#endpoints = endpoints;
     this.#warn = warn;
   }
 
-  /** Waits a moment for a change in Polymq, and brings the twins up to date. */
+  /** Waits a moment for a change in Polymq, and brings the proxy queues up to date. */
   async update(): Promise<void> {
-    const { version, subscribers } = await this.#ends.call('subscribers', { mirrored: this.#version });
+    const { version, subscribers } = await this.#endpoints.call('subscribers', { mirrored: this.#version });
     const wanted = new Map(subscribers.map((one) => [resourceKey(one.vhost, one.name), one]));
-    for (const [key, { queue, breaks, move }] of this.#twins) {
-      const link = this.#ends.linkTo(move.target.vhost);
+    for (const [key, { queue, breaks, move }] of this.#proxies) {
+      const link = this.#endpoints.linkTo(move.target.vhost);
       if (wanted.has(key) && breaks === link.breaks) continue;
       if (breaks === link.breaks) await link.use((channel) => channel.deleteQueue(queue));
-      this.#twins.delete(key);
+      this.#proxies.delete(key);
       move.discard();
     }
     for (const [key, subscriber] of wanted)
       await this.#mirror(key, subscriber).catch((caught: unknown) =>
         this.#warn(
-          `Cannot forward to ${subscriber.label}: ${reasonOf(caught).replace(/polymq-migrate-[\w-]+/, `${TWIN_PREFIX}*`)}`,
+          `Cannot forward to ${subscriber.label}: ${reasonOf(caught).replace(/polymq-migrate-[\w-]+/, `${PROXY_PREFIX}*`)}`,
         ),
       );
     this.#version = version;
     this.#subscribers = subscribers;
   }
 
-  /** Runs until the signal fires, and then forwards what the twins still hold. It resolves with what durable queues have missed, and does not reject. */
+  /** Runs until the signal fires, and then forwards what the proxy queues still hold. It resolves with what durable queues have missed, and does not reject. */
   async follow(signal: AbortSignal): Promise<readonly string[]> {
     await Promise.all([this.#keepUpdating(signal), this.#keepMoving(signal), this.#keepChecking(signal)]);
-    await this.#ends.call('subscribers', {}).catch(() => undefined);
-    await this.#check(this.#withoutTwin());
-    for (const twin of this.#twins.values()) await this.#bind(twin, []).catch(() => undefined);
+    await this.#endpoints.call('subscribers', {}).catch(() => undefined);
+    await this.#check(this.#withoutProxy());
+    for (const proxy of this.#proxies.values()) await this.#bind(proxy, []).catch(() => undefined);
     while ((await takeTurns(this.#moves)) > 0);
     const missed: string[] = [];
-    for (const { subscriber, move } of this.#twins.values()) {
+    for (const { subscriber, move } of this.#proxies.values()) {
       if (move.ready <= 0) continue;
       const line = `${move.ready} copies for ${subscriber.label} were not forwarded: ${move.failure ?? move.refusal ?? ''}`;
       if (subscriber.isTemporary) this.#warn(line);
@@ -82,7 +82,7 @@ export class Twins {
   }
 
   get #moves(): readonly QueueMove[] {
-    return Array.from(this.#twins.values(), ({ move }) => move);
+    return Array.from(this.#proxies.values(), ({ move }) => move);
   }
 
   async #keepUpdating(signal: AbortSignal): Promise<void> {
@@ -105,18 +105,18 @@ export class Twins {
   async #keepChecking(signal: AbortSignal): Promise<void> {
     let checked = '';
     while (!signal.aborted) {
-      const subscribers = this.#withoutTwin();
+      const subscribers = this.#withoutProxy();
       const state = JSON.stringify(subscribers);
       if (state !== checked && (await this.#check(subscribers))) checked = state;
       await setTimeout(MIGRATION_LIMITS.surveyMs, undefined, { signal }).catch(() => undefined);
     }
   }
 
-  /** The subscribers with those of their bindings that no twin has. */
-  #withoutTwin(): readonly Subscriber[] {
+  /** The subscribers with those of their bindings that no proxy queue has. */
+  #withoutProxy(): readonly Subscriber[] {
     return this.#subscribers.flatMap((subscriber) => {
-      const twin = this.#twins.get(resourceKey(subscriber.vhost, subscriber.name));
-      const bindings = subscriber.bindings.filter((one) => twin?.bindings.has(twinBindingId(one)) !== true);
+      const proxy = this.#proxies.get(resourceKey(subscriber.vhost, subscriber.name));
+      const bindings = subscriber.bindings.filter((one) => proxy?.bindings.has(proxyBindingId(one)) !== true);
       return bindings.length === 0 ? [] : { ...subscriber, bindings };
     });
   }
@@ -124,7 +124,7 @@ export class Twins {
   /** Resolves with whether RabbitMQ has answered. */
   async #check(subscribers: readonly Subscriber[]): Promise<boolean> {
     try {
-      for (const line of await this.#ends.missingBindings(subscribers)) this.#warn(line);
+      for (const line of await this.#endpoints.missingBindings(subscribers)) this.#warn(line);
       return true;
     } catch (caught) {
       this.#warn(reasonOf(caught));
@@ -134,15 +134,15 @@ export class Twins {
 
   async #mirror(key: string, subscriber: Subscriber): Promise<void> {
     const { label, isTemporary } = subscriber;
-    const isNeeded = this.#ends.needsTwin(subscriber);
+    const isNeeded = this.#endpoints.needsProxy(subscriber);
     const wanted = subscriber.bindings.filter(({ suitsTwin }) => isNeeded && suitsTwin);
-    if (!this.#twins.has(key) && (wanted.length === 0 || (await this.#isAboutToMove(subscriber)))) return;
-    const twin = this.#twins.get(key) ?? (await this.#declare(key, subscriber));
-    const wasBound = twin.bindings.size > 0;
-    await this.#bind(twin, wanted);
+    if (!this.#proxies.has(key) && (wanted.length === 0 || (await this.#isAboutToMove(subscriber)))) return;
+    const proxy = this.#proxies.get(key) ?? (await this.#declare(key, subscriber));
+    const wasBound = proxy.bindings.size > 0;
+    await this.#bind(proxy, wanted);
     if (wasBound && !isNeeded)
       this.#warn(`RabbitMQ now has ${label} too. The messages of the last seconds may arrive twice.`);
-    if (!wasBound && twin.bindings.size > 0 && !isTemporary)
+    if (!wasBound && proxy.bindings.size > 0 && !isTemporary)
       this.#warn(
         `Forwarding to ${label}. Only Polymq has it, so it misses what RabbitMQ gets while this command is not following.`,
       );
@@ -151,16 +151,18 @@ export class Twins {
   /** RabbitMQ may have got a queue of this name since the last survey. */
   async #isAboutToMove({ vhost, name, isTemporary }: Subscriber): Promise<boolean> {
     if (isTemporary) return false;
-    return (await this.#ends.linkTo(vhost).useIfFound((channel) => channel.checkQueue(name))) !== undefined;
+    return (
+      (await this.#endpoints.linkTo(vhost).useIfFound((channel) => channel.checkQueue(name))) !== undefined
+    );
   }
 
   async #bind(
-    { subscriber, queue, bindings, retryAt }: Twin,
+    { subscriber, queue, bindings, retryAt }: Proxy,
     list: readonly SubscriberBinding[],
   ): Promise<void> {
-    const link = this.#ends.linkTo(subscriber.vhost);
-    const wanted = new Map(list.map((one) => [twinBindingId(one), one]));
-    const now = this.#ends.clock.now();
+    const link = this.#endpoints.linkTo(subscriber.vhost);
+    const wanted = new Map(list.map((one) => [proxyBindingId(one), one]));
+    const now = this.#endpoints.clock.now();
     for (const [id, one] of wanted) {
       if (bindings.has(id) || now < (retryAt.get(id) ?? 0)) continue;
       const bound = await link.useIfFound((channel) =>
@@ -176,9 +178,9 @@ export class Twins {
     }
   }
 
-  async #declare(key: string, subscriber: Subscriber): Promise<Twin> {
-    const link = this.#ends.linkTo(subscriber.vhost);
-    const queue = TWIN_PREFIX + this.#ids.uuid();
+  async #declare(key: string, subscriber: Subscriber): Promise<Proxy> {
+    const link = this.#endpoints.linkTo(subscriber.vhost);
+    const queue = PROXY_PREFIX + this.#ids.uuid();
     await link.use((channel) =>
       channel.assertQueue(queue, {
         exclusive: true,
@@ -186,8 +188,8 @@ export class Twins {
         arguments: { 'x-queue-type': 'classic' },
       }),
     );
-    const move = new QueueMove(this.#ends, subscriber, { queue, isAutoDelete: false });
-    const twin: Twin = {
+    const move = new QueueMove(this.#endpoints, subscriber, { queue, isAutoDelete: false });
+    const proxy: Proxy = {
       subscriber,
       queue,
       breaks: link.breaks,
@@ -195,12 +197,12 @@ export class Twins {
       bindings: new Map(),
       retryAt: new Map(),
     };
-    this.#twins.set(key, twin);
-    return twin;
+    this.#proxies.set(key, proxy);
+    return proxy;
   }
 }
 
-/** Bindings to different exchanges become the same binding of a twin. */
-function twinBindingId(binding: SubscriberBinding): string {
+/** Bindings to different exchanges become the same binding of a proxy queue. */
+function proxyBindingId(binding: SubscriberBinding): string {
   return JSON.stringify([binding.exchange, binding.key, binding.arguments]);
 }

@@ -6,7 +6,7 @@ import { EVERY_MESSAGE } from '../topology/binding-table.js';
 import type { Topology } from '../topology/topology.js';
 
 /** A route reads an exchange through a queue whose binding takes every message, and passes its key to one as the routing key. */
-export function withAmqpRouteEnds(
+export function withAmqpRouteEndpoints(
   resources: ConnectorResources,
   topology: Topology,
   writer: NonNullable<RouteEnd['writer']>,

@@ -13,7 +13,7 @@ import { recorded, type Sharing } from './sharing.js';
 import type { Binding, ExchangeDefinition, QueueDefinition } from '../model/types.js';
 import type { Vhost } from './vhost.js';
 
-const TAP_ARGUMENTS: FieldTable = new Map([[EVERY_MESSAGE, { tag: 't', value: true }]]);
+const SUBSCRIPTION_ARGUMENTS: FieldTable = new Map([[EVERY_MESSAGE, { tag: 't', value: true }]]);
 
 interface TopologyParts {
   readonly mapping: QueueChannelMapping;
@@ -21,7 +21,7 @@ interface TopologyParts {
 }
 
 /** Binds the routes that wait for a new exchange. */
-export class ExchangeTaps {
+export class InternalSubscriptions {
   readonly #broker: Broker;
   readonly #topology: TopologyParts;
   readonly #ids: IdSource;
@@ -37,7 +37,7 @@ export class ExchangeTaps {
     return this.#plan(vhost, exchange).changes;
   }
 
-  /** Stores the queues for a transient exchange. It appears with its bindings at that commit, because a route closes a tap without a source. */
+  /** Stores the queues for a transient exchange. It appears with its bindings at that commit, because a route closes an internal subscription without a source. */
   attachTransient(vhost: Vhost, exchange: ExchangeDefinition): Promise<unknown> | undefined {
     const { changes, bindings } = this.#plan(vhost, exchange);
     if (changes.length === 0) return undefined;
@@ -62,7 +62,7 @@ export class ExchangeTaps {
     if (vhost.opening === undefined) opened();
   }
 
-  untilTapped(vhost: Vhost, exchange: string, clock: Clock): Promise<void> {
+  untilSubscribed(vhost: Vhost, exchange: string, clock: Clock): Promise<void> {
     return untilTapped({ broker: this.#broker, clock }, this.#sourceOf(vhost, exchange));
   }
 
@@ -97,7 +97,7 @@ export class ExchangeTaps {
         source,
         destination: { kind: 'queue', name },
         routingKey: '#',
-        arguments: TAP_ARGUMENTS,
+        arguments: SUBSCRIPTION_ARGUMENTS,
         durable,
       };
       const stored: Change[] = [

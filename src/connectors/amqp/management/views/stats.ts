@@ -6,7 +6,7 @@ import type { ConnectionContext } from '../../connection/context.js';
 import { MessageCounts } from '../../model/message-counts.js';
 import type { Exchange, Queue } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
-import type { Figures } from './history.js';
+import type { Stats } from './history.js';
 import { runAtOnce } from '../../../../base/slices.js';
 
 const NO_COUNTS = new MessageCounts();
@@ -65,7 +65,7 @@ function lengthsOf(broker: BrokerView, { type, channel }: Queue) {
 }
 
 /** What other protocols receive from the queue counts as `deliver` and `ack`. */
-export function queueFigures(broker: BrokerView, queue: Queue): Figures {
+export function queueStats(broker: BrokerView, queue: Queue): Stats {
   const own = deliveryStats(queue.counts ?? NO_COUNTS);
   const lengths = lengthsOf(broker, queue);
   if (queue.type === 'stream') {
@@ -85,25 +85,21 @@ export function queueFigures(broker: BrokerView, queue: Queue): Figures {
 }
 
 /** Without an exchange, those of the default exchange. */
-export function exchangeFigures(vhost: Vhost, exchange: Exchange | undefined): Figures {
+export function exchangeStats(vhost: Vhost, exchange: Exchange | undefined): Stats {
   const counts = exchange === undefined ? vhost.defaultExchangeCounts : exchange.counts;
   const values = { publish_in: counts?.in ?? 0, publish_out: counts?.out ?? 0 };
   return { subject: exchange ?? vhost.defaultExchangeCounts, values };
 }
 
-export function channelFigures(channel: AmqpChannel): Figures {
+export function channelStats(channel: AmqpChannel): Stats {
   return { subject: channel, values: clientStats(channel.counts) };
 }
 
-export function connectionFigures({ session, bytesRead, bytesWritten }: ConnectionInfo): Figures {
+export function connectionStats({ session, bytesRead, bytesWritten }: ConnectionInfo): Stats {
   return { subject: session, values: { recv_oct: bytesRead, send_oct: bytesWritten } };
 }
 
-export function vhostFigures(
-  broker: BrokerView,
-  vhost: Vhost,
-  connections: readonly ConnectionInfo[],
-): Figures {
+export function vhostStats(broker: BrokerView, vhost: Vhost, connections: readonly ConnectionInfo[]): Stats {
   return runAtOnce(vhostSteps(broker, vhost, connections));
 }
 
@@ -112,7 +108,7 @@ function* vhostSteps(
   broker: BrokerView,
   vhost: Vhost,
   connections: readonly ConnectionInfo[],
-): Generator<undefined, Figures> {
+): Generator<undefined, Stats> {
   const lengths = { messages: 0, messages_ready: 0, messages_unacknowledged: 0 };
   for (const queue of vhost.queues.values()) {
     yield;
@@ -148,16 +144,16 @@ export function connectionsByVhost(all: readonly ConnectionInfo[]): ReadonlyMap<
 }
 
 /** In the order in which they get a history. It yields undefined where a long sum can be paused. */
-export function* allFigures(
+export function* allStats(
   { broker, topology }: ConnectionContext,
   connections: readonly ConnectionInfo[],
-): Iterable<Figures | undefined> {
+): Iterable<Stats | undefined> {
   const vhosts = topology.vhosts.all;
   const byVhost = connectionsByVhost(connections);
   for (const vhost of vhosts) yield yield* vhostSteps(broker, vhost, byVhost.get(vhost) ?? []);
-  for (const { queues } of vhosts) for (const queue of queues.values()) yield queueFigures(broker, queue);
+  for (const { queues } of vhosts) for (const queue of queues.values()) yield queueStats(broker, queue);
   for (const vhost of vhosts)
-    for (const exchange of [undefined, ...vhost.exchanges.values()]) yield exchangeFigures(vhost, exchange);
-  for (const info of connections) yield connectionFigures(info);
-  for (const { session } of connections) yield* session.channels.all().map(channelFigures);
+    for (const exchange of [undefined, ...vhost.exchanges.values()]) yield exchangeStats(vhost, exchange);
+  for (const info of connections) yield connectionStats(info);
+  for (const { session } of connections) yield* session.channels.all().map(channelStats);
 }
