@@ -96,7 +96,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       events: context.events,
       faults: context.faults,
       strict: context.strict,
-      placement: context.placement.isPartitioned ? context.placement : undefined,
+      placement: context.placement,
       clock,
       ids,
       version,

@@ -177,7 +177,7 @@ export class AmqpChannel implements AckedChannel {
     else if (reason.kind === 'forbidden')
       this.fail(inExclusiveUse(consumer.options.queue, this.host.vhost.name));
     // With several partitions, an outage ends a consumer only on a stopping node, which closes the connection after its confirms.
-    else if (reason.kind === 'unavailable' && this.host.placement === undefined)
+    else if (reason.kind === 'unavailable' && !this.host.placement.isPartitioned)
       this.fail(replyErrorOf(reason));
     else this.#onConsumerGone(consumer, reason);
   }

@@ -40,8 +40,7 @@ export interface SessionServices {
   readonly grants: Grants;
   readonly clients: Clients;
   readonly events: MessageEvents;
-  /** Undefined when all channels are on this node. */
-  readonly placement: Placement | undefined;
+  readonly placement: Placement;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly config: AmqpConfig;

@@ -10,7 +10,7 @@ import type { ReadGrant } from '../../../core/access/grants.js';
  */
 
 export function isRemote({ placement }: ChannelHost, { type, channel }: Queue): boolean {
-  return placement?.isHere(type === 'stream' ? { log: channel } : { queue: channel }) === false;
+  return !placement.isHere(type === 'stream' ? { log: channel } : { queue: channel });
 }
 
 /**

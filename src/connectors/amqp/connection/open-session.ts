@@ -99,7 +99,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     this.mechanism = session.mechanism;
     this.channelMax = session.channelMax;
     this.connectionId = line.connectionId;
-    const id = connectionId(line.listener ?? 'amqp', line.connectionId, context.placement?.node);
+    const id = connectionId(line.listener ?? 'amqp', line.connectionId, context.placement.node);
     this.connection = describeConnection(id, line.address, clientTextsOf(session.clientProperties));
     this.memory = line.memory;
     line.memory.id = id;

@@ -82,7 +82,7 @@ export class StreamReader implements Consumer {
    * again. Returns false outside a cluster.
    */
   #follow(): boolean {
-    if (this.#host.placement === undefined) return false;
+    if (!this.#host.placement.isPartitioned) return false;
     this.#reading = true;
     this.#subscription.close();
     this.#reopening = this.#host.clock.after(REOPEN_MS, () => {
