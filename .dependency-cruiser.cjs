@@ -47,6 +47,32 @@ const AMQP_ORDER = [
   '(server|protocol|descriptor)\\.ts$',
 ];
 
+/** The layers of the AWS connector, from the bottom up, as src/connectors/README.md lists them. */
+const AWS_ORDER = [
+  'wire/',
+  'config/',
+  'shared/',
+  'functions/',
+  'sqs/',
+  'messages/',
+  'sns/',
+  'sts/',
+  'event-model/',
+  'targets/',
+  'events/',
+  'scheduler/',
+  'deliveries/',
+  'triggers/',
+  'requests/',
+  'cluster/',
+  'inspection/',
+  'localstack/',
+  'other-services/',
+  'declared/',
+  'import/',
+  '[^/]+\\.ts$',
+];
+
 /** The rules that let each part of a folder import only itself and those before it in `order`, type imports included. */
 function importsDownwards(folder, order) {
   const name = folder.split('/').at(-1);
@@ -72,7 +98,8 @@ function importsDownwards(folder, order) {
 const SESSION_CODE = [
   '.+/operations/',
   'amqp/((amqp10|channel|connection|stomp|translated)/|(access/permissions|topology/direct-replies)\\.ts$)',
-  'aws/(sns/(mobile-push|publishing|sms)|events|inspection|requests|scheduler)/',
+  'aws/(sns/(mobile-push|publishing|sms)|config|deliveries|events|inspection|requests|scheduler|targets)/',
+  'aws/(endpoint\\.ts$|event-model/(?!checked-calls\\.ts$)|shared/(?!access/))',
   'gcp/(requests/|rest/|subscriber/(pull-stream|settle|subscription-changes)\\.ts$)',
   'kafka/(requests|session)/',
   'mqtt/(connection|sessions)/',
@@ -83,6 +110,7 @@ module.exports = {
   forbidden: [
     ...importsDownwards('src/core', CORE_ORDER),
     ...importsDownwards('src/connectors/amqp', AMQP_ORDER),
+    ...importsDownwards('src/connectors/aws', AWS_ORDER),
     {
       name: 'sessions-have-no-own-authority',
       comment: "session code uses its client's broker or a grant (ADR-0010)",

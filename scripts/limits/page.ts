@@ -11,7 +11,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { SETTINGS } from '../../src/app/settings.js';
-import { QUEUE_ATTRIBUTES } from '../../src/connectors/aws/sqs/queues/queue-attribute-table.js';
+import { QUEUE_ATTRIBUTES } from '../../src/connectors/aws/config/queue-attribute-table.js';
 import { readConstant, readSources, type Sources } from './constants.js';
 
 export const LIMITS_PAGE_FILE = join(import.meta.dirname, '../../docs/limits.md');

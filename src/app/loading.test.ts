@@ -60,7 +60,7 @@ function packagesOf(files: ReadonlySet<string>): ReadonlySet<string> {
 function connectorsIn(files: ReadonlySet<string>): readonly string[] {
   const own = [...files].filter(
     (file) =>
-      !/\/(descriptor|config|schema|queue-attribute-table|rabbitmq-versions|header-types|(topics|entities)\/names|topics\/rights|entities\/definitions|presentation|network\/listeners)\.ts$/.test(
+      !/\/(descriptor|config|schema|aws\/config\/[a-z-]+|rabbitmq-versions|header-types|(topics|entities)\/names|topics\/rights|entities\/definitions|presentation|network\/listeners)\.ts$/.test(
         file,
       ),
   );

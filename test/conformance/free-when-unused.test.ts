@@ -13,7 +13,7 @@ const WITHOUT_IDLE_METRICS = DESCRIPTORS.filter(({ code }) => code.unrecordedKin
 
 /** Every process loads the descriptors and the settings, which include the tables of SQS attributes and AMQP header types, and other protocols' names, definitions and listeners. */
 const ALWAYS_LOADED =
-  /\/(descriptor|config|schema|queue-attribute-table|rabbitmq-versions|header-types|(topics|entities)\/names|topics\/rights|entities\/definitions|presentation|network\/listeners)\.ts$/;
+  /\/(descriptor|config|schema|aws\/config\/[a-z-]+|rabbitmq-versions|header-types|(topics|entities)\/names|topics\/rights|entities\/definitions|presentation|network\/listeners)\.ts$/;
 
 /** Runs a broker with every connector. `codeOf` lists the files of a connector that the process has loaded. */
 async function spawnRecording() {

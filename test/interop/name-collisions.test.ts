@@ -5,7 +5,7 @@ import { silentLog } from '../../src/base/log.js';
 import { Catalog } from '../../src/cluster/catalog/catalog.js';
 import { QueueChannelMapping } from '../../src/connectors/amqp/mapping/queue-channel.js';
 import { delayQueueOf } from '../../src/connectors/amqp/topology/stream-delays.js';
-import * as aws from '../../src/connectors/aws/names.js';
+import * as aws from '../../src/connectors/aws/shared/names.js';
 import { groupPlace } from '../../src/connectors/aws/sqs/messages/message-group-channel.js';
 import * as gcp from '../../src/connectors/gcp/names/resource-names.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';

@@ -1,12 +1,10 @@
 import { nameOfKey } from '../kit/access/namespaces.js';
 import type { ChannelAddress } from '../kit/resources/addresses.js';
-import { ARCHIVE_PREFIX, BUS_PREFIX, DEFAULT_BUS } from './events/names.js';
-import { SNS_PREFIX, SQS_PREFIX } from './names.js';
-import { keyOf } from './namespaces/namespaces.js';
-import { DEFAULT_GROUP, GROUP_PREFIX } from './scheduler/names.js';
-import { queueKeyOfUrl } from './urls.js';
-
-type Lookup = Parameters<typeof queueKeyOfUrl>[0];
+import { ARCHIVE_PREFIX, BUS_PREFIX, DEFAULT_BUS } from './event-model/events/names.js';
+import { SNS_PREFIX, SQS_PREFIX } from './shared/names.js';
+import { keyOf } from './shared/namespaces.js';
+import { DEFAULT_GROUP, GROUP_PREFIX } from './event-model/scheduler/names.js';
+import { queueKeyOfUrl, type QueueLookup } from './shared/urls.js';
 
 const ARN = /^arn:[^:]+:(\w+):([^:]*):([^:]*):([a-z-]+\/)?([^:]+)$/;
 /** By an ARN's service and resource type. */
@@ -23,7 +21,7 @@ const BUILT_IN = [
 ] as const;
 
 /** Reads ARNs and queue URLs. */
-export function readAddress(lookup: Lookup, text: string): ChannelAddress | undefined {
+export function readAddress(lookup: QueueLookup, text: string): ChannelAddress | undefined {
   const channel = channelOf(lookup, text) ?? text;
   const isBuiltIn = BUILT_IN.some(
     ([prefix, name]) => channel.startsWith(prefix) && nameOfKey(channel.slice(prefix.length)) === name,
@@ -31,7 +29,7 @@ export function readAddress(lookup: Lookup, text: string): ChannelAddress | unde
   return isBuiltIn || channel !== text ? { channel, isBuiltIn } : undefined;
 }
 
-function channelOf(lookup: Lookup, text: string): string | undefined {
+function channelOf(lookup: QueueLookup, text: string): string | undefined {
   if (/^https?:\/\/.+\/(?:(?:[a-z\d-]+\.)?\d+|queue)\/./.test(text))
     return SQS_PREFIX + queueKeyOfUrl(lookup, text);
   const [, service = '', region, accountId, type = '', name = ''] = ARN.exec(text) ?? [];

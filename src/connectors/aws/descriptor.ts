@@ -2,11 +2,11 @@ import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
 import { DELAY, type ProtocolDescription, type SendOption } from '../kit/presentation.js';
 import { replacing } from '../../input/schemas/settings.js';
-import { awsConfigSchema } from './config.js';
+import { awsConfigSchema } from './config/config.js';
 import { EVENT_PREFIXES, EVENTBRIDGE } from './events/descriptor.js';
 import { namespaceSettings } from '../kit/access/namespaces.js';
-import { triggerProblems, triggerSettings } from './triggers/schema.js';
-import { NO_REGION } from './namespaces/schema.js';
+import { triggerProblems, triggerSettings } from './config/triggers-schema.js';
+import { NO_REGION } from './config/namespace-schema.js';
 import { parseAllowList } from '../../transport/outgoing/allow-list.js';
 
 const settings = v.object({

@@ -2,17 +2,33 @@ import type { RegistryRule } from '../../core/access/gatekeeper.js';
 import type { DeliveryGuarantees } from '../../core/ports/faults.js';
 import { PLAIN_VIEW } from '../../core/ports/observer.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
-import { EVENT_CHANNELS } from './events/views.js';
 import { SNS_VIEW, SQS_VIEW } from './messages/event-views.js';
-import { FIFO_SUFFIX, queueChannel, SNS_PREFIX, SQS_PREFIX } from './names.js';
-import { GROUP_PREFIX } from './scheduler/names.js';
+import { FIFO_SUFFIX, queueChannel, SNS_PREFIX, SQS_PREFIX } from './shared/names.js';
+import { GROUP_PREFIX } from './event-model/scheduler/names.js';
 import { DELETED_KIND } from './sqs/queues/deleted-queues.js';
 import { QUEUE_KIND } from './sqs/queues/queue-registry.js';
 import { MOVE_TASKS_KIND } from './sqs/redrive/move-tasks.js';
 import { stored } from './stored.js';
-import { FAULT_ERRORS } from './errors.js';
-import { EVENTS_FAULT_ERRORS } from './events/errors.js';
-import { BUS_PREFIX } from './events/names.js';
+import { FAULT_ERRORS } from './shared/errors.js';
+import { EVENTS_FAULT_ERRORS } from './shared/events-errors.js';
+import { BUS_PREFIX, ARCHIVE_PREFIX } from './event-model/events/names.js';
+import type { ChannelHooks } from '../kit/core-hooks.js';
+
+const HOOKS: ChannelHooks = {
+  view: {
+    ...PLAIN_VIEW,
+    transitOf: () => 'internal',
+    deliveryLimitTerm: 'MaximumRetryAttempts',
+    groupTerm: 'target',
+  },
+  guaranteesOf: () => ({ ordered: false, exactlyOnce: false }),
+};
+
+/** How buses and archives appear in traces, waits and faults. */
+const EVENT_CHANNELS: Readonly<Record<string, ChannelHooks>> = {
+  [BUS_PREFIX]: HOOKS,
+  [ARCHIVE_PREFIX]: HOOKS,
+};
 
 const queueRule: RegistryRule = (name) => [{ kind: 'queue', access: 'manage', channel: queueChannel(name) }];
 

@@ -2,7 +2,7 @@ import type { Http1Server } from '../../transport/http1/server.js';
 import type { HostedProtocol } from '../kit/hosting/protocol.js';
 import { peerSession } from '../kit/hosting/sessions.js';
 import type { AwsSettings } from './descriptor.js';
-import { withNamespaces } from './namespaces/namespaces.js';
+import { withNamespaces } from './shared/namespaces.js';
 import { AwsServer } from './server.js';
 
 export async function loadProtocol({

@@ -13,9 +13,9 @@ import {
   type Resource,
   type ResourceRouting,
 } from '../kit/resources/resources.js';
-import { isListed } from './access/ownership.js';
-import { topicResource } from './access/requirements.js';
-import type { AwsConfig } from './config.js';
+import { isListed } from './shared/access/ownership.js';
+import { topicResource } from './shared/access/requirements.js';
+import type { AwsConfig } from './config/config.js';
 import { SNS_SUBSCRIPTION, SNS_TOPIC, SQS_QUEUE } from './declared/kinds.js';
 import { eventResources } from './events/resources.js';
 import { AWS_DECODERS } from './messages/body-decoders.js';
@@ -29,10 +29,10 @@ import {
   SNS_PREFIX,
   SQS_PREFIX,
   topicArn,
-} from './names.js';
+} from './shared/names.js';
 import { nameOfKey, prefixOfKey } from '../kit/access/namespaces.js';
-import { configFor, namespaceOf } from './namespaces/namespaces.js';
-import { GROUP_PREFIX } from './scheduler/names.js';
+import { configFor, namespaceOf } from './shared/namespaces.js';
+import { GROUP_PREFIX } from './event-model/scheduler/names.js';
 import { groupQueue, schedulerCollections } from './scheduler/resources.js';
 import { isUnderWay } from './sns/archive/replay-policy.js';
 import { ownedSubscription, subscriptionMandate } from './sns/subscriptions/owner.js';
@@ -47,8 +47,8 @@ import { effectiveAttributes } from './sqs/queues/queue-attributes.js';
 import { QUEUE_KIND, type QueueRecord } from './sqs/queues/queue-registry.js';
 import { runningMoveMandate } from './sqs/redrive/move-tasks.js';
 import { deadLetterQueueOf } from './sqs/redrive/redrive-policy.js';
-import { queueUrl } from './urls.js';
-import { functionNameOfArn, LAMBDA } from './triggers/function-arn.js';
+import { queueUrl } from './shared/urls.js';
+import { functionNameOfArn, LAMBDA } from './functions/function-arn.js';
 import { readAddress } from './addresses.js';
 
 /** The topic and the subscription id in the name of a subscription's delivery queue or replay queue. */

@@ -9,25 +9,21 @@ import { inOrder } from '../../transport/http/head-step.js';
 import type { HttpExchange } from '../../transport/http1/exchange.js';
 import { DEFAULT_HTTP_LIMITS } from '../../transport/http1/limits.js';
 import { withOperations, type ConnectorResources } from '../kit/resources/resources.js';
-import { Authentication } from './access/authentication.js';
-import { kindOfAwsGet } from './requests/browser-links.js';
-import type { AwsConfig } from './config.js';
+import { Authentication } from './shared/access/authentication.js';
+import type { AwsConfig } from './config/config.js';
 import { declarationsOf } from './declared/declarations.js';
 import { queueOperations } from './declared/queues.js';
 import { subscriptionOperations, topicOperations } from './declared/topics.js';
 import { eventAbilities } from './events/declared/declarations.js';
-import { AwsEndpoint } from './requests/endpoint.js';
+import { AwsEndpoint } from './endpoint.js';
 import { AWS_HOOKS } from './hooks.js';
-import { brokerErrorOf } from './requests/in-process-call.js';
+import { brokerErrorOf } from './shared/calls/in-process-call.js';
 import { LocalStack } from './localstack/localstack.js';
-import { FIFO_SUFFIX } from './names.js';
-import { configFor, defaultRegion } from './namespaces/namespaces.js';
-import type { AwsCounters, AwsServices } from './operation.js';
+import { FIFO_SUFFIX } from './shared/names.js';
+import { configFor, defaultRegion } from './shared/namespaces.js';
 import type { OtherServices } from './other-services/other-services.js';
 import { awsResources } from './resources.js';
 import { groupOperations, scheduleOperations } from './scheduler/declared/operations.js';
-import { LazyServices } from './services/lazy-services.js';
-import { LAZY_SERVICES } from './services/list.js';
 import { saveResources } from './declared/saved-resources.js';
 import { previewPublish } from './sns/publishing/preview.js';
 import { AdminPublisher } from './sns/publishing/admin-publisher.js';
@@ -38,25 +34,31 @@ import { MoveTasks } from './sqs/redrive/move-tasks.js';
 import { QUEUE_KIND, QueueRegistry } from './sqs/queues/queue-registry.js';
 import { ReceiveAttempts } from './sqs/receiving/receive-attempts.js';
 import type { Triggers } from './triggers/triggers.js';
-import { originOf } from './urls.js';
-import type { OwnPlace } from './urls.js';
-import { Signing } from './webhooks/signing.js';
-import { Webhooks } from './webhooks/webhooks.js';
+import { originOf } from './shared/urls.js';
+import type { OwnPlace } from './shared/urls.js';
+import { Signing } from './sns/webhooks/signing.js';
+import { Webhooks } from './sns/webhooks/webhooks.js';
 import { withAwsRouteEnds } from './declared/route-ends.js';
 import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { Http1Server } from '../../transport/http1/server.js';
 import { createGrants } from '../../core/access/own-authority.js';
 import { whenWorkIsSpread } from '../kit/delivery/work-placement.js';
+import { LazyServices } from './requests/lazy-services.js';
+import { PublishGates } from './sns/publishing/publish-gates.js';
+import type { EndpointContext } from './requests/context.js';
+import type { GetKind } from '../../transport/browser-guard/guard.js';
 
 /** SQS and SNS on one port. */
 export class AwsServer implements ProtocolServer<Http1Server> {
   readonly hooks = AWS_HOOKS;
-  readonly #services: AwsServices;
+  readonly #services: EndpointContext;
   /** For work that has no request to take a region from. */
-  readonly #ownServices: AwsServices;
+  readonly #ownServices: EndpointContext;
   readonly shared: Http1Server;
   readonly #ports: ServerContext['ports'];
   readonly #endpoint: AwsEndpoint;
+  /** Undefined if the configuration has neither functions nor triggers. */
+  readonly #triggers: Triggers | undefined;
   readonly #tokens: TokenSweeper;
   readonly #adminPublisher: AdminPublisher;
   /** Undefined without an endpoint for other services. */
@@ -80,6 +82,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
       secure: tls !== undefined && !tls.allowPlain,
     });
     const signing = new Signing(broker, clock, ids);
+    const lazy = new LazyServices(() => this.#ownServices);
     const services = {
       broker,
       grants: createGrants(broker),
@@ -106,15 +109,25 @@ export class AwsServer implements ProtocolServer<Http1Server> {
         queues,
       }),
       captures: new CaptureStore(),
+      publishGates: new PublishGates(),
       signing,
-      triggers,
+      functions: triggers?.functions,
       origin: () => originOf(place()),
-      counters: newCounters(),
-      lazy: new LazyServices(LAZY_SERVICES, (): AwsServices => this.#ownServices),
+      counters: {
+        faults: 0,
+        fanOutDropped: 0,
+        fanOutDeadLettered: 0,
+        fanOutFiltered: 0,
+        published: new Map<string, number>(),
+      },
+      lazy,
+      eventBridge: () => lazy.get('events'),
+      scheduler: () => lazy.get('scheduler'),
     };
     // Background work has no request to take a region from, and a declared subscription has no region of its own.
     const background = { ...services, config: configFor(config, { region: defaultRegion(config) }) };
     this.#services = { ...services, webhooks: new Webhooks(background), replays: new Replays(background) };
+    this.#triggers = triggers;
     this.#tokens = new TokenSweeper(broker, clock, log);
     this.#ownServices = { ...this.#services, config: background.config };
     this.#adminPublisher = new AdminPublisher(this.#ownServices);
@@ -185,11 +198,11 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   #work(): void {
     if (this.#ending || this.#isWorking) return;
     this.#isWorking = true;
-    const { moveTasks, webhooks, replays, triggers, lazy } = this.#services;
+    const { moveTasks, webhooks, replays, lazy } = this.#services;
     moveTasks.start();
     webhooks.start();
     replays.start();
-    triggers?.start(this.#services);
+    this.#triggers?.start(this.#services);
     lazy.work();
   }
 
@@ -230,7 +243,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
       moveTasks.stop(),
       replays.stop(),
       webhooks.drain(graceMs),
-      this.#services.triggers?.drain(graceMs),
+      this.#triggers?.drain(graceMs),
       this.#services.lazy.drain(graceMs),
       this.#tokens.stop(),
     ]);
@@ -251,7 +264,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
       webhooks.stop(),
       replays.stop(),
       this.#tokens.stop(),
-      this.#services.triggers?.stop(),
+      this.#triggers?.stop(),
       this.#services.lazy.stop(),
     ]);
     topics.stop();
@@ -261,7 +274,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     const services = this.#services;
     const stored = awsResources(services.broker.registry, services.config, {
       origin: services.origin(),
-      triggersOf: services.triggers?.endpointsByQueue(services.config),
+      triggersOf: this.#triggers?.endpointsByQueue(services.config),
     });
     const running = withOperations(stored, brokerErrorOf, {
       ...eventAbilities(this.#ownServices),
@@ -319,7 +332,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
         webhook_retries: retries,
         webhook_dead_lettered: deadLettered,
         webhook_dropped: dropped,
-        ...this.#services.triggers?.counters(),
+        ...this.#triggers?.counters(),
         ...this.#services.lazy.counters(),
         ...this.#otherServices?.counters,
       },
@@ -329,6 +342,12 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   }
 }
 
-function newCounters(): AwsCounters {
-  return { faults: 0, fanOutDropped: 0, fanOutDeadLettered: 0, fanOutFiltered: 0, published: new Map() };
+/** The links that SNS sends to subscribers. Their token or subscription id cannot be guessed. */
+const SNS_LINK =
+  /^\/\?Action=(ConfirmSubscription|Unsubscribe)(&(TopicArn|Token|SubscriptionArn|Version)=[^&]*)+$/;
+
+/** What a GET on the AWS port does. The Query protocol can run any operation with a GET. */
+function kindOfAwsGet(url: string): GetKind {
+  if (SNS_LINK.test(url)) return 'link';
+  return url.includes('?') ? 'action' : 'page';
 }

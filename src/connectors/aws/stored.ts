@@ -1,7 +1,7 @@
 import type { StoredData } from '../kit/descriptor.js';
 import { ON_CONTROLLER, type ChannelTarget } from '../../core/ports/placement.js';
-import type { AwsConfig } from './config.js';
-import { HANDSHAKE_CHANNEL, SNS_PREFIX } from './names.js';
+import type { AwsConfig } from './config/config.js';
+import { HANDSHAKE_CHANNEL, SNS_PREFIX } from './shared/names.js';
 import { awsResources } from './resources.js';
 import { sqsNeutralView } from './sqs/messages/message-tags.js';
 import type { ChannelName } from '../../core/channel-name.js';

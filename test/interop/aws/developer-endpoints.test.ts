@@ -1,6 +1,6 @@
 import { PurgeQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { AwsConfig } from '../../../src/connectors/aws/config.js';
+import type { AwsConfig } from '../../../src/connectors/aws/config/config.js';
 import { bodies, CREDENTIALS, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
 
 const PATH = '/_aws/sqs/messages';

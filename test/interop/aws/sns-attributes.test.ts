@@ -1,6 +1,6 @@
 import { GetTopicAttributesCommand, PublishBatchCommand, UnsubscribeCommand } from '@aws-sdk/client-sns';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { queueChannel } from '../../../src/connectors/aws/names.js';
+import { queueChannel } from '../../../src/connectors/aws/shared/names.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../../../src/connectors/aws/sns/topics/topic-registry.js';
 import { bodies, CREDENTIALS, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
 import { queueArn, Topics } from './sns-rig.js';

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { declaredSchedules } from '../../../src/connectors/aws/scheduler/declared/schema.js';
+import { declaredSchedules } from '../../../src/connectors/aws/config/scheduler-schema.js';
 import { readWritten } from '../../../src/input/files/conform.js';
 import { parseYaml } from '../../../src/input/files/yaml.js';
 import { readEvent } from '../../../src/connectors/native/cloud-events/read-event.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { allowsSender } from '../../../src/connectors/aws/access/policy-evaluation.js';
+import { allowsSender } from '../../../src/connectors/aws/shared/access/policy-evaluation.js';
 import { arnOf } from '../eventbridge/rig.js';
 import { imported } from './rig.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Call } from '../../../src/connectors/aws/operation.js';
+import type { Call } from '../../../src/connectors/aws/shared/calls/operation.js';
 import { TopicRegistry } from '../../../src/connectors/aws/sns/topics/topic-registry.js';
 import { requireNeeds } from '../../../src/connectors/kit/access/declarations.js';
 import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';

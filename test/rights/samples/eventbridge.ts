@@ -1,4 +1,4 @@
-import { EVENTBRIDGE_OPERATIONS } from '../../../src/connectors/aws/events/event-bridge.js';
+import { EVENTBRIDGE_OPERATIONS } from '../../../src/connectors/aws/events/requests.js';
 import { SCHEDULER_OPERATIONS } from '../../../src/connectors/aws/scheduler/operations/index.js';
 import { failing, filtered, guarded, keep, open, until, type Protocol } from '../sample.js';
 import { arn, declarations, events, explain, scheduler } from './aws.js';

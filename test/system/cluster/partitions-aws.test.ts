@@ -15,7 +15,7 @@ import {
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/deferred.js';
 import { OwnPartition } from '../../../src/cluster/partitions/own-partition.js';
-import { ledgerChannel, queueChannel } from '../../../src/connectors/aws/names.js';
+import { ledgerChannel, queueChannel } from '../../../src/connectors/aws/shared/names.js';
 import { Outboxes } from '../../../src/core/outbox/outboxes.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { bodies, CREDENTIALS, Queues, refusal } from '../../interop/aws/aws-server.js';

@@ -1,15 +1,16 @@
 import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
-import type { Service } from '../errors.js';
-import { optionalInteger, optionalText } from '../requests/input.js';
-import { FIFO_SUFFIX, ledgerChannel } from '../names.js';
-import type { Call } from '../operation.js';
+import type { Service } from '../shared/errors.js';
+import { optionalInteger, optionalText } from '../shared/calls/input.js';
+import { FIFO_SUFFIX, ledgerChannel } from '../shared/names.js';
+import type { Call } from '../shared/calls/operation.js';
 import { queueOf } from '../sqs/queues/queue-registry.js';
 import { AwsError } from '../wire/error.js';
 import { isWorkSpread, workTarget } from '../../kit/delivery/work-placement.js';
-import { keyOf } from '../namespaces/namespaces.js';
+import { keyOf } from '../shared/namespaces.js';
 import { queueOfArn, readMoveTaskHandle } from '../sqs/redrive/move-task-handle.js';
 import { resourceKeyOf, topicOf } from '../sns/arn.js';
 import type { ChannelName } from '../../../core/channel-name.js';
+import type { TopicContext } from '../sns/topics/topic-registry.js';
 
 /** Where a request must run in a cluster. */
 export interface Route {
@@ -19,7 +20,7 @@ export interface Route {
 }
 
 /** Returns undefined if the request can run on any node. */
-type Rule = (call: Call) => Route | undefined;
+type Rule = (call: Call<TopicContext>) => Route | undefined;
 
 const CONTROLLER: Route = { target: ON_CONTROLLER, isLongPoll: false };
 const anywhere: Rule = () => undefined;
@@ -53,7 +54,7 @@ const RULES: Readonly<Record<Service, ReadonlyMap<string, Rule>>> = {
 };
 
 /** Returns the route to the node that holds the operation's in-memory state, or undefined if it needs none. */
-export function routeOf(service: Service, operation: string, call: Call): Route | undefined {
+export function routeOf(service: Service, operation: string, call: Call<TopicContext>): Route | undefined {
   const rule = RULES[service].get(operation);
   if (rule === undefined) return READS.test(operation) ? undefined : CONTROLLER;
   try {
@@ -66,7 +67,7 @@ export function routeOf(service: Service, operation: string, call: Call): Route 
 }
 
 /** Receive attempts are kept by the leader of their queue. */
-function receive(call: Call): Route | undefined {
+function receive(call: Call<TopicContext>): Route | undefined {
   if (optionalText(call.input, 'ReceiveRequestAttemptId') === undefined) return undefined;
   const { fifo, channel, receiveWaitMs } = queueOf(call);
   if (!fifo) return undefined;
@@ -77,13 +78,13 @@ function receive(call: Call): Route | undefined {
 }
 
 /** Settling a FIFO message invalidates the receive attempt that returned it, which only the queue's leader knows. */
-function settlement(call: Call): Route | undefined {
+function settlement(call: Call<TopicContext>): Route | undefined {
   const { fifo, channel } = queueOf(call);
   return fifo ? { target: { queue: channel }, isLongPoll: false } : undefined;
 }
 
 /** A FIFO topic deduplicates and orders messages where its ledger is stored. */
-function publication(call: Call): Route | undefined {
+function publication(call: Call<TopicContext>): Route | undefined {
   const field = ['TopicArn', 'TargetArn'].find((name) => {
     const arn = call.input[name];
     return typeof arn === 'string' && arn.endsWith(FIFO_SUFFIX);
@@ -94,35 +95,35 @@ function publication(call: Call): Route | undefined {
 }
 
 /** The progress of a running task is kept in memory. */
-function moveTask(call: Call): Route {
+function moveTask(call: Call<TopicContext>): Route {
   return atWorker(call, queueOfArn(call, 'SourceArn', optionalText(call.input, 'SourceArn') ?? '').channel);
 }
 
-function cancellation(call: Call): Route | undefined {
+function cancellation(call: Call<TopicContext>): Route | undefined {
   const { config, queues } = call.services;
   const queue = queues.find(readMoveTaskHandle(config, optionalText(call.input, 'TaskHandle') ?? '').source);
   return queue && atWorker(call, queue.channel);
 }
 
-function atWorker({ services }: Call, queue: ChannelName): Route {
+function atWorker({ services }: Call<TopicContext>, queue: ChannelName): Route {
   return { target: workTarget(services, { queue }), isLongPoll: false };
 }
 
 /** Many clients create a resource before each use. If it exists, that is only a read. */
-function creation(exists: (call: Call) => boolean): Rule {
+function creation(exists: (call: Call<TopicContext>) => boolean): Rule {
   return (call) => (isWorkSpread(call.services) && exists(call) ? undefined : CONTROLLER);
 }
 
-function hasQueue({ services: { config, queues }, input }: Call): boolean {
+function hasQueue({ services: { config, queues }, input }: Call<TopicContext>): boolean {
   return queues.find(keyOf(config, optionalText(input, 'QueueName') ?? '')) !== undefined;
 }
 
-function hasTopic({ services: { config, topics }, input }: Call): boolean {
+function hasTopic({ services: { config, topics }, input }: Call<TopicContext>): boolean {
   const topic = topics.find(keyOf(config, optionalText(input, 'Name') ?? ''));
   return topic !== undefined && topic.record.isImplied !== true;
 }
 
-function hasSubscription(call: Call): boolean {
+function hasSubscription(call: Call<TopicContext>): boolean {
   const { services, input } = call;
   for (const { confirmed, record } of services.topics.subscriptionsOf(resourceKeyOf(call, input, 'TopicArn')))
     if (confirmed && record.protocol === input['Protocol'] && record.endpoint === input['Endpoint'])

@@ -3,30 +3,36 @@ import type { Placement } from '../../../core/ports/placement.js';
 import { Forwarder } from '../../kit/forwarding/forwarder.js';
 import { decodeAnswer, encodeRequest, ForwardedExchange } from '../../kit/forwarding/http.js';
 import type { HttpExchange } from '../../../transport/http1/exchange.js';
-import type { Service } from '../errors.js';
-import { queueChannel } from '../names.js';
-import type { AwsServices, Call } from '../operation.js';
+import type { Service } from '../shared/errors.js';
+import { queueChannel } from '../shared/names.js';
+import type { Call } from '../shared/calls/operation.js';
 import type { Exchange } from '../requests/request-call.js';
 import { routeOf, type Route } from './routes.js';
 import { takingFrom } from '../../../transport/net/consumer-connection.js';
 import { serveFifoPublishes } from '../sns/publishing/fifo-forwarding.js';
+import type { EndpointContext } from '../requests/context.js';
+import type { TopicContext } from '../sns/topics/topic-registry.js';
 
 /** A request that has been authenticated, parsed and authorized. */
 interface AdmittedRequest {
   readonly service: Service;
   readonly operation: string;
   readonly requestId: string;
-  readonly call: Call;
+  readonly call: Call<TopicContext>;
 }
 
 /** Connects the AWS endpoint to the forwarder in a cluster. */
 export class AwsRouting {
   readonly forwarder: Forwarder;
   readonly #stopServing: (() => void) | undefined;
-  readonly #services: AwsServices;
+  readonly #services: EndpointContext;
 
   /** `handle` must reply to the exchange, even when the request fails. */
-  constructor(placement: Placement, services: AwsServices, handle: (exchange: Exchange) => Promise<void>) {
+  constructor(
+    placement: Placement,
+    services: EndpointContext,
+    handle: (exchange: Exchange) => Promise<void>,
+  ) {
     const { attempts } = services;
     this.#services = services;
     this.#stopServing = serveFifoPublishes(services);

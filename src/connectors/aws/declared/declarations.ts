@@ -1,8 +1,7 @@
 import { declarationsIn, type Declaration } from '../../kit/resources/declarations.js';
-import type { AwsConfig } from '../config.js';
+import type { AwsConfig } from '../config/config.js';
 import { eventDeclarations } from '../events/declared/declarations.js';
-import { keyOf } from '../namespaces/namespaces.js';
-import { scheduleDeclarations } from '../scheduler/declared/declarations.js';
+import { keyOf } from '../shared/namespaces.js';
 
 /** These attributes may name queues that come later in the file. */
 const REDRIVE_ATTRIBUTES: ReadonlySet<string> = new Set(['RedrivePolicy', 'RedriveAllowPolicy']);
@@ -46,4 +45,19 @@ export function declarationsOf(config: AwsConfig): {
     ],
     afterListening: subscriptions.filter(({ definition }) => definition.url !== undefined),
   };
+}
+
+/** The configuration's schedule groups, those that its schedules name, and then the schedules. */
+function scheduleDeclarations({ scheduleGroups, schedules }: AwsConfig): readonly Declaration[] {
+  const declared = declarationsIn('connectors.aws.schedules', 'scheduler-schedule', schedules);
+  const named = declared.flatMap(({ place, definition: { group: name, region, accountId } }) =>
+    name === undefined
+      ? []
+      : [{ place, kind: 'scheduler-group', definition: { name, region, accountId }, onlyIfMissing: true }],
+  );
+  return [
+    ...declarationsIn('connectors.aws.scheduleGroups', 'scheduler-group', scheduleGroups),
+    ...named,
+    ...declared,
+  ];
 }

@@ -9,7 +9,7 @@ import {
   QUEUE_ATTRIBUTES,
   type QueueAttribute,
   type QueueAttributeName,
-} from '../sqs/queues/queue-attribute-table.js';
+} from '../config/queue-attribute-table.js';
 
 /** The form field of an SQS attribute. SNS topics have some attributes with the same name and meaning. */
 function attributeField(name: QueueAttributeName, options?: typeof ADVANCED): DefinitionField {

@@ -7,8 +7,8 @@ import {
   type ResourceCollection,
   type ResourceOperations,
 } from '../../kit/resources/resources.js';
-import { queueDoesNotExist } from '../errors.js';
-import { attributesInput, decodeBody } from '../portable/input.js';
+import { queueDoesNotExist } from '../shared/errors.js';
+import { attributesInput, decodeBody } from '../messages/portable/input.js';
 import { SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
 import { checkMessage } from '../sqs/messages/outgoing-message.js';
 import {
@@ -17,26 +17,27 @@ import {
   runnerOf,
   servicesOfKey,
   type Run,
-} from '../requests/in-process-call.js';
-import type { Input } from '../requests/input.js';
-import { FIFO_SUFFIX, queueArn } from '../names.js';
+} from '../shared/calls/in-process-call.js';
+import type { Input } from '../shared/calls/input.js';
+import { FIFO_SUFFIX, queueArn } from '../shared/names.js';
 import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
-import { keyOf } from '../namespaces/namespaces.js';
-import type { AwsServices } from '../operation.js';
+import { keyOf } from '../shared/namespaces.js';
 import { createQueue } from '../sqs/operations/create-queue.js';
 import { deleteQueue } from '../sqs/operations/delete-queue.js';
 import { checkAttributes, effectiveAttribute } from '../sqs/queues/queue-attributes.js';
 import { sendMessage } from '../sqs/operations/send-message.js';
 import { setQueueAttributes } from '../sqs/operations/set-queue-attributes.js';
 import { tagQueue } from '../sqs/operations/tag-queue.js';
-import { declaredQueue, type DeclaredQueue } from './schema.js';
+import { declaredQueue, type DeclaredQueue } from '../config/sqs-sns-schema.js';
+import type { AwsConfig } from '../config/config.js';
+import type { QueueContext } from '../sqs/queues/queue-registry.js';
 
 /** Creates, updates, deletes and sends to SQS queues through the SQS operations. */
 export function queueOperations(
-  services: AwsServices,
+  services: QueueContext,
 ): Pick<ResourceCollection, 'operations' | 'publish' | 'preview' | 'takesDelay'> {
   const { config } = services;
-  const runIn = (key: string): Run => runnerOf(servicesOfKey(services, key), 'sqs');
+  const runIn = (key: string): Run<QueueContext> => runnerOf(servicesOfKey(services, key), 'sqs');
   const idOf = (queue: DeclaredQueue): string => keyOf(config, queue.name, queue);
   const operations: ResourceOperations<DeclaredQueue> = {
     schema: declaredQueue,
@@ -99,7 +100,7 @@ export function queueOperations(
 }
 
 function attributesOf(
-  config: AwsServices['config'],
+  config: AwsConfig,
   key: string,
   { name, attributes, deadLetter }: DeclaredQueue,
 ): Record<string, string> {
@@ -116,7 +117,7 @@ function attributesOf(
 
 /** A saved message keeps its deduplication id, unless the queue could then drop it as a duplicate of itself. */
 function inputFor(
-  services: AwsServices,
+  services: QueueContext,
   { id, senderId }: { readonly id: string; readonly senderId: string },
   message: AdminMessage,
 ): Input {

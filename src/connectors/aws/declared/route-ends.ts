@@ -1,22 +1,27 @@
 import { prefixOfKey } from '../../kit/access/namespaces.js';
 import { withRouteEnds } from '../../kit/resources/resource-tap.js';
 import type { ConnectorResources } from '../../kit/resources/resources.js';
-import type { AwsServices } from '../operation.js';
-import { BUS_KIND, RULE_KIND } from '../events/records.js';
-import { FIFO_SUFFIX } from '../names.js';
-import { configOfKey, keyOf, namespaceOf } from '../namespaces/namespaces.js';
+import { BUS_KIND, RULE_KIND } from '../event-model/events/records.js';
+import { FIFO_SUFFIX } from '../shared/names.js';
+import { configOfKey, keyOf, namespaceOf } from '../shared/namespaces.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../sns/topics/topic-registry.js';
 import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import { EVERY_EVENT } from '../events/bus-taps.js';
-import { BUS_PREFIX, DEFAULT_BUS } from '../events/names.js';
+import { BUS_PREFIX, DEFAULT_BUS } from '../event-model/events/names.js';
 import { TAP_ATTRIBUTES } from '../sns/topics/topic-taps.js';
 import { QUEUE_KIND } from '../sqs/queues/queue-registry.js';
 import { tapQueueOf, type TapQueue } from '../sqs/queues/tap-queue.js';
+import type { AwsContext } from '../shared/context.js';
+import type { PublishContext } from '../sns/publishing/context.js';
+import type { EventsContext } from '../events/context.js';
 
-const reader = async () => (await import('../portable/read.js')).readPortable;
+const reader = async () => (await import('../messages/portable/read.js')).readPortable;
 
 /** A route reads a topic through a raw subscription, and a bus through a rule. Each has an SQS queue in the source's namespace. */
-export function withAwsRouteEnds(resources: ConnectorResources, services: AwsServices): ConnectorResources {
+export function withAwsRouteEnds(
+  resources: ConnectorResources,
+  services: PublishContext & EventsContext,
+): ConnectorResources {
   const queueFor = (source: string, { name, attributes }: TapQueue) => ({
     kind: 'sqs-queue',
     definition: { name, ...(prefixOfKey(source) !== '' && namespaceOf(services.config, source)), attributes },
@@ -25,12 +30,14 @@ export function withAwsRouteEnds(resources: ConnectorResources, services: AwsSer
     'sqs-queue': {
       registryKind: QUEUE_KIND,
       reader,
-      writer: async (request) => (await import('../portable/queue-writer.js')).queueWriter(services, request),
+      writer: async (request) =>
+        (await import('../messages/portable/queue-writer.js')).queueWriter(services, request),
     },
     'sns-topic': {
       registryKind: TOPIC_KIND,
       reader,
-      writer: async (request) => (await import('../portable/topic-writer.js')).topicWriter(services, request),
+      writer: async (request) =>
+        (await import('../sns/publishing/topic-writer.js')).topicWriter(services, request),
       tap: {
         joinKind: SUBSCRIPTION_KIND,
         partsOf({ source: topic, name }) {
@@ -47,8 +54,8 @@ export function withAwsRouteEnds(resources: ConnectorResources, services: AwsSer
     },
     'eventbridge-bus': {
       registryKind: BUS_KIND,
-      reader: async () => (await import('../portable/read.js')).readEvent,
-      writer: async (request) => (await import('../portable/bus-writer.js')).busWriter(services, request),
+      reader: async () => (await import('../messages/portable/read.js')).readEvent,
+      writer: async (request) => (await import('../events/bus-writer.js')).busWriter(services, request),
       tap: {
         joinKind: RULE_KIND,
         storeBuiltIn: (channel) => storeDefaultBus(services, channel),
@@ -64,7 +71,7 @@ export function withAwsRouteEnds(resources: ConnectorResources, services: AwsSer
   });
 }
 
-function storeDefaultBus(services: AwsServices, channel: string): Promise<void> | undefined {
+function storeDefaultBus(services: AwsContext, channel: string): Promise<void> | undefined {
   if (!channel.startsWith(BUS_PREFIX)) return undefined;
   const key = channel.slice(BUS_PREFIX.length);
   if (keyOf(configOfKey(services.config, key), DEFAULT_BUS) !== key) return undefined;

@@ -1,12 +1,12 @@
 import type { SavedResources } from '../../kit/connector.js';
-import type { AwsServices } from '../operation.js';
-import { PROGRESS_KIND, SCHEDULE_KIND } from '../scheduler/records.js';
+import { PROGRESS_KIND, SCHEDULE_KIND } from '../event-model/scheduler/records.js';
 import type { SubscriptionRecord } from '../sns/subscriptions/subscription.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../sns/topics/topic-registry.js';
-import { SIGNING_KIND } from '../webhooks/signing.js';
-import { RULE_KIND } from '../events/records.js';
+import { SIGNING_KIND } from '../sns/webhooks/signing.js';
+import { RULE_KIND } from '../event-model/events/records.js';
 import { TOKEN_KIND } from '../sns/subscriptions/tokens.js';
 import { DELETED_KIND } from '../sqs/queues/deleted-queues.js';
+import type { EndpointContext } from '../requests/context.js';
 
 const TIME_FIELDS = new Map([
   [SCHEDULE_KIND, ['activeSince']],
@@ -18,7 +18,7 @@ const TIME_FIELDS = new Map([
 ]);
 
 /** A reset keeps the signing key, which endpoints cache, what schedules have fired, and the confirmations of the subscriptions that it returns to. */
-export function saveResources({ broker, moveTasks, lazy }: AwsServices): SavedResources {
+export function saveResources({ broker, moveTasks, lazy }: EndpointContext): SavedResources {
   const pending = broker.registry
     .list<SubscriptionRecord>(SUBSCRIPTION_KIND)
     .filter(({ value }) => value.pendingToken !== undefined);

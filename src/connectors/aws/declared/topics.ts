@@ -1,11 +1,10 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { ResourceOperations } from '../../kit/resources/resources.js';
-import { runnerOf, servicesOfKey, type Run } from '../requests/in-process-call.js';
-import { FIFO_SUFFIX, queueArn, topicArn } from '../names.js';
+import { runnerOf, servicesOfKey, type Run } from '../shared/calls/in-process-call.js';
+import { FIFO_SUFFIX, queueArn, topicArn } from '../shared/names.js';
 import { storedQueueKey } from '../sns/subscriptions/subscription.js';
 import { prefixOfKey } from '../../kit/access/namespaces.js';
-import { keyOf, configOfKey } from '../namespaces/namespaces.js';
-import type { AwsServices } from '../operation.js';
+import { keyOf, configOfKey } from '../shared/namespaces.js';
 import { createTopic } from '../sns/operations/create-topic.js';
 import { deleteTopic } from '../sns/operations/delete-topic.js';
 import { setSubscriptionAttributes } from '../sns/operations/set-subscription-attributes.js';
@@ -15,18 +14,21 @@ import { readSubscriptionAttributes } from '../sns/subscriptions/subscription-at
 import { tagResource } from '../sns/operations/tag-resource.js';
 import { readTopicAttributes } from '../sns/topics/topic-attributes.js';
 import { unsubscribe } from '../sns/operations/unsubscribe.js';
-import { functionArn, functionNameOfArn, LAMBDA } from '../triggers/function-arn.js';
+import { functionArn, functionNameOfArn, LAMBDA } from '../functions/function-arn.js';
 import {
   subscriptionDefinition,
   topicDefinition,
   type SubscriptionDefinition,
   type TopicDefinition,
-} from './schema.js';
+} from '../config/sqs-sns-schema.js';
+import type { TopicContext } from '../sns/topics/topic-registry.js';
+import type { SnsContext } from '../sns/context.js';
+import type { AwsContext } from '../shared/context.js';
 
 type Attributes = Readonly<Record<string, string>>;
 
 /** Creates, updates and deletes SNS topics through the SNS operations. */
-export function topicOperations(services: AwsServices): ResourceOperations<TopicDefinition> {
+export function topicOperations(services: TopicContext): ResourceOperations<TopicDefinition> {
   const { config, topics } = services;
   const idOf = (topic: TopicDefinition): string => keyOf(config, topic.name, topic);
   const attributesOf = ({ name, attributes }: TopicDefinition): Attributes =>
@@ -58,7 +60,7 @@ export function topicOperations(services: AwsServices): ResourceOperations<Topic
 }
 
 /** Creates, updates and deletes SNS subscriptions through the SNS operations. */
-export function subscriptionOperations(services: AwsServices): ResourceOperations<SubscriptionDefinition> {
+export function subscriptionOperations(services: SnsContext): ResourceOperations<SubscriptionDefinition> {
   const { config, topics, clock } = services;
   const endpointOf = (definition: SubscriptionDefinition): { protocol: string; endpoint: string } => {
     const { topic, queue, url = '', function: name } = definition;
@@ -130,7 +132,7 @@ export function subscriptionOperations(services: AwsServices): ResourceOperation
 }
 
 /** Runs SNS operations in the namespace of the resource with this key. */
-function runIn(services: AwsServices, key: string): Run {
+function runIn<C extends AwsContext>(services: C, key: string): Run<C> {
   return runnerOf(servicesOfKey(services, key), 'sns');
 }
 

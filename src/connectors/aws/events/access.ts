@@ -1,11 +1,11 @@
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { need, nothing, type Need, type Right } from '../../kit/access/declarations.js';
-import { isolationNeeds, isOwner } from '../access/ownership.js';
-import { givenText } from '../access/requirements.js';
-import { keyOf } from '../namespaces/namespaces.js';
-import type { Call, OperationAccess } from '../operation.js';
-import { optionalText, type Input } from '../requests/input.js';
+import { isolationNeeds, isOwner } from '../shared/access/ownership.js';
+import { givenText } from '../shared/access/requirements.js';
+import { keyOf } from '../shared/namespaces.js';
+import type { Call, OperationAccess } from '../shared/calls/operation.js';
+import { optionalText, type Input } from '../shared/calls/input.js';
 import { busKeyOf, namedBusKey } from './buses.js';
 import {
   busChannel,
@@ -13,8 +13,8 @@ import {
   destinationResource,
   partsOfRuleKey,
   readEventsArn,
-} from './names.js';
-import { busNeed, ownedRule } from './owners.js';
+} from '../event-model/events/names.js';
+import { busNeed, ownedRule } from '../event-model/events/owners.js';
 import {
   ARCHIVE_KIND,
   DESTINATION_KIND,
@@ -25,10 +25,10 @@ import {
   type ReplayRecord,
   type RuleRecord,
   type RuleTarget,
-} from './records.js';
+} from '../event-model/events/records.js';
 import { namedRuleKey } from './rules.js';
 import { ruleKeyOfArn } from './tags.js';
-import { targetNeeds } from './targets/access.js';
+import { targetNeeds } from '../event-model/target-access.js';
 
 /** An operation that uses one resource. Any right to it is enough to describe it, and every other operation changes it. */
 function onOne(right: Right, find: (call: Call) => ChannelName | undefined): OperationAccess {

@@ -1,15 +1,15 @@
 import type { Change } from '../../../core/registry/types.js';
 import { attachTaps } from '../../kit/resources/attach-taps.js';
-import { queueArn } from '../names.js';
-import type { AwsServices } from '../operation.js';
+import { queueArn } from '../shared/names.js';
 import { tapQueueCreation, tapQueueOf } from '../sqs/queues/tap-queue.js';
-import { busChannel, ruleKey } from './names.js';
-import { RULE_KIND, type RuleRecord } from './records.js';
+import { busChannel, ruleKey } from '../event-model/events/names.js';
+import { RULE_KIND, type RuleRecord } from '../event-model/events/records.js';
+import type { AwsContext } from '../shared/context.js';
 
 export const EVERY_EVENT = { source: [{ exists: true }] };
 
 /** Gives a rule to each route that waits for a new bus. */
-export function busTaps(services: AwsServices, bus: string): readonly Change[] {
+export function busTaps(services: AwsContext, bus: string): readonly Change[] {
   return attachTaps(services, { kind: 'eventbridge-bus', id: bus, channel: busChannel(bus) }, (name) => {
     const tapQueue = tapQueueOf(bus, name, false);
     const { queue, changes } = tapQueueCreation(services.clock, tapQueue);

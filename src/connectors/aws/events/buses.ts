@@ -1,15 +1,16 @@
 import type { Change, RegistryEntry } from '../../../core/registry/types.js';
 import { nameOfKey } from '../../kit/access/namespaces.js';
-import type { AwsConfig } from '../config.js';
-import { keyOf } from '../namespaces/namespaces.js';
-import type { AwsServices, Call } from '../operation.js';
-import { optionalStructure, type Input } from '../requests/input.js';
+import type { AwsConfig } from '../config/config.js';
+import { keyOf } from '../shared/namespaces.js';
+import type { Call } from '../shared/calls/operation.js';
+import { optionalStructure, type Input } from '../shared/calls/input.js';
 import { ARN, checked, DESCRIPTION, secondsOf } from './constraints.js';
-import { invalid, limitExceeded, notFound } from './errors.js';
-import { busArn, busChannel, DEFAULT_BUS, isDefaultBus, readEventsArn } from './names.js';
-import { BUS_KIND, type BusRecord } from './records.js';
-import { deliveryQueueCreation } from './targets/delivery-queue.js';
+import { invalid, limitExceeded, notFound } from '../shared/events-errors.js';
+import { busArn, busChannel, DEFAULT_BUS, isDefaultBus, readEventsArn } from '../event-model/events/names.js';
+import { BUS_KIND, type BusRecord } from '../event-model/events/records.js';
+import { deliveryQueueCreation } from '../targets/delivery-queue.js';
 import { busTaps } from './bus-taps.js';
+import type { AwsContext } from '../shared/context.js';
 
 const BUSES_MAX = 10_000;
 /** The names of partner buses, which have slashes, are not among these. */
@@ -25,7 +26,7 @@ export function busKeyOf(config: AwsConfig, nameOrArn: string): string | undefin
   return type === 'event-bus' && rest === undefined && BUS_NAME.test(nameOfKey(key)) ? key : undefined;
 }
 
-export function findBus({ broker, clock }: AwsServices, key: string): Bus | undefined {
+export function findBus({ broker, clock }: AwsContext, key: string): Bus | undefined {
   const entry = broker.registry.get<BusRecord>(BUS_KIND, key);
   if (entry !== undefined || !isDefaultBus(key)) return entry;
   const now = clock.now();
@@ -60,7 +61,7 @@ export function namedBus(call: Call, parameter?: string): Bus {
 }
 
 /** The changes that store a bus, and create its queue if it is new. They fail if the bus has changed since it was read. */
-export function busChanges(services: AwsServices, { key, version, value }: Bus): readonly Change[] {
+export function busChanges(services: AwsContext, { key, version, value }: Bus): readonly Change[] {
   const { broker } = services;
   const put: Change = { do: 'put', kind: BUS_KIND, key, value, expected: version };
   if (version > 0) return [put];
@@ -76,7 +77,7 @@ export function busChanges(services: AwsServices, { key, version, value }: Bus):
   return [put, ...creation, ...busTaps(services, key)];
 }
 
-export async function updateBus(services: AwsServices, bus: Bus, fields: Partial<BusRecord>): Promise<void> {
+export async function updateBus(services: AwsContext, bus: Bus, fields: Partial<BusRecord>): Promise<void> {
   const value = { ...bus.value, ...fields, modifiedAt: services.clock.now() };
   await services.broker.change(busChanges(services, { ...bus, value }));
 }

@@ -1,5 +1,5 @@
-import { optionalInteger, optionalText, type Input } from '../requests/input.js';
-import { invalid } from './errors.js';
+import { optionalInteger, optionalText, type Input } from '../shared/calls/input.js';
+import { invalid } from '../shared/events-errors.js';
 
 /** Characters of a value that an error repeats. */
 const SHOWN_CHARS_MAX = 300;

@@ -1,11 +1,11 @@
-import type { ServiceEntry } from '../services/service.js';
-import { EVENTS_ERROR_OF_KIND } from './errors.js';
+import type { ServiceEntry, RunningService } from '../shared/lazy-service.js';
+import { EVENTS_ERROR_OF_KIND } from '../shared/events-errors.js';
 import type { EventBridge } from './event-bridge.js';
-import { BUS_PREFIX, busArn, TARGET_PREFIX } from './names.js';
-import { BUS_KIND, DELIVERY_QUEUE_KIND } from './records.js';
-import type { Deliveries } from './targets/deliveries.js';
+import { BUS_PREFIX, busArn, TARGET_PREFIX } from '../event-model/events/names.js';
+import { BUS_KIND } from '../event-model/events/records.js';
+import type { EventsContext } from './context.js';
 
-export const EVENTBRIDGE: ServiceEntry<EventBridge> = {
+export const EVENTBRIDGE: ServiceEntry<EventsContext, EventBridge & RunningService<EventsContext>> = {
   api: {
     name: 'events',
     contentType: 'application/x-amz-json-1.1',
@@ -17,11 +17,5 @@ export const EVENTBRIDGE: ServiceEntry<EventBridge> = {
       channel.startsWith(BUS_PREFIX) ? busArn(config, channel.slice(BUS_PREFIX.length)) : undefined,
   },
   usedWith: [{ kind: BUS_KIND }],
-  load: async (services) => new (await import('./event-bridge.js')).EventBridge(services),
-};
-
-/** The workers that deliver to the targets of rules and schedules. */
-export const TARGET_DELIVERIES: ServiceEntry<Deliveries> = {
-  usedWith: [{ kind: DELIVERY_QUEUE_KIND }],
-  load: async (services) => new (await import('./targets/deliveries.js')).Deliveries(services),
+  load: async (services) => (await import('./requests.js')).createEventBridge(services),
 };

@@ -3,24 +3,15 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { nameOfKey } from '../../kit/access/namespaces.js';
 import { dropOutcome, type Outcome } from '../../kit/delivery/outcome.js';
-import type { AwsConfig } from '../config.js';
-import { COMMON_ERRORS } from '../errors.js';
-import { configFor, configOfKey, keyOf, namespaceOf } from '../namespaces/namespaces.js';
-import type { AwsServices } from '../operation.js';
-import { servicesOfKey } from '../requests/in-process-call.js';
-import type { RunningService, ServiceOperation } from '../services/service.js';
-import { AwsError } from '../wire/error.js';
-import { parseJsonInput } from '../wire/json.js';
-import { ARCHIVE_OPERATIONS } from './archives/archives.js';
+import type { AwsConfig } from '../config/config.js';
+import { configFor, configOfKey, keyOf, namespaceOf } from '../shared/namespaces.js';
+import { servicesOfKey } from '../shared/calls/in-process-call.js';
+import type { RunningService } from '../shared/lazy-service.js';
 import { ReplayRuns } from './archives/replay-runs.js';
-import { REPLAY_OPERATIONS } from './archives/replays.js';
 import { findBus } from './buses.js';
-import { DESTINATION_OPERATIONS } from './destinations/api-destinations.js';
-import { CONNECTION_OPERATIONS } from './destinations/connections.js';
 import { DestinationCalls } from './destinations/destination-calls.js';
-import { BUS_PREFIX, DEFAULT_BUS, partsOfRuleKey, ruleArn, TARGET_PREFIX } from './names.js';
-import { EVENTS_OPERATIONS } from './operations/index.js';
-import { RULE_KIND, type RuleRecord } from './records.js';
+import { BUS_PREFIX, DEFAULT_BUS, partsOfRuleKey, ruleArn } from '../event-model/events/names.js';
+import { RULE_KIND, type RuleRecord } from '../event-model/events/records.js';
 import {
   detailOf,
   EVENT_BYTES_MAX,
@@ -32,24 +23,14 @@ import {
   type BusEvent,
 } from './routing/event.js';
 import { Router, type Arrival } from './routing/router.js';
-import type { Job } from './targets/attempts.js';
-import { isPassing } from './targets/hand-over.js';
-import { destinationOf, permanentFailure, type Attempt } from './targets/target.js';
+import { isPassing } from '../targets/hand-over.js';
+import { destinationOf, permanentFailure, type Attempt } from '../event-model/target.js';
 import { EVENTS_POINTS } from './strict-points.js';
+import type { Job } from '../targets/job.js';
+import type { QueueContext } from '../sqs/queues/queue-registry.js';
 
 /** The buses that one event may pass. It never passes one twice. */
 const BUSES_PER_EVENT_MAX = 5;
-
-/** By the header X-Amz-Target. */
-export const EVENTBRIDGE_OPERATIONS: ReadonlyMap<string, ServiceOperation> = new Map(
-  [
-    ...EVENTS_OPERATIONS.values(),
-    ...ARCHIVE_OPERATIONS,
-    ...REPLAY_OPERATIONS,
-    ...CONNECTION_OPERATIONS,
-    ...DESTINATION_OPERATIONS,
-  ].map((operation) => [TARGET_PREFIX + operation.name, operation]),
-);
 
 /** An event that another AWS service puts on the default bus. */
 export interface ServiceEvent {
@@ -59,35 +40,19 @@ export interface ServiceEvent {
   readonly detail: object;
 }
 
-/** EventBridge on one node: its operations, and the ways in which events reach a bus without PutEvents. */
+/** EventBridge on one node: its router, its replays, and the ways in which events reach a bus without PutEvents. */
 export class EventBridge implements RunningService {
   readonly router: Router;
-  readonly #services: AwsServices;
+  readonly #services: QueueContext;
   readonly #replays: ReplayRuns;
   readonly #destinations: DestinationCalls;
 
-  constructor(services: AwsServices) {
+  constructor(services: QueueContext) {
     this.#services = services;
     this.router = new Router(services);
     this.#replays = new ReplayRuns(services, this.router);
     this.#destinations = new DestinationCalls(services);
   }
-
-  read: NonNullable<RunningService['read']> = (request) => {
-    const target = request.header('x-amz-target') ?? '';
-    const operation = EVENTBRIDGE_OPERATIONS.get(target);
-    if (operation === undefined) {
-      const name = target.slice(TARGET_PREFIX.length, 100);
-      throw new AwsError(
-        COMMON_ERRORS.unknownOperation,
-        `Polymq's EventBridge does not have the operation ${name}.`,
-      );
-    }
-    const { input } = parseJsonInput(request.body) ?? {};
-    if (input === undefined)
-      throw new AwsError(COMMON_ERRORS.serialization, 'The request body is not a JSON structure.');
-    return { operation, input };
-  };
 
   work(): void {
     this.#replays.start();

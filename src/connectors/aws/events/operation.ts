@@ -2,12 +2,11 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { Listing } from '../../kit/resources/listing.js';
-import { isOwnKey, keyOf } from '../namespaces/namespaces.js';
-import type { Call, OperationAccess } from '../operation.js';
-import { pageOf, type Page } from '../requests/paging.js';
-import type { ServiceOperation } from '../services/service.js';
+import { isOwnKey, keyOf } from '../shared/namespaces.js';
+import type { Call, OperationAccess, ServiceOperation } from '../shared/calls/operation.js';
+import { pageOf, type Page } from '../shared/calls/paging.js';
 import { checked } from './constraints.js';
-import { invalid } from './errors.js';
+import { invalid } from '../shared/events-errors.js';
 
 const PAGE_MAX = 100;
 

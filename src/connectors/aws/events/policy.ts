@@ -2,7 +2,7 @@ import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.js'
 import { tryParseBoundedObject } from '../../../base/json-depth.js';
 import { isObject } from '../../../base/json.js';
 import { AwsError } from '../wire/error.js';
-import { EVENTS_ERRORS, invalid } from './errors.js';
+import { EVENTS_ERRORS, invalid } from '../shared/events-errors.js';
 
 /* A bus's policy is stored and shown, but not enforced. */
 

@@ -12,11 +12,11 @@ import {
   type ResourceLink,
   type ResourceRouting,
 } from '../../kit/resources/resources.js';
-import { isListed } from '../access/ownership.js';
-import type { AwsConfig } from '../config.js';
-import { queueKeyOfArn } from '../names.js';
-import { configFor, configOfKey, namespaceOf } from '../namespaces/namespaces.js';
-import { nextTimesOf, timetableOfRule } from '../scheduler/timing/timetable.js';
+import { isListed } from '../shared/access/ownership.js';
+import type { AwsConfig } from '../config/config.js';
+import { queueKeyOfArn } from '../shared/names.js';
+import { configFor, configOfKey, namespaceOf } from '../shared/namespaces.js';
+import { nextTimesOf, timetableOfRule } from '../event-model/timing/timetable.js';
 import { API_DESTINATION, EVENT_ARCHIVE, EVENT_BUS, EVENT_RULE } from './declared/kinds.js';
 import { declaredTarget } from './declared/targets.js';
 import {
@@ -29,8 +29,8 @@ import {
   eventsArn,
   partsOfRuleKey,
   ruleArn,
-} from './names.js';
-import { destinationMandate, ownedRule, ruleMandate } from './owners.js';
+} from '../event-model/events/names.js';
+import { destinationMandate, ownedRule, ruleMandate } from '../event-model/events/owners.js';
 import {
   ARCHIVE_KIND,
   BUS_KIND,
@@ -40,8 +40,8 @@ import {
   type BusRecord,
   type DestinationRecord,
   type RuleRecord,
-} from './records.js';
-import { destinationOf, type TargetDescription } from './targets/target.js';
+} from '../event-model/events/records.js';
+import { destinationOf, type TargetDescription } from '../event-model/target.js';
 
 const KIND_OF_DESTINATION = {
   queue: 'sqs-queue',

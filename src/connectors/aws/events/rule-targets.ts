@@ -1,17 +1,24 @@
 import { tryParseJson } from '../../../base/json.js';
-import type { AwsConfig } from '../config.js';
-import { queueNameOfArn } from '../names.js';
-import type { Call } from '../operation.js';
-import { listOf, structureOf, optionalStructure, textMapOf, textsOf, type Input } from '../requests/input.js';
+import type { AwsConfig } from '../config/config.js';
+import { queueNameOfArn } from '../shared/names.js';
+import type { Call } from '../shared/calls/operation.js';
+import {
+  listOf,
+  structureOf,
+  optionalStructure,
+  textMapOf,
+  textsOf,
+  type Input,
+} from '../shared/calls/input.js';
 import { ARN, checked, NAME, type Constraints } from './constraints.js';
-import { invalid, limitExceeded } from './errors.js';
-import type { RuleTarget } from './records.js';
-import { isJsonPath } from './routing/json-path.js';
+import { invalid, limitExceeded } from '../shared/events-errors.js';
+import type { RuleTarget } from '../event-model/events/records.js';
+import { isJsonPath } from '../shared/json-path.js';
 import { undeclaredPlaceholder } from './routing/target-input.js';
-import { warnIfUnsupported } from './targets/access.js';
-import { EVENT_AGE_SECONDS_MAX, RETRIES_MAX } from './targets/attempts.js';
-import { destinationOf } from './targets/target.js';
+import { warnIfUnsupported } from '../event-model/target-access.js';
+import { destinationOf } from '../event-model/target.js';
 import { checkTargetStrictly } from './strict-targets.js';
+import { EVENT_AGE_SECONDS_MAX, RETRIES_MAX } from '../targets/job.js';
 
 export const TARGETS_PER_RULE_MAX = 5;
 const TARGETS_PER_REQUEST_MAX = 100;

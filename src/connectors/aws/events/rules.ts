@@ -2,18 +2,19 @@ import type { Change, RegistryEntry } from '../../../core/registry/types.js';
 import { nameOfKey } from '../../kit/access/namespaces.js';
 import { ownerAfterRepeat, ownerFor } from '../../kit/delivery/mandate.js';
 import type { Listing } from '../../kit/resources/listing.js';
-import { isListed } from '../access/ownership.js';
-import type { AwsConfig } from '../config.js';
-import type { AwsServices, Call } from '../operation.js';
+import { isListed } from '../shared/access/ownership.js';
+import type { AwsConfig } from '../config/config.js';
+import type { Call } from '../shared/calls/operation.js';
 import { AwsError } from '../wire/error.js';
 import { busChanges, busWithKey, namedBusKey, type Bus } from './buses.js';
 import { checked, NAME } from './constraints.js';
-import { EVENTS_ERRORS, limitExceeded, notFound } from './errors.js';
-import { partsOfRuleKey, ruleArn, ruleKey } from './names.js';
-import { ownedRule, ruleMandate } from './owners.js';
-import { RULE_KIND, type RuleRecord, type RuleTarget } from './records.js';
-import { hasNewDestination } from './targets/access.js';
+import { EVENTS_ERRORS, limitExceeded, notFound } from '../shared/events-errors.js';
+import { partsOfRuleKey, ruleArn, ruleKey } from '../event-model/events/names.js';
+import { ownedRule, ruleMandate } from '../event-model/events/owners.js';
+import { RULE_KIND, type RuleRecord, type RuleTarget } from '../event-model/events/records.js';
+import { hasNewDestination } from '../event-model/target-access.js';
 import { isWorkSpread } from '../../kit/delivery/work-placement.js';
+import type { AwsContext } from '../shared/context.js';
 
 /** The most to which AWS raises its quota. */
 const RULES_PER_BUS_MAX = 2_000;
@@ -21,7 +22,7 @@ const RULES_MAX = 100_000;
 
 export type RuleEntry = RegistryEntry<RuleRecord>;
 
-export function rulesOf({ broker }: AwsServices, bus: string, namePrefix = ''): Listing<RuleEntry> {
+export function rulesOf({ broker }: AwsContext, bus: string, namePrefix = ''): Listing<RuleEntry> {
   return {
     from: (key) => broker.registry.scan<RuleRecord>(RULE_KIND, key, ruleKey(bus, namePrefix)),
     keyOf: ({ key }) => key,
@@ -54,7 +55,7 @@ export function ruleToChange(call: Call, key: string): RuleEntry {
 }
 
 export async function updateRule(
-  services: AwsServices,
+  services: AwsContext,
   { key, version, value }: RuleEntry,
   fields: Partial<RuleRecord>,
 ): Promise<void> {
@@ -83,7 +84,7 @@ export function isRuleListed({ services, client }: Call, { key, value }: RuleEnt
 
 /** The bus is written too, so that its deletion and the limit on its rules cannot overtake the change. */
 export function ruleCreation(
-  services: AwsServices,
+  services: AwsContext,
   bus: Bus,
   name: string,
   value: RuleRecord,

@@ -1,15 +1,16 @@
 import { isIP } from 'node:net';
 import { nameOfKey } from '../../kit/access/namespaces.js';
-import { isFromAwsClient } from '../lenience.js';
-import { isOwnKey, keyOf } from '../namespaces/namespaces.js';
-import type { AwsServices, Call } from '../operation.js';
+import { isFromAwsClient } from '../shared/lenience.js';
+import { isOwnKey, keyOf } from '../shared/namespaces.js';
+import type { Call } from '../shared/calls/operation.js';
 import { AwsError } from '../wire/error.js';
-import { EVENTS_ERRORS, invalid, limitExceeded } from './errors.js';
-import { busChannel, isDefaultBus, partsOfRuleKey } from './names.js';
+import { EVENTS_ERRORS, invalid, limitExceeded } from '../shared/events-errors.js';
+import { busChannel, isDefaultBus, partsOfRuleKey } from '../event-model/events/names.js';
 import { awsRefusalOf } from './patterns/aws-refusals.js';
-import { BUS_KIND, type RuleRecord, type TagTable } from './records.js';
+import { BUS_KIND, type RuleRecord, type TagTable } from '../event-model/events/records.js';
 import { rulesOf } from './rules.js';
 import { EVENTS_POINTS } from './strict-points.js';
+import type { AwsContext } from '../shared/context.js';
 
 /* AWS's further rules for patterns, rules, buses and endpoints. Those for targets are in strict-targets.ts. */
 
@@ -21,7 +22,7 @@ const BUSES_MAX = 100;
 const WILDCARD = /"wildcard"\s*:/;
 
 /** `pattern` must have passed `checkPattern`. */
-export function checkPatternStrictly({ strict }: AwsServices, resource: string, pattern: string): void {
+export function checkPatternStrictly({ strict }: AwsContext, resource: string, pattern: string): void {
   const reason = awsRefusalOf(pattern);
   if (reason === undefined) return;
   strict.hit(
@@ -34,7 +35,7 @@ export function checkPatternStrictly({ strict }: AwsServices, resource: string, 
 
 /** Checks what PutRule adds or changes. */
 export function checkRuleStrictly(
-  services: AwsServices,
+  services: AwsContext,
   key: string,
   pattern: string | undefined,
   before: RuleRecord | undefined,
@@ -64,7 +65,7 @@ export function checkRuleStrictly(
     overQuota('events-wildcard-rule-quota', `${WILDCARD_RULES_MAX} rules with wildcards`);
 }
 
-export function checkNewBusStrictly({ strict, broker, config }: AwsServices, key: string): void {
+export function checkNewBusStrictly({ strict, broker, config }: AwsContext, key: string): void {
   const name = nameOfKey(key);
   if (name.startsWith('aws.'))
     strict.hit(
@@ -100,7 +101,7 @@ export function checkBusDeletionStrictly(call: Call, key: string): void {
 
 /** Returns the tags. */
 export function checkTagsStrictly(
-  { strict }: AwsServices,
+  { strict }: AwsContext,
   resource: string,
   tags: TagTable,
   before: TagTable = {},

@@ -1,13 +1,13 @@
 import { tryParseJson } from '../../../base/json.js';
-import { escapedPlaceholders, isFromAwsClient, isInOtherRegion } from '../lenience.js';
-import { FIFO_SUFFIX } from '../names.js';
-import type { Call } from '../operation.js';
-import { invalid } from './errors.js';
-import { partsOfRuleKey } from './names.js';
-import type { RuleTarget } from './records.js';
+import { escapedPlaceholders, isFromAwsClient, isInOtherRegion } from '../shared/lenience.js';
+import { FIFO_SUFFIX } from '../shared/names.js';
+import type { Call } from '../shared/calls/operation.js';
+import { invalid } from '../shared/events-errors.js';
+import { partsOfRuleKey } from '../event-model/events/names.js';
+import type { RuleTarget } from '../event-model/events/records.js';
 import { isPlaceholderName, withPlaceholdersAs } from './routing/target-input.js';
 import { EVENTS_POINTS } from './strict-points.js';
-import { destinationOf } from './targets/target.js';
+import { destinationOf } from '../event-model/target.js';
 
 const HTTP_PARAMETER_CHARS_MAX = 512;
 const PATH_KEY = /^[\w-]{1,256}$/;

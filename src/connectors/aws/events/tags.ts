@@ -1,11 +1,11 @@
-import type { Call } from '../operation.js';
-import { listOf, structureOf, type Input } from '../requests/input.js';
+import type { Call } from '../shared/calls/operation.js';
+import { listOf, structureOf, type Input } from '../shared/calls/input.js';
 import { busKeyOf, busWithKey, updateBus } from './buses.js';
 import { ARN, checked } from './constraints.js';
-import { invalid } from './errors.js';
-import { DEFAULT_BUS, readEventsArn, ruleKey } from './names.js';
+import { invalid } from '../shared/events-errors.js';
+import { DEFAULT_BUS, readEventsArn, ruleKey } from '../event-model/events/names.js';
 import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
-import type { TagTable } from './records.js';
+import type { TagTable } from '../event-model/events/records.js';
 import { ruleWithKey, updateRule } from './rules.js';
 
 const TAGS_MAX = 50;

@@ -2,7 +2,7 @@ import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.js'
 import { tryParseJson } from '../../../base/json.js';
 import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
 import type { Table } from '../../../input/schemas/read.js';
-import { QUEUE_ATTRIBUTES_BY_NAME } from '../sqs/queues/queue-attribute-table.js';
+import { QUEUE_ATTRIBUTES_BY_NAME } from '../config/queue-attribute-table.js';
 import { AwsError } from '../wire/error.js';
 
 /** The SNS attributes that are neither text nor a policy, apart from those that SQS has too. */

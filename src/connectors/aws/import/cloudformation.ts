@@ -3,7 +3,7 @@ import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
 import { closestName, didYouMean } from '../../../input/files/suggest.js';
 import { isTable, type Table } from '../../../input/schemas/read.js';
 import { otherResourcesNote } from '../../kit/import-notes.js';
-import { FIFO_SUFFIX } from '../names.js';
+import { FIFO_SUFFIX } from '../shared/names.js';
 import { addEventResource, addSamEvent, EVENT_TYPES, SAM_EVENT_TYPES } from './event-resources.js';
 import { filterCriteriaOf } from './filters.js';
 import { LAMBDA_FUNCTION, readFunction, SAM_FUNCTION } from './functions.js';
@@ -21,8 +21,10 @@ import { missingParameters } from './missing-parameters.js';
 import { nameInArn, type Plan } from './plan.js';
 import { StackReader } from './stack-reader.js';
 import type { Stack } from './stack.js';
-import { addQueuePolicy, QUEUE_POLICY_TYPES } from './queue-policies.js';
-import { senderStatement } from '../access/policy-statements.js';
+import { senderStatement } from '../shared/access/policy-statements.js';
+import { tryJson } from '../../../input/files/json.js';
+
+const QUEUE_POLICY_TYPES: readonly string[] = ['AWS::SQS::QueuePolicy', 'AWS::SQS::QueueInlinePolicy'];
 
 const SUBSCRIPTION = 'AWS::SNS::Subscription';
 const EVENT_SOURCE = 'AWS::Lambda::EventSourceMapping';
@@ -297,4 +299,21 @@ function queueIn(reference: string): string {
 /** The name in a function's ARN, without an alias or a version. */
 function functionIn(reference: string): string {
   return reference.replace(/^.*:function:/, '').replace(/:.*/, '');
+}
+
+/** Adds a resource of one of `QUEUE_POLICY_TYPES`, without the statements that cannot be computed. Throws Unresolved. */
+function addQueuePolicy(read: StackReader, id: string, { Queue, Queues, PolicyDocument }: Table): void {
+  const { intrinsics, plan } = read;
+  const written = intrinsics.branch(PolicyDocument);
+  const text = asText(written);
+  const { Statement } = tableOf(text === undefined ? written : tryJson(text));
+  const statements = [intrinsics.branch(Statement ?? unresolved('its PolicyDocument has no Statement'))]
+    .flat()
+    .map((one, i) => read.attempt(`${id}.PolicyDocument.Statement[${i}]`, () => intrinsics.value(one)))
+    .filter(isTable);
+  if (statements.length === 0) return;
+  for (const queue of Queue === undefined ? listOf(intrinsics.branch(Queues)) : [Queue]) {
+    const url = asText(read.attempt(id, () => intrinsics.value(queue)));
+    if (url !== undefined) plan.extendPolicy(id, url.replace(/.*[:/]/, ''), statements);
+  }
 }

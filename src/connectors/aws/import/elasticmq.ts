@@ -3,7 +3,7 @@ import { asBoolean, asText } from '../../../input/files/scalars.js';
 import { didYouMean, likelyName } from '../../../input/files/suggest.js';
 import type { ForeignFile, ImportOptions } from '../../kit/importer.js';
 import { isTable, type Table } from '../../../input/schemas/read.js';
-import { FIFO_SUFFIX } from '../names.js';
+import { FIFO_SUFFIX } from '../shared/names.js';
 import { parseHocon } from './hocon/index.js';
 import { redrivePolicy, type Plan } from './plan.js';
 

@@ -2,8 +2,8 @@ import * as v from 'valibot';
 import { stringifyExactJson } from '../../../base/exact-json.js';
 import { asNumber, asText } from '../../../input/files/scalars.js';
 import type { Table } from '../../../input/schemas/read.js';
-import { awsConfigSchema, type AwsConfig } from '../config.js';
-import { destinationOf } from '../events/targets/target.js';
+import { awsConfigSchema, type AwsConfig } from '../config/config.js';
+import { destinationOf } from '../event-model/target.js';
 import { listOf, tableOf } from './intrinsics.js';
 
 /** The operations' checks need a configuration. Without namespaces, the key of a resource is its name. */

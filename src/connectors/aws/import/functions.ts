@@ -1,6 +1,6 @@
 import { asNumber, asText } from '../../../input/files/scalars.js';
 import type { Table } from '../../../input/schemas/read.js';
-import { CONCURRENCY_MAX, TIMEOUT_SECONDS_MAX } from '../triggers/schema.js';
+import { CONCURRENCY_MAX, TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.js';
 import { listOf, tableOf, Unresolved, type Intrinsics } from './intrinsics.js';
 import type { FunctionDefinition } from './planned-functions.js';
 

@@ -5,7 +5,7 @@ import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
 import { parameterFlag } from '../../kit/import-notes.js';
 import type { ImportOptions } from '../../kit/importer.js';
 import { isTable, type Table } from '../../../input/schemas/read.js';
-import { FIFO_SUFFIX } from '../names.js';
+import { FIFO_SUFFIX } from '../shared/names.js';
 
 export const QUEUE = 'AWS::SQS::Queue';
 export const TOPIC = 'AWS::SNS::Topic';

@@ -2,8 +2,8 @@ import { asNumber, asText } from '../../../input/files/scalars.js';
 import type { ImportedFile } from '../../kit/importer.js';
 import { isTable, readShape, type Table } from '../../../input/schemas/read.js';
 import { httpUrl } from '../../../input/schemas/shapes.js';
-import { awsConfigSchema } from '../config.js';
-import { FIFO_SUFFIX } from '../names.js';
+import { awsConfigSchema } from '../config/config.js';
+import { FIFO_SUFFIX } from '../shared/names.js';
 import { readSubscriptionAttributes } from '../sns/subscriptions/subscription-attributes.js';
 import { readTags } from '../sns/topics/tags.js';
 import { checkTopicName, readTopicAttributes } from '../sns/topics/topic-attributes.js';
@@ -11,12 +11,12 @@ import { readName } from '../sqs/queues/queue-name.js';
 import { checkAttributes, mergeAttributes } from '../sqs/queues/queue-attributes.js';
 import { checkTags } from '../sqs/queues/queue-tags.js';
 import { recordFilter } from '../triggers/filter-criteria.js';
-import { triggerEntry } from '../triggers/schema.js';
+import { triggerEntry } from '../config/triggers-schema.js';
 import { accepted, refusalOf, typedAttributes } from './attributes.js';
 import { lostFilterKey, unfiltered } from './filters.js';
 import { PlannedEvents } from './planned-events.js';
 import { PlannedFunctions } from './planned-functions.js';
-import { statementsOf } from '../access/policy-statements.js';
+import { statementsOf } from '../shared/access/policy-statements.js';
 
 /** A queue or a topic of a file. `place` is how the file refers to it. */
 export interface Definition {

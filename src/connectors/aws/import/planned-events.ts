@@ -1,19 +1,19 @@
 import type * as v from 'valibot';
 import { BrokerError } from '../../../core/errors.js';
 import { readShape, type Table } from '../../../input/schemas/read.js';
-import { archiveDefinition, destinationDefinition, ruleDefinition } from '../events/declared/schema.js';
+import { archiveDefinition, destinationDefinition, ruleDefinition } from '../config/events-schema.js';
 import { targetInput } from '../events/declared/targets.js';
 import { checkEndpoint } from '../events/destinations/auth-parameters.js';
-import { DEFAULT_BUS } from '../events/names.js';
+import { DEFAULT_BUS } from '../event-model/events/names.js';
 import { checkPattern } from '../events/patterns/pattern.js';
 import { checkTarget, readTargets, TARGETS_PER_RULE_MAX } from '../events/rule-targets.js';
 import { readTags } from '../events/tags.js';
 import { membersOf } from '../scheduler/declared/definitions.js';
-import { declaredSchedule } from '../scheduler/declared/schema.js';
-import { DEFAULT_GROUP } from '../scheduler/names.js';
-import { readSettings } from '../scheduler/schedule-input.js';
-import { sendingsOf } from '../scheduler/targets.js';
-import { isRuleSchedule } from '../scheduler/timing/expression.js';
+import { declaredSchedule } from '../config/scheduler-schema.js';
+import { DEFAULT_GROUP } from '../event-model/scheduler/names.js';
+import { readSettings } from '../event-model/scheduler/schedule-input.js';
+import { sendingsOf } from '../event-model/scheduler/targets.js';
+import { isRuleSchedule } from '../event-model/timing/expression.js';
 import { AwsError } from '../wire/error.js';
 import { accepted } from './attributes.js';
 import {
@@ -29,7 +29,7 @@ import {
   textsOf,
 } from './event-targets.js';
 import { DEFAULT_ACCOUNT, listOf, tableOf, Unresolved, unresolved } from './intrinsics.js';
-import { senderStatement } from '../access/policy-statements.js';
+import { senderStatement } from '../shared/access/policy-statements.js';
 
 /** AWS's limits. */
 const NAME_CHARS_MAX = { bus: 256, archive: 48, other: 64 } as const;

@@ -1,5 +1,5 @@
 import { readShape, type Table } from '../../../input/schemas/read.js';
-import { functionEntry } from '../triggers/schema.js';
+import { functionEntry } from '../config/triggers-schema.js';
 
 /** What a file says about a function. */
 export interface FunctionDefinition {

@@ -1,6 +1,6 @@
 import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
 import { isTable, type Table } from '../../../input/schemas/read.js';
-import { FIFO_SUFFIX } from '../names.js';
+import { FIFO_SUFFIX } from '../shared/names.js';
 import { listOf, QUEUE, tableOf } from './intrinsics.js';
 
 const REFERENCE = /#\{([^{}]+)\}/g;

@@ -1,4 +1,4 @@
-import { COMMON_ERRORS } from '../errors.js';
+import { COMMON_ERRORS } from '../shared/errors.js';
 import { AwsError } from '../wire/error.js';
 import { pathOf } from '../wire/request.js';
 

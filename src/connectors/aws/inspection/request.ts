@@ -1,5 +1,6 @@
-import type { Call } from '../operation.js';
+import type { Call } from '../shared/calls/operation.js';
 import type { Exchange } from '../requests/request-call.js';
+import type { PublishContext } from '../sns/publishing/context.js';
 
 /** A request for one of the routes under `/_aws/`. It is authenticated. */
 export interface InspectionRequest {
@@ -10,7 +11,7 @@ export interface InspectionRequest {
   /** From the URL and from a form body. */
   readonly parameters: ReadonlyMap<string, string>;
   /** The caller and its services. Its `input` is empty. */
-  readonly call: Call;
+  readonly call: Call<PublishContext>;
 }
 
 export function replyJson({ exchange }: InspectionRequest, status: number, json: object): void {

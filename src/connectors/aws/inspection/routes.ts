@@ -1,8 +1,8 @@
 import { unescape } from 'node:querystring';
 import { authorize, nothing, type Declaration } from '../../kit/access/declarations.js';
-import { queueNeed, topicIn, topicNeed } from '../access/requirements.js';
-import { COMMON_ERRORS } from '../errors.js';
-import type { Call } from '../operation.js';
+import { queueNeed, topicIn, topicNeed } from '../shared/access/requirements.js';
+import { COMMON_ERRORS } from '../shared/errors.js';
+import type { Call } from '../shared/calls/operation.js';
 import { headOf } from '../requests/query-operation.js';
 import type { Exchange } from '../requests/request-call.js';
 import { AwsError } from '../wire/error.js';
@@ -11,6 +11,7 @@ import { unservedPath } from './paths.js';
 import type { InspectionRequest } from './request.js';
 import { optOut, showCaptures, showToken } from './sns-routes.js';
 import { showMessages, shownQueue } from './sqs-messages.js';
+import type { PublishContext } from '../sns/publishing/context.js';
 
 const JSON_START = '{'.charCodeAt(0);
 const NO_BODY = Buffer.alloc(0);
@@ -62,7 +63,7 @@ export const INSPECTION_ROUTES: Readonly<Record<string, Route>> = {
 export async function serveInspectionRoute(
   exchange: Exchange,
   requestId: string,
-  callOf: (parameters: ReadonlyMap<string, string>) => Call,
+  callOf: (parameters: ReadonlyMap<string, string>) => Call<PublishContext>,
 ): Promise<void> {
   const { method, url, body } = exchange;
   const line = `${method} ${pathOf(url).replace(/^\/+/, '/').replace(/\/$/, '')}`;

@@ -1,7 +1,7 @@
 import { unescape } from 'node:querystring';
 import { tryParseBoundedObject } from '../../../base/json-depth.js';
-import { brokerForCall } from '../access/call-broker.js';
-import { configFor, keyOf, keyOfArn } from '../namespaces/namespaces.js';
+import { brokerForCall } from '../shared/access/call-broker.js';
+import { configFor, keyOf, keyOfArn } from '../shared/namespaces.js';
 import { requireCapturing } from '../sns/capture/capture.js';
 import type { SnsCapture } from '../sns/capture/capture-store.js';
 import { isPhoneNumber, OPT_OUT_KIND, phoneKey } from '../sns/sms/phone-numbers.js';

@@ -1,12 +1,12 @@
-import { isJsonRequest } from '../access/early-authentication.js';
-import { queueUsedBy } from '../access/requirements.js';
-import { COMMON_ERRORS, queueDoesNotExist, SQS_ERRORS } from '../errors.js';
-import type { Call } from '../operation.js';
-import { optionalText } from '../requests/input.js';
-import { inProcessCall } from '../requests/in-process-call.js';
-import { configFor } from '../namespaces/namespaces.js';
+import { isJsonRequest } from '../requests/early-authentication.js';
+import { queueUsedBy } from '../shared/access/requirements.js';
+import { COMMON_ERRORS, queueDoesNotExist, SQS_ERRORS } from '../shared/errors.js';
+import type { Call } from '../shared/calls/operation.js';
+import { optionalText } from '../shared/calls/input.js';
+import { inProcessCall } from '../shared/calls/in-process-call.js';
+import { configFor } from '../shared/namespaces.js';
 import { receiveMessage } from '../sqs/operations/receive-message.js';
-import { queueOf } from '../sqs/queues/queue-registry.js';
+import { queueOf, type QueueContext } from '../sqs/queues/queue-registry.js';
 import { listMessages } from '../sqs/receiving/list-messages.js';
 import { AwsError, errorSide } from '../wire/error.js';
 import { parseJsonInput } from '../wire/json.js';
@@ -70,7 +70,7 @@ function asElement(value: unknown, shape: Shape | undefined): unknown {
 }
 
 /** The ReceiveMessage call that a request stands for. */
-function callOf(request: InspectionRequest): Call {
+function callOf(request: InspectionRequest): Call<QueueContext> {
   const { call, parts } = request;
   const [region, accountId, name] = parts;
   const services = { ...call.services, config: configFor(call.services.config, { region, accountId }) };

@@ -3,10 +3,10 @@ import { realTime } from '../../../base/clock.js';
 import type { ConnectorContext } from '../../kit/connector.js';
 import type { HeadRequest } from '../../../transport/http/head-step.js';
 import { noteOnRunningScript, type InitProgress } from '../../kit/lifetime.js';
-import type { AwsConfig } from '../config.js';
-import { LAZY_SERVICES } from '../services/list.js';
+import type { AwsConfig } from '../config/config.js';
 import { pathOf } from '../wire/request.js';
 import { refuseService, serviceOf } from './service-refusal.js';
+import { LAZY_SERVICES } from '../requests/lazy-services.js';
 
 const PREFIX = '/_localstack/';
 const MESSAGING: readonly string[] = ['sns', 'sqs'];

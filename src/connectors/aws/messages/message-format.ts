@@ -16,8 +16,8 @@ import {
 } from '../../kit/resources/message-format.js';
 import { isTable } from '../../../input/schemas/read.js';
 import { attributeTexts, SQS_VIEW } from './event-views.js';
-import { brokerErrorOf } from '../requests/in-process-call.js';
-import { groupOfChannel } from '../names.js';
+import { brokerErrorOf } from '../shared/calls/in-process-call.js';
+import { groupOfChannel } from '../shared/names.js';
 import { readMessageAttributes } from '../sqs/messages/message-attributes.js';
 import { groupPlace } from '../sqs/messages/message-group-channel.js';
 import { ATTRIBUTE_TAG, SYSTEM_TAGS } from '../sqs/messages/message-tags.js';

@@ -7,15 +7,19 @@ import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.js';
 import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { noteOnRunningScript, type InitProgress } from '../../kit/lifetime.js';
 import { serviceErrorOf, serviceOf } from '../localstack/service-refusal.js';
-import type { AwsServices } from '../operation.js';
 import { headOf } from '../requests/query-operation.js';
 import { queryRequest } from '../wire/request.js';
 import { OTHER_SERVICES_LIMITS } from './limits.js';
 import { relay } from './relay.js';
-import { otherServiceOf } from './routing.js';
 import { BucketNotifications } from './s3/notifications.js';
 import { Upstream } from './upstream.js';
 import { ChargedResponse } from '../../../transport/api/charged-response.js';
+import type { EndpointContext } from '../requests/context.js';
+import { isReservedPath } from '../inspection/paths.js';
+import { SERVED } from '../localstack/localstack.js';
+import type { HeadRequest } from '../../../transport/http/head-step.js';
+import { pathOf, QUEUE_PATH } from '../wire/request.js';
+import { bucketOfHost } from './s3/address.js';
 
 const SETTING = 'CONNECTORS_AWS_OTHER_SERVICES_URL';
 
@@ -30,7 +34,7 @@ interface Taken {
  * hands the connection to Node's HTTP server, which streams one request and then closes it.
  */
 export class OtherServices {
-  readonly #services: AwsServices;
+  readonly #services: EndpointContext;
   readonly #init: InitProgress | undefined;
   readonly #clock: Clock;
   readonly #upstream: Upstream;
@@ -42,7 +46,7 @@ export class OtherServices {
   readonly #served = new Set<string>();
   #isFailing = false;
 
-  constructor(services: AwsServices, init: InitProgress | undefined) {
+  constructor(services: EndpointContext, init: InitProgress | undefined) {
     this.#services = services;
     this.#init = init;
     this.#clock = realTime(services.clock);
@@ -199,4 +203,28 @@ export class OtherServices {
     noteOnRunningScript(this.#init, { refusal: text });
     return text;
   }
+}
+
+/** ElasticMQ's health check, and the certificate that signs SNS's notifications. */
+const OWN_PATH = /^\/(health|SimpleNotificationService-\w+\.pem)?$/;
+/** The POST requests of S3 that have no form of parts: multipart uploads, batch deletes, restores and selects. */
+const S3_POST = /[?&](uploads|uploadId|delete|restore|select)(=|&|$)/;
+
+/** The other AWS service that a request is for. Undefined for a request that Polymq answers. */
+function otherServiceOf(request: HeadRequest, ownHost: string): string | undefined {
+  if (isReservedPath(request.url)) return undefined;
+  const service = serviceOf(request);
+  if (service !== undefined) return SERVED.includes(service) ? undefined : service;
+  // Only S3 is commonly called without naming it: for public objects, with form uploads, and with URLs of signature version 2.
+  if (bucketOfHost(request.header('host') ?? '', ownHost) !== undefined) return 's3';
+  return isUnsignedForPolymq(request) ? undefined : 's3';
+}
+
+function isUnsignedForPolymq(request: HeadRequest): boolean {
+  const { url, method } = request;
+  const path = pathOf(url);
+  if (/[?&]Action=/.test(url) || OWN_PATH.test(path) || QUEUE_PATH.test(path)) return true;
+  // The Query protocol takes a form at any path.
+  const type = request.header('content-type');
+  return method === 'POST' && !S3_POST.test(url) && (type?.includes('x-www-form-urlencoded') ?? true);
 }

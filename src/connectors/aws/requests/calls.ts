@@ -2,17 +2,18 @@ import type { Origin } from '../../../core/access/resource.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { originOfConnection, originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { authorize } from '../../kit/access/declarations.js';
-import { brokerForCall, callAsDeclared } from '../access/call-broker.js';
-import type { Signers } from '../access/signers.js';
-import type { AwsConfig } from '../config.js';
-import type { Service } from '../errors.js';
-import { callerConfig, noteCaller } from '../namespaces/caller-namespace.js';
-import type { AwsServices, Call, Operation } from '../operation.js';
-import type { ServiceOperation } from '../services/service.js';
+import { brokerForCall } from '../shared/access/call-broker.js';
+import type { Signers } from './signers.js';
+import type { AwsConfig } from '../config/config.js';
+import type { Service } from '../shared/errors.js';
+import { callerConfig, noteCaller } from './caller-namespace.js';
+import type { Call, Operation, ServiceOperation } from '../shared/calls/operation.js';
 import { accessKeyOf, pathOf } from '../wire/request.js';
-import type { Input } from './input.js';
+import type { Input } from '../shared/calls/input.js';
 import { isSend, type SendRequest } from './refused-sends.js';
 import { RequestCall, type CallHost, type Exchange } from './request-call.js';
+import { callAsDeclared } from '../event-model/checked-calls.js';
+import type { EndpointContext } from './context.js';
 
 /** The access keys that are stored as a message's sender id. AWS's own have only letters and digits. */
 const ACCESS_KEY = /^[\x21-\x7e]{1,128}$/;
@@ -21,13 +22,13 @@ const ANONYMOUS = 'anonymous';
 /** Turns a request into the call of an operation, with its caller's identity, namespace and rights. */
 export class Calls {
   readonly #host: CallHost;
-  readonly #services: AwsServices;
+  readonly #services: EndpointContext;
   readonly #signers: Signers;
   /** The services with each client's broker in place of the connector's. */
-  readonly #servicesByBroker = new WeakMap<Broker, AwsServices>();
-  #lastServices: AwsServices | undefined;
+  readonly #servicesByBroker = new WeakMap<Broker, EndpointContext>();
+  #lastServices: EndpointContext | undefined;
 
-  constructor(host: CallHost, services: AwsServices, signers: Signers) {
+  constructor(host: CallHost, services: EndpointContext, signers: Signers) {
     this.#host = host;
     this.#services = services;
     this.#signers = signers;
@@ -36,10 +37,10 @@ export class Calls {
   /** Builds the operation's call. Throws AccessDenied if the client may not run the operation. */
   of(
     exchange: Exchange,
-    { service, operation }: { readonly service: Service; readonly operation: Operation },
+    { service, operation }: { readonly service: Service; readonly operation: Operation<EndpointContext> },
     { input, hasPlainStrings }: Pick<Call, 'input' | 'hasPlainStrings'>,
     parameters?: ReadonlyMap<string, string>,
-  ): Call {
+  ): Call<EndpointContext> {
     const accessKey = this.#signers.accessKeyOf(exchange, parameters);
     const senderId = senderOf(accessKey);
     const path = pathOf(exchange.url);
@@ -63,13 +64,18 @@ export class Calls {
       signed: accessKey !== '',
       path,
     });
-    call.noteSuccess = authorize<Call>(client, operation.name, operation.access, call);
+    call.noteSuccess = authorize(client, operation.name, operation.access, call);
     noteCaller(this.#services, { exchange, parameters, operation: operation.name, input });
     return call;
   }
 
   /** Like `of`, for a service that is loaded on first use. */
-  ofLazyService(exchange: Exchange, config: AwsConfig, operation: ServiceOperation, input: Input): Call {
+  ofLazyService(
+    exchange: Exchange,
+    config: AwsConfig,
+    operation: ServiceOperation<EndpointContext>,
+    input: Input,
+  ): Call<EndpointContext> {
     const { clients } = this.#services;
     const accessKey = this.#signers.accessKeyOf(exchange);
     const senderId = senderOf(accessKey);
@@ -80,7 +86,7 @@ export class Calls {
       operation,
       (services) => new RequestCall(this.#host, exchange, { ...parts, services }),
     );
-    call.noteSuccess = authorize<Call>(client, operation.name, operation.access, call);
+    call.noteSuccess = authorize(client, operation.name, operation.access, call);
     return call;
   }
 
@@ -98,7 +104,7 @@ export class Calls {
     return { services, service, operation, senderId, input: {}, path: pathOf(exchange.url) };
   }
 
-  #servicesWith(broker: Broker): AwsServices {
+  #servicesWith(broker: Broker): EndpointContext {
     let services = this.#servicesByBroker.get(broker);
     if (services === undefined) {
       services = { ...this.#services, broker };
@@ -108,7 +114,7 @@ export class Calls {
   }
 
   /** The services with a caller's configuration. The last result is kept, because most requests have the same region. */
-  #servicesIn(config: AwsConfig): AwsServices {
+  #servicesIn(config: AwsConfig): EndpointContext {
     if (this.#lastServices?.config !== config) this.#lastServices = { ...this.#services, config };
     return this.#lastServices;
   }

@@ -1,6 +1,6 @@
-import { COMMON_ERRORS } from '../errors.js';
-import type { Service } from '../errors.js';
-import type { Operation } from '../operation.js';
+import { COMMON_ERRORS } from '../shared/errors.js';
+import type { Service } from '../shared/errors.js';
+import type { Operation } from '../shared/calls/operation.js';
 import type { Exchange } from './request-call.js';
 import { SNS_OPERATIONS } from '../sns/operations/index.js';
 import { SQS_OPERATIONS } from '../sqs/operations/index.js';
@@ -9,11 +9,12 @@ import { AwsError } from '../wire/error.js';
 import { readQuery } from '../wire/query.js';
 import { pathOf, QUEUE_PATH } from '../wire/request.js';
 import type { QueryRequest, RequestHead } from '../wire/request.js';
+import type { EndpointContext } from './context.js';
 
 /** Operations that are not accepted at a queue's own URL. */
 const NOT_ON_QUEUE_PATH: ReadonlySet<string> = new Set(['CreateQueue', 'ListQueues']);
 
-const OPERATIONS: Readonly<Record<Service, ReadonlyMap<string, Operation>>> = {
+const OPERATIONS: Readonly<Record<Service, ReadonlyMap<string, Operation<EndpointContext>>>> = {
   sqs: SQS_OPERATIONS,
   sns: SNS_OPERATIONS,
   sts: STS_OPERATIONS,
@@ -40,7 +41,10 @@ export function headOf(exchange: Exchange): RequestHead {
 }
 
 /** The operation that a request of the Query protocol names. Throws InvalidAction. */
-export function findOperation({ service, operation: name }: QueryRequest, exchange: Exchange): Operation {
+export function findOperation(
+  { service, operation: name }: QueryRequest,
+  exchange: Exchange,
+): Operation<EndpointContext> {
   const operation = OPERATIONS[service].get(name);
   const onQueue = service === 'sqs' && QUEUE_PATH.test(pathOf(exchange.url));
   if (operation === undefined || (onQueue && NOT_ON_QUEUE_PATH.has(name))) {

@@ -4,16 +4,15 @@ import { UNNAMED } from '../../kit/refusals/excerpt.js';
 import { keysOf } from '../../kit/refusals/nearest-name.js';
 import type { RefusedSend } from '../../kit/refusals/refused-sends.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import { queueUsedBy, topicUsedBy, type Asked } from '../access/requirements.js';
-import { SNS_PREFIX, SQS_PREFIX } from '../names.js';
-import type { AwsServices } from '../operation.js';
+import { queueUsedBy, topicUsedBy, type Asked } from '../shared/access/requirements.js';
+import { SNS_PREFIX, SQS_PREFIX } from '../shared/names.js';
 import { TOPIC_KIND } from '../sns/topics/topic-registry.js';
-import { QUEUE_KIND } from '../sqs/queues/queue-registry.js';
+import { QUEUE_KIND, type QueueContext } from '../sqs/queues/queue-registry.js';
 import { AwsError } from '../wire/error.js';
 import { jsonRequest, queryRequest } from '../wire/request.js';
-import type { BatchResult } from './batch.js';
-import { brokerErrorOf } from './in-process-call.js';
-import type { Input } from './input.js';
+import type { BatchResult } from '../shared/calls/batch.js';
+import { brokerErrorOf } from '../shared/calls/in-process-call.js';
+import type { Input } from '../shared/calls/input.js';
 import { headOf } from './query-operation.js';
 import type { Exchange } from './request-call.js';
 
@@ -27,7 +26,7 @@ const SENDS: ReadonlyMap<string, string | undefined> = new Map([
 
 /** The request of an authenticated client. Its input has not been validated. */
 export interface SendRequest extends Asked {
-  readonly services: AwsServices;
+  readonly services: QueueContext;
   readonly senderId: string;
 }
 

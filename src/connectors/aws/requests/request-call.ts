@@ -2,12 +2,13 @@ import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ForwardedExchange } from '../../kit/forwarding/http.js';
 import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { isSecure } from '../../../transport/net/tls-gate.js';
-import type { Input } from './input.js';
-import type { AwsServices, Call } from '../operation.js';
-import { originOf } from '../urls.js';
-import type { OwnPlace } from '../urls.js';
+import type { Input } from '../shared/calls/input.js';
+import type { Call } from '../shared/calls/operation.js';
+import { originOf } from '../shared/urls.js';
+import type { OwnPlace } from '../shared/urls.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import { connectionOfRequest } from '../../../transport/net/consumer-connection.js';
+import type { EndpointContext } from './context.js';
 
 /** A client's request: received by this node, or forwarded by another one. */
 export type Exchange = HttpExchange | ForwardedExchange;
@@ -20,14 +21,14 @@ export interface CallHost {
 }
 
 /** The parts of a call that the endpoint has already determined. */
-export type CallParts = Omit<Call, 'origin' | 'connection' | 'header' | 'whileConnected'>;
+export type CallParts = Omit<Call<EndpointContext>, 'origin' | 'connection' | 'header' | 'whileConnected'>;
 
 /**
  * A running request. It is a class because each object literal with a getter gets its own hidden class in V8, which
  * slows down every property access.
  */
-export class RequestCall implements Call {
-  readonly services: AwsServices;
+export class RequestCall implements Call<EndpointContext> {
+  readonly services: EndpointContext;
   readonly client: Client | undefined;
   readonly input: Input;
   readonly hasPlainStrings: boolean | undefined;

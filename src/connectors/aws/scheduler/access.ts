@@ -1,12 +1,12 @@
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { need, type Audit, type Need, type Right } from '../../kit/access/declarations.js';
-import { isolationNeeds, isOwner, type Owned } from '../access/ownership.js';
-import { targetNeeds } from '../events/targets/access.js';
-import { keyOf } from '../namespaces/namespaces.js';
-import type { Call, OperationAccess } from '../operation.js';
-import { groupNeed, ownedSchedule, scheduleTargets } from './owners.js';
-import { SCHEDULE_KIND, type ScheduleRecord } from './records.js';
-import { groupNames, listFilters, readInput, readSettings } from './schedule-input.js';
+import { isolationNeeds, isOwner, type Owned } from '../shared/access/ownership.js';
+import { targetNeeds } from '../event-model/target-access.js';
+import { keyOf } from '../shared/namespaces.js';
+import type { Call, OperationAccess } from '../shared/calls/operation.js';
+import { groupNeed, ownedSchedule, scheduleTargets } from '../event-model/scheduler/owners.js';
+import { SCHEDULE_KIND, type ScheduleRecord } from '../event-model/scheduler/records.js';
+import { groupNames, listFilters, readInput, readSettings } from '../event-model/scheduler/schedule-input.js';
 import { namedSchedule } from './store.js';
 
 function namedGroup({ services, input }: Call): string {

@@ -1,15 +1,16 @@
-import { RULE_KIND, type RuleRecord } from '../events/records.js';
-import type { ServiceEntry } from '../services/service.js';
-import { SCHEDULER_ERRORS } from './errors.js';
-import { GROUP_PREFIX, groupArn, groupOfChannel } from './names.js';
-import { PROGRESS_KIND, SCHEDULE_KIND } from './records.js';
+import { RULE_KIND, type RuleRecord } from '../event-model/events/records.js';
+import type { ServiceEntry } from '../shared/lazy-service.js';
+import { SCHEDULER_ERRORS } from '../event-model/scheduler/errors.js';
+import { GROUP_PREFIX, groupArn, groupOfChannel } from '../event-model/scheduler/names.js';
+import { PROGRESS_KIND, SCHEDULE_KIND } from '../event-model/scheduler/records.js';
 import type { Scheduler } from './scheduler.js';
+import type { EventsContext } from '../events/context.js';
 
 const PATH =
   /^\/(?:schedules|schedule-groups)(?:[/?]|$)|^\/tags\/arn(?::|%3A)[\w-]+(?::|%3A)scheduler(?::|%3A)/i;
 const SIGNED_SERVICE = /Credential=(?:[^/]*\/){3}([^/]*)\//;
 
-export const SCHEDULER: ServiceEntry<Scheduler> = {
+export const SCHEDULER: ServiceEntry<EventsContext, Scheduler> = {
   api: {
     name: 'scheduler',
     contentType: 'application/json',

@@ -11,12 +11,12 @@ import {
   type ResourceLink,
   type ResourceRouting,
 } from '../../kit/resources/resources.js';
-import { isListed } from '../access/ownership.js';
-import type { AwsConfig } from '../config.js';
-import { DELIVERY_QUEUE_KIND } from '../events/records.js';
-import { destinationOf } from '../events/targets/target.js';
-import { queueKeyOfArn } from '../names.js';
-import { configFor, namespaceOf } from '../namespaces/namespaces.js';
+import { isListed } from '../shared/access/ownership.js';
+import type { AwsConfig } from '../config/config.js';
+import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.js';
+import { destinationOf } from '../event-model/target.js';
+import { queueKeyOfArn } from '../shared/names.js';
+import { configFor, namespaceOf } from '../shared/namespaces.js';
 import { definitionOf } from './declared/definitions.js';
 import { SCHEDULE, SCHEDULE_GROUP } from './declared/kinds.js';
 import {
@@ -26,11 +26,17 @@ import {
   groupOfChannel,
   partsOfScheduleKey,
   scheduleArn,
-} from './names.js';
-import { ownedSchedule, scheduleMandate } from './owners.js';
-import { findGroup, GROUP_KIND, SCHEDULE_KIND, type GroupRecord, type ScheduleRecord } from './records.js';
-import { sendingsOf } from './targets.js';
-import { nextTimesOf, timetableOfSchedule } from './timing/timetable.js';
+} from '../event-model/scheduler/names.js';
+import { ownedSchedule, scheduleMandate } from '../event-model/scheduler/owners.js';
+import {
+  findGroup,
+  GROUP_KIND,
+  SCHEDULE_KIND,
+  type GroupRecord,
+  type ScheduleRecord,
+} from '../event-model/scheduler/records.js';
+import { sendingsOf } from '../event-model/scheduler/targets.js';
+import { nextTimesOf, timetableOfSchedule } from '../event-model/timing/timetable.js';
 
 /** The kinds of resources, by the kind of a target's destination. */
 const TARGET_KINDS: Readonly<Record<string, string>> = {

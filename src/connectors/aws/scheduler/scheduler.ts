@@ -1,9 +1,61 @@
-import type { AwsServices } from '../operation.js';
-import type { RunningService } from '../services/service.js';
+import type { RunningService } from '../shared/lazy-service.js';
 import { Engines } from './firing/engines.js';
 import { ruleSource, scheduleSource } from './firing/sources.js';
 import { SCHEDULER_OPERATIONS } from './operations/index.js';
-import { readRequest } from './requests.js';
+import { unescape } from 'node:querystring';
+import { COMMON_ERRORS } from '../shared/errors.js';
+import { AwsError } from '../wire/error.js';
+import { parseJsonInput } from '../wire/json.js';
+import { pathOf } from '../wire/request.js';
+import type { EventsContext } from '../events/context.js';
+
+/** By method and path. A star stands for a name or an ARN. */
+const ROUTES: ReadonlyMap<string, keyof typeof SCHEDULER_OPERATIONS> = new Map([
+  ['POST /schedules/*', 'CreateSchedule'],
+  ['GET /schedules/*', 'GetSchedule'],
+  ['PUT /schedules/*', 'UpdateSchedule'],
+  ['DELETE /schedules/*', 'DeleteSchedule'],
+  ['GET /schedules', 'ListSchedules'],
+  ['POST /schedule-groups/*', 'CreateScheduleGroup'],
+  ['GET /schedule-groups/*', 'GetScheduleGroup'],
+  ['DELETE /schedule-groups/*', 'DeleteScheduleGroup'],
+  ['GET /schedule-groups', 'ListScheduleGroups'],
+  ['POST /tags/*', 'TagResource'],
+  ['DELETE /tags/*', 'UntagResource'],
+  ['GET /tags/*', 'ListTagsForResource'],
+]);
+
+/** The query parameters whose names differ from those of their members. */
+const MEMBERS: ReadonlyMap<string, string> = new Map([
+  ['groupName', 'GroupName'],
+  ['ScheduleGroup', 'GroupName'],
+  ['clientToken', 'ClientToken'],
+]);
+
+/** Reads a request of AWS's REST-JSON protocol. The input has the members of the path, the query and the body. */
+const readRequest: NonNullable<RunningService['read']> = ({ method, url, body }) => {
+  const path = pathOf(url);
+  const [, collection = '', label = ''] = /^\/([^/]*)\/?(.*)$/.exec(path) ?? [];
+  const routed = ROUTES.get(`${method} /${collection}${label === '' ? '' : '/*'}`);
+  if (routed === undefined)
+    throw new AwsError(
+      COMMON_ERRORS.unknownOperation,
+      `Scheduler has no operation ${method} ${path.slice(0, 100)}.`,
+    );
+  const given = parseJsonInput(body)?.input;
+  if (given === undefined)
+    throw new AwsError(COMMON_ERRORS.serialization, 'The request body is not a JSON structure.');
+  const name = unescape(label);
+  const query = new URLSearchParams(url.slice(path.length));
+  const members = [...query].map(([key, value]) => [MEMBERS.get(key) ?? key, value] as const);
+  const labels =
+    collection === 'tags' ? { ResourceArn: name, TagKeys: query.getAll('TagKeys') } : { Name: name };
+  const present = Object.entries(given).filter(([, value]) => value !== null);
+  return {
+    operation: SCHEDULER_OPERATIONS[routed],
+    input: { ...Object.fromEntries([...present, ...members]), ...labels },
+  };
+};
 
 /** EventBridge Scheduler on one node. Every node answers requests, and fires the schedules and scheduled rules whose queues it leads. */
 export class Scheduler implements RunningService {
@@ -12,7 +64,7 @@ export class Scheduler implements RunningService {
   readonly operations = SCHEDULER_OPERATIONS;
   readonly #engines: Engines;
 
-  constructor(services: AwsServices) {
+  constructor(services: EventsContext) {
     this.#engines = new Engines(services, [scheduleSource(services), ruleSource(services)]);
   }
 

@@ -4,18 +4,28 @@ import type { RegistryEntry } from '../../../core/registry/types.js';
 import { nameOfKey } from '../../kit/access/namespaces.js';
 import type { Listing } from '../../kit/resources/listing.js';
 import { whole } from '../../../input/schemas/shapes.js';
-import type { AwsConfig } from '../config.js';
-import { warnIfUnsupported } from '../events/targets/access.js';
-import { keyOf } from '../namespaces/namespaces.js';
-import type { Call } from '../operation.js';
-import { pageOf, type Page } from '../requests/paging.js';
-import { invalid } from './errors.js';
-import { groupArn, partsOfScheduleKey, scheduleArn, scheduleKey } from './names.js';
-import { scheduleTargets } from './owners.js';
-import { findGroup, SCHEDULE_KIND, type GroupRecord, type ScheduleRecord } from './records.js';
-import { readInput, readSettings, scheduleNames, type ScheduleSettings } from './schedule-input.js';
+import type { AwsConfig } from '../config/config.js';
+import { warnIfUnsupported } from '../event-model/target-access.js';
+import { keyOf } from '../shared/namespaces.js';
+import type { Call } from '../shared/calls/operation.js';
+import { pageOf, type Page } from '../shared/calls/paging.js';
+import { invalid } from '../event-model/scheduler/errors.js';
+import { groupArn, partsOfScheduleKey, scheduleArn, scheduleKey } from '../event-model/scheduler/names.js';
+import { scheduleTargets } from '../event-model/scheduler/owners.js';
+import {
+  findGroup,
+  SCHEDULE_KIND,
+  type GroupRecord,
+  type ScheduleRecord,
+} from '../event-model/scheduler/records.js';
+import {
+  readInput,
+  readSettings,
+  scheduleNames,
+  type ScheduleSettings,
+} from '../event-model/scheduler/schedule-input.js';
 import { checkScheduleStrictly } from './strict-checks.js';
-import { SCHEDULER_POINTS } from './strict-points.js';
+import { SCHEDULER_POINTS } from '../event-model/scheduler/strict-points.js';
 
 const PAGE_MAX = 100;
 const TAGS_MAX = 50;

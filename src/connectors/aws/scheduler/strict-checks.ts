@@ -1,12 +1,12 @@
 import { realTime } from '../../../base/clock.js';
 import { tryParseJson } from '../../../base/json.js';
-import { escapedPlaceholders, isFromAwsClient } from '../lenience.js';
-import { FIFO_SUFFIX } from '../names.js';
-import type { Call } from '../operation.js';
-import { invalid } from './errors.js';
-import type { ScheduleSettings, ScheduleTarget } from './schedule-input.js';
-import { SCHEDULER_POINTS } from './strict-points.js';
-import { START_GRACE_MS, timetableOfSchedule } from './timing/timetable.js';
+import { escapedPlaceholders, isFromAwsClient } from '../shared/lenience.js';
+import { FIFO_SUFFIX } from '../shared/names.js';
+import type { Call } from '../shared/calls/operation.js';
+import { invalid } from '../event-model/scheduler/errors.js';
+import type { ScheduleSettings, ScheduleTarget } from '../event-model/scheduler/schedule-input.js';
+import { SCHEDULER_POINTS } from '../event-model/scheduler/strict-points.js';
+import { START_GRACE_MS, timetableOfSchedule } from '../event-model/timing/timetable.js';
 
 const ROLE_ARN = /^arn:aws[a-z-]*:iam::\d{12}:role\/[\w+=,.@/-]+$/;
 const JSON_SERVICES: readonly string[] = ['lambda', 'states', 'events'];

@@ -3,15 +3,22 @@ import type { Client } from '../../../core/access/gatekeeper.js';
 import type { Audit, Need, Right } from '../../kit/access/declarations.js';
 import { digestOf } from '../../kit/access/secrets.js';
 import { hasRight } from '../../kit/delivery/mandate.js';
-import { isolationNeeds, isOwner, nonOwnerNeeds } from '../access/ownership.js';
-import { givenText, queueNeed, redriveTargetNeed, topicIn, topicNeed } from '../access/requirements.js';
-import { queueKeyOfArn } from '../names.js';
-import { keyOf } from '../namespaces/namespaces.js';
-import type { Call, OperationAccess } from '../operation.js';
+import { isolationNeeds, isOwner, nonOwnerNeeds } from '../shared/access/ownership.js';
+import {
+  givenText,
+  queueNeed,
+  redriveTargetNeed,
+  topicIn,
+  topicNeed,
+} from '../shared/access/requirements.js';
+import { queueKeyOfArn } from '../shared/names.js';
+import { keyOf } from '../shared/namespaces.js';
+import type { Call, OperationAccess } from '../shared/calls/operation.js';
 import { subscriptionKeyOf } from './arn.js';
 import { findEndpoint } from './mobile-push/platform-registry.js';
 import { ownedSubscription, subscribedQueue } from './subscriptions/owner.js';
 import type { SubscriptionRecord } from './subscriptions/subscription.js';
+import type { TopicContext } from './topics/topic-registry.js';
 
 /** For an operation that uses the topic in one parameter. */
 export function onTopic(right: Right, audit: Audit, parameter = 'TopicArn'): OperationAccess {
@@ -62,11 +69,11 @@ export const TO_SUBSCRIBE: OperationAccess = {
   audit: 'effects',
 };
 
-function namedSubscription(call: Call): SubscriptionRecord | undefined {
+function namedSubscription(call: Call<TopicContext>): SubscriptionRecord | undefined {
   return call.services.topics.findSubscription(subscriptionKeyOf(call))?.record;
 }
 
-export const TO_DESCRIBE_SUBSCRIPTION: OperationAccess = {
+export const TO_DESCRIBE_SUBSCRIPTION: OperationAccess<TopicContext> = {
   needs(call, client) {
     const record = namedSubscription(call);
     return [
@@ -84,7 +91,7 @@ function changeNeeds(client: Client, record: SubscriptionRecord): readonly Need[
   return nonOwnerNeeds(client, followsQueue ? { ...owned, owner: undefined } : owned, 'write');
 }
 
-export const TO_CHANGE_SUBSCRIPTION: OperationAccess = {
+export const TO_CHANGE_SUBSCRIPTION: OperationAccess<TopicContext> = {
   needs(call, client) {
     const record = namedSubscription(call);
     const name = givenText(call.input, 'AttributeName');
@@ -109,7 +116,7 @@ export function isUnsubscribeLink(
   return timingSafeEqual(digestOf('sha256', givenText(input, 'Token')), digestOf('sha256', linkToken));
 }
 
-export const TO_UNSUBSCRIBE: OperationAccess = {
+export const TO_UNSUBSCRIBE: OperationAccess<TopicContext> = {
   needs(call, client) {
     const record = namedSubscription(call);
     if (record === undefined) return [];

@@ -1,11 +1,11 @@
-import { invalidSnsParameter, SNS_ERRORS } from '../errors.js';
-import { optionalText } from '../requests/input.js';
-import type { Input } from '../requests/input.js';
-import { NO_REGION } from '../namespaces/schema.js';
-import { keyOfArn } from '../namespaces/namespaces.js';
-import type { Call } from '../operation.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../shared/errors.js';
+import { optionalText } from '../shared/calls/input.js';
+import type { Input } from '../shared/calls/input.js';
+import { NO_REGION } from '../config/namespace-schema.js';
+import { keyOfArn } from '../shared/namespaces.js';
+import type { Call } from '../shared/calls/operation.js';
 import { AwsError } from '../wire/error.js';
-import type { Topic } from './topics/topic-registry.js';
+import type { Topic, TopicContext } from './topics/topic-registry.js';
 
 const ARN_PARTS = 6;
 
@@ -40,7 +40,7 @@ export function resourceKeyOf(call: Call, input: Input, parameter: string): stri
 }
 
 /** The topic a request names. Throws InvalidParameter and NotFound. */
-export function topicOf(call: Call, input: Input, parameter = 'TopicArn'): Topic {
+export function topicOf(call: Call<TopicContext>, input: Input, parameter = 'TopicArn'): Topic {
   const topic = call.services.topics.find(resourceKeyOf(call, input, parameter));
   if (topic === undefined) throw new AwsError(SNS_ERRORS.notFound, 'Topic does not exist');
   return topic;

@@ -1,4 +1,4 @@
-import { invalidSnsParameter } from '../errors.js';
+import { invalidSnsParameter } from '../shared/errors.js';
 
 /** An invalid attribute value. The calling operation turns it into the error that the client sees. */
 export class AttributeError extends Error {}

@@ -1,11 +1,11 @@
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { Listing } from '../../kit/resources/listing.js';
-import { invalidSnsParameter } from '../errors.js';
-import { optionalText } from '../requests/input.js';
-import type { Input } from '../requests/input.js';
-import type { AwsServices } from '../operation.js';
-import { pageOf } from '../requests/paging.js';
-import type { Page } from '../requests/paging.js';
+import { invalidSnsParameter } from '../shared/errors.js';
+import { optionalText } from '../shared/calls/input.js';
+import type { Input } from '../shared/calls/input.js';
+import { pageOf } from '../shared/calls/paging.js';
+import type { Page } from '../shared/calls/paging.js';
+import type { AwsContext } from '../shared/context.js';
 
 const PAGE_ITEMS = 100;
 
@@ -18,7 +18,7 @@ export function snsPage<T>(listing: Listing<T>, input: Input): Page<T> {
 
 /** A page of the registry entries of a kind whose keys start with `prefix`. Throws InvalidParameter. */
 export function registryPage<T>(
-  { broker }: AwsServices,
+  { broker }: AwsContext,
   kind: string,
   prefix: string,
   input: Input,

@@ -1,18 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
 import { tryParseObject } from '../../../base/json.js';
 import type { Audit, Need, Right } from '../../kit/access/declarations.js';
-import { givenText, queueNeed, queueUsedBy, redriveTargetNeed } from '../access/requirements.js';
-import { queueKeyOfArn } from '../names.js';
-import { keyOf } from '../namespaces/namespaces.js';
-import type { Call, OperationAccess } from '../operation.js';
+import { givenText, queueNeed, queueUsedBy, redriveTargetNeed } from '../shared/access/requirements.js';
+import { queueKeyOfArn } from '../shared/names.js';
+import { keyOf } from '../shared/namespaces.js';
+import type { Call, OperationAccess } from '../shared/calls/operation.js';
 import { moveMandate } from './redrive/move-mandate.js';
+import type { QueueContext } from './queues/queue-registry.js';
 
 /** For an operation that uses one queue. `find` must read the parameter that the operation reads, because a request may carry others. */
 export function onQueue(
   right: Right,
   audit: Audit,
-  find: (call: Call) => string | undefined = queueUsedBy,
-): OperationAccess {
+  find: (call: Call<QueueContext>) => string | undefined = queueUsedBy,
+): OperationAccess<QueueContext> {
   return { needs: (call) => [queueNeed(right, find(call))], audit };
 }
 
@@ -33,7 +34,10 @@ export function queueByTaskHandle({ services, input }: Call): string | undefined
 }
 
 /** A new or changed RedrivePolicy reads the queue, and writes to its dead-letter queue. */
-function attributeNeeds({ services, input }: Call, key: string | undefined): readonly (Need | undefined)[] {
+function attributeNeeds(
+  { services, input }: Call<QueueContext>,
+  key: string | undefined,
+): readonly (Need | undefined)[] {
   const read = (policy = ''): { target: Need | undefined; limit: number } => {
     const limit = tryParseObject(policy)?.['maxReceiveCount'];
     return {
@@ -47,7 +51,7 @@ function attributeNeeds({ services, input }: Call, key: string | undefined): rea
   return [queueNeed('manage', key), ...(isRedirected ? [queueNeed('read', key), wanted.target] : [])];
 }
 
-export const TO_CREATE_QUEUE: OperationAccess = {
+export const TO_CREATE_QUEUE: OperationAccess<QueueContext> = {
   needs(call) {
     const key = keyOf(call.services.config, givenText(call.input, 'QueueName'));
     return [
@@ -58,7 +62,7 @@ export const TO_CREATE_QUEUE: OperationAccess = {
   audit: 'effects',
 };
 
-export const TO_SET_QUEUE_ATTRIBUTES: OperationAccess = {
+export const TO_SET_QUEUE_ATTRIBUTES: OperationAccess<QueueContext> = {
   needs: (call) => attributeNeeds(call, queueUsedBy(call)),
   audit: 'effects',
 };

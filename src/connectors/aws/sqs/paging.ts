@@ -1,6 +1,6 @@
-import { invalidValue } from '../errors.js';
-import { optionalInteger, optionalText } from '../requests/input.js';
-import type { Input } from '../requests/input.js';
+import { invalidValue } from '../shared/errors.js';
+import { optionalInteger, optionalText } from '../shared/calls/input.js';
+import type { Input } from '../shared/calls/input.js';
 
 const RESULTS_MAX = 1_000;
 

@@ -3,16 +3,22 @@ import type { MessageBatch } from '../../kit/delivery/batch-source.js';
 import { requeue } from '../../kit/delivery/outcome.js';
 import { pause } from '../../kit/delivery/pause.js';
 import { postDetails, waitDetails } from '../../../transport/outgoing/post-events.js';
-import { inProcessCall } from '../requests/in-process-call.js';
-import type { AwsServices, Call } from '../operation.js';
+import { inProcessCall } from '../shared/calls/in-process-call.js';
+import type { Call } from '../shared/calls/operation.js';
 import type { Queue } from '../sqs/queues/queue-registry.js';
 import { deleteAll } from '../sqs/receiving/deletion.js';
 import { readReceipt, type Receipt } from '../sqs/receiving/receipt.js';
 import { changeAll } from '../sqs/receiving/visibility.js';
 import type { RecordFilter } from './filter-criteria.js';
-import { PAYLOAD_BYTES_MAX, type Handler, type Invocation, type TriggerCounters } from './handler.js';
-import type { TriggerSettings } from './schema.js';
+import {
+  PAYLOAD_BYTES_MAX,
+  type Handler,
+  type Invocation,
+  type TriggerCounters,
+} from '../functions/handler.js';
+import type { TriggerSettings } from '../config/triggers-schema.js';
 import { sqsRecord, type SqsRecord } from './sqs-event.js';
+import type { SqsContext } from '../sqs/context.js';
 
 const POLL_MS = 20_000;
 const EMPTY_EVENT_BYTES = '{"Records":[]}'.length;
@@ -42,8 +48,8 @@ export interface Item {
 export class Batch implements MessageBatch {
   readonly #plan: TriggerPlan;
   readonly #queue: Queue;
-  readonly #services: AwsServices;
-  readonly #call: Call;
+  readonly #services: SqsContext;
+  readonly #call: Call<SqsContext>;
   /** The handler's name in message events. */
   readonly #consumer: string;
   #deliveries: Delivery[] = [];
@@ -51,7 +57,7 @@ export class Batch implements MessageBatch {
   #isAtPayloadLimit = false;
   #hasBegun = false;
 
-  constructor(services: AwsServices, queue: Queue, plan: TriggerPlan) {
+  constructor(services: SqsContext, queue: Queue, plan: TriggerPlan) {
     this.#plan = plan;
     this.#consumer = plan.handler.label;
     this.#services = services;

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { recordFilter, type RecordFilter } from './filter-criteria.js';
-import { triggerEntry } from './schema.js';
+import { triggerEntry } from '../config/triggers-schema.js';
 import type { SqsRecord } from './sqs-event.js';
 
 function filterOf(pattern: object): RecordFilter {

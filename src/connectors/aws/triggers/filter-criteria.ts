@@ -8,7 +8,7 @@ import { matches } from '../events/patterns/pattern.js';
 import { AttributeError } from '../sns/attribute-error.js';
 import { checkFilterPolicy, LAMBDA_PATTERNS } from '../sns/filters/filter-policy-check.js';
 import { filterBudget } from '../sns/filters/filter-values.js';
-import type { TriggerSettings } from './schema.js';
+import type { TriggerSettings } from '../config/triggers-schema.js';
 import type { SqsRecord } from './sqs-event.js';
 
 /** Whether the handler is to get a record. */

@@ -3,12 +3,12 @@ import type { Log } from '../../../base/log.js';
 import { BatchSource, type BatchJob } from '../../kit/delivery/batch-source.js';
 import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
 import type { Outcome } from '../../kit/delivery/outcome.js';
-import { queueKeyOfArn } from '../names.js';
-import type { AwsServices } from '../operation.js';
+import { queueKeyOfArn } from '../shared/names.js';
 import { QUEUE_KIND, type Queue } from '../sqs/queues/queue-registry.js';
 import { readBatchResponse, sortItems } from './batch-response.js';
 import { Batch, type Completed, type Item, type TriggerPlan } from './batch.js';
-import { TIMEOUT_SECONDS_MAX } from './schema.js';
+import { TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.js';
+import type { SqsContext } from '../sqs/context.js';
 
 /** The handler's time limit on a queue whose visibility timeout is 0. */
 const FALLBACK_TIMEOUT_MS = 30_000;
@@ -19,7 +19,7 @@ const SETTLED: Outcome = { kind: 'settled' };
 
 /** Receives batches from one SQS queue and invokes a handler with them, as a Lambda event source mapping does. */
 export class QueueTrigger {
-  readonly #services: AwsServices;
+  readonly #services: SqsContext;
   readonly #plan: TriggerPlan;
   readonly #queueName: string;
   readonly #log: Log;
@@ -28,7 +28,7 @@ export class QueueTrigger {
   readonly #unwatch: () => void;
   #loggedAt = -Infinity;
 
-  constructor(services: AwsServices, plan: TriggerPlan) {
+  constructor(services: SqsContext, plan: TriggerPlan) {
     const { settings, handler } = plan;
     this.#services = services;
     this.#plan = plan;

@@ -1,10 +1,10 @@
 import type { Delivery } from '../../../core/queue-types.js';
-import { queueArn } from '../names.js';
-import { configFor, defaultRegion, namespaceOf } from '../namespaces/namespaces.js';
-import type { AwsServices } from '../operation.js';
+import { queueArn } from '../shared/names.js';
+import { configFor, defaultRegion, namespaceOf } from '../shared/namespaces.js';
 import type { Queue } from '../sqs/queues/queue-registry.js';
 import { readSystemSelection } from '../sqs/receiving/attribute-selection.js';
 import { ReceivedMessage } from '../sqs/receiving/received-message.js';
+import type { AwsContext } from '../shared/context.js';
 
 const ALL_SYSTEM_ATTRIBUTES = readSystemSelection([['All']]);
 
@@ -24,7 +24,7 @@ export interface SqsRecord {
 
 /** The record of a delivery whose lease of `leaseMs` starts now. It has what ReceiveMessage would return, under Lambda's names. */
 export function sqsRecord(
-  services: AwsServices,
+  services: AwsContext,
   queue: Queue,
   delivery: Delivery,
   leaseMs: number,

@@ -1,15 +1,14 @@
 import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
 import type { Change, RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.js';
-import { keyOf, namespaceOf } from '../../namespaces/namespaces.js';
-import type { AwsServices, Call } from '../../operation.js';
-import { optionalText } from '../../requests/input.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { keyOf, namespaceOf } from '../../shared/namespaces.js';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
+import { optionalText } from '../../shared/calls/input.js';
 import { onArchive, TO_CREATE_ARCHIVE, TO_LIST_ARCHIVES } from '../access.js';
 import { busKeyOf, namedBus } from '../buses.js';
 import { ARN, checked, DESCRIPTION, NAME, secondsOf } from '../constraints.js';
-import { alreadyExists, invalid, notFound } from '../errors.js';
-import { archiveChannel, busArn, busChannel, eventsArn, ruleKey } from '../names.js';
+import { alreadyExists, invalid, notFound } from '../../shared/events-errors.js';
+import { archiveChannel, busArn, busChannel, eventsArn, ruleKey } from '../../event-model/events/names.js';
 import { changing, ownEntries, sees } from '../operation.js';
 import { checkPattern } from '../patterns/pattern.js';
 import {
@@ -19,9 +18,10 @@ import {
   type ArchiveRecord,
   type ReplayRecord,
   type RuleRecord,
-} from '../records.js';
+} from '../../event-model/events/records.js';
 import { ruleCreation } from '../rules.js';
 import { checkPatternStrictly } from '../strict-checks.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /* An archive is a log, and a managed rule on its bus that appends the matching events to it. */
 
@@ -66,7 +66,7 @@ function managedRuleName(key: string): string {
 }
 
 /** Replayed events have `replay-name`, which keeps them out of the archive. */
-function managedRule({ config }: AwsServices, key: string, { pattern }: ArchiveRecord): RuleRecord {
+function managedRule({ config }: AwsContext, key: string, { pattern }: ArchiveRecord): RuleRecord {
   return {
     pattern: stringifyExactJson({
       ...(pattern ? keepingNumbers(JSON.parse(pattern) as object, pattern) : {}),
@@ -80,16 +80,16 @@ function managedRule({ config }: AwsServices, key: string, { pattern }: ArchiveR
 }
 
 /** The archive's rule, unless it was deleted with its bus. */
-function ruleOf({ broker }: AwsServices, { key, value }: Archive): RegistryEntry<RuleRecord> | undefined {
+function ruleOf({ broker }: AwsContext, { key, value }: Archive): RegistryEntry<RuleRecord> | undefined {
   const rule = broker.registry.get<RuleRecord>(RULE_KIND, ruleKey(value.bus, managedRuleName(key)));
   return rule?.value.archive === key ? rule : undefined;
 }
 
-function stateOf(services: AwsServices, archive: Archive): 'ENABLED' | 'DISABLED' {
+function stateOf(services: AwsContext, archive: Archive): 'ENABLED' | 'DISABLED' {
   return ruleOf(services, archive) === undefined ? 'DISABLED' : 'ENABLED';
 }
 
-function summaryOf(services: AwsServices, archive: Archive): object {
+function summaryOf(services: AwsContext, archive: Archive): object {
   const { key, value } = archive;
   const stats = services.broker.logStats(archiveChannel(key));
   const state = stateOf(services, archive);

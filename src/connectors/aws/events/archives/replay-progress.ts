@@ -1,9 +1,9 @@
 // In a cluster, the progress of a running replay is stored in its archive's partition. Only its changes of state go to the registry.
 import type { RegistryEntry } from '../../../../core/registry/types.js';
 import { isWorkSpread, progressStore } from '../../../kit/delivery/work-placement.js';
-import type { AwsServices } from '../../operation.js';
-import { archiveChannel } from '../names.js';
-import { REPLAY_KIND, type ReplayRecord } from '../records.js';
+import { archiveChannel } from '../../event-model/events/names.js';
+import { REPLAY_KIND, type ReplayRecord } from '../../event-model/events/records.js';
+import type { AwsContext } from '../../shared/context.js';
 
 const PROGRESS_KIND = 'aws.replay-progress';
 const SERVICE = 'aws-replay-progress';
@@ -12,7 +12,7 @@ type Replay = RegistryEntry<ReplayRecord>;
 type Progress = Pick<ReplayRecord, 'startedAt' | 'cursor' | 'lastEventTime'>;
 
 /** On the archive's leader: the replay as far as it has got. */
-export function withProgress(services: AwsServices, replay: Replay): Replay {
+export function withProgress(services: AwsContext, replay: Replay): Replay {
   const { key, value } = replay;
   // An import puts the records of all partitions into the registry.
   const progress = [progressStore(services, { log: archiveChannel(value.archive) }), services.broker]
@@ -22,7 +22,7 @@ export function withProgress(services: AwsServices, replay: Replay): Replay {
 }
 
 /** The same on any node. The stored record will do while the archive has no leader. */
-export async function fetchProgress(services: AwsServices, replay: Replay): Promise<Replay> {
+export async function fetchProgress(services: AwsContext, replay: Replay): Promise<Replay> {
   const { placement } = services;
   if (placement === undefined || !isWorkSpread(services) || replay.value.state !== 'RUNNING') return replay;
   const answer = await placement
@@ -32,17 +32,13 @@ export async function fetchProgress(services: AwsServices, replay: Replay): Prom
 }
 
 /** Returns the function that stops serving. */
-export function serveProgress(services: AwsServices): (() => void) | undefined {
+export function serveProgress(services: AwsContext): (() => void) | undefined {
   return services.placement?.serve(SERVICE, {
     call: async (body) => Buffer.from(JSON.stringify(withProgress(services, decode(body)))),
   });
 }
 
-export async function saveProgress(
-  services: AwsServices,
-  before: Replay,
-  value: ReplayRecord,
-): Promise<void> {
+export async function saveProgress(services: AwsContext, before: Replay, value: ReplayRecord): Promise<void> {
   const { key, version: expected } = before;
   const { archive, state, startedAt, cursor, lastEventTime } = value;
   const store = progressStore(services, { log: archiveChannel(archive) });
@@ -52,7 +48,7 @@ export async function saveProgress(
 }
 
 /** Never rejects, because a record that stays is ignored. */
-export async function forgetProgress(services: AwsServices, { key, value }: Replay): Promise<void> {
+export async function forgetProgress(services: AwsContext, { key, value }: Replay): Promise<void> {
   const store = progressStore(services, { log: archiveChannel(value.archive) });
   await store?.change([{ do: 'remove', kind: PROGRESS_KIND, key }]).catch(() => undefined);
 }

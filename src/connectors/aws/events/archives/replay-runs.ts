@@ -7,17 +7,17 @@ import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { RECOVERY_MS } from '../../../kit/delivery/delivery-loop.js';
 import { PausedMandates } from '../../../kit/delivery/mandate.js';
 import { pause } from '../../../kit/delivery/pause.js';
-import type { AwsServices } from '../../operation.js';
 import { findBus } from '../buses.js';
-import { ARCHIVE_PREFIX, archiveChannel } from '../names.js';
-import { replayMandate } from '../owners.js';
-import { REPLAY_KIND, type ReplayRecord } from '../records.js';
+import { ARCHIVE_PREFIX, archiveChannel } from '../../event-model/events/names.js';
+import { replayMandate } from '../../event-model/events/owners.js';
+import { REPLAY_KIND, type ReplayRecord } from '../../event-model/events/records.js';
 import { holdFields, readEvent, withId, type BusEvent } from '../routing/event.js';
 import type { Router } from '../routing/router.js';
-import { isPassing } from '../targets/hand-over.js';
+import { isPassing } from '../../targets/hand-over.js';
 import { isActive } from './replays.js';
 import { forgetProgress, saveProgress, serveProgress, withProgress } from './replay-progress.js';
 import { watchWork, worksHere } from '../../../kit/delivery/work-placement.js';
+import type { QueueContext } from '../../sqs/queues/queue-registry.js';
 
 /** The progress is stored after each page, so a crash repeats at most this many events. */
 const PAGE = { max: 100, maxBytes: 1024 * 1024 } as const;
@@ -26,14 +26,14 @@ type Replay = RegistryEntry<ReplayRecord>;
 
 /** Runs the active replays, each on its archive's leader. A replay selects by event time, so it reads the whole archive. */
 export class ReplayRuns {
-  readonly #services: AwsServices;
+  readonly #services: QueueContext;
   readonly #router: Router;
   readonly #running = new Map<string, Promise<void>>();
   readonly #paused: PausedMandates;
   readonly #stopping = new AbortController();
   #stops: readonly ((() => void) | undefined)[] = [];
 
-  constructor(services: AwsServices, router: Router) {
+  constructor(services: QueueContext, router: Router) {
     this.#services = services;
     this.#router = router;
     this.#paused = new PausedMandates(services);

@@ -1,24 +1,41 @@
 import type { Change, RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { ownerFor, pauseReason } from '../../../kit/delivery/mandate.js';
-import { FILTERED_LIST } from '../../access/requirements.js';
-import type { AwsConfig } from '../../config.js';
-import { keyOf } from '../../namespaces/namespaces.js';
-import type { AwsServices, Call } from '../../operation.js';
-import { optionalStructure, optionalText, textsOf } from '../../requests/input.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { FILTERED_LIST } from '../../shared/access/requirements.js';
+import type { AwsConfig } from '../../config/config.js';
+import { keyOf } from '../../shared/namespaces.js';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
+import { optionalStructure, optionalText, textsOf } from '../../shared/calls/input.js';
 import { AwsError } from '../../wire/error.js';
 import { onReplay, TO_START_REPLAY } from '../access.js';
 import { busKeyOf, busWithKey } from '../buses.js';
 import { ARN, checked, DESCRIPTION, NAME, optionalTime, secondsOf } from '../constraints.js';
-import { alreadyExists, EVENTS_ERRORS, invalid, limitExceeded, notFound } from '../errors.js';
-import { busArn, busChannel, eventsArn, partsOfRuleKey, readEventsArn } from '../names.js';
+import {
+  alreadyExists,
+  EVENTS_ERRORS,
+  invalid,
+  limitExceeded,
+  notFound,
+} from '../../shared/events-errors.js';
+import {
+  busArn,
+  busChannel,
+  eventsArn,
+  partsOfRuleKey,
+  readEventsArn,
+} from '../../event-model/events/names.js';
 import { changing, ownEntries, sees } from '../operation.js';
-import { replayMandate } from '../owners.js';
-import { ARCHIVE_KIND, REPLAY_KIND, type ArchiveRecord, type ReplayRecord } from '../records.js';
+import { replayMandate } from '../../event-model/events/owners.js';
+import {
+  ARCHIVE_KIND,
+  REPLAY_KIND,
+  type ArchiveRecord,
+  type ReplayRecord,
+} from '../../event-model/events/records.js';
 import { ruleWithKey } from '../rules.js';
 import { ruleKeyOfArn } from '../tags.js';
 import { fetchProgress } from './replay-progress.js';
+import type { AwsContext } from '../../shared/context.js';
 
 const ACTIVE_REPLAYS_MAX = 10;
 /** No operation deletes a replay, so the oldest that has ended makes room beyond this number. */
@@ -50,7 +67,7 @@ function archiveKeyOf(config: AwsConfig, arn: string): string | undefined {
   return type === 'archive' ? key : undefined;
 }
 
-function summaryOf({ config, clients }: AwsServices, { key, value }: Replay): object {
+function summaryOf({ config, clients }: AwsContext, { key, value }: Replay): object {
   return {
     ReplayName: nameOfKey(key),
     EventSourceArn: eventsArn(config, 'archive', value.archive),
@@ -112,7 +129,7 @@ function readReplay(call: Call): ReplayRecord {
 }
 
 /** Throws if too many replays are active. Returns the removal of the oldest, if too many are kept. */
-function roomForReplay({ broker }: AwsServices): readonly Change[] {
+function roomForReplay({ broker }: AwsContext): readonly Change[] {
   const all = broker.registry.list<ReplayRecord>(REPLAY_KIND);
   const ended = all
     .filter(({ value }) => !isActive(value))

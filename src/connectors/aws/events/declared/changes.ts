@@ -1,10 +1,9 @@
 import { requireNeeds } from '../../../kit/access/declarations.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import type { Actor } from '../../../kit/resources/resources.js';
-import type { AwsServices, Call } from '../../operation.js';
-import { inProcessCall, runServiceOperation, servicesOfKey } from '../../requests/in-process-call.js';
-import type { Input } from '../../requests/input.js';
-import type { ServiceOperation } from '../../services/service.js';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
+import { inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
+import type { Input } from '../../shared/calls/input.js';
 import { onConnection, toChangeRule } from '../access.js';
 import { createArchive, deleteArchive, updateArchive } from '../archives/archives.js';
 import {
@@ -18,8 +17,8 @@ import {
   deleteConnection,
   updateConnection,
 } from '../destinations/connections.js';
-import { alreadyExists, invalid } from '../errors.js';
-import { busArn, isDefaultBus, partsOfRuleKey, ruleArn } from '../names.js';
+import { alreadyExists, invalid } from '../../shared/events-errors.js';
+import { busArn, isDefaultBus, partsOfRuleKey, ruleArn } from '../../event-model/events/names.js';
 import { createEventBus } from '../operations/create-event-bus.js';
 import { deleteEventBus } from '../operations/delete-event-bus.js';
 import { deleteRule } from '../operations/delete-rule.js';
@@ -35,17 +34,24 @@ import {
   type DestinationRecord,
   type RuleRecord,
   type RuleTarget,
-} from '../records.js';
+} from '../../event-model/events/records.js';
 import { readTargets, withTargets } from '../rule-targets.js';
 import { namedRuleKey, ruleToChange, storeTargets } from '../rules.js';
-import type { ArchiveDefinition, BusDefinition, DestinationDefinition, RuleDefinition } from './schema.js';
+import type {
+  ArchiveDefinition,
+  BusDefinition,
+  DestinationDefinition,
+  RuleDefinition,
+} from '../../config/events-schema.js';
 import { targetInput } from './targets.js';
+import { runServiceOperation } from '../../event-model/checked-calls.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /* Creates, updates and deletes resources through EventBridge's own operations, with their checks. */
 
 /** The resource to change, and on whose behalf. */
 interface Subject {
-  readonly services: AwsServices;
+  readonly services: AwsContext;
   readonly actor: Actor;
   readonly key: string;
 }

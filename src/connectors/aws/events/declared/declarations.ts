@@ -1,11 +1,10 @@
 import type { Declaration } from '../../../kit/resources/declarations.js';
 import { declarationsIn } from '../../../kit/resources/declarations.js';
 import type { ResourceCollection, ResourceOperations } from '../../../kit/resources/resources.js';
-import type { AwsConfig } from '../../config.js';
-import { keyOf } from '../../namespaces/namespaces.js';
-import type { AwsServices } from '../../operation.js';
+import type { AwsConfig } from '../../config/config.js';
+import { keyOf } from '../../shared/namespaces.js';
 import { prefixOfKey } from '../../../kit/access/namespaces.js';
-import { ruleKey } from '../names.js';
+import { ruleKey } from '../../event-model/events/names.js';
 import type * as Changes from './changes.js';
 import {
   archiveDefinition,
@@ -13,7 +12,8 @@ import {
   destinationDefinition,
   ruleDefinition,
   type BusDefinition,
-} from './schema.js';
+} from '../../config/events-schema.js';
+import type { EventsContext } from '../context.js';
 
 /** The EventBridge resources that the configuration declares. */
 export function eventDeclarations(config: AwsConfig): readonly Declaration[] {
@@ -43,7 +43,7 @@ export function eventDeclarations(config: AwsConfig): readonly Declaration[] {
 type Abilities = Pick<ResourceCollection, 'operations' | 'publish' | 'preview'>;
 
 /** What a running connector can do with EventBridge's resources, by kind. The code that does it is loaded at the first call. */
-export function eventAbilities(services: AwsServices): Readonly<Record<string, Abilities>> {
+export function eventAbilities(services: EventsContext): Readonly<Record<string, Abilities>> {
   const load = (): Promise<typeof Changes> => import('./changes.js');
   const ownKey = (definition: BusDefinition): string => keyOf(services.config, definition.name, definition);
   const operationsOf = <D extends BusDefinition>(

@@ -7,16 +7,17 @@ import {
   type PublishRequest,
   type PublishResult,
 } from '../../../kit/resources/resources.js';
-import type { AwsServices } from '../../operation.js';
-import { eventOf } from '../../portable/bus-writer.js';
-import { servicesOfKey } from '../../requests/in-process-call.js';
-import { archiveChannel } from '../names.js';
+import { eventOf } from '../bus-writer.js';
+import { servicesOfKey } from '../../shared/calls/in-process-call.js';
+import { archiveChannel } from '../../event-model/events/names.js';
 import type { Arrival } from '../routing/router.js';
-import { channelOf } from '../targets/access.js';
-import { destinationOf } from '../targets/target.js';
+import { channelOf } from '../../event-model/target-access.js';
+import { destinationOf } from '../../event-model/target.js';
+import type { AwsContext } from '../../shared/context.js';
+import type { EventsContext } from '../context.js';
 
 function arrivalOf(
-  services: AwsServices,
+  services: AwsContext,
   { resource, client, senderId }: PublishRequest,
   message: AdminMessage,
 ): Arrival {
@@ -34,8 +35,8 @@ function arrivalOf(
 }
 
 /** Puts the admin API's messages on a bus. */
-export async function publish(services: AwsServices, request: PublishRequest): Promise<PublishResult> {
-  const { router } = await services.lazy.get('events');
+export async function publish(services: EventsContext, request: PublishRequest): Promise<PublishResult> {
+  const { router } = await services.eventBridge();
   return publishEach(request.messages, async (message) => {
     const arrival = arrivalOf(services, request, message);
     await router.put([arrival]);
@@ -45,11 +46,11 @@ export async function publish(services: AwsServices, request: PublishRequest): P
 
 /** Says which targets would get a message, and why the other rules would not match it. */
 export async function preview(
-  services: AwsServices,
+  services: EventsContext,
   request: PublishRequest,
   message: AdminMessage,
 ): Promise<readonly Destination[]> {
-  const { router } = await services.lazy.get('events');
+  const { router } = await services.eventBridge();
   return router
     .plan([arrivalOf(services, request, message)])
     .flatMap(({ arrival, ruleSet, rules, handOvers }): Destination[] => [

@@ -1,11 +1,11 @@
 import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.js';
-import type { AwsConfig } from '../../config.js';
-import { queueArn, topicArn } from '../../names.js';
-import { functionArn } from '../../triggers/function-arn.js';
-import { busArn, eventsArn } from '../names.js';
-import type { RuleTarget } from '../records.js';
-import { destinationOf } from '../targets/target.js';
-import type { DeclaredTarget } from './schema.js';
+import type { AwsConfig } from '../../config/config.js';
+import { queueArn, topicArn } from '../../shared/names.js';
+import { functionArn } from '../../functions/function-arn.js';
+import { busArn, eventsArn } from '../../event-model/events/names.js';
+import type { RuleTarget } from '../../event-model/events/records.js';
+import { destinationOf } from '../../event-model/target.js';
+import type { DeclaredTarget } from '../../config/events-schema.js';
 
 const FIELD_OF_KIND = {
   queue: 'queue',

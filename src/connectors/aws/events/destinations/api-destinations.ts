@@ -3,26 +3,26 @@ import type { RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { parseAllowList } from '../../../../transport/outgoing/allow-list.js';
 import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/mandate.js';
-import { FILTERED_LIST } from '../../access/requirements.js';
-import { keyOf } from '../../namespaces/namespaces.js';
-import type { AwsServices, Call } from '../../operation.js';
-import { optionalText } from '../../requests/input.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { FILTERED_LIST } from '../../shared/access/requirements.js';
+import { keyOf } from '../../shared/namespaces.js';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
+import { optionalText } from '../../shared/calls/input.js';
 import { onDestination, TO_STORE_DESTINATION } from '../access.js';
 import { ARN, checked, DESCRIPTION, NAME, secondsOf } from '../constraints.js';
-import { alreadyExists, invalid, limitExceeded, notFound } from '../errors.js';
-import { destinationResource, eventsArn, readEventsArn } from '../names.js';
+import { alreadyExists, invalid, limitExceeded, notFound } from '../../shared/events-errors.js';
+import { destinationResource, eventsArn, readEventsArn } from '../../event-model/events/names.js';
 import { changing, ownEntries, sees } from '../operation.js';
-import { destinationMandate } from '../owners.js';
+import { destinationMandate } from '../../event-model/events/owners.js';
 import {
   CONNECTION_KIND,
   DESTINATION_KIND,
   type ConnectionRecord,
   type DestinationRecord,
-} from '../records.js';
+} from '../../event-model/events/records.js';
 import { checkEndpoint } from './auth-parameters.js';
 import { connectionArn } from './connections.js';
 import { checkEndpointStrictly } from '../strict-checks.js';
+import type { AwsContext } from '../../shared/context.js';
 
 const DESTINATIONS_MAX = 3_000;
 const DEFAULT_RATE_PER_SECOND = 300;
@@ -37,7 +37,7 @@ type Destination = Pick<RegistryEntry<DestinationRecord>, 'key' | 'value' | 'ver
 
 /** Undefined if the connection has been deleted, even if another one has its name now. */
 export function connectionOf(
-  { broker }: AwsServices,
+  { broker }: AwsContext,
   { connection, connectionId }: Pick<DestinationRecord, 'connection' | 'connectionId'>,
 ): ConnectionRecord | undefined {
   const record = broker.registry.get<ConnectionRecord>(CONNECTION_KIND, connection)?.value;
@@ -53,7 +53,7 @@ function namedDestination(call: Call, verb: string): Destination {
   return destination;
 }
 
-function statusOf(services: AwsServices, { key, value }: Destination): object {
+function statusOf(services: AwsContext, { key, value }: Destination): object {
   return {
     ApiDestinationArn: `${eventsArn(services.config, 'api-destination', key)}/${value.id}`,
     ApiDestinationState: connectionOf(services, value)?.auth === undefined ? 'INACTIVE' : 'ACTIVE',
@@ -62,7 +62,7 @@ function statusOf(services: AwsServices, { key, value }: Destination): object {
   };
 }
 
-function summaryOf(services: AwsServices, destination: Destination): object {
+function summaryOf(services: AwsContext, destination: Destination): object {
   const { key, value } = destination;
   return {
     ...statusOf(services, destination),
@@ -110,7 +110,7 @@ async function store(call: Call, before: Destination | undefined): Promise<objec
 }
 
 /** Refuses an address that may never be called. Host names are checked at each request. */
-function checkHost({ config }: AwsServices, endpoint: string): void {
+function checkHost({ config }: AwsContext, endpoint: string): void {
   const host = new URL(endpoint).hostname.replace(/^\[|\]$/g, '');
   if (isIP(host) > 0 && parseAllowList(config.webhookAllow)?.allowsAddress(host) !== true)
     throw invalid(

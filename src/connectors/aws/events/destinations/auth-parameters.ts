@@ -1,7 +1,7 @@
-import { listOf, optionalStructure, structureOf, type Input } from '../../requests/input.js';
+import { listOf, optionalStructure, structureOf, type Input } from '../../shared/calls/input.js';
 import { checked, type Constraints } from '../constraints.js';
-import { invalid } from '../errors.js';
-import type { AuthParameters, ConnectionHttpParameters } from '../records.js';
+import { invalid } from '../../shared/events-errors.js';
+import type { AuthParameters, ConnectionHttpParameters } from '../../event-model/events/records.js';
 
 const TEXT = { min: 1, max: 512 };
 const SECRET = { ...TEXT, isSecret: true };

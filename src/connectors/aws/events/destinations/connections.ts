@@ -1,17 +1,16 @@
 import type { RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { FILTERED_LIST } from '../../access/requirements.js';
-import type { AwsConfig } from '../../config.js';
-import { keyOf, namespaceOf } from '../../namespaces/namespaces.js';
-import type { Call } from '../../operation.js';
-import { optionalStructure, optionalText } from '../../requests/input.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { FILTERED_LIST } from '../../shared/access/requirements.js';
+import type { AwsConfig } from '../../config/config.js';
+import { keyOf, namespaceOf } from '../../shared/namespaces.js';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
+import { optionalStructure, optionalText } from '../../shared/calls/input.js';
 import { onConnection } from '../access.js';
 import { checked, DESCRIPTION, NAME, secondsOf } from '../constraints.js';
-import { alreadyExists, limitExceeded, notFound } from '../errors.js';
-import { connectionResource, eventsArn } from '../names.js';
+import { alreadyExists, limitExceeded, notFound } from '../../shared/events-errors.js';
+import { connectionResource, eventsArn } from '../../event-model/events/names.js';
 import { changing, ownEntries, sees } from '../operation.js';
-import { CONNECTION_KIND, type ConnectionRecord } from '../records.js';
+import { CONNECTION_KIND, type ConnectionRecord } from '../../event-model/events/records.js';
 import { AUTHORIZATION_TYPE, readAuth, shownAuth } from './auth-parameters.js';
 import { checkEndpointStrictly } from '../strict-checks.js';
 

@@ -4,14 +4,18 @@ import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { pause } from '../../../kit/delivery/pause.js';
 import { parseAllowList } from '../../../../transport/outgoing/allow-list.js';
 import { OutgoingHttp, type PostOutcome } from '../../../../transport/outgoing/http-client.js';
-import type { AwsServices } from '../../operation.js';
-import { DESTINATION_KIND, type DestinationRecord, type OAuthParameters } from '../records.js';
-import { reportCall, type Job } from '../targets/attempts.js';
-import { mayDeliver } from '../targets/mandates.js';
-import { permanentFailure, type Attempt, type Failure } from '../targets/target.js';
+import {
+  DESTINATION_KIND,
+  type DestinationRecord,
+  type OAuthParameters,
+} from '../../event-model/events/records.js';
+import { mayDeliver } from '../../targets/mandates.js';
+import { permanentFailure, type Attempt, type Failure } from '../../event-model/target.js';
 import { connectionOf } from './api-destinations.js';
 import { deliveryRequest, tokenRequest, type HttpRequest } from './http-request.js';
 import { isWorkSpread } from '../../../kit/delivery/work-placement.js';
+import { reportCall, type Job } from '../../targets/job.js';
+import type { AwsContext } from '../../shared/context.js';
 
 const ALLOW_SETTING = 'CONNECTORS_AWS_WEBHOOK_ALLOW';
 /** Nodes ask the leader of a destination's key for their turn, so that its rate holds for the whole cluster. */
@@ -32,14 +36,14 @@ interface Token {
 
 /** Calls API destinations. Tokens and rate limits belong to a record, so they end when it changes. */
 export class DestinationCalls {
-  readonly #services: AwsServices;
+  readonly #services: AwsContext;
   readonly #http: OutgoingHttp;
   readonly #tokens = new WeakMap<OAuthParameters, Promise<Token | Attempt>>();
   /** The real time before which a destination gets no request. */
   readonly #nextCallAt = new WeakMap<DestinationRecord, number>();
   readonly #stopServing: (() => void) | undefined;
 
-  constructor(services: AwsServices) {
+  constructor(services: AwsContext) {
     const allow = parseAllowList(services.config.webhookAllow);
     if (allow === undefined) throw new TypeError(`${ALLOW_SETTING} is not a valid allow-list`);
     this.#services = services;

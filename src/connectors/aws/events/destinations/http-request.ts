@@ -2,8 +2,13 @@ import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { readBodyObject } from '../../../../base/body-json.js';
 import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
 import type { OutgoingPost } from '../../../../transport/outgoing/http-client.js';
-import type { AuthParameters, DestinationRecord, HttpParameter, OAuthParameters } from '../records.js';
-import { permanentFailure, type Failure, type HandOver } from '../targets/target.js';
+import type {
+  AuthParameters,
+  DestinationRecord,
+  HttpParameter,
+  OAuthParameters,
+} from '../../event-model/events/records.js';
+import { permanentFailure, type Failure, type HandOver } from '../../event-model/target.js';
 
 /** The headers that describe the connection and the framing, which no parameter may set. */
 const RESERVED_HEADERS = /^(host|connection|content-length|transfer-encoding|upgrade|expect|te|trailer)$/;

@@ -1,11 +1,11 @@
-import { optionalText } from '../../requests/input.js';
+import { optionalText } from '../../shared/calls/input.js';
 import { onBus } from '../access.js';
 import { busChanges, findBus, namedBusKey, readBusSettings } from '../buses.js';
 import { checked } from '../constraints.js';
-import { alreadyExists, invalid } from '../errors.js';
-import { busArn, busChannel } from '../names.js';
+import { alreadyExists, invalid } from '../../shared/events-errors.js';
+import { busArn, busChannel } from '../../event-model/events/names.js';
 import { changing } from '../operation.js';
-import { BUS_KIND } from '../records.js';
+import { BUS_KIND } from '../../event-model/events/records.js';
 import { readTags } from '../tags.js';
 import { checkNewBusStrictly, checkTagsStrictly } from '../strict-checks.js';
 import { untilTapped } from '../../../kit/resources/attach-taps.js';

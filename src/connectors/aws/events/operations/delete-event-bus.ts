@@ -1,12 +1,12 @@
 import type { Change } from '../../../../core/registry/types.js';
 import { onBus } from '../access.js';
 import { findBus, namedBusKey } from '../buses.js';
-import { invalid } from '../errors.js';
-import { busChannel, isDefaultBus } from '../names.js';
+import { invalid } from '../../shared/events-errors.js';
+import { busChannel, isDefaultBus } from '../../event-model/events/names.js';
 import { changing } from '../operation.js';
-import { BUS_KIND, RULE_KIND } from '../records.js';
+import { BUS_KIND, RULE_KIND } from '../../event-model/events/records.js';
 import { rulesOf } from '../rules.js';
-import { deliveryQueueRemoval } from '../targets/delivery-queue.js';
+import { deliveryQueueRemoval } from '../../targets/delivery-queue.js';
 import { checkBusDeletionStrictly } from '../strict-checks.js';
 
 /** DeleteEventBus: deletes the bus with its rules and its pending deliveries. Its archives stay. A missing bus is no error. */

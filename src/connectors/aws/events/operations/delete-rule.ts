@@ -1,7 +1,7 @@
 import { toChangeRule } from '../access.js';
-import { invalid } from '../errors.js';
+import { invalid } from '../../shared/events-errors.js';
 import { changing } from '../operation.js';
-import { RULE_KIND } from '../records.js';
+import { RULE_KIND } from '../../event-model/events/records.js';
 import { namedRuleKey, ruleToChange } from '../rules.js';
 
 /** DeleteRule: a missing rule is no error. */

@@ -1,6 +1,6 @@
-import type { ServiceOperation } from '../../services/service.js';
 import { onBus } from '../access.js';
 import { namedBus, shownBus } from '../buses.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const describeEventBus: ServiceOperation = {
   name: 'DescribeEventBus',

@@ -1,7 +1,7 @@
-import { namespaceOf } from '../../namespaces/namespaces.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { namespaceOf } from '../../shared/namespaces.js';
 import { toDescribeRule } from '../access.js';
 import { namedRuleKey, ruleWithKey, shownRule } from '../rules.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const describeRule: ServiceOperation = {
   name: 'DescribeRule',

@@ -1,4 +1,3 @@
-import type { ServiceOperation } from '../../services/service.js';
 import { createEventBus } from './create-event-bus.js';
 import { deleteEventBus } from './delete-event-bus.js';
 import { deleteRule } from './delete-rule.js';
@@ -21,9 +20,11 @@ import { tagResource } from './tag-resource.js';
 import { testEventPattern } from './test-event-pattern.js';
 import { untagResource } from './untag-resource.js';
 import { updateEventBus } from './update-event-bus.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
+import type { EventsContext } from '../context.js';
 
 /** The operations on buses, rules, targets and events, by name. */
-export const EVENTS_OPERATIONS: ReadonlyMap<string, ServiceOperation> = new Map(
+export const EVENTS_OPERATIONS: ReadonlyMap<string, ServiceOperation<EventsContext>> = new Map(
   [
     createEventBus,
     deleteEventBus,

@@ -1,10 +1,10 @@
-import { FILTERED_LIST } from '../../access/requirements.js';
-import { isOwnKey, keyOf } from '../../namespaces/namespaces.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { FILTERED_LIST } from '../../shared/access/requirements.js';
+import { isOwnKey, keyOf } from '../../shared/namespaces.js';
 import { findBus, shownBus, type Bus } from '../buses.js';
-import { busChannel, DEFAULT_BUS, isDefaultBus } from '../names.js';
+import { busChannel, DEFAULT_BUS, isDefaultBus } from '../../event-model/events/names.js';
 import { namePrefixOf, requestedPage, sees } from '../operation.js';
-import { BUS_KIND, type BusRecord } from '../records.js';
+import { BUS_KIND, type BusRecord } from '../../event-model/events/records.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 /** ListEventBuses: the default bus comes first, whether or not anything is stored for it. */
 export const listEventBuses: ServiceOperation = {

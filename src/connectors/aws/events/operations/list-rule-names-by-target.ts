@@ -1,10 +1,10 @@
-import type { ServiceOperation } from '../../services/service.js';
 import { onBus } from '../access.js';
 import { namedBus } from '../buses.js';
 import { ARN, checked } from '../constraints.js';
-import { partsOfRuleKey } from '../names.js';
+import { partsOfRuleKey } from '../../event-model/events/names.js';
 import { requestedPage } from '../operation.js';
 import { isRuleListed, rulesOf } from '../rules.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const listRuleNamesByTarget: ServiceOperation = {
   name: 'ListRuleNamesByTarget',

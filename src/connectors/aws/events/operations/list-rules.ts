@@ -1,8 +1,8 @@
-import type { ServiceOperation } from '../../services/service.js';
 import { onBus } from '../access.js';
 import { namedBus } from '../buses.js';
 import { namePrefixOf, requestedPage } from '../operation.js';
 import { isRuleListed, rulesOf, shownRule } from '../rules.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const listRules: ServiceOperation = {
   name: 'ListRules',

@@ -1,6 +1,6 @@
-import type { ServiceOperation } from '../../services/service.js';
 import { onTags } from '../access.js';
 import { taggedResource } from '../tags.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const listTagsForResource: ServiceOperation = {
   name: 'ListTagsForResource',

@@ -1,7 +1,7 @@
-import type { ServiceOperation } from '../../services/service.js';
 import { toDescribeRule } from '../access.js';
 import { requestedPage } from '../operation.js';
 import { namedRuleKey, ruleWithKey } from '../rules.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const listTargetsByRule: ServiceOperation = {
   name: 'ListTargetsByRule',

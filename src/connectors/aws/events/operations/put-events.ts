@@ -3,20 +3,20 @@ import { NO_TAGS } from '../../../../core/message.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { requireNeeds } from '../../../kit/access/declarations.js';
 import { UNNAMED } from '../../../kit/refusals/excerpt.js';
-import { traceOf } from '../../messages/trace.js';
-import type { Call } from '../../operation.js';
-import { brokerErrorOf } from '../../requests/in-process-call.js';
-import { listOf, optionalText, structureOf, textsOf, type Input } from '../../requests/input.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { traceOf } from '../../shared/calls/trace.js';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
+import { brokerErrorOf } from '../../shared/calls/in-process-call.js';
+import { listOf, optionalText, structureOf, textsOf, type Input } from '../../shared/calls/input.js';
 import { TO_PUT_EVENTS } from '../access.js';
 import { busKeyOf } from '../buses.js';
 import { checked, optionalTime } from '../constraints.js';
-import { EVENTS_FAULT_ERRORS, invalid } from '../errors.js';
-import { busChannel, DEFAULT_BUS } from '../names.js';
+import { EVENTS_FAULT_ERRORS, invalid } from '../../shared/events-errors.js';
+import { busChannel, DEFAULT_BUS } from '../../event-model/events/names.js';
 import { EVENT_BYTES_MAX, newEvent, readDetail } from '../routing/event.js';
 import type { Arrival } from '../routing/router.js';
 import { EVENTS_POINTS } from '../strict-points.js';
 import { chosenError } from '../../../../core/ports/faults.js';
+import type { EventsContext } from '../context.js';
 
 const ENTRIES_MAX = 10;
 const DETAIL_TYPE_CHARS_MAX = 128;
@@ -32,7 +32,7 @@ interface FailedEntry {
 }
 
 /** PutEvents: responds once every target has the events, or they are durably waiting for it. An invalid entry fails alone. */
-export const putEvents: ServiceOperation = {
+export const putEvents: ServiceOperation<EventsContext> = {
   name: 'PutEvents',
   access: TO_PUT_EVENTS,
   async run(call) {
@@ -46,15 +46,15 @@ export const putEvents: ServiceOperation = {
   },
 };
 
-async function put(call: Call, entries: readonly Input[]): Promise<object> {
-  const { lazy, faults } = call.services;
+async function put(call: Call<EventsContext>, entries: readonly Input[]): Promise<object> {
+  const { eventBridge, faults } = call.services;
   checked(call.input, (the) => the.size('Entries', entries, ENTRIES_MAX));
   if (entries.reduce((sum, entry) => sum + bytesOf(entry), 0) > EVENT_BYTES_MAX)
     throw invalid('Total size of the entries in the request is over the limit.');
   const results = entries.map((entry) => readEntry(call, entry));
   const injected = results.map((result) => ('event' in result ? injectedFailure(call, result) : undefined));
   const arrivals = results.filter((_, i) => injected[i] === undefined).filter((result) => 'event' in result);
-  const { router } = await lazy.get('events');
+  const { router } = await eventBridge();
   const routes = await runInSlices(router.planInSteps(arrivals));
   if (faults?.isActive === true) {
     const subjects = arrivals.map(({ bus, event }) => ({ resource: busChannel(bus), messageId: event.id }));

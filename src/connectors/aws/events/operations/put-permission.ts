@@ -1,8 +1,8 @@
-import { optionalStructure, optionalText } from '../../requests/input.js';
+import { optionalStructure, optionalText } from '../../shared/calls/input.js';
 import { onBus } from '../access.js';
 import { namedBus, updateBus } from '../buses.js';
 import { checked } from '../constraints.js';
-import { busArn } from '../names.js';
+import { busArn } from '../../event-model/events/names.js';
 import { changing } from '../operation.js';
 import { checkedPolicy, policyWith, statementsOf } from '../policy.js';
 

@@ -1,7 +1,7 @@
 import { onBus } from '../access.js';
 import { namedBus, updateBus } from '../buses.js';
 import { checked } from '../constraints.js';
-import { notFound } from '../errors.js';
+import { notFound } from '../../shared/events-errors.js';
 import { changing } from '../operation.js';
 import { policyWith, statementsOf } from '../policy.js';
 

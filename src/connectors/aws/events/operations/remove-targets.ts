@@ -1,4 +1,4 @@
-import { textsOf } from '../../requests/input.js';
+import { textsOf } from '../../shared/calls/input.js';
 import { toChangeRule } from '../access.js';
 import { checked } from '../constraints.js';
 import { changing } from '../operation.js';

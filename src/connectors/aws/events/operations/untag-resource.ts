@@ -1,4 +1,4 @@
-import { textsOf } from '../../requests/input.js';
+import { textsOf } from '../../shared/calls/input.js';
 import { onTags } from '../access.js';
 import { changing } from '../operation.js';
 import { taggedResource } from '../tags.js';

@@ -1,7 +1,7 @@
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { onBus } from '../access.js';
 import { namedBus, readBusSettings, updateBus } from '../buses.js';
-import { busArn } from '../names.js';
+import { busArn } from '../../event-model/events/names.js';
 import { changing } from '../operation.js';
 
 /** UpdateEventBus: changes the settings that it lists. */

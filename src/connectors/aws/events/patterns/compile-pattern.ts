@@ -9,7 +9,7 @@ import {
   type FilterPolicy,
   type Group,
 } from '../../sns/filters/filter-policy.js';
-import { compactJson, membersOf } from '../routing/json-path.js';
+import { compactJson, membersOf } from '../../shared/json-path.js';
 
 /** A compiled event pattern. As on AWS, a later condition on a field replaces an earlier one, unless they are alternatives. */
 export interface EventPattern extends FilterPolicy {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
-import { jsonAt, compactJson } from '../routing/json-path.js';
+import { jsonAt, compactJson } from '../../shared/json-path.js';
 import { awsRefusalOf } from './aws-refusals.js';
 import { compilePattern } from './compile-pattern.js';
 import { EventFields } from './event-fields.js';

@@ -4,7 +4,7 @@ import { mismatchOf } from '../../sns/filters/filter-mismatch.js';
 import { checkFilterPolicy, EVENT_PATTERNS } from '../../sns/filters/filter-policy-check.js';
 import { conditionHolds, type Condition, type Group } from '../../sns/filters/filter-policy.js';
 import { AwsError } from '../../wire/error.js';
-import { EVENTS_ERRORS } from '../errors.js';
+import { EVENTS_ERRORS } from '../../shared/events-errors.js';
 import type { EventPattern } from './compile-pattern.js';
 import type { EventFields, Field, Position } from './event-fields.js';
 

@@ -2,8 +2,8 @@ import { isUtf8 } from 'node:buffer';
 import { holdParsed, readBodyObject, withoutByteOrderMark } from '../../../../base/body-json.js';
 import { isObject } from '../../../../base/json.js';
 import type { Tags } from '../../../../core/message.js';
-import type { AwsServices } from '../../operation.js';
-import { compactJson, jsonAt } from './json-path.js';
+import { compactJson, jsonAt } from '../../shared/json-path.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** The limit on the entries of one PutEvents together, and on an event that arrives in another way. */
 export const EVENT_BYTES_MAX = 1024 * 1024;
@@ -48,7 +48,7 @@ export function detailOf(value: object): Detail {
 }
 
 /** Builds an event in the account and region of `config`. */
-export function newEvent({ config, ids, clock }: AwsServices, parts: EventParts): BusEvent {
+export function newEvent({ config, ids, clock }: AwsContext, parts: EventParts): BusEvent {
   const { region, accountId } = config;
   const fields = {
     version: '0',

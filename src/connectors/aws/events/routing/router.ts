@@ -6,18 +6,25 @@ import { BrokerError } from '../../../../core/errors.js';
 import { asSideCopy, NO_TAGS, type OutgoingMessage } from '../../../../core/message.js';
 import type { EventDetails } from '../../../../core/ports/observer.js';
 import { keysOf } from '../../../kit/refusals/nearest-name.js';
-import { configFor } from '../../namespaces/namespaces.js';
-import type { AwsServices } from '../../operation.js';
+import { configFor } from '../../shared/namespaces.js';
 import { filterBudget } from '../../sns/filters/filter-values.js';
-import { archiveChannel, busChannel, isDefaultBus, partsOfRuleKey, ruleArn, ruleKey } from '../names.js';
+import {
+  archiveChannel,
+  busChannel,
+  isDefaultBus,
+  partsOfRuleKey,
+  ruleArn,
+  ruleKey,
+} from '../../event-model/events/names.js';
 import { EventFields } from '../patterns/event-fields.js';
-import { BUS_KIND, RULE_KIND, type RuleRecord } from '../records.js';
-import { handOver, handOverCopies, type HandOverOptions } from '../targets/hand-over.js';
-import type { HandOver } from '../targets/target.js';
+import { BUS_KIND, RULE_KIND, type RuleRecord } from '../../event-model/events/records.js';
+import { handOver, handOverCopies, type HandOverOptions } from '../../targets/hand-over.js';
+import type { HandOver } from '../../event-model/target.js';
 import type { BusEvent } from './event.js';
 import { RuleSet, type Rule } from './rule-set.js';
 import { TargetInputs } from './target-input.js';
 import type { Copies } from '../../../kit/portable/writer.js';
+import type { QueueContext } from '../../sqs/queues/queue-registry.js';
 
 /** A trace keeps the text of an event up to this size, to explain its misses when asked. Those of a larger one are explained at once. */
 const KEPT_EVENT_CHARS_MAX = 8_192;
@@ -56,7 +63,7 @@ export interface Route {
 
 /** Matches events with the rules of their bus, and hands them to the targets. It runs on every node. */
 export class Router {
-  readonly #services: AwsServices;
+  readonly #services: QueueContext;
   readonly #ruleSets = new Map<string, RuleSet>();
   readonly #noRules: RuleSet;
   readonly #unwatch: readonly (() => void)[];
@@ -64,7 +71,7 @@ export class Router {
   readonly published = new Map<string, number>();
   readonly counters = { accepted: 0, unmatched: 0 };
 
-  constructor(services: AwsServices) {
+  constructor(services: QueueContext) {
     const { registry } = services.broker;
     this.#services = services;
     this.#noRules = new RuleSet(services.config, []);

@@ -3,16 +3,16 @@ import { StepLimitError } from '../../../../base/step-budget.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import type { MissedRoute, MissedRoutes } from '../../../../core/ports/observer.js';
 import type { RegistryEntry } from '../../../../core/registry/types.js';
-import type { AwsConfig } from '../../config.js';
+import type { AwsConfig } from '../../config/config.js';
 import { filterBudget } from '../../sns/filters/filter-values.js';
-import { partsOfRuleKey } from '../names.js';
+import { partsOfRuleKey } from '../../event-model/events/names.js';
 import { compilePattern, type EventPattern } from '../patterns/compile-pattern.js';
 import { EventFields } from '../patterns/event-fields.js';
 import { PatternIndex } from '../patterns/pattern-index.js';
 import { explain, matches } from '../patterns/pattern.js';
-import type { RuleRecord } from '../records.js';
-import { channelOf } from '../targets/access.js';
-import { destinationOf } from '../targets/target.js';
+import type { RuleRecord } from '../../event-model/events/records.js';
+import { channelOf } from '../../event-model/target-access.js';
+import { destinationOf } from '../../event-model/target.js';
 
 /** The rules that the trace of one event explains singly. */
 const EXPLAINED_RULES_MAX = 20;

@@ -9,7 +9,7 @@ import type {
   TerraformMapping,
   TerraformResource,
 } from '../../../kit/terraform.js';
-import { FIFO_SUFFIX } from '../../names.js';
+import { FIFO_SUFFIX } from '../../shared/names.js';
 import { DEFAULT_ACCOUNT, DEFAULT_REGION, environmentRegion } from '../intrinsics.js';
 
 type Text = (resource: TerraformResource, options: ImportOptions) => string;

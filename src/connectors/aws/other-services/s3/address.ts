@@ -1,5 +1,5 @@
 import { unescape } from 'node:querystring';
-import type { RequestLine } from '../../services/service.js';
+import type { RequestLine } from '../../shared/lazy-service.js';
 import { pathOf } from '../../wire/request.js';
 
 /** `bucket.s3.any.domain`, `bucket.s3-region.any.domain` and `bucket.s3`. */

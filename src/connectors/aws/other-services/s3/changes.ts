@@ -1,6 +1,6 @@
 import { gunzipSync } from 'node:zlib';
 import type { XmlElement } from '@rgrove/parse-xml';
-import type { RequestLine } from '../../services/service.js';
+import type { RequestLine } from '../../shared/lazy-service.js';
 import { OTHER_SERVICES_LIMITS } from '../limits.js';
 import type { Observed } from '../relay.js';
 import type { S3Address } from './address.js';

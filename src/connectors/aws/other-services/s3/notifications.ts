@@ -3,10 +3,9 @@ import type { Readable } from 'node:stream';
 import { realTime } from '../../../../base/clock.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { HeadRequest } from '../../../../transport/http/head-step.js';
-import { callerConfig } from '../../namespaces/caller-namespace.js';
-import { defaultRegion } from '../../namespaces/namespaces.js';
-import { REGION } from '../../namespaces/schema.js';
-import type { AwsServices } from '../../operation.js';
+import { callerConfig } from '../../requests/caller-namespace.js';
+import { defaultRegion } from '../../shared/namespaces.js';
+import { REGION } from '../../config/namespace-schema.js';
 import { credentialOf } from '../../wire/request.js';
 import type { Observed, Observer } from '../relay.js';
 import { readDocument, type Upstream } from '../upstream.js';
@@ -24,6 +23,7 @@ import type { Cause, ObjectEvent } from './events.js';
 import { lookUp, type Signer } from './look-up.js';
 import { checkDestination, sendEvents, sendTestEvents } from './sending.js';
 import { elements, malformedXml, S3Error } from './xml.js';
+import type { DeliveryContext } from '../../deliveries/attempts.js';
 
 /** A request that names a bucket. */
 export interface S3Request extends S3Address {
@@ -44,12 +44,12 @@ const SIGNATURE_PARAMETER = /^(x-amz-.*|x-id|AWSAccessKeyId|Signature|Expires)$/
 
 /** Keeps the notification configurations of the endpoint's buckets, and sends the events of the requests that pass through. */
 export class BucketNotifications {
-  readonly #services: AwsServices;
+  readonly #services: DeliveryContext;
   readonly #upstream: Upstream;
   readonly #counters: { bucket_events: number };
   #sequence = 0;
 
-  constructor(services: AwsServices, upstream: Upstream, counters: { bucket_events: number }) {
+  constructor(services: DeliveryContext, upstream: Upstream, counters: { bucket_events: number }) {
     this.#services = services;
     this.#upstream = upstream;
     this.#counters = counters;

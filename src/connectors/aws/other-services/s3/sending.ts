@@ -1,31 +1,38 @@
-import { handOver } from '../../events/targets/hand-over.js';
-import { destinationOf, type HandOver } from '../../events/targets/target.js';
-import { refuseUnlessLenient } from '../../lenience.js';
-import { BUCKET_EVENTS_CHANNEL, FIFO_SUFFIX } from '../../names.js';
-import { configFor } from '../../namespaces/namespaces.js';
-import type { AwsServices } from '../../operation.js';
+import { handOver } from '../../targets/hand-over.js';
+import { destinationOf, type HandOver } from '../../event-model/target.js';
+import { refuseUnlessLenient } from '../../shared/lenience.js';
+import { BUCKET_EVENTS_CHANNEL, FIFO_SUFFIX } from '../../shared/names.js';
+import { configFor } from '../../shared/namespaces.js';
 import { wants, type Destination } from './configuration.js';
 import { busEvent, eventMessage, testMessage, type Cause, type ObjectEvent } from './events.js';
 import { invalidArgument } from './xml.js';
 import { S3_POINTS } from './strict-points.js';
+import type { QueueContext } from '../../sqs/queues/queue-registry.js';
+import type { EventsContext } from '../../events/context.js';
+import type { AwsContext } from '../../shared/context.js';
+import type { DeliveryContext } from '../../deliveries/attempts.js';
 
 /** Lambda keeps the event of an asynchronous invocation this long. */
 const EVENT_AGE_SECONDS_MAX = 6 * 60 * 60;
 const UNUSABLE = 'Unable to validate the following destination configurations';
 
 /** Throws S3's error for a destination that cannot get events. */
-export function checkDestination(services: AwsServices, { arn, service }: Destination, bucket: string): void {
+export function checkDestination(
+  services: DeliveryContext,
+  { arn, service }: Destination,
+  bucket: string,
+): void {
   const { kind, key } = destinationOf(services.config, arn);
   if (kind === 'other') throw invalidArgument('The ARN could not be parsed', 'Destination', arn);
   if (key.endsWith(FIFO_SUFFIX)) {
     const reason = `FIFO ${service.toUpperCase()} ${kind}s are not supported.`;
     throw invalidArgument(`${UNUSABLE}: ${reason}`, arn, reason);
   }
-  const { queues, topics, triggers } = services;
+  const { queues, topics, functions } = services;
   const found = {
     sqs: () => queues.find(key),
     sns: () => topics.find(key),
-    lambda: () => triggers?.handlerOf(key),
+    lambda: () => functions?.find(key),
   };
   if (found[service]() !== undefined) return;
   const lack =
@@ -38,7 +45,7 @@ export function checkDestination(services: AwsServices, { arn, service }: Destin
   });
 }
 
-export function sendTestEvents(services: AwsServices, cause: Cause): Promise<void> {
+export function sendTestEvents(services: QueueContext, cause: Cause): Promise<void> {
   const destinations = new Map(cause.record.destinations.map((one) => [one.arn, one]));
   const parcels = [...destinations.values()]
     .filter(({ service }) => service !== 'lambda')
@@ -48,7 +55,7 @@ export function sendTestEvents(services: AwsServices, cause: Cause): Promise<voi
 
 /** Resolves when the events are durable. */
 export async function sendEvents(
-  services: AwsServices,
+  services: EventsContext,
   cause: Cause,
   events: readonly ObjectEvent[],
 ): Promise<void> {
@@ -60,19 +67,19 @@ export async function sendEvents(
   );
   await handOver(own, parcels);
   if (!cause.record.hasEventBridge) return;
-  const eventBridge = await services.lazy.get('events');
+  const eventBridge = await services.eventBridge();
   await eventBridge.putServiceEvents(
     own.config,
     events.map((event) => busEvent(cause, event)),
   );
 }
 
-function servicesOf(services: AwsServices, { record }: Cause): AwsServices {
+function servicesOf(services: QueueContext, { record }: Cause): QueueContext {
   return { ...services, config: configFor(services.config, record) };
 }
 
 function parcel(
-  { ids }: AwsServices,
+  { ids }: AwsContext,
   { bucket }: Cause,
   { arn, service }: Destination,
   payload: string,

@@ -1,4 +1,4 @@
-import { COMMON_ERRORS } from '../../errors.js';
+import { COMMON_ERRORS } from '../../shared/errors.js';
 import { SQS_OPERATIONS } from '../../sqs/operations/index.js';
 import { AwsError } from '../../wire/error.js';
 import { parseJsonInput, queryErrorHeader, writeJsonError } from '../../wire/json.js';

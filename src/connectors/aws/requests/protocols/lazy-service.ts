@@ -1,16 +1,17 @@
-import type { AwsConfig } from '../../config.js';
-import { callerConfig } from '../../namespaces/caller-namespace.js';
-import type { Claim } from '../../services/lazy-services.js';
-import { replyServiceError, serviceError } from '../../services/service-errors.js';
-import type { RunningService } from '../../services/service.js';
+import type { AwsConfig } from '../../config/config.js';
+import { callerConfig } from '../caller-namespace.js';
+import { replyServiceError, serviceError } from '../service-errors.js';
+import type { RunningService } from '../../shared/lazy-service.js';
 import type { Invocation, ProtocolRequest, RequestContext } from './protocol-request.js';
+import type { Claim } from '../lazy-services.js';
+import type { EndpointContext } from '../context.js';
 
 /** A request for a service that is loaded on first use, and that reads its requests itself. */
 export class LazyServiceRequest implements ProtocolRequest {
   readonly #context: RequestContext;
   readonly #claim: Claim;
   readonly #config: AwsConfig;
-  #service: RunningService | undefined;
+  #service: RunningService<EndpointContext> | undefined;
   #operation = '';
 
   constructor(context: RequestContext, claim: Claim) {

@@ -1,18 +1,18 @@
 import { AccessDenied } from '../../../../core/access/resource.js';
-import { accessError } from '../../access/requirements.js';
-import type { Signers } from '../../access/signers.js';
-import { COMMON_ERRORS, toAwsError, type Service } from '../../errors.js';
-import { callerConfig } from '../../namespaces/caller-namespace.js';
-import type { AwsServices, Call } from '../../operation.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { accessError } from '../../shared/access/requirements.js';
+import type { Signers } from '../signers.js';
+import { COMMON_ERRORS, toAwsError, type Service } from '../../shared/errors.js';
+import { callerConfig } from '../caller-namespace.js';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { JsonLimitError } from '../../wire/json.js';
 import type { Calls } from '../calls.js';
 import type { SendRequest } from '../refused-sends.js';
 import type { Exchange } from '../request-call.js';
+import type { EndpointContext } from '../context.js';
 
 export interface RequestContext {
-  readonly services: AwsServices;
+  readonly services: EndpointContext;
   readonly signers: Signers;
   readonly calls: Calls;
   readonly exchange: Exchange;
@@ -35,9 +35,9 @@ export interface Invocation {
   readonly service: string;
   /** Absent if the operation always runs on the node that received it. */
   readonly routedAs?: Service;
-  readonly operation: ServiceOperation;
+  readonly operation: ServiceOperation<EndpointContext>;
   /** Builds the operation's call. Throws AccessDenied. */
-  authorize(): Call;
+  authorize(): Call<EndpointContext>;
   reply(result: unknown): void;
 }
 

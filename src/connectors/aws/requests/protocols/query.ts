@@ -1,5 +1,5 @@
-import { serviceToRefuse } from '../../access/early-authentication.js';
-import { COMMON_ERRORS, missingParameter, type Service } from '../../errors.js';
+import { serviceToRefuse } from '../early-authentication.js';
+import { COMMON_ERRORS, missingParameter, type Service } from '../../shared/errors.js';
 import { AwsError } from '../../wire/error.js';
 import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonError } from '../../wire/query-json.js';
 import { readQuery } from '../../wire/query.js';

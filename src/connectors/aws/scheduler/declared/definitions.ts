@@ -1,10 +1,10 @@
 import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.js';
 import type { Table } from '../../../../input/schemas/read.js';
-import type { AwsConfig } from '../../config.js';
-import { destinationOf } from '../../events/targets/target.js';
-import type { Namespace } from '../../namespaces/schema.js';
-import type { ScheduleSettings, ScheduleTarget } from '../schedule-input.js';
-import type { ScheduleDefinition, TargetDefinition } from './schema.js';
+import type { AwsConfig } from '../../config/config.js';
+import { destinationOf } from '../../event-model/target.js';
+import type { Namespace } from '../../config/namespace-schema.js';
+import type { ScheduleSettings, ScheduleTarget } from '../../event-model/scheduler/schedule-input.js';
+import type { ScheduleDefinition, TargetDefinition } from '../../config/scheduler-schema.js';
 
 /** The members of CreateSchedule or UpdateSchedule for a definition. What it leaves out stays as in `current`. */
 export function membersOf(

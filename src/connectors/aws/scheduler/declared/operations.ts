@@ -1,11 +1,15 @@
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import type { Actor, ResourceOperations } from '../../../kit/resources/resources.js';
-import { keyOf, namespaceOf } from '../../namespaces/namespaces.js';
-import type { AwsServices } from '../../operation.js';
-import { runServiceOperation, servicesOfKey } from '../../requests/in-process-call.js';
-import type { Input } from '../../requests/input.js';
-import { DEFAULT_GROUP, groupArn, partsOfScheduleKey, scheduleKey } from '../names.js';
-import { SCHEDULE_KIND, type ScheduleRecord } from '../records.js';
+import { keyOf, namespaceOf } from '../../shared/namespaces.js';
+import { servicesOfKey } from '../../shared/calls/in-process-call.js';
+import type { Input } from '../../shared/calls/input.js';
+import {
+  DEFAULT_GROUP,
+  groupArn,
+  partsOfScheduleKey,
+  scheduleKey,
+} from '../../event-model/scheduler/names.js';
+import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
 import type { Scheduler } from '../scheduler.js';
 import { membersOf } from './definitions.js';
 import {
@@ -13,22 +17,29 @@ import {
   scheduleDefinition,
   type GroupDefinition,
   type ScheduleDefinition,
-} from './schema.js';
+} from '../../config/scheduler-schema.js';
+import { runServiceOperation } from '../../event-model/checked-calls.js';
+import type { AwsContext } from '../../shared/context.js';
+
+export interface SchedulerContext extends AwsContext {
+  /** Loads Scheduler's code at the first call. */
+  readonly scheduler: () => Promise<Scheduler>;
+}
 
 type OperationName = keyof Scheduler['operations'];
 
 /** Runs one of Scheduler's operations in the namespace of a group. Their code is loaded when the first one runs. */
 async function run(
-  services: AwsServices,
+  services: SchedulerContext,
   { group, ...actor }: Actor & { readonly group: string },
   name: OperationName,
   input: Input,
 ): Promise<unknown> {
-  const operation = (await services.lazy.get('scheduler')).operations[name];
+  const operation = (await services.scheduler()).operations[name];
   return runServiceOperation(servicesOfKey(services, group), actor, operation, input);
 }
 
-export function groupOperations(services: AwsServices): ResourceOperations<GroupDefinition> {
+export function groupOperations(services: SchedulerContext): ResourceOperations<GroupDefinition> {
   const { config } = services;
   const idOf = (group: GroupDefinition): string => keyOf(config, group.name, group);
   const tagsOf = ({ tags = {} }: GroupDefinition): object[] =>
@@ -51,7 +62,7 @@ export function groupOperations(services: AwsServices): ResourceOperations<Group
   };
 }
 
-export function scheduleOperations(services: AwsServices): ResourceOperations<ScheduleDefinition> {
+export function scheduleOperations(services: SchedulerContext): ResourceOperations<ScheduleDefinition> {
   const { config, broker } = services;
   const idOf = (definition: ScheduleDefinition): string =>
     scheduleKey(keyOf(config, definition.group ?? DEFAULT_GROUP, definition), definition.name);

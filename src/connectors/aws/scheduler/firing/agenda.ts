@@ -1,7 +1,7 @@
 import { DeadlineHeap } from '../../../../base/deadline-heap.js';
 import type { RegistryEntry } from '../../../../core/registry/types.js';
 import type { Mandate } from '../../../kit/delivery/mandate.js';
-import type { Timetable } from '../timing/timetable.js';
+import type { Timetable } from '../../event-model/timing/timetable.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 
 /** A kind of registry entry that the engine fires: schedules, or scheduled rules. */

@@ -6,7 +6,7 @@ import { MovableClock } from '../../../../base/movable-clock.js';
 import { nextTurn } from '../../../../base/turn.js';
 import { openBroker } from '../../../../core/broker.js';
 import { MemoryJournal } from '../../../../journal/memory/memory-journal.js';
-import { PROGRESS_KIND } from '../records.js';
+import { PROGRESS_KIND } from '../../event-model/scheduler/records.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import type { Source } from './agenda.js';
 import { Engine } from './engine.js';

@@ -3,14 +3,14 @@ import { inSlices } from '../../../../base/slices.js';
 import { nextTurn } from '../../../../base/turn.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { PausedMandates } from '../../../kit/delivery/mandate.js';
-import type { AwsServices } from '../../operation.js';
-import { firingTimeOf, lastTimeUpTo, type Timetable } from '../timing/timetable.js';
+import { firingTimeOf, lastTimeUpTo, type Timetable } from '../../event-model/timing/timetable.js';
 import { Agenda, idOf, type Item, type Occurrence, type Source } from './agenda.js';
 import { Jumps } from './jumps.js';
-import { SCHEDULER_POINTS } from '../strict-points.js';
+import { SCHEDULER_POINTS } from '../../event-model/scheduler/strict-points.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import type { PartitionStore } from '../../../../core/ports/partition-state.js';
 import { Progress } from './progress.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** The occurrences that are handed over, and the entries that are stored or removed, before other work gets a turn. */
 const BATCH_MAX = 500;
@@ -45,7 +45,7 @@ export class Engine {
   readonly counters: Share['counters'];
   readonly #includes: Share['includes'];
   readonly #progress: Progress;
-  readonly #services: Pick<AwsServices, 'broker' | 'clients' | 'clock' | 'log' | 'strict'>;
+  readonly #services: Pick<AwsContext, 'broker' | 'clients' | 'clock' | 'log' | 'strict'>;
   readonly #sources: readonly Source[];
   readonly #agenda = new Agenda();
   readonly #jumps: Jumps;
@@ -61,7 +61,7 @@ export class Engine {
   #saveAt = -Infinity;
 
   constructor(
-    services: Pick<AwsServices, 'broker' | 'clients' | 'clock' | 'log' | 'strict'>,
+    services: Pick<AwsContext, 'broker' | 'clients' | 'clock' | 'log' | 'strict'>,
     sources: readonly Source[],
     share: Share = { includes: () => true, counters: { fired: 0, late: 0, errors: 0 } },
   ) {

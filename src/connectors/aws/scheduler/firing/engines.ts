@@ -2,17 +2,17 @@ import type { ChannelName } from '../../../../core/channel-name.js';
 import type { PartitionStore } from '../../../../core/ports/partition-state.js';
 import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import { progressStore, watchWork, worksHere } from '../../../kit/delivery/work-placement.js';
-import { DELIVERY_QUEUE_KIND } from '../../events/records.js';
-import type { AwsServices } from '../../operation.js';
+import { DELIVERY_QUEUE_KIND } from '../../event-model/events/records.js';
 import type { Source } from './agenda.js';
 import { Engine } from './engine.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** Runs an engine for each partition that this node leads. An entry fires in the partition of its group's or bus's queue. */
 export class Engines {
   readonly counters = { fired: 0, late: 0, errors: 0 };
   /** The engine of a single node, or of the controller partition. */
   readonly main: Engine;
-  readonly #services: AwsServices;
+  readonly #services: AwsContext;
   readonly #sources: readonly Source[];
   readonly #others = new Map<PartitionStore, Engine>();
   readonly #ending = new Set<Promise<void>>();
@@ -20,7 +20,7 @@ export class Engines {
   #places = new Map<string, number | undefined>();
   #unwatch: (() => void) | undefined;
 
-  constructor(services: AwsServices, sources: readonly Source[]) {
+  constructor(services: AwsContext, sources: readonly Source[]) {
     this.#services = services;
     this.#sources = sources;
     this.main = this.#create(undefined);

@@ -1,6 +1,6 @@
 import type { Broker } from '../../../../core/broker-api.js';
 import type { PartitionStore, RecordChange } from '../../../../core/ports/partition-state.js';
-import { PROGRESS_KIND, type ProgressRecord } from '../records.js';
+import { PROGRESS_KIND, type ProgressRecord } from '../../event-model/scheduler/records.js';
 import { idOf, type Agenda, type Source } from './agenda.js';
 
 interface Unsaved {

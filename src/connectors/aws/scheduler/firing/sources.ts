@@ -1,23 +1,25 @@
 import { hash } from 'node:crypto';
 import { NO_TAGS } from '../../../../core/message.js';
 import { isTable } from '../../../../input/schemas/read.js';
-import { ruleMandate } from '../../events/owners.js';
-import { RULE_KIND, type RuleRecord } from '../../events/records.js';
-import { handOver } from '../../events/targets/hand-over.js';
-import type { HandOver } from '../../events/targets/target.js';
-import { configFor, namespaceOf } from '../../namespaces/namespaces.js';
-import type { AwsServices } from '../../operation.js';
-import { groupChannel, partsOfScheduleKey, scheduleArn } from '../names.js';
-import { scheduleMandate } from '../owners.js';
-import { findGroup, SCHEDULE_KIND, type ScheduleRecord } from '../records.js';
-import { sendingsOf } from '../targets.js';
-import { timetableOfRule, timetableOfSchedule } from '../timing/timetable.js';
+import { ruleMandate } from '../../event-model/events/owners.js';
+import { RULE_KIND, type RuleRecord } from '../../event-model/events/records.js';
+import { handOver } from '../../targets/hand-over.js';
+import type { HandOver } from '../../event-model/target.js';
+import { configFor, namespaceOf } from '../../shared/namespaces.js';
+import { groupChannel, partsOfScheduleKey, scheduleArn } from '../../event-model/scheduler/names.js';
+import { scheduleMandate } from '../../event-model/scheduler/owners.js';
+import { findGroup, SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
+import { sendingsOf } from '../../event-model/scheduler/targets.js';
+import { timetableOfRule, timetableOfSchedule } from '../../event-model/timing/timetable.js';
 import type { Occurrence, Source } from './agenda.js';
-import { busChannel, partsOfRuleKey } from '../../events/names.js';
+import { busChannel, partsOfRuleKey } from '../../event-model/events/names.js';
+import type { EventsContext } from '../../events/context.js';
+import type { QueueContext } from '../../sqs/queues/queue-registry.js';
+import type { AwsContext } from '../../shared/context.js';
 
 const PLACEHOLDER = /<aws\.scheduler\.([a-z-]+)>/g;
 
-export function ruleSource({ lazy, config }: AwsServices): Source {
+export function ruleSource({ eventBridge, config }: EventsContext): Source {
   return {
     kind: RULE_KIND,
     timetableOf: ({ value }) => timetableOfRule(value as RuleRecord),
@@ -25,14 +27,14 @@ export function ruleSource({ lazy, config }: AwsServices): Source {
     isObsolete: () => false,
     queueOf: (key) => busChannel(partsOfRuleKey(key).bus),
     async fire(occurrences) {
-      const events = await lazy.get('events');
+      const events = await eventBridge();
       for (const { entry, time, scheduledAt } of occurrences)
         await events.fireScheduledRule(entry.key, time, scheduledAt);
     },
   };
 }
 
-export function scheduleSource(services: AwsServices): Source {
+export function scheduleSource(services: QueueContext): Source {
   // A time that fires again after the clock has gone back gets a new execution id.
   let salt = '';
   services.clock.onRewind?.(() => (salt = services.ids.uuid()));
@@ -58,7 +60,7 @@ export function scheduleSource(services: AwsServices): Source {
 }
 
 function handOversOf(
-  services: AwsServices,
+  services: AwsContext,
   { entry, time, scheduledAt }: Occurrence,
   salt: string,
 ): readonly HandOver[] {

@@ -1,12 +1,12 @@
 import { BrokerError } from '../../../../core/errors.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { creatorRegion, keyOf } from '../../namespaces/namespaces.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { creatorRegion, keyOf } from '../../shared/namespaces.js';
 import { onGroup } from '../access.js';
-import { groupArn } from '../names.js';
-import { findGroup, GROUP_KIND, type GroupRecord } from '../records.js';
-import { groupNames, readInput } from '../schedule-input.js';
+import { groupArn } from '../../event-model/scheduler/names.js';
+import { findGroup, GROUP_KIND, type GroupRecord } from '../../event-model/scheduler/records.js';
+import { groupNames, readInput } from '../../event-model/scheduler/schedule-input.js';
 import { withTags } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 /** AWS's limit for one account, here for the whole broker. */
 const GROUPS_MAX = 500;

@@ -1,14 +1,14 @@
 import { BrokerError } from '../../../../core/errors.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import { ownerFor } from '../../../kit/delivery/mandate.js';
-import { deliveryQueueCreation, hasDeliveryQueue } from '../../events/targets/delivery-queue.js';
-import { creatorRegion } from '../../namespaces/namespaces.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { deliveryQueueCreation, hasDeliveryQueue } from '../../targets/delivery-queue.js';
+import { creatorRegion } from '../../shared/namespaces.js';
 import { TO_CREATE_SCHEDULE } from '../access.js';
-import { groupChannel, scheduleArn } from '../names.js';
-import { SCHEDULE_KIND, type ScheduleRecord } from '../records.js';
-import { readInput, scheduleNames } from '../schedule-input.js';
+import { groupChannel, scheduleArn } from '../../event-model/scheduler/names.js';
+import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
+import { readInput, scheduleNames } from '../../event-model/scheduler/schedule-input.js';
 import { locateSchedule, checkedSettings } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 const SCHEDULES_MAX = 1_000_000;
 

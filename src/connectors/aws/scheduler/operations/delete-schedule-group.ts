@@ -1,16 +1,16 @@
 import { inSlices } from '../../../../base/slices.js';
 import { requireNeeds } from '../../../kit/access/declarations.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { deliveryQueueRemoval } from '../../events/targets/delivery-queue.js';
-import { keyOf } from '../../namespaces/namespaces.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { deliveryQueueRemoval } from '../../targets/delivery-queue.js';
+import { keyOf } from '../../shared/namespaces.js';
 import { TO_DELETE_GROUP } from '../access.js';
-import { invalid } from '../errors.js';
-import { DEFAULT_GROUP, groupChannel, scheduleKey } from '../names.js';
-import { ownedSchedule } from '../owners.js';
-import { GROUP_KIND, SCHEDULE_KIND, type ScheduleRecord } from '../records.js';
-import { groupNames, readInput } from '../schedule-input.js';
+import { invalid } from '../../event-model/scheduler/errors.js';
+import { DEFAULT_GROUP, groupChannel, scheduleKey } from '../../event-model/scheduler/names.js';
+import { ownedSchedule } from '../../event-model/scheduler/owners.js';
+import { GROUP_KIND, SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
+import { groupNames, readInput } from '../../event-model/scheduler/schedule-input.js';
 import { requireGroup } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 const REMOVALS_PER_CHANGE = 1_000;
 

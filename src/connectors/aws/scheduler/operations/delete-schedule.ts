@@ -1,8 +1,8 @@
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import type { ServiceOperation } from '../../services/service.js';
 import { onSchedule } from '../access.js';
-import { SCHEDULE_KIND } from '../records.js';
+import { SCHEDULE_KIND } from '../../event-model/scheduler/records.js';
 import { requireSchedule } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const deleteSchedule: ServiceOperation = {
   name: 'DeleteSchedule',

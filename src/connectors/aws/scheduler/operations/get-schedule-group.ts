@@ -1,8 +1,8 @@
-import { keyOf } from '../../namespaces/namespaces.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { keyOf } from '../../shared/namespaces.js';
 import { onGroup } from '../access.js';
-import { groupNames, readInput } from '../schedule-input.js';
+import { groupNames, readInput } from '../../event-model/scheduler/schedule-input.js';
 import { groupSummary, requireGroup } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const getScheduleGroup: ServiceOperation = {
   name: 'GetScheduleGroup',

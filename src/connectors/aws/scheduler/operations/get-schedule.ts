@@ -1,6 +1,6 @@
-import type { ServiceOperation } from '../../services/service.js';
 import { onSchedule } from '../access.js';
 import { requireSchedule, scheduleSummary } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const getSchedule: ServiceOperation = {
   name: 'GetSchedule',

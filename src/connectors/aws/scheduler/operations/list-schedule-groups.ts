@@ -1,10 +1,10 @@
-import { FILTERED_LIST } from '../../access/requirements.js';
-import { isOwnKey, keyOf } from '../../namespaces/namespaces.js';
-import type { ServiceOperation } from '../../services/service.js';
-import { DEFAULT_GROUP, groupChannel } from '../names.js';
-import { findGroup, GROUP_KIND } from '../records.js';
-import { listFilters, readInput } from '../schedule-input.js';
+import { FILTERED_LIST } from '../../shared/access/requirements.js';
+import { isOwnKey, keyOf } from '../../shared/namespaces.js';
+import { DEFAULT_GROUP, groupChannel } from '../../event-model/scheduler/names.js';
+import { findGroup, GROUP_KIND } from '../../event-model/scheduler/records.js';
+import { listFilters, readInput } from '../../event-model/scheduler/schedule-input.js';
 import { groupSummary, readPage } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const listScheduleGroups: ServiceOperation = {
   name: 'ListScheduleGroups',

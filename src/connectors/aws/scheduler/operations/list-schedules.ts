@@ -1,12 +1,12 @@
-import { isListed } from '../../access/ownership.js';
-import { isOwnKey, keyOf } from '../../namespaces/namespaces.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { isListed } from '../../shared/access/ownership.js';
+import { isOwnKey, keyOf } from '../../shared/namespaces.js';
 import { TO_LIST_SCHEDULES } from '../access.js';
-import { groupChannel, partsOfScheduleKey, scheduleKey } from '../names.js';
-import { ownedSchedule } from '../owners.js';
-import { SCHEDULE_KIND, type ScheduleRecord } from '../records.js';
-import { listFilters, readInput } from '../schedule-input.js';
+import { groupChannel, partsOfScheduleKey, scheduleKey } from '../../event-model/scheduler/names.js';
+import { ownedSchedule } from '../../event-model/scheduler/owners.js';
+import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
+import { listFilters, readInput } from '../../event-model/scheduler/schedule-input.js';
 import { readPage, requireGroup, scheduleSummary } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const listSchedules: ServiceOperation = {
   name: 'ListSchedules',

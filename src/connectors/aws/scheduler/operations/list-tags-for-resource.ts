@@ -1,6 +1,6 @@
-import type { ServiceOperation } from '../../services/service.js';
 import { onGroup } from '../access.js';
 import { requireGroup, taggedGroup } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const listTagsForResource: ServiceOperation = {
   name: 'ListTagsForResource',

@@ -1,8 +1,8 @@
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import type { ServiceOperation } from '../../services/service.js';
 import { onGroup } from '../access.js';
-import { GROUP_KIND } from '../records.js';
+import { GROUP_KIND } from '../../event-model/scheduler/records.js';
 import { requireGroup, taggedGroup, withTags } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const tagResource: ServiceOperation = {
   name: 'TagResource',

@@ -1,9 +1,9 @@
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { textsOf } from '../../requests/input.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { textsOf } from '../../shared/calls/input.js';
 import { onGroup } from '../access.js';
-import { GROUP_KIND } from '../records.js';
+import { GROUP_KIND } from '../../event-model/scheduler/records.js';
 import { requireGroup, taggedGroup } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 export const untagResource: ServiceOperation = {
   name: 'UntagResource',

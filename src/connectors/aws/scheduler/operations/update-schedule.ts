@@ -1,12 +1,12 @@
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/mandate.js';
-import { hasNewDestination } from '../../events/targets/access.js';
-import type { ServiceOperation } from '../../services/service.js';
+import { hasNewDestination } from '../../event-model/target-access.js';
 import { TO_UPDATE_SCHEDULE } from '../access.js';
-import { scheduleArn } from '../names.js';
-import { scheduleMandate, scheduleTargets } from '../owners.js';
-import { SCHEDULE_KIND, type ScheduleRecord } from '../records.js';
+import { scheduleArn } from '../../event-model/scheduler/names.js';
+import { scheduleMandate, scheduleTargets } from '../../event-model/scheduler/owners.js';
+import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
 import { checkedSettings, requireSchedule } from '../store.js';
+import type { ServiceOperation } from '../../shared/calls/operation.js';
 
 /** Members that are left out return to their defaults. A schedule whose times stay the same keeps its rhythm. */
 export const updateSchedule: ServiceOperation = {

@@ -2,9 +2,9 @@ import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import type { LogSettings } from '../../../../core/log-types.js';
 import type { OutgoingMessage, StoredMessage } from '../../../../core/message.js';
 import type { Change } from '../../../../core/registry/types.js';
-import type { AwsConfig } from '../../config.js';
-import { archiveChannel, ledgerChannel } from '../../names.js';
-import { contentOf, webhookCopy } from '../../webhooks/webhook-copy.js';
+import type { AwsConfig } from '../../config/config.js';
+import { archiveChannel, ledgerChannel } from '../../shared/names.js';
+import { contentOf, webhookCopy } from '../webhooks/webhook-copy.js';
 import { AttributeError } from '../attribute-error.js';
 import type { Content } from '../publishing/publication.js';
 

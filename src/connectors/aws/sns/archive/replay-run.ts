@@ -6,7 +6,7 @@ import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { LogEvent } from '../../../../core/log-types.js';
 import { MandateWatch } from '../../../kit/delivery/mandate.js';
-import { archiveChannel, replayChannel } from '../../names.js';
+import { archiveChannel, replayChannel } from '../../shared/names.js';
 import { AwsError } from '../../wire/error.js';
 import { subscriptionMandate } from '../subscriptions/owner.js';
 import { archivedContent } from './archive.js';
@@ -16,9 +16,9 @@ import { FilterValues, FILTER_STEPS_MAX } from '../filters/filter-values.js';
 import { isUnderWay, replaySpan } from './replay-policy.js';
 import type { ReplayStatus } from './replay-policy.js';
 import { replayChanges } from './replay-progress.js';
-import type { ReplayServices } from './replays.js';
 import type { Subscription } from '../subscriptions/subscription.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
+import type { PublishContext } from '../publishing/context.js';
 
 /** Limits on the messages and bytes replayed in one step. */
 const STEP_EVENTS_MAX = 100;
@@ -48,7 +48,7 @@ export class ReplayRun {
   readonly topic: string;
   /** Resolves when the replay has stopped. Never rejects. */
   readonly finished: Promise<void>;
-  readonly #services: ReplayServices;
+  readonly #services: PublishContext;
   readonly #task: ReplayTask;
   readonly #mandate: MandateWatch;
   /** The sequence of the last archived message that was processed. */
@@ -56,7 +56,7 @@ export class ReplayRun {
   #interrupted = false;
   #wake: (() => void) | undefined;
 
-  constructor(services: ReplayServices, task: ReplayTask) {
+  constructor(services: PublishContext, task: ReplayTask) {
     this.#services = services;
     this.#task = task;
     this.id = task.id;

@@ -1,40 +1,29 @@
-import { SNS_ERRORS } from '../../errors.js';
-import type { AwsServices } from '../../operation.js';
+import { SNS_ERRORS } from '../../shared/errors.js';
 import { AwsError } from '../../wire/error.js';
 import { isUnderWay } from './replay-policy.js';
 import { ReplayRun } from './replay-run.js';
 import type { SubscriptionRecord } from '../subscriptions/subscription.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../topics/topic-registry.js';
 import { watchWork, worksHere } from '../../../kit/delivery/work-placement.js';
-import { ledgerChannel, SNS_PREFIX } from '../../names.js';
+import { ledgerChannel, SNS_PREFIX } from '../../shared/names.js';
+import type { PublishContext } from '../publishing/context.js';
 
 /** The limit on concurrent replays. */
 const REPLAYS_MAX = 100;
 
-export type ReplayServices = Omit<AwsServices, 'webhooks' | 'replays'>;
-
-/** Counts an archived topic's active publishers, and blocks new ones while a replay switches to live. */
-interface Gate {
-  inside: number;
-  /** Set while the gate is closed. Resolves when it reopens. */
-  closed: Promise<void> | undefined;
-  /** Called when the last active publisher leaves. */
-  empty: (() => void) | undefined;
-}
-
 /** Replays archived messages to subscriptions. Replays are stored in the registry and survive a restart. */
 export class Replays {
-  readonly #services: ReplayServices;
+  readonly #services: PublishContext;
   /** By subscription. */
   readonly #runs = new Map<string, ReplayRun>();
   /** The subscriptions whose replay is under way on any node. */
   readonly #underWay = new Map<string, SubscriptionRecord>();
-  readonly #gates = new Map<string, Gate>();
   #unwatch: (() => void) | undefined;
   #stopped = true;
 
-  constructor(services: ReplayServices) {
+  constructor(services: PublishContext) {
     this.#services = services;
+    services.publishGates.onIdle = (topic) => this.#wake(topic);
   }
 
   /** Resumes replays that a stop or a crash interrupted, and watches the subscriptions for changes. */
@@ -77,49 +66,8 @@ export class Replays {
     );
   }
 
-  /** Call before routing an archived topic's messages, and call `leave` once they are stored or rejected. */
-  async enter(topic: string): Promise<void> {
-    const gate = this.#gateOf(topic);
-    while (gate.closed !== undefined) await gate.closed;
-    gate.inside++;
-  }
-
-  leave(topic: string): void {
-    const gate = this.#gateOf(topic);
-    gate.inside--;
-    if (gate.inside > 0) return;
-    gate.empty?.();
-    if (gate.closed === undefined) this.#gates.delete(topic);
-    this.#wake(topic);
-  }
-
   #wake(topic: string): void {
     for (const run of this.#runs.values()) if (run.topic === topic) run.wake();
-  }
-
-  /** Waits for the active publishers, then runs `work` while publishing to the topic is paused. */
-  async #exclusively<T>(topic: string, work: () => Promise<T>): Promise<T> {
-    const gate = this.#gateOf(topic);
-    while (gate.closed !== undefined) await gate.closed;
-    let open = (): void => undefined;
-    gate.closed = new Promise((resolve) => (open = resolve));
-    try {
-      if (gate.inside > 0) await new Promise<void>((resolve) => (gate.empty = resolve));
-      return await work();
-    } finally {
-      gate.closed = undefined;
-      gate.empty = undefined;
-      open();
-    }
-  }
-
-  #gateOf(topic: string): Gate {
-    let gate = this.#gates.get(topic);
-    if (gate === undefined) {
-      gate = { inside: 0, closed: undefined, empty: undefined };
-      this.#gates.set(topic, gate);
-    }
-    return gate;
   }
 
   #seen(key: string, record: SubscriptionRecord | undefined): void {
@@ -140,7 +88,7 @@ export class Replays {
       id: replay.id,
       // Runs must not overlap, because they write their replay cursors to the same queue.
       after: running?.finished,
-      exclusively: (work) => this.#exclusively(record.topic, work),
+      exclusively: (work) => this.#services.publishGates.exclusively(record.topic, work),
     });
     this.#runs.set(key, run);
     void run.finished.then(() => {

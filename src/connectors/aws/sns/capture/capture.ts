@@ -1,18 +1,20 @@
-import { topicResource } from '../../access/requirements.js';
-import { invalidSnsParameter } from '../../errors.js';
+import { topicResource } from '../../shared/access/requirements.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.js';
 import { attributeTexts } from '../../messages/event-views.js';
-import { topicArn } from '../../names.js';
-import { configFor, keyOf, namespaceOf } from '../../namespaces/namespaces.js';
-import type { AwsServices } from '../../operation.js';
-import { handshakeOf, handshakeText } from '../../webhooks/handshakes.js';
+import { topicArn } from '../../shared/names.js';
+import { configFor, keyOf, namespaceOf } from '../../shared/namespaces.js';
+import { handshakeOf, handshakeText } from '../webhooks/handshakes.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { pushProblem } from '../mobile-push/platform-registry.js';
 import type { Content } from '../publishing/publication.js';
 import { deliveredBytes, signatureFor } from '../publishing/queue-copy.js';
 import { isOptedOut } from '../sms/phone-numbers.js';
 import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
-
-type Services = Omit<AwsServices, 'webhooks' | 'replays'>;
+import type { PublishContext } from '../publishing/context.js';
+import type { AwsContext } from '../../shared/context.js';
+import { AwsError } from '../../wire/error.js';
+import { findEndpoint } from '../mobile-push/platform-registry.js';
+import { isPhoneNumber, withoutSeparators } from '../sms/phone-numbers.js';
 
 /** A phone number, an e-mail address or a platform endpoint's ARN. */
 export type Recipient = Pick<SubscriptionRecord, 'protocol' | 'endpoint'>;
@@ -35,7 +37,7 @@ export interface CapturedCopy {
 }
 
 /** Throws InvalidParameter unless deliveries are captured, because Polymq sends none of them. */
-export function requireCapturing({ config, relaxed }: Services, parameter: string, feature: string): void {
+export function requireCapturing({ config, relaxed }: AwsContext, parameter: string, feature: string): void {
   if (!config.captureDeliveries)
     throw invalidSnsParameter(`${parameter} Reason: Polymq does not support ${feature}`);
   relaxed.warn(
@@ -46,14 +48,17 @@ export function requireCapturing({ config, relaxed }: Services, parameter: strin
 }
 
 /** Why a recipient gets no messages now. Undefined if it gets them. */
-export function recipientProblem(services: Services, { protocol, endpoint }: Recipient): string | undefined {
+export function recipientProblem(
+  services: AwsContext,
+  { protocol, endpoint }: Recipient,
+): string | undefined {
   if (!services.config.captureDeliveries) return 'CONNECTORS_AWS_CAPTURE_DELIVERIES is off';
   if (protocol === 'application') return pushProblem(services, endpoint);
   return protocol === 'sms' && isOptedOut(services, endpoint) ? 'the phone number has opted out' : undefined;
 }
 
 /** Keeps a message in place of sending it. */
-export function capture(services: Services, outgoing: Outgoing): void {
+export function capture(services: PublishContext, outgoing: Outgoing): void {
   const { captures, clock, events } = services;
   const { recipient, content, subscription } = outgoing;
   const { protocol, endpoint } = recipient;
@@ -94,7 +99,7 @@ export function capture(services: Services, outgoing: Outgoing): void {
 }
 
 /** Captures a topic's message for a subscription. For `email-json`, the signing key must exist. */
-export function captureCopy(services: Services, copy: CapturedCopy): void {
+export function captureCopy(services: PublishContext, copy: CapturedCopy): void {
   const { subscription, content } = copy;
   const text =
     subscription.record.protocol === 'email-json'
@@ -110,7 +115,7 @@ export function captureCopy(services: Services, copy: CapturedCopy): void {
 
 /** Captures the e-mail that asks its recipient to confirm a subscription. The signing key must exist. */
 export function captureConfirmation(
-  services: Services,
+  services: PublishContext,
   subscription: Pick<Subscription, 'key' | 'record'>,
   token: string,
 ): void {
@@ -129,4 +134,18 @@ function valueOf({ dataType: DataType, value }: MessageAttribute): object {
   return typeof value === 'string'
     ? { DataType, StringValue: value }
     : { DataType, BinaryValue: Buffer.from(value).toString('base64') };
+}
+
+const EMAIL_ADDRESS = /^[^\s@]{1,64}@[^\s@]{1,255}$/;
+
+/** Checks the endpoint of an SMS, e-mail or mobile push subscription. Throws InvalidParameter. */
+export function checkRecipient(services: AwsContext, { protocol, endpoint }: Recipient): void {
+  const shown = endpoint.slice(0, 500);
+  if (protocol === 'sms') {
+    if (!isPhoneNumber(withoutSeparators(endpoint)))
+      throw new AwsError(SNS_ERRORS.invalidParameter, `Invalid SMS endpoint: ${shown}`);
+  } else if (protocol === 'application') {
+    if (findEndpoint(services, endpoint) === undefined)
+      throw invalidSnsParameter(`Endpoint Reason: Endpoint does not exist for endpoint ${shown}`);
+  } else if (!EMAIL_ADDRESS.test(endpoint)) throw invalidSnsParameter('Email address');
 }

@@ -1,4 +1,4 @@
-import { SNS_ERRORS } from '../../errors.js';
+import { SNS_ERRORS } from '../../shared/errors.js';
 import { AwsError } from '../../wire/error.js';
 import type { TopicRegistry } from '../topics/topic-registry.js';
 

@@ -2,7 +2,7 @@ import { holdParsed, readBodyJson, TooComplex, withoutByteOrderMark } from '../.
 import { markLongNumbers, numberOrMarked } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
 import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
-import { invalidSnsParameter } from '../../errors.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { mismatchOf } from './filter-mismatch.js';
 import { satisfies } from './filter-policy.js';

@@ -1,10 +1,10 @@
 import type { Change } from '../../../../core/registry/types.js';
-import { invalidSnsParameter } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
-import { keyOf } from '../../namespaces/namespaces.js';
-import { operation, retriedOperation } from '../../operation.js';
-import type { Operation } from '../../operation.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
+import { keyOf } from '../../shared/namespaces.js';
+import { operation, retriedOperation } from '../../shared/calls/operation.js';
+import type { Operation } from '../../shared/calls/operation.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onAccount } from '../access.js';
 import { requireCapturing } from '../capture/capture.js';

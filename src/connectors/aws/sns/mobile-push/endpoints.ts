@@ -1,9 +1,9 @@
 import { ownerFor } from '../../../kit/delivery/mandate.js';
-import { invalidSnsParameter } from '../../errors.js';
-import { optionalText, textMapOf } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
-import { operation, retriedOperation } from '../../operation.js';
-import type { Operation } from '../../operation.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { optionalText, textMapOf } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
+import { operation, retriedOperation } from '../../shared/calls/operation.js';
+import type { Operation } from '../../shared/calls/operation.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onAccount, onPlatformEndpoint } from '../access.js';
 import { registryPage } from '../paging.js';

@@ -1,13 +1,14 @@
 import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.js';
-import type { AwsConfig } from '../../config.js';
-import { SNS_ERRORS } from '../../errors.js';
-import { optionalText, textMapOf } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
-import { topicArn } from '../../names.js';
-import { keyOfArn } from '../../namespaces/namespaces.js';
-import type { AwsServices, Call } from '../../operation.js';
+import type { AwsConfig } from '../../config/config.js';
+import { SNS_ERRORS } from '../../shared/errors.js';
+import { optionalText, textMapOf } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
+import { topicArn } from '../../shared/names.js';
+import { keyOfArn } from '../../shared/namespaces.js';
+import type { Call } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { resourceOf } from '../arn.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** Keys are the end of the ARN with `|` for `/`, which ends a namespace in a key: `app|{platform}|{name}`. */
 export const APPLICATION_KIND = 'aws.platform-application';
@@ -22,7 +23,7 @@ export type PlatformEntry = RegistryEntry<{
   readonly owner?: string | undefined;
 }>;
 
-type Services = Pick<AwsServices, 'broker' | 'config'>;
+type Services = Pick<AwsContext, 'broker' | 'config'>;
 
 /** Groups endpoints by their application's `endpointPrefix` followed by their device token. */
 export const BY_TOKEN: RegistryIndex = {

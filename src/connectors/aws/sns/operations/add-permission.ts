@@ -1,15 +1,16 @@
-import { invalidSnsParameter } from '../../errors.js';
-import { optionalText, textsOf } from '../../requests/input.js';
-import { topicArn } from '../../names.js';
-import { operation } from '../../operation.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { optionalText, textsOf } from '../../shared/calls/input.js';
+import { topicArn } from '../../shared/names.js';
+import { operation } from '../../shared/calls/operation.js';
 import { memberList, scalar, structure } from '../../wire/shape.js';
 import { onTopic } from '../access.js';
 import { topicOf } from '../arn.js';
 import { defaultTopicPolicy, withPermission } from '../topics/topic-policy.js';
 import { updateTopic } from '../topics/update-topic.js';
+import type { TopicContext } from '../topics/topic-registry.js';
 
 /** AddPermission: adds a statement to the topic's Policy, which is only stored and returned. */
-export const addPermission = operation({
+export const addPermission = operation<TopicContext>({
   name: 'AddPermission',
   access: onTopic('manage', 'effects'),
   input: structure({

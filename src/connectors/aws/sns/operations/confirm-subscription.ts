@@ -1,27 +1,27 @@
 import type { Change } from '../../../../core/registry/types.js';
 import { nothing } from '../../../kit/access/declarations.js';
-import { invalidSnsParameter, SNS_ERRORS } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
-import { deliveryChannel, topicArn } from '../../names.js';
-import { keyOfArn } from '../../namespaces/namespaces.js';
-import { retriedOperation } from '../../operation.js';
-import type { AwsConfig } from '../../config.js';
-import type { Call } from '../../operation.js';
-import { DELIVERY_QUEUE } from '../../webhooks/delivery-queue.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
+import { deliveryChannel, topicArn } from '../../shared/names.js';
+import { keyOfArn } from '../../shared/namespaces.js';
+import { retriedOperation } from '../../shared/calls/operation.js';
+import type { AwsConfig } from '../../config/config.js';
+import type { Call } from '../../shared/calls/operation.js';
+import { DELIVERY_QUEUE } from '../webhooks/delivery-queue.js';
 import { AwsError } from '../../wire/error.js';
 import { scalars } from '../../wire/shape.js';
 import type { SubscriptionRecord } from '../subscriptions/subscription.js';
 import { findToken, isTokenForm } from '../subscriptions/tokens.js';
 import type { TokenRecord } from '../subscriptions/tokens.js';
-import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
+import { SUBSCRIPTION_KIND, type TopicContext } from '../topics/topic-registry.js';
 import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 
 /**
  * ConfirmSubscription: anyone with the token may confirm, signed or not, and repeating it succeeds. The token
  * of a deleted subscription restores it.
  */
-export const confirmSubscription = retriedOperation({
+export const confirmSubscription = retriedOperation<TopicContext>({
   name: 'ConfirmSubscription',
   access: { needs: nothing('Only the endpoint has received the token.'), audit: 'effects' },
   input: scalars('TopicArn', 'Token', 'AuthenticateOnUnsubscribe'),
@@ -51,7 +51,7 @@ export const confirmSubscription = retriedOperation({
   },
 });
 
-function changesOf(call: Call, found: TokenRecord, authenticate: boolean): readonly Change[] {
+function changesOf(call: Call<TopicContext>, found: TokenRecord, authenticate: boolean): readonly Change[] {
   const { topics } = call.services;
   const key = found.subscription;
   const confirmed = (record: SubscriptionRecord): SubscriptionRecord => ({

@@ -1,9 +1,9 @@
 import { requireNeeds } from '../../../kit/access/declarations.js';
-import { invalidSnsParameter } from '../../errors.js';
-import { optionalText, textMapOf } from '../../requests/input.js';
-import { isSameAttribute, topicArn } from '../../names.js';
-import { keyOf } from '../../namespaces/namespaces.js';
-import { retriedOperation } from '../../operation.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { optionalText, textMapOf } from '../../shared/calls/input.js';
+import { isSameAttribute, topicArn } from '../../shared/names.js';
+import { keyOf } from '../../shared/namespaces.js';
+import { retriedOperation } from '../../shared/calls/operation.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { TO_CREATE_TOPIC } from '../access.js';
 import { readDataProtectionPolicy } from '../topics/data-protection-policy.js';
@@ -11,10 +11,10 @@ import { storeTopic } from '../topics/store-topic.js';
 import { readTags } from '../topics/tags.js';
 import { checkTopicName, readTopicAttributes } from '../topics/topic-attributes.js';
 import { checkTopicCount } from '../topics/topic-limits.js';
-import type { TopicRecord } from '../topics/topic-registry.js';
+import type { TopicRecord, TopicContext } from '../topics/topic-registry.js';
 
 /** CreateTopic: repeating the same request returns the same ARN. */
-export const createTopic = retriedOperation({
+export const createTopic = retriedOperation<TopicContext>({
   name: 'CreateTopic',
   access: TO_CREATE_TOPIC,
   input: structure({

@@ -1,19 +1,19 @@
 import type { Change } from '../../../../core/registry/types.js';
-import { SNS_ERRORS } from '../../errors.js';
-import { deliveryChannel, ledgerChannel } from '../../names.js';
-import { retriedOperation } from '../../operation.js';
+import { SNS_ERRORS } from '../../shared/errors.js';
+import { deliveryChannel, ledgerChannel } from '../../shared/names.js';
+import { retriedOperation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { onTopic } from '../access.js';
 import { resourceKeyOf } from '../arn.js';
 import { replayChanges } from '../archive/replay-progress.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../topics/topic-registry.js';
+import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicContext } from '../topics/topic-registry.js';
 
 /**
  * DeleteTopic: atomically deletes the topic, its subscriptions and their pending deliveries. Deleting a
  * missing topic succeeds. A topic's ArchivePolicy must be removed first.
  */
-export const deleteTopic = retriedOperation({
+export const deleteTopic = retriedOperation<TopicContext>({
   name: 'DeleteTopic',
   access: onTopic('manage', 'effects'),
   input: structure({ TopicArn: scalar }),

@@ -1,7 +1,7 @@
-import { SNS_ERRORS } from '../../errors.js';
-import { shownAttributes, topicArn } from '../../names.js';
-import { namespaceOf } from '../../namespaces/namespaces.js';
-import { operation } from '../../operation.js';
+import { SNS_ERRORS } from '../../shared/errors.js';
+import { shownAttributes, topicArn } from '../../shared/names.js';
+import { namespaceOf } from '../../shared/namespaces.js';
+import { operation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { entryMap, scalar, structure } from '../../wire/shape.js';
 import { TO_DESCRIBE_SUBSCRIPTION } from '../access.js';
@@ -9,8 +9,9 @@ import { subscriptionKeyOf } from '../arn.js';
 import { effectiveSubscriptionPolicy } from '../subscriptions/delivery-policy.js';
 import { isWebhook } from '../subscriptions/subscription.js';
 import { endpointFor } from '../subscriptions/subscription-shape.js';
+import type { TopicContext } from '../topics/topic-registry.js';
 
-export const getSubscriptionAttributes = operation({
+export const getSubscriptionAttributes = operation<TopicContext>({
   name: 'GetSubscriptionAttributes',
   access: TO_DESCRIBE_SUBSCRIPTION,
   input: structure({ SubscriptionArn: scalar }),

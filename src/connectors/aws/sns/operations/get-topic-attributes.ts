@@ -1,11 +1,12 @@
-import { operation } from '../../operation.js';
+import { operation } from '../../shared/calls/operation.js';
 import { entryMap, scalar, structure } from '../../wire/shape.js';
 import { onTopic } from '../access.js';
 import { topicOf } from '../arn.js';
 import { topicAttributeAnswer } from '../topics/topic-attributes.js';
+import type { TopicContext } from '../topics/topic-registry.js';
 
 /** GetTopicAttributes: SubscriptionsDeleted is always 0, because subscriptions are removed immediately. */
-export const getTopicAttributes = operation({
+export const getTopicAttributes = operation<TopicContext>({
   name: 'GetTopicAttributes',
   access: onTopic('any', 'none'),
   input: structure({ TopicArn: scalar }),

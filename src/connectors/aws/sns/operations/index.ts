@@ -1,4 +1,4 @@
-import type { Operation } from '../../operation.js';
+import type { Operation } from '../../shared/calls/operation.js';
 import { APPLICATION_OPERATIONS } from '../mobile-push/applications.js';
 import { ENDPOINT_OPERATIONS } from '../mobile-push/endpoints.js';
 import { SMS_OPERATIONS } from '../sms/operations.js';
@@ -23,9 +23,10 @@ import { subscribe } from './subscribe.js';
 import { tagResource } from './tag-resource.js';
 import { unsubscribe } from './unsubscribe.js';
 import { untagResource } from './untag-resource.js';
+import type { SnsContext } from '../context.js';
 
 /** Every operation of SNS, by name. */
-export const SNS_OPERATIONS: ReadonlyMap<string, Operation> = new Map(
+export const SNS_OPERATIONS: ReadonlyMap<string, Operation<SnsContext>> = new Map(
   [
     addPermission,
     confirmSubscription,

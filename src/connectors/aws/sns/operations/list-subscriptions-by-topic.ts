@@ -1,14 +1,15 @@
-import { isListed } from '../../access/ownership.js';
-import { operation } from '../../operation.js';
+import { isListed } from '../../shared/access/ownership.js';
+import { operation } from '../../shared/calls/operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { onTopic } from '../access.js';
 import { topicOf } from '../arn.js';
 import { snsPage } from '../paging.js';
 import { ownedSubscription } from '../subscriptions/owner.js';
 import { subscriptionItem, subscriptionList } from '../subscriptions/subscription-shape.js';
+import type { TopicContext } from '../topics/topic-registry.js';
 
 /** ListSubscriptionsByTopic: returns 100 subscriptions per page. */
-export const listSubscriptionsByTopic = operation({
+export const listSubscriptionsByTopic = operation<TopicContext>({
   name: 'ListSubscriptionsByTopic',
   access: onTopic('any', 'none'),
   input: structure({ TopicArn: scalar, NextToken: scalar }),

@@ -1,14 +1,15 @@
-import { isListed } from '../../access/ownership.js';
-import { FILTERED_LIST, topicResource } from '../../access/requirements.js';
-import { operation } from '../../operation.js';
+import { isListed } from '../../shared/access/ownership.js';
+import { FILTERED_LIST, topicResource } from '../../shared/access/requirements.js';
+import { operation } from '../../shared/calls/operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { snsPage } from '../paging.js';
 import { ownedSubscription } from '../subscriptions/owner.js';
 import { subscriptionItem, subscriptionList } from '../subscriptions/subscription-shape.js';
-import { isOwnKey } from '../../namespaces/namespaces.js';
+import { isOwnKey } from '../../shared/namespaces.js';
+import type { TopicContext } from '../topics/topic-registry.js';
 
 /** ListSubscriptions: all of the account's subscriptions, 100 per page. */
-export const listSubscriptions = operation({
+export const listSubscriptions = operation<TopicContext>({
   name: 'ListSubscriptions',
   access: FILTERED_LIST,
   input: structure({ NextToken: scalar }),

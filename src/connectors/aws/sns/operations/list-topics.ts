@@ -1,7 +1,7 @@
-import { FILTERED_LIST, topicResource } from '../../access/requirements.js';
-import { topicArn } from '../../names.js';
-import { isOwnKey, keyOf } from '../../namespaces/namespaces.js';
-import { operation } from '../../operation.js';
+import { FILTERED_LIST, topicResource } from '../../shared/access/requirements.js';
+import { topicArn } from '../../shared/names.js';
+import { isOwnKey, keyOf } from '../../shared/namespaces.js';
+import { operation } from '../../shared/calls/operation.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { snsPage } from '../paging.js';
 import { TOPIC_KIND } from '../topics/topic-registry.js';

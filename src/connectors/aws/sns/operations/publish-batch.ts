@@ -1,9 +1,9 @@
-import { BATCH_ENTRIES_MAX, failedEntry } from '../../requests/batch.js';
-import type { BatchEntry, FailedEntry } from '../../requests/batch.js';
-import { toAwsError, missingParameter, SNS_ERRORS } from '../../errors.js';
-import { listOf, optionalText, structureOf } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
-import { operation } from '../../operation.js';
+import { BATCH_ENTRIES_MAX, failedEntry } from '../../shared/calls/batch.js';
+import type { BatchEntry, FailedEntry } from '../../shared/calls/batch.js';
+import { toAwsError, missingParameter, SNS_ERRORS } from '../../shared/errors.js';
+import { listOf, optionalText, structureOf } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
+import { operation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onTopic } from '../access.js';
@@ -12,11 +12,12 @@ import { deliver } from '../publishing/fan-out.js';
 import { checkBatch, publicationFields, readPublication } from '../publishing/publication.js';
 import type { Publication } from '../publishing/publication.js';
 import { partialFaultOf, publishWithFaults } from '../publishing/publish-faults.js';
+import type { PublishContext } from '../publishing/context.js';
 
 const ID_CHARS_MAX = 80;
 
 /** PublishBatch: publishes up to ten messages together. An invalid message fails alone. */
-export const publishBatch = operation({
+export const publishBatch = operation<PublishContext>({
   name: 'PublishBatch',
   access: onTopic('write', 'none'),
   input: structure({

@@ -1,14 +1,15 @@
-import { invalidSnsParameter } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import { operation } from '../../operation.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import { operation } from '../../shared/calls/operation.js';
 import { scalars } from '../../wire/shape.js';
 import { onTopic } from '../access.js';
 import { topicOf } from '../arn.js';
 import { readDataProtectionPolicy } from '../topics/data-protection-policy.js';
 import { updateTopic } from '../topics/update-topic.js';
+import type { TopicContext } from '../topics/topic-registry.js';
 
 /** PutDataProtectionPolicy: the policy is stored but not enforced. An empty one removes it. */
-export const putDataProtectionPolicy = operation({
+export const putDataProtectionPolicy = operation<TopicContext>({
   name: 'PutDataProtectionPolicy',
   access: onTopic('manage', 'effects', 'ResourceArn'),
   input: scalars('ResourceArn', 'DataProtectionPolicy'),

@@ -1,14 +1,15 @@
-import { invalidSnsParameter } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import { operation } from '../../operation.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import { operation } from '../../shared/calls/operation.js';
 import { scalars } from '../../wire/shape.js';
 import { onTopic } from '../access.js';
 import { topicOf } from '../arn.js';
 import { defaultTopicPolicy, withoutPermission } from '../topics/topic-policy.js';
 import { updateTopic } from '../topics/update-topic.js';
+import type { TopicContext } from '../topics/topic-registry.js';
 
 /** RemovePermission: removes a statement from the topic's Policy. An unknown label is ignored. */
-export const removePermission = operation({
+export const removePermission = operation<TopicContext>({
   name: 'RemovePermission',
   access: onTopic('manage', 'effects'),
   input: scalars('TopicArn', 'Label'),

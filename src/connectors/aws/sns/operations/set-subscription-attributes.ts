@@ -1,9 +1,9 @@
 import { ownerFor } from '../../../kit/delivery/mandate.js';
-import { SNS_ERRORS } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
+import { SNS_ERRORS } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
 import { TO_CHANGE_SUBSCRIPTION } from '../access.js';
 import { deadLetterArnOf, storedQueueKey } from '../subscriptions/subscription.js';
-import { retriedOperation } from '../../operation.js';
+import { retriedOperation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { scalars } from '../../wire/shape.js';
 import { subscriptionKeyOf } from '../arn.js';
@@ -12,9 +12,10 @@ import { replayChanges } from '../archive/replay-progress.js';
 import { withSubscriptionAttribute } from '../subscriptions/subscription-attributes.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
 import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.js';
+import type { SnsContext } from '../context.js';
 
 /** SetSubscriptionAttributes: sets one attribute per call. An empty value removes it. */
-export const setSubscriptionAttributes = retriedOperation({
+export const setSubscriptionAttributes = retriedOperation<SnsContext>({
   name: 'SetSubscriptionAttributes',
   access: TO_CHANGE_SUBSCRIPTION,
   input: scalars('SubscriptionArn', 'AttributeName', 'AttributeValue'),

@@ -1,14 +1,15 @@
-import { optionalText } from '../../requests/input.js';
-import { operation } from '../../operation.js';
+import { optionalText } from '../../shared/calls/input.js';
+import { operation } from '../../shared/calls/operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { onTopic } from '../access.js';
 import { topicOf } from '../arn.js';
 import { readTopicAttribute } from '../topics/topic-attributes.js';
 import { allowsLargeMessages, checkLargeMessageSubscriptions } from '../topics/topic-limits.js';
 import { updateTopic } from '../topics/update-topic.js';
+import type { TopicContext } from '../topics/topic-registry.js';
 
 /** SetTopicAttributes: sets one attribute per call. An empty value removes it. */
-export const setTopicAttributes = operation({
+export const setTopicAttributes = operation<TopicContext>({
   name: 'SetTopicAttributes',
   access: onTopic('manage', 'effects'),
   input: structure({ TopicArn: scalar, AttributeName: scalar, AttributeValue: scalar }),

@@ -1,18 +1,23 @@
 import type { Change } from '../../../../core/registry/types.js';
 import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/mandate.js';
-import { invalidSnsParameter } from '../../errors.js';
-import { optionalText, textMapOf } from '../../requests/input.js';
-import { deliveryChannel, FIFO_SUFFIX, isSameAttribute, queueNameOfArn, topicArn } from '../../names.js';
-import { creatorRegion } from '../../namespaces/namespaces.js';
-import { retriedOperation } from '../../operation.js';
-import type { Call } from '../../operation.js';
-import { functionNameOfArn, LAMBDA } from '../../triggers/function-arn.js';
-import { DELIVERY_QUEUE } from '../../webhooks/delivery-queue.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { optionalText, textMapOf } from '../../shared/calls/input.js';
+import {
+  deliveryChannel,
+  FIFO_SUFFIX,
+  isSameAttribute,
+  queueNameOfArn,
+  topicArn,
+} from '../../shared/names.js';
+import { creatorRegion } from '../../shared/namespaces.js';
+import { retriedOperation } from '../../shared/calls/operation.js';
+import type { Call } from '../../shared/calls/operation.js';
+import { functionNameOfArn, LAMBDA } from '../../functions/function-arn.js';
+import { DELIVERY_QUEUE } from '../webhooks/delivery-queue.js';
 import { entryMap, scalar, structure } from '../../wire/shape.js';
 import { TO_SUBSCRIBE } from '../access.js';
 import { resourceKeyOf, topicOf } from '../arn.js';
-import { captureConfirmation, requireCapturing } from '../capture/capture.js';
-import { checkRecipient } from '../capture/recipients.js';
+import { captureConfirmation, requireCapturing, checkRecipient } from '../capture/capture.js';
 import { checkFilterCount } from '../filters/filter-limits.js';
 import { replayChanges } from '../archive/replay-progress.js';
 import { newLinkToken, subscriptionMandate } from '../subscriptions/owner.js';
@@ -33,10 +38,10 @@ import {
   checkLargeMessageSubscriptions,
   checkSubscriptionCount,
 } from '../topics/topic-limits.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../topics/topic-registry.js';
-import type { Topic } from '../topics/topic-registry.js';
+import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicContext, type Topic } from '../topics/topic-registry.js';
 import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.js';
 import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
+import type { SnsContext } from '../context.js';
 
 const ENDPOINT_CHARS_MAX = 2_048;
 const PENDING = 'pending confirmation';
@@ -57,7 +62,7 @@ const PROTOCOLS: ReadonlySet<string> = new Set([
  * Subscribe: a queue is confirmed at once, and an HTTP(S) or e-mail endpoint gets a confirmation request, again on
  * each repeat while pending. Topic, protocol and endpoint identify a subscription.
  */
-export const subscribe = retriedOperation({
+export const subscribe = retriedOperation<SnsContext>({
   name: 'Subscribe',
   access: TO_SUBSCRIBE,
   input: structure({
@@ -97,7 +102,10 @@ export const subscribe = retriedOperation({
 type Asked = Pick<SubscriptionRecord, 'protocol' | 'endpoint' | 'attributes'>;
 
 /** Creates the subscription unless it exists. Throws `precondition` on a concurrent change. */
-async function subscribeOnce(call: Call, asked: Asked): Promise<Pick<Subscription, 'key' | 'record'>> {
+async function subscribeOnce(
+  call: Call<SnsContext>,
+  asked: Asked,
+): Promise<Pick<Subscription, 'key' | 'record'>> {
   const { broker, clock, config, ids, topics } = call.services;
   const topic = topicOf(call, call.input);
   const known = existing(call, topic.name, asked);
@@ -174,7 +182,7 @@ const DEFAULTS: Readonly<Record<string, string>> = {
 };
 
 /** The existing subscription, if any. Throws InvalidParameter if its attributes differ. */
-function existing(call: Call, topic: string, asked: Asked): Subscription | undefined {
+function existing(call: Call<TopicContext>, topic: string, asked: Asked): Subscription | undefined {
   const { protocol, endpoint } = asked;
   const queueKey = storedQueueKey(call.services.config, endpoint);
   const subscription = call.services.topics.findByEndpoint({ topic, protocol, endpoint, queueKey });
@@ -207,7 +215,7 @@ function readProtocol({ input, services }: Call, fifo: boolean): string {
   return protocol;
 }
 
-function readEndpoint(call: Call, protocol: string, fifo: boolean): string {
+function readEndpoint(call: Call<SnsContext>, protocol: string, fifo: boolean): string {
   const endpoint = optionalText(call.input, 'Endpoint') ?? '';
   if (protocol === LAMBDA) {
     checkFunction(call, endpoint);
@@ -231,17 +239,17 @@ function readEndpoint(call: Call, protocol: string, fifo: boolean): string {
   return endpoint;
 }
 
-function checkFunction(call: Call, endpoint: string): void {
+function checkFunction(call: Call<SnsContext>, endpoint: string): void {
   const name = endpoint.length > ENDPOINT_CHARS_MAX ? undefined : functionNameOfArn(endpoint);
   if (name === undefined) throw invalidSnsParameter('Lambda endpoint ARN');
-  if (call.services.triggers?.targetOf(endpoint) === undefined) {
+  if (call.services.functions?.find(name) === undefined) {
     throw invalidSnsParameter(
       `Endpoint Reason: there is no function '${name}'. Add it to the list \`functions\` in Polymq's configuration`,
     );
   }
 }
 
-function checkUrl(call: Call, endpoint: string, protocol: string): void {
+function checkUrl(call: Call<SnsContext>, endpoint: string, protocol: string): void {
   if (!endpoint.startsWith(`${protocol}://`)) {
     throw invalidSnsParameter('Endpoint must match the specified protocol');
   }

@@ -1,11 +1,12 @@
-import { operation } from '../../operation.js';
+import { operation } from '../../shared/calls/operation.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onTopic } from '../access.js';
 import { checkTagCount, readTags } from '../topics/tags.js';
 import { taggedTopic, updateTopic } from '../topics/update-topic.js';
+import type { TopicContext } from '../topics/topic-registry.js';
 
 /** TagResource: adds tags to a topic and overwrites the values of existing keys. */
-export const tagResource = operation({
+export const tagResource = operation<TopicContext>({
   name: 'TagResource',
   access: onTopic('manage', 'effects', 'ResourceArn'),
   input: structure({ ResourceArn: scalar, Tags: memberList(scalars('Key', 'Value')) }),

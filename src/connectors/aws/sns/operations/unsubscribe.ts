@@ -1,7 +1,7 @@
 import type { Change } from '../../../../core/registry/types.js';
-import { SNS_ERRORS } from '../../errors.js';
-import { deliveryChannel } from '../../names.js';
-import { retriedOperation } from '../../operation.js';
+import { SNS_ERRORS } from '../../shared/errors.js';
+import { deliveryChannel } from '../../shared/names.js';
+import { retriedOperation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { scalars } from '../../wire/shape.js';
 import { isUnsubscribeLink, TO_UNSUBSCRIBE } from '../access.js';
@@ -10,12 +10,13 @@ import { replayChanges } from '../archive/replay-progress.js';
 import { isPosted, isWebhook } from '../subscriptions/subscription.js';
 import { newToken, tokenChange } from '../subscriptions/tokens.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
+import type { SnsContext } from '../context.js';
 
 /**
  * Unsubscribe: may be unsigned, like the link in a notification, unless AuthenticateOnUnsubscribe is set. An
  * HTTP(S) endpoint is sent a token that restores the subscription. An unknown subscription is ignored.
  */
-export const unsubscribe = retriedOperation({
+export const unsubscribe = retriedOperation<SnsContext>({
   name: 'Unsubscribe',
   access: TO_UNSUBSCRIBE,
   input: scalars('SubscriptionArn', 'Token'),

@@ -1,11 +1,12 @@
-import { textsOf } from '../../requests/input.js';
-import { operation } from '../../operation.js';
+import { textsOf } from '../../shared/calls/input.js';
+import { operation } from '../../shared/calls/operation.js';
 import { memberList, scalar, structure } from '../../wire/shape.js';
 import { onTopic } from '../access.js';
 import { taggedTopic, updateTopic } from '../topics/update-topic.js';
+import type { TopicContext } from '../topics/topic-registry.js';
 
 /** UntagResource: ignores unknown keys. */
-export const untagResource = operation({
+export const untagResource = operation<TopicContext>({
   name: 'UntagResource',
   access: onTopic('manage', 'effects', 'ResourceArn'),
   input: structure({ ResourceArn: scalar, TagKeys: memberList() }),

@@ -1,17 +1,17 @@
 import { BrokerError } from '../../../../core/errors.js';
 import { requireNeeds } from '../../../kit/access/declarations.js';
 import type { PublishRequest, PublishResult } from '../../../kit/resources/resources.js';
-import { BATCH_ENTRIES_MAX } from '../../requests/batch.js';
-import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../requests/in-process-call.js';
-import type { Input } from '../../requests/input.js';
-import { ledgerChannel, topicArn } from '../../names.js';
-import type { AwsServices } from '../../operation.js';
+import { BATCH_ENTRIES_MAX } from '../../shared/calls/batch.js';
+import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
+import type { Input } from '../../shared/calls/input.js';
+import { ledgerChannel, topicArn } from '../../shared/names.js';
 import { TO_PUBLISH } from '../access.js';
 import { deliver } from './fan-out.js';
 import { readPublication, type Publication } from './publication.js';
 import { publishInput } from './publish-input.js';
 import type { Topic } from '../topics/topic-registry.js';
 import { workTarget } from '../../../kit/delivery/work-placement.js';
+import type { PublishContext } from './context.js';
 
 /** The name under which nodes forward batches to each other. */
 const SERVICE = 'aws-admin-publish';
@@ -25,10 +25,10 @@ interface Batch {
 
 /** Publishes the admin API's messages to SNS topics, through the same checks and fan-out as Publish. */
 export class AdminPublisher {
-  readonly #services: AwsServices;
+  readonly #services: PublishContext;
   #stopServing: (() => void) | undefined;
 
-  constructor(services: AwsServices) {
+  constructor(services: PublishContext) {
     this.#services = services;
   }
 

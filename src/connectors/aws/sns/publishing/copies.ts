@@ -3,10 +3,9 @@ import { runAtOnce, type Steps } from '../../../../base/slices.js';
 import type { Drop } from '../../../../core/drop-reasons.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import { endpointName } from '../../../../transport/outgoing/post-events.js';
-import { deliveryChannel, topicArn } from '../../names.js';
-import type { AwsServices } from '../../operation.js';
+import { deliveryChannel, topicArn } from '../../shared/names.js';
 import { ATTRIBUTES_MAX } from '../../sqs/messages/message-attributes.js';
-import { webhookCopy } from '../../webhooks/webhook-copy.js';
+import { webhookCopy } from '../webhooks/webhook-copy.js';
 import { md5Hex } from '../../wire/md5.js';
 import { attributeSize } from '../../wire/message-attributes.js';
 import { recipientProblem } from '../capture/capture.js';
@@ -26,9 +25,11 @@ import type { QueueDraft } from './queue-copy.js';
 import type { Subscription } from '../subscriptions/subscription.js';
 import type { Topic } from '../topics/topic-registry.js';
 import { isTapName } from '../../../../core/channel-name.js';
-import { topicResource } from '../../access/requirements.js';
+import { topicResource } from '../../shared/access/requirements.js';
 import { SNS_POINTS } from '../strict-points.js';
 import { senderRefusal } from '../../sqs/queues/sender-policy.js';
+import type { PublishContext } from './context.js';
+import type { QueueContext } from '../../sqs/queues/queue-registry.js';
 
 export const COPIES_PER_STEP = 8;
 
@@ -46,12 +47,10 @@ export interface Planned {
   readonly content: Content;
 }
 
-export type CopyServices = Omit<AwsServices, 'webhooks' | 'replays'>;
-
 const NOT_LIVE = 'the subscription takes no new messages, because of its replay policy';
 
 export function* buildCopies(
-  services: AwsServices,
+  services: PublishContext,
   topic: Topic,
   publications: readonly Publication[],
   captured: CapturedCopy[],
@@ -64,7 +63,7 @@ export function* buildCopies(
 
 /** Adds a publication's copies for the subscriptions of its topic. */
 export function* addCopies(
-  services: AwsServices,
+  services: PublishContext,
   topic: Topic,
   publication: Publication,
   { planned: into, captured }: { readonly planned: Planned[]; readonly captured: CapturedCopy[] },
@@ -115,7 +114,7 @@ export function* addCopies(
 
 /** The subscriptions that get a copy or a dead letter of a publication, each with the queue that it goes to, if any. */
 export function plannedFor(
-  services: AwsServices,
+  services: PublishContext,
   topic: Topic,
   publication: Publication,
 ): readonly {
@@ -137,7 +136,7 @@ export function plannedFor(
 }
 
 /** Builds the planned copies. Raw copies of one message share its body, which is hashed only once. */
-export function* written(services: CopyServices, planned: readonly Planned[]): Steps<readonly Copy[]> {
+export function* written(services: QueueContext, planned: readonly Planned[]): Steps<readonly Copy[]> {
   let hashed: Buffer | undefined;
   let md5 = '';
   const copies: Copy[] = [];
@@ -155,7 +154,7 @@ function isDraft(draft: QueueDraft | OutgoingMessage): draft is QueueDraft {
 
 /** The copy or dead letter to store for a subscription. Undefined if neither has a queue to go to. */
 export function copyOrDeadLetter(
-  services: CopyServices,
+  services: PublishContext,
   subscription: Subscription,
   content: Content,
 ): OutgoingMessage | undefined {
@@ -164,7 +163,7 @@ export function copyOrDeadLetter(
 }
 
 function draftOrDeadLetter(
-  services: CopyServices,
+  services: PublishContext,
   subscription: Subscription,
   content: Content,
 ): QueueDraft | OutgoingMessage | undefined {
@@ -197,7 +196,7 @@ export function contentOf(publication: Publication, text: string): Content {
 
 /** The message for one subscription, or the reason why it cannot get it. */
 function draftFor(
-  services: CopyServices,
+  services: PublishContext,
   subscription: Subscription,
   content: Content,
 ): QueueDraft | OutgoingMessage | Drop {
@@ -244,7 +243,7 @@ function draftFor(
 }
 
 /** Queue deliveries are signed only if configured, because signing costs more than everything else. */
-function queueBody(services: CopyServices, subscription: Subscription, content: Content): Buffer {
+function queueBody(services: PublishContext, subscription: Subscription, content: Content): Buffer {
   const sign =
     services.config.signQueueDeliveries && !subscription.raw && content.sequenceNumber === undefined;
   const signed = sign ? signatureFor(services, subscription, content) : undefined;
@@ -253,7 +252,7 @@ function queueBody(services: CopyServices, subscription: Subscription, content: 
 
 /** The message for a subscription's dead-letter queue. Undefined if that queue is unset or missing. */
 export function deadLetterDraft(
-  services: CopyServices,
+  services: PublishContext,
   subscription: Subscription,
   content: Content,
   reason: string,

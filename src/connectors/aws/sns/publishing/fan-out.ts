@@ -1,8 +1,8 @@
 import { runAtOnce, Slice } from '../../../../base/slices.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
-import { archiveChannel, ledgerChannel } from '../../names.js';
-import type { AwsServices, Call } from '../../operation.js';
+import { archiveChannel, ledgerChannel } from '../../shared/names.js';
+import type { Call } from '../../shared/calls/operation.js';
 import { sequenceNumber } from '../../sqs/messages/sequence-number.js';
 import { archivedEvent } from '../archive/archive.js';
 import { captureCopy } from '../capture/capture.js';
@@ -13,9 +13,10 @@ import { reportDuplicate } from './publish-events.js';
 import type { Topic } from '../topics/topic-registry.js';
 import type { Copies } from '../../../kit/portable/writer.js';
 import type { PublishGrant } from '../../../../core/access/grants.js';
-import { topicResource } from '../../access/requirements.js';
+import { topicResource } from '../../shared/access/requirements.js';
 import { addCopies, buildCopies, contentOf, written, type Planned } from './copies.js';
 import { handleRefused, storeCopies } from './store-copies.js';
+import type { PublishContext } from './context.js';
 
 const NO_BODY = Buffer.alloc(0);
 
@@ -31,7 +32,7 @@ export interface Published {
  * dropped. Throws if the broker is unavailable, and publishing again then loses nothing.
  */
 export async function deliver(
-  call: Call,
+  call: Call<PublishContext>,
   topic: Topic,
   publications: readonly Publication[],
 ): Promise<readonly Published[]> {
@@ -53,7 +54,7 @@ export async function deliver(
 }
 
 /** Like `deliver` for a standard topic, but the caller stores the copies. */
-export function copiesOf(services: AwsServices, topic: Topic, publication: Publication): Copies {
+export function copiesOf(services: PublishContext, topic: Topic, publication: Publication): Copies {
   // A route checks its owner's right to its target.
   const grant = services.grants.toPublish(undefined, 'queue', topicResource(topic.name));
   const { published } = services.counters;
@@ -72,16 +73,16 @@ export function copiesOf(services: AwsServices, topic: Topic, publication: Publi
 
 /** Publishes to an archived topic. Waits while a replay is switching to live messages. */
 async function deliverArchived(
-  services: AwsServices,
+  services: PublishContext,
   grant: PublishGrant,
   topic: Topic,
   publications: readonly Publication[],
 ): Promise<readonly Published[]> {
-  await services.replays.enter(topic.name);
+  await services.publishGates.enter(topic.name);
   try {
     return await deliverInOrder(services, grant, topic, publications);
   } finally {
-    services.replays.leave(topic.name);
+    services.publishGates.leave(topic.name);
   }
 }
 
@@ -91,7 +92,7 @@ async function deliverArchived(
  * the copies share one journal entry, so an undelivered message is never treated as a duplicate.
  */
 async function deliverInOrder(
-  services: AwsServices,
+  services: PublishContext,
   grant: PublishGrant,
   topic: Topic,
   publications: readonly Publication[],

@@ -1,14 +1,15 @@
 // Only the leader of a FIFO topic's ledger can number its messages. Routes and targets that run elsewhere send theirs to it.
 import { BrokerError } from '../../../../core/errors.js';
-import { invalidSnsParameter } from '../../errors.js';
-import { ledgerChannel } from '../../names.js';
-import type { AwsServices, Call } from '../../operation.js';
-import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../requests/in-process-call.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { ledgerChannel } from '../../shared/names.js';
+import type { Call } from '../../shared/calls/operation.js';
+import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
 import { isWorkSpread } from '../../../kit/delivery/work-placement.js';
 import { FilterValues } from '../filters/filter-values.js';
 import type { Topic } from '../topics/topic-registry.js';
 import { deliver, type Published } from './fan-out.js';
 import type { Publication } from './publication.js';
+import type { PublishContext } from './context.js';
 
 const SERVICE = 'aws-fifo-publish';
 
@@ -18,7 +19,7 @@ interface SentPublication extends Omit<Publication, 'values' | 'attributes'> {
 
 /** `deliver` for the broker's own publishes, on any node. */
 export async function deliverAtLeader(
-  call: Call,
+  call: Call<PublishContext>,
   topic: Topic,
   publications: readonly Publication[],
 ): Promise<readonly Published[]> {
@@ -37,7 +38,7 @@ export async function deliverAtLeader(
 }
 
 /** Returns the function that stops serving. */
-export function serveFifoPublishes(services: AwsServices): (() => void) | undefined {
+export function serveFifoPublishes(services: PublishContext): (() => void) | undefined {
   return services.placement?.serve(SERVICE, {
     async call(body) {
       const [name, senderId, sent] = JSON.parse(Buffer.from(body).toString()) as [

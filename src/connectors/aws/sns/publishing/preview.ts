@@ -2,17 +2,18 @@ import { MessageEvents } from '../../../../core/ports/observer.js';
 import { endpointName } from '../../../../transport/outgoing/post-events.js';
 import { requireNeeds } from '../../../kit/access/declarations.js';
 import type { Destination, Preview } from '../../../kit/resources/resources.js';
-import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../requests/in-process-call.js';
-import { ledgerChannel, queueChannel, topicArn } from '../../names.js';
-import type { AwsServices } from '../../operation.js';
+import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
+import { ledgerChannel, queueChannel, topicArn } from '../../shared/names.js';
 import { TO_PUBLISH } from '../access.js';
 import type { Topic } from '../topics/topic-registry.js';
 import { plannedFor } from './copies.js';
 import { readPublication, type Publication } from './publication.js';
 import { publishInput } from './publish-input.js';
+import type { PublishContext } from './context.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** Runs the validation and fan-out of Publish without storing, counting or tracing anything. */
-export function previewPublish(all: AwsServices): Preview {
+export function previewPublish(all: PublishContext): Preview {
   return async ({ resource: { name }, client, senderId }, message) => {
     const services = servicesOfKey(all, name);
     const topic = services.topics.find(name);
@@ -37,7 +38,7 @@ export function previewPublish(all: AwsServices): Preview {
 
 /** The reasons are those of the events that a real publish reports. */
 function destinationsOf(
-  services: AwsServices,
+  services: PublishContext,
   topic: Topic,
   publication: Publication,
 ): readonly Destination[] {
@@ -65,7 +66,7 @@ function destinationsOf(
 
 /** In a cluster, only the ledger's leader knows the deduplication ids. */
 function isDuplicate(
-  { broker, placement }: AwsServices,
+  { broker, placement }: AwsContext,
   topic: Topic,
   { dedupId, groupId = '' }: Publication,
 ): boolean {

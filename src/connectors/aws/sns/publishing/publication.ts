@@ -1,10 +1,10 @@
 import { readBodyObject } from '../../../../base/body-json.js';
-import { invalidSnsParameter } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
-import type { Call } from '../../operation.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
+import type { Call } from '../../shared/calls/operation.js';
 import { contentDedupId } from '../../sqs/messages/outgoing-message.js';
-import { traceOf } from '../../messages/trace.js';
+import { traceOf } from '../../shared/calls/trace.js';
 import { attributeSize } from '../../wire/message-attributes.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { entryMap, scalar, scalars } from '../../wire/shape.js';
@@ -12,7 +12,7 @@ import { isLegalId } from '../../wire/text.js';
 import { FilterValues } from '../filters/filter-values.js';
 import { readSnsAttributes } from './message-attributes.js';
 import type { Topic } from '../topics/topic-registry.js';
-import { compactJson, membersOf } from '../../events/routing/json-path.js';
+import { compactJson, membersOf } from '../../shared/json-path.js';
 import { SNS_POINTS } from '../strict-points.js';
 
 const SUBJECT_CHARS_MAX = 100;

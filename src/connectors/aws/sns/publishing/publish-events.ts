@@ -7,16 +7,16 @@ import {
   type EventDraft,
 } from '../../../../core/ports/observer.js';
 import { endpointName } from '../../../../transport/outgoing/post-events.js';
-import { topicResource } from '../../access/requirements.js';
+import { topicResource } from '../../shared/access/requirements.js';
 import { attributeTexts, detailsOf } from '../../messages/event-views.js';
-import { queueChannel } from '../../names.js';
-import type { AwsServices } from '../../operation.js';
+import { queueChannel } from '../../shared/names.js';
 import type { Subscription } from '../subscriptions/subscription.js';
 import type { Content, Publication } from './publication.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /* The events of an SNS publish. Those of a subscription are reported on its topic, with the endpoint as the consumer. */
 
-type Services = Pick<AwsServices, 'events' | 'clock'>;
+type Services = Pick<AwsContext, 'events' | 'clock'>;
 
 export function reportPublished(services: Services, topic: string, publication: Publication): void {
   services.events.emit(publishedEvent(services, topic, publication));

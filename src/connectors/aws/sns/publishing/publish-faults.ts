@@ -1,5 +1,5 @@
-import { topicResource } from '../../access/requirements.js';
-import type { Call } from '../../operation.js';
+import { topicResource } from '../../shared/access/requirements.js';
+import type { Call } from '../../shared/calls/operation.js';
 import type { Topic } from '../topics/topic-registry.js';
 
 import type { Publication } from './publication.js';

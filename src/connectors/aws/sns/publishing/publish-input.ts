@@ -3,8 +3,8 @@ import { BrokerError } from '../../../../core/errors.js';
 import type { Tags } from '../../../../core/message.js';
 import { attributeTags } from '../../../kit/portable/message.js';
 import type { AdminMessage } from '../../../kit/resources/resources.js';
-import { attributesInput, decodeBody, groupIdOf } from '../../portable/input.js';
-import type { Input } from '../../requests/input.js';
+import { attributesInput, decodeBody, groupIdOf } from '../../messages/portable/input.js';
+import type { Input } from '../../shared/calls/input.js';
 import { SYSTEM_TAGS } from '../../sqs/messages/message-tags.js';
 import type { Topic } from '../topics/topic-registry.js';
 

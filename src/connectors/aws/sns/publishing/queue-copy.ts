@@ -1,11 +1,10 @@
 import { asSideCopy, type OutgoingMessage, type Tags } from '../../../../core/message.js';
-import { deliveryChannel, queueChannel, topicArn } from '../../names.js';
-import { configFor } from '../../namespaces/namespaces.js';
-import type { AwsServices } from '../../operation.js';
+import { deliveryChannel, queueChannel, topicArn } from '../../shared/names.js';
+import { configFor } from '../../shared/namespaces.js';
 import { ATTRIBUTES_MAX } from '../../sqs/messages/message-attributes.js';
 import { SYSTEM_TAGS } from '../../sqs/messages/message-tags.js';
 import { placeOf } from '../../sqs/messages/outgoing-message.js';
-import type { Queue } from '../../sqs/queues/queue-registry.js';
+import type { Queue, QueueContext } from '../../sqs/queues/queue-registry.js';
 import { md5Hex } from '../../wire/md5.js';
 import { encodeAttributes } from '../../wire/message-attributes.js';
 import { encodeOrigin } from '../../wire/origin.js';
@@ -15,15 +14,15 @@ import type { Signed } from './notification.js';
 import { provenanceOf } from './publish-events.js';
 import type { Content } from './publication.js';
 import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
+import type { PublishContext } from './context.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** The attribute that marks a replayed message in raw delivery. */
 const REPLAYED = { name: 'Replayed', dataType: 'String', value: 'true' } as const;
 
-type DeliveryServices = Omit<AwsServices, 'webhooks' | 'replays'>;
-
 /** The delivered body in UTF-8: the message itself for raw delivery, otherwise a `Notification`. */
 export function deliveredBytes(
-  services: DeliveryServices,
+  services: AwsContext,
   subscription: Subscription,
   content: Content,
   signed: Signed | undefined,
@@ -44,7 +43,7 @@ const UNSUBSCRIBE = new WeakMap<
   { readonly origin: string; readonly region: string; readonly field: Buffer }
 >();
 
-function unsubscribeLink(services: DeliveryServices, subscription: Subscription): Buffer {
+function unsubscribeLink(services: AwsContext, subscription: Subscription): Buffer {
   const origin = linkOrigin(services, subscription.record);
   const config = configFor(services.config, subscription.record);
   const { region } = config;
@@ -62,7 +61,7 @@ const OWN_MACHINE = 'https://localhost:';
 
 /** The base URL of links in deliveries: the advertised URL, or else the host that the subscriber used. */
 export function linkOrigin(
-  { config, origin }: Pick<AwsServices, 'config' | 'origin'>,
+  { config, origin }: Pick<AwsContext, 'config' | 'origin'>,
   record: SubscriptionRecord,
 ): string {
   if (config.advertisedUrl !== '' || record.origin === undefined) return origin();
@@ -73,18 +72,14 @@ export function linkOrigin(
 }
 
 /** The `SigningCertURL` of a document whose other links begin with `origin`. */
-export function certificateUrl({ config, signing }: DeliveryServices, origin: string): string {
+export function certificateUrl({ config, signing }: PublishContext, origin: string): string {
   return (
     (config.snsCertUrlHost === '' ? origin : `https://${config.snsCertUrlHost}`) + signing.certificatePath
   );
 }
 
 /** Signs a subscription's `Notification`. Await `signing.ready` first, so that the key exists. */
-export function signatureFor(
-  services: DeliveryServices,
-  subscription: Subscription,
-  content: Content,
-): Signed {
+export function signatureFor(services: PublishContext, subscription: Subscription, content: Content): Signed {
   const { config, signing, topics } = services;
   const { topic } = subscription.record;
   const version = topics.find(topic)?.record.attributes['SignatureVersion'] === '2' ? '2' : '1';
@@ -116,7 +111,7 @@ export interface QueueDraft {
 }
 
 /** Builds the message for a queue: its body and its SQS metadata. */
-export function queueCopy(services: DeliveryServices, draft: QueueDraft, bodyMd5: string): OutgoingMessage {
+export function queueCopy(services: QueueContext, draft: QueueDraft, bodyMd5: string): OutgoingMessage {
   const { queue, subscription, content, body } = draft;
   const { raw, record } = subscription;
   // A FIFO topic's group id is dropped for a standard queue.

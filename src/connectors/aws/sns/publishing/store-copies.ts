@@ -5,7 +5,8 @@ import type { SendOutcome } from '../../../../core/queue-types.js';
 import { md5Hex } from '../../wire/md5.js';
 import { queueCopy } from './queue-copy.js';
 import type { PublishGrant } from '../../../../core/access/grants.js';
-import { COPIES_PER_STEP, deadLetterDraft, type Copy, type CopyServices } from './copies.js';
+import { COPIES_PER_STEP, deadLetterDraft, type Copy } from './copies.js';
+import type { PublishContext } from './context.js';
 
 /** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */
 const ENTRY_COPIES_MAX = 10_000;
@@ -13,7 +14,7 @@ const ENTRY_BYTES_MAX = 64 * 1024 * 1024;
 const TOGETHER = { together: true } as const;
 
 export async function storeCopies(
-  services: CopyServices,
+  services: PublishContext,
   grant: PublishGrant,
   copies: readonly Copy[],
   slice: Slice,
@@ -36,7 +37,7 @@ export async function storeCopies(
 
 /** Dead-letters copies that a queue rejected, e.g. after its deletion. Throws on broker-wide failures. */
 export async function handleRefused(
-  services: CopyServices,
+  services: PublishContext,
   grant: Pick<PublishGrant, 'send'>,
   copies: readonly Copy[],
   outcomes: readonly SendOutcome[],
@@ -59,7 +60,7 @@ export async function handleRefused(
   }
 }
 
-function countRefused({ counters, events }: CopyServices, error: BrokerError): void {
+function countRefused({ counters, events }: PublishContext, error: BrokerError): void {
   counters.fanOutDropped++;
   events.countRefusedCopy(error);
 }

@@ -1,9 +1,8 @@
 import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { SNS_ERRORS } from '../../errors.js';
-import { textMapOf, textsOf } from '../../requests/input.js';
-import { keyOf } from '../../namespaces/namespaces.js';
-import { operation, retriedOperation } from '../../operation.js';
-import type { AwsServices, Operation } from '../../operation.js';
+import { SNS_ERRORS } from '../../shared/errors.js';
+import { textMapOf, textsOf } from '../../shared/calls/input.js';
+import { keyOf } from '../../shared/namespaces.js';
+import { operation, retriedOperation, type Operation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onAccount } from '../access.js';
@@ -11,6 +10,8 @@ import { requireCapturing } from '../capture/capture.js';
 import { registryPage } from '../paging.js';
 import { isOptedOut, OPT_OUT_KIND, phoneKey, phoneNumberOf } from './phone-numbers.js';
 import { SANDBOX_OPERATIONS } from './sandbox.js';
+import type { AwsContext } from '../../shared/context.js';
+import type { PublishContext } from '../publishing/context.js';
 
 /** Keyed by the region, because each has its own SMS attributes. */
 const ATTRIBUTES_KIND = 'aws.sms-attributes';
@@ -26,22 +27,22 @@ const ATTRIBUTE_VALUES: ReadonlyMap<string, RegExp> = new Map([
   ['UsageReportS3Bucket', /^.{1,255}$/],
 ]);
 
-function storedAttributes({ broker, config }: AwsServices) {
+function storedAttributes({ broker, config }: AwsContext) {
   const key = keyOf(config, config.region);
   const entry = broker.registry.get<Readonly<Record<string, string>>>(ATTRIBUTES_KIND, key);
   return { key, attributes: entry?.value ?? {}, version: entry?.version ?? 0 };
 }
 
 /** The operations on an account's SMS attributes, opt-outs and sandbox. */
-export const SMS_OPERATIONS: readonly Operation[] = [
-  operation({
+export const SMS_OPERATIONS: readonly Operation<PublishContext>[] = [
+  operation<PublishContext>({
     name: 'CheckIfPhoneNumberIsOptedOut',
     access: onAccount('write', 'none'),
     input: scalars('phoneNumber'),
     output: scalars('isOptedOut'),
     run: ({ input, services }) => ({ isOptedOut: isOptedOut(services, phoneNumberOf(input, 'phoneNumber')) }),
   }),
-  operation({
+  operation<PublishContext>({
     name: 'ListPhoneNumbersOptedOut',
     access: onAccount('manage', 'none'),
     input: scalars('nextToken'),
@@ -52,7 +53,7 @@ export const SMS_OPERATIONS: readonly Operation[] = [
       return { phoneNumbers: items.map(({ key }) => nameOfKey(key)), nextToken };
     },
   }),
-  operation({
+  operation<PublishContext>({
     name: 'OptInPhoneNumber',
     access: onAccount('manage', 'effects'),
     input: scalars('phoneNumber'),
@@ -64,7 +65,7 @@ export const SMS_OPERATIONS: readonly Operation[] = [
       return {};
     },
   }),
-  operation({
+  operation<PublishContext>({
     name: 'GetSMSAttributes',
     access: onAccount('manage', 'none'),
     input: structure({ attributes: memberList() }),
@@ -77,7 +78,7 @@ export const SMS_OPERATIONS: readonly Operation[] = [
       };
     },
   }),
-  retriedOperation({
+  retriedOperation<PublishContext>({
     name: 'SetSMSAttributes',
     access: onAccount('manage', 'effects'),
     input: structure({ attributes: entryMap() }),
@@ -99,7 +100,7 @@ export const SMS_OPERATIONS: readonly Operation[] = [
       return {};
     },
   }),
-  operation({
+  operation<PublishContext>({
     name: 'ListOriginationNumbers',
     access: onAccount('manage', 'none'),
     input: scalars('NextToken', 'MaxResults'),

@@ -1,14 +1,14 @@
-import { invalidSnsParameter } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
-import { NO_REGION } from '../../namespaces/schema.js';
-import { keyOf } from '../../namespaces/namespaces.js';
-import type { AwsServices } from '../../operation.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
+import { NO_REGION } from '../../config/namespace-schema.js';
+import { keyOf } from '../../shared/namespaces.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** A phone number that has opted out, keyed by `phoneKey`. */
 export const OPT_OUT_KIND = 'aws.sms-opt-out';
 
-type Services = Pick<AwsServices, 'broker' | 'config'>;
+type Services = Pick<AwsContext, 'broker' | 'config'>;
 
 /** Whether the text is in the E.164 format. */
 export function isPhoneNumber(text: string): boolean {

@@ -1,8 +1,8 @@
 import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { SNS_ERRORS } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import { operation, retriedOperation } from '../../operation.js';
-import type { Call, Operation } from '../../operation.js';
+import { SNS_ERRORS } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import { operation, retriedOperation } from '../../shared/calls/operation.js';
+import type { Call, Operation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onAccount } from '../access.js';
@@ -10,6 +10,7 @@ import { capture, recipientProblem, requireCapturing } from '../capture/capture.
 import { registryPage } from '../paging.js';
 import { checkEntryCount } from '../topics/topic-limits.js';
 import { phoneKey, phoneNumberOf } from './phone-numbers.js';
+import type { PublishContext } from '../publishing/context.js';
 
 const SANDBOX_KIND = 'aws.sms-sandbox-number';
 const PASSWORD_DIGITS = 6;
@@ -29,8 +30,8 @@ function sandboxNumberOf({ input, services }: Call) {
 }
 
 /** The SMS sandbox's operations. Unlike on AWS, unverified numbers get messages too. */
-export const SANDBOX_OPERATIONS: readonly Operation[] = [
-  operation({
+export const SANDBOX_OPERATIONS: readonly Operation<PublishContext>[] = [
+  operation<PublishContext>({
     name: 'CreateSMSSandboxPhoneNumber',
     access: onAccount('manage', 'effects'),
     input: scalars('PhoneNumber', 'LanguageCode'),
@@ -51,7 +52,7 @@ export const SANDBOX_OPERATIONS: readonly Operation[] = [
       return {};
     },
   }),
-  retriedOperation({
+  retriedOperation<PublishContext>({
     name: 'VerifySMSSandboxPhoneNumber',
     access: onAccount('manage', 'effects'),
     input: scalars('PhoneNumber', 'OneTimePassword'),
@@ -67,7 +68,7 @@ export const SANDBOX_OPERATIONS: readonly Operation[] = [
       return {};
     },
   }),
-  operation({
+  operation<PublishContext>({
     name: 'DeleteSMSSandboxPhoneNumber',
     access: onAccount('manage', 'effects'),
     input: scalars('PhoneNumber'),
@@ -79,7 +80,7 @@ export const SANDBOX_OPERATIONS: readonly Operation[] = [
       return {};
     },
   }),
-  operation({
+  operation<PublishContext>({
     name: 'ListSMSSandboxPhoneNumbers',
     access: onAccount('manage', 'none'),
     input: scalars('NextToken', 'MaxResults'),
@@ -93,7 +94,7 @@ export const SANDBOX_OPERATIONS: readonly Operation[] = [
       return { PhoneNumbers: numbers, NextToken: page.nextToken };
     },
   }),
-  operation({
+  operation<PublishContext>({
     name: 'GetSMSSandboxAccountStatus',
     access: onAccount('manage', 'none'),
     input: structure({}),

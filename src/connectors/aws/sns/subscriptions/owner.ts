@@ -1,9 +1,9 @@
 import type { Mandate } from '../../../kit/delivery/mandate.js';
-import type { Owned } from '../../access/ownership.js';
-import { queueNeed, topicNeed, topicResource } from '../../access/requirements.js';
-import { queueNameOfArn } from '../../names.js';
-import type { AwsServices } from '../../operation.js';
+import type { Owned } from '../../shared/access/ownership.js';
+import { queueNeed, topicNeed, topicResource } from '../../shared/access/requirements.js';
+import { queueNameOfArn } from '../../shared/names.js';
 import type { SubscriptionRecord } from './subscription.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** Applies to posts and replays. A subscribed queue gets new messages whatever happens to the subscriber's rights (ADR-0078). */
 export function subscriptionMandate(record: SubscriptionRecord): Mandate {
@@ -25,6 +25,6 @@ export function ownedSubscription(record: SubscriptionRecord): Owned {
   };
 }
 
-export function newLinkToken({ clients, ids }: AwsServices): string | undefined {
+export function newLinkToken({ clients, ids }: AwsContext): string | undefined {
   return clients.hasRules ? ids.uuid() : undefined;
 }

@@ -1,9 +1,9 @@
 import { markedNumberOf } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
-import { invalidSnsParameter } from '../../errors.js';
-import { isInOtherRegion } from '../../lenience.js';
-import { SNS_PREFIX } from '../../names.js';
-import type { Call } from '../../operation.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { isInOtherRegion } from '../../shared/lenience.js';
+import { SNS_PREFIX } from '../../shared/names.js';
+import type { Call } from '../../shared/calls/operation.js';
 import { compileFilter, type Condition, type Group } from '../filters/filter-policy.js';
 import { SNS_POINTS } from '../strict-points.js';
 import type { SubscriptionAttributes } from './subscription-attributes.js';

@@ -1,7 +1,7 @@
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { invalidSnsParameter } from '../../errors.js';
-import { FIFO_SUFFIX, queueNameOfArn } from '../../names.js';
-import { LAMBDA } from '../../triggers/function-arn.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { FIFO_SUFFIX, queueNameOfArn } from '../../shared/names.js';
+import { LAMBDA } from '../../functions/function-arn.js';
 import { AttributeError, withErrorPrefix } from '../attribute-error.js';
 import { readSubscriptionDeliveryPolicy } from './delivery-policy.js';
 import { checkFilterPolicy } from '../filters/filter-policy-check.js';

@@ -1,7 +1,7 @@
 import { shownUrl } from '../../../kit/resources/resources.js';
-import { shownArns, topicArn } from '../../names.js';
-import { namespaceOf } from '../../namespaces/namespaces.js';
-import type { AwsConfig } from '../../config.js';
+import { shownArns, topicArn } from '../../shared/names.js';
+import { namespaceOf } from '../../shared/namespaces.js';
+import type { AwsConfig } from '../../config/config.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import type { Subscription } from './subscription.js';
 

@@ -1,7 +1,7 @@
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { queueKeyOfArn, queueNameOfArn } from '../../names.js';
-import type { AwsConfig } from '../../config.js';
-import { LAMBDA } from '../../triggers/function-arn.js';
+import { queueKeyOfArn, queueNameOfArn } from '../../shared/names.js';
+import type { AwsConfig } from '../../config/config.js';
+import { LAMBDA } from '../../functions/function-arn.js';
 import { compileFilter } from '../filters/filter-policy.js';
 import type { FilterPolicy } from '../filters/filter-policy.js';
 import { isUnderWay, replaySpan } from '../archive/replay-policy.js';

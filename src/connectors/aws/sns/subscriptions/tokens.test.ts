@@ -4,7 +4,7 @@ import { SystemIds } from '../../../../base/ids.js';
 import { silentLog } from '../../../../base/log.js';
 import { openBroker } from '../../../../core/broker.js';
 import { MemoryJournal } from '../../../../journal/memory/index.js';
-import { deliveryChannel } from '../../names.js';
+import { deliveryChannel } from '../../shared/names.js';
 import { findToken, isTokenForm, newToken, tokenChange, TokenSweeper } from './tokens.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
 

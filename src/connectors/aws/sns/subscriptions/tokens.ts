@@ -4,7 +4,7 @@ import type { Change } from '../../../../core/registry/types.js';
 import type { IdSource } from '../../../../base/ids.js';
 import { periodOf, type Clock, type Timer } from '../../../../base/clock.js';
 import type { Log } from '../../../../base/log.js';
-import { deliveryChannel } from '../../names.js';
+import { deliveryChannel } from '../../shared/names.js';
 import type { SubscriptionRecord } from './subscription.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
 

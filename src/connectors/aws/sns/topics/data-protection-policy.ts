@@ -1,6 +1,6 @@
 import type { Log } from '../../../../base/log.js';
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { invalidSnsParameter } from '../../errors.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
 
 const POLICY_BYTES_MAX = 30_720;
 

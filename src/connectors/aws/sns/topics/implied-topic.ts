@@ -1,14 +1,15 @@
 import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { SNS_ERRORS } from '../../errors.js';
-import { refuseUnlessLenient } from '../../lenience.js';
-import { FIFO_SUFFIX, SNS_PREFIX } from '../../names.js';
-import type { Call } from '../../operation.js';
+import { SNS_ERRORS } from '../../shared/errors.js';
+import { refuseUnlessLenient } from '../../shared/lenience.js';
+import { FIFO_SUFFIX, SNS_PREFIX } from '../../shared/names.js';
+import type { Call } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { resourceKeyOf } from '../arn.js';
 import { storeTopic } from './store-topic.js';
 import { checkTopicName, readTopicAttributes } from './topic-attributes.js';
 import { checkTopicCount } from './topic-limits.js';
 import { SNS_POINTS } from '../strict-points.js';
+import type { TopicContext } from './topic-registry.js';
 
 /** A topic that a subscription names before it exists. */
 export interface ImpliedTopic {
@@ -18,7 +19,7 @@ export interface ImpliedTopic {
 }
 
 /** The topic that a Subscribe request may create. Undefined if it exists, or if the request must be refused as on AWS. */
-export function impliedTopicOf(call: Call): ImpliedTopic | undefined {
+export function impliedTopicOf(call: Call<TopicContext>): ImpliedTopic | undefined {
   const { services, input, client } = call;
   // The access rules let a client subscribe without the right to create topics. In the admin API, a missing topic is a mistake.
   if (client !== undefined || call.connection === undefined) return undefined;

@@ -1,15 +1,14 @@
 import type { Change } from '../../../../core/registry/types.js';
-import { FIFO_SUFFIX, ledgerChannel } from '../../names.js';
-import type { AwsServices } from '../../operation.js';
+import { FIFO_SUFFIX, ledgerChannel } from '../../shared/names.js';
 import { archiveChanges } from '../archive/archive.js';
-import { LEDGER_SETTINGS } from '../publishing/deduplication-queue.js';
-import { TOPIC_KIND, type Topic, type TopicRecord } from './topic-registry.js';
+import { TOPIC_KIND, type Topic, type TopicRecord, LEDGER_SETTINGS } from './topic-registry.js';
 import { topicTaps } from './topic-taps.js';
 import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** Creates a topic with its internal channels, or defines an `implied` one. Throws `precondition` on a concurrent change. */
 export async function storeTopic(
-  services: AwsServices,
+  services: AwsContext,
   name: string,
   given: Omit<TopicRecord, 'createdAt' | 'archivedSince'>,
   implied?: Topic,

@@ -1,7 +1,7 @@
-import { invalidSnsParameter } from '../../errors.js';
-import { FIFO_SUFFIX, shownAttributes, topicArn } from '../../names.js';
-import { namespaceOf } from '../../namespaces/namespaces.js';
-import type { AwsConfig } from '../../config.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { FIFO_SUFFIX, shownAttributes, topicArn } from '../../shared/names.js';
+import { namespaceOf } from '../../shared/namespaces.js';
+import type { AwsConfig } from '../../config/config.js';
 import { archivedMs, readArchivePolicy } from '../archive/archive.js';
 import { AttributeError, withErrorPrefix } from '../attribute-error.js';
 import {

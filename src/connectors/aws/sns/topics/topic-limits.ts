@@ -1,5 +1,5 @@
 import type { Broker } from '../../../../core/broker-api.js';
-import { invalidSnsParameter, SNS_ERRORS } from '../../errors.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.js';
 import { AwsError } from '../../wire/error.js';
 
 /** AWS's limits for an account. */

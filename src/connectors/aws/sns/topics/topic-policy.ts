@@ -1,15 +1,15 @@
 import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
 import { isJsonTooDeep, JSON_DEPTH_MAX, tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { invalidSnsParameter } from '../../errors.js';
-import { topicArn } from '../../names.js';
-import { namespaceOf } from '../../namespaces/namespaces.js';
-import type { AwsConfig } from '../../config.js';
+import { invalidSnsParameter } from '../../shared/errors.js';
+import { topicArn } from '../../shared/names.js';
+import { namespaceOf } from '../../shared/namespaces.js';
+import type { AwsConfig } from '../../config/config.js';
 import {
   allowStatement,
   statementsOf,
   type Permission,
   type PolicyJson,
-} from '../../access/policy-statements.js';
+} from '../../shared/access/policy-statements.js';
 import { AttributeError } from '../attribute-error.js';
 
 const POLICY_BYTES_MAX = 30_720;

@@ -1,11 +1,25 @@
 import type { Broker } from '../../../../core/broker-api.js';
 import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.js';
-import { FIFO_SUFFIX, queueNameOfArn, archiveChannel, ledgerChannel } from '../../names.js';
+import { FIFO_SUFFIX, queueNameOfArn, archiveChannel, ledgerChannel } from '../../shared/names.js';
 import { archivedMs } from '../archive/archive.js';
 import { readSubscription } from '../subscriptions/subscription.js';
 import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
 import { messageBytesMax } from './topic-limits.js';
-import { LEDGER_SETTINGS } from '../publishing/deduplication-queue.js';
+import type { QueueContext } from '../../sqs/queues/queue-registry.js';
+import type { QueueSettings } from '../../../../core/queue-types.js';
+
+/** How long a FIFO topic remembers deduplication ids. */
+const DEDUP_WINDOW_MS = 5 * 60 * 1000;
+
+/**
+ * Settings of a FIFO topic's ledger, the internal queue that provides its deduplication window and sequence
+ * numbers. Each publish adds an empty message, and only the newest is kept.
+ */
+export const LEDGER_SETTINGS: Partial<QueueSettings> = {
+  dedupWindowMs: DEDUP_WINDOW_MS,
+  maxLength: 1,
+  overflow: 'drop-head',
+};
 
 export const TOPIC_KIND = 'aws.topic';
 export const SUBSCRIPTION_KIND = 'aws.subscription';
@@ -60,6 +74,11 @@ function endpointKey({ topic, protocol, endpoint, queueKey }: Endpoint): string 
 
 /** Called when a subscription is created, changed or deleted (`subscription` is then undefined). */
 export type SubscriptionListener = (key: string, subscription: Subscription | undefined) => void;
+
+/** The context of code that looks up topics, their subscriptions and the subscribed queues. */
+export interface TopicContext extends QueueContext {
+  readonly topics: TopicRegistry;
+}
 
 /** The topics and subscriptions in the registry, with subscriptions indexed by topic and filters compiled. */
 export class TopicRegistry {

@@ -1,17 +1,17 @@
 import type { ChannelName } from '../../../../core/channel-name.js';
 import type { Change } from '../../../../core/registry/types.js';
 import { attachTaps } from '../../../kit/resources/attach-taps.js';
-import { FIFO_SUFFIX, queueArn, SNS_PREFIX } from '../../names.js';
-import type { AwsServices } from '../../operation.js';
+import { FIFO_SUFFIX, queueArn, SNS_PREFIX } from '../../shared/names.js';
 import { tapQueueCreation, tapQueueOf } from '../../sqs/queues/tap-queue.js';
 import { newLinkToken } from '../subscriptions/owner.js';
 import { storedQueueKey, type SubscriptionRecord } from '../subscriptions/subscription.js';
 import { SUBSCRIPTION_KIND } from './topic-registry.js';
+import type { AwsContext } from '../../shared/context.js';
 
 export const TAP_ATTRIBUTES = { RawMessageDelivery: 'true' };
 
 /** Subscribes the routes that wait for a new topic. */
-export function topicTaps(services: AwsServices, topic: string): readonly Change[] {
+export function topicTaps(services: AwsContext, topic: string): readonly Change[] {
   const { clock, config, ids } = services;
   const channel = (SNS_PREFIX + topic) as ChannelName;
   return attachTaps(services, { kind: 'sns-topic', id: topic, channel }, (name) => {

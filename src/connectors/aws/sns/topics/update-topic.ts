@@ -1,16 +1,15 @@
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { SNS_ERRORS } from '../../errors.js';
-import type { Call } from '../../operation.js';
+import { SNS_ERRORS } from '../../shared/errors.js';
+import type { Call } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { archiveChanges } from '../archive/archive.js';
 import { resourceKeyOf } from '../arn.js';
-import { TOPIC_KIND } from './topic-registry.js';
-import type { Topic, TopicRecord } from './topic-registry.js';
+import { TOPIC_KIND, type TopicContext, type Topic, type TopicRecord } from './topic-registry.js';
 
 /** Updates the record of the topic that `find` returns by compare-and-set, together with its archive. */
 export async function updateTopic(
-  call: Call,
-  find: (call: Call) => Topic,
+  call: Call<TopicContext>,
+  find: (call: Call<TopicContext>) => Topic,
   change: (topic: Topic) => TopicRecord,
 ): Promise<void> {
   const { broker } = call.services;
@@ -25,7 +24,7 @@ export async function updateTopic(
 }
 
 /** The topic of a tag operation. These throw ResourceNotFound where other operations throw NotFound. */
-export function taggedTopic(call: Call): Topic {
+export function taggedTopic(call: Call<TopicContext>): Topic {
   const name = resourceKeyOf(call, call.input, 'ResourceArn');
   const topic = call.services.topics.find(name);
   if (topic === undefined) throw new AwsError(SNS_ERRORS.resourceNotFound, 'Resource does not exist');

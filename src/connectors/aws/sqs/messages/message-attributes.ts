@@ -1,6 +1,6 @@
-import { invalidParameterValue } from '../../errors.js';
-import { optionalStructure, optionalText, structureOf } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
+import { invalidParameterValue } from '../../shared/errors.js';
+import { optionalStructure, optionalText, structureOf } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
 import { fromBase64, isLegalText } from '../../wire/text.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 

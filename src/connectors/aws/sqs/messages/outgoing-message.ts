@@ -7,11 +7,11 @@ import {
   invalidValue,
   missingParameter,
   SQS_ERRORS,
-} from '../../errors.js';
-import { optionalInteger, optionalText } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
-import type { AwsServices, Call } from '../../operation.js';
-import { traceOf, traceparentOf } from '../../messages/trace.js';
+} from '../../shared/errors.js';
+import { optionalInteger, optionalText } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
+import type { Call } from '../../shared/calls/operation.js';
+import { traceOf, traceparentOf } from '../../shared/calls/trace.js';
 import { AwsError } from '../../wire/error.js';
 import { jsonString } from '../../wire/json.js';
 import { md5Hex } from '../../wire/md5.js';
@@ -21,9 +21,10 @@ import { encodeOrigin } from '../../wire/origin.js';
 import { isLegalId, isLegalText } from '../../wire/text.js';
 import { groupPlace } from './message-group-channel.js';
 import { readMessageAttributes, readTraceHeader } from './message-attributes.js';
-import { QUEUE_ATTRIBUTES } from '../queues/queue-attribute-table.js';
-import type { Queue } from '../queues/queue-registry.js';
+import { QUEUE_ATTRIBUTES } from '../../config/queue-attribute-table.js';
+import type { Queue, QueueContext } from '../queues/queue-registry.js';
 import { sequenceNumber } from './sequence-number.js';
+import type { AwsContext } from '../../shared/context.js';
 
 const DELAY_SECONDS_MAX = QUEUE_ATTRIBUTES.DelaySeconds.max;
 /** The trace header has its own limit because it does not count toward the message size. */
@@ -78,7 +79,12 @@ export class MessageTooLong extends AwsError {
 }
 
 /** Validates one message. Throws the errors of SendMessage. `checkedBody` is the same body from an earlier check. */
-export function checkMessage(call: Call, queue: Queue, input: Input, checkedBody?: Buffer): CheckedMessage {
+export function checkMessage(
+  call: Call<QueueContext>,
+  queue: Queue,
+  input: Input,
+  checkedBody?: Buffer,
+): CheckedMessage {
   const plainBody = call.hasPlainStrings === true;
   const body = checkedBody ?? readBody(input, plainBody);
   const attributes = readMessageAttributes(input);
@@ -171,7 +177,7 @@ function readBody(input: Input, isPlain: boolean): Buffer {
 
 /** Chooses the channel and deduplication id. A message with a group id goes to its group's channel. */
 export function placeOf(
-  { services }: { readonly services: Pick<AwsServices, 'broker'> },
+  { services }: { readonly services: Pick<AwsContext, 'broker'> },
   queue: Queue,
   groupId: string | undefined,
   dedupId: string | undefined,

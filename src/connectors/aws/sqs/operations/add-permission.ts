@@ -1,12 +1,13 @@
-import { invalidValue, missingParameter, SQS_ERRORS } from '../../errors.js';
-import { textsOf } from '../../requests/input.js';
-import { operation } from '../../operation.js';
+import { invalidValue, missingParameter, SQS_ERRORS } from '../../shared/errors.js';
+import { textsOf } from '../../shared/calls/input.js';
+import { operation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';
 import { readLabel, withStatement } from '../queues/access-policy.js';
 import { mergeChecked } from '../queues/queue-attributes.js';
 import { updateQueue } from '../queues/update-queue.js';
+import type { QueueContext } from '../queues/queue-registry.js';
 const ACTIONS_MAX = 7;
 /** The actions that can be granted to accounts other than the queue's owner. */
 const SHARED_ACTIONS: ReadonlySet<string> = new Set([
@@ -22,7 +23,7 @@ const SHARED_ACTIONS: ReadonlySet<string> = new Set([
 ]);
 
 /** AddPermission: adds a statement to the queue's Policy, which is only stored and returned. */
-export const addPermission = operation({
+export const addPermission = operation<QueueContext>({
   name: 'AddPermission',
   access: onQueue('manage', 'effects'),
   input: structure({

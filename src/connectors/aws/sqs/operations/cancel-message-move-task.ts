@@ -1,12 +1,13 @@
-import { missingParameter } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import { operation } from '../../operation.js';
+import { missingParameter } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import { operation } from '../../shared/calls/operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { onQueue, queueByTaskHandle } from '../access.js';
 import { readMoveTaskHandle, resourceNotFound } from '../redrive/move-task-handle.js';
+import type { SqsContext } from '../context.js';
 
 /** CancelMessageMoveTask: messages that were already moved stay at their destination. */
-export const cancelMessageMoveTask = operation({
+export const cancelMessageMoveTask = operation<SqsContext>({
   name: 'CancelMessageMoveTask',
   access: onQueue('write', 'change', queueByTaskHandle),
   input: structure({ TaskHandle: scalar }),

@@ -1,17 +1,18 @@
-import { batchJson } from '../../requests/batch.js';
-import type { BatchResult } from '../../requests/batch.js';
-import { operation } from '../../operation.js';
+import { batchJson } from '../../shared/calls/batch.js';
+import type { BatchResult } from '../../shared/calls/batch.js';
+import { operation } from '../../shared/calls/operation.js';
 import { flatList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';
 import { queueOf } from '../queues/queue-registry.js';
 import { runReceiptBatch } from '../receiving/receipt-batch.js';
 import { failedEntries } from '../shapes.js';
 import { changeAll, readVisibilityChange } from '../receiving/visibility.js';
+import type { SqsContext } from '../context.js';
 
 const ENTRY = 'ChangeMessageVisibilityBatchRequestEntry';
 
 /** ChangeMessageVisibilityBatch: changes the visibility timeout of up to ten messages. */
-export const changeMessageVisibilityBatch = operation<BatchResult<{ readonly Id: string }>>({
+export const changeMessageVisibilityBatch = operation<SqsContext, BatchResult<{ readonly Id: string }>>({
   name: 'ChangeMessageVisibilityBatch',
   access: onQueue('read', 'none'),
   input: structure({

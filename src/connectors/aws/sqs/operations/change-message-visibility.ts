@@ -1,11 +1,12 @@
-import { operation } from '../../operation.js';
+import { operation } from '../../shared/calls/operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';
 import { queueOf } from '../queues/queue-registry.js';
 import { changeAll, readVisibilityChange } from '../receiving/visibility.js';
+import type { SqsContext } from '../context.js';
 
 /** ChangeMessageVisibility: extends or ends the time a received message stays hidden. */
-export const changeMessageVisibility = operation({
+export const changeMessageVisibility = operation<SqsContext>({
   name: 'ChangeMessageVisibility',
   access: onQueue('read', 'none'),
   input: structure({ QueueUrl: scalar, ReceiptHandle: scalar, VisibilityTimeout: scalar }),

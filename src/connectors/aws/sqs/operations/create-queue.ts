@@ -1,13 +1,13 @@
 import type { Change } from '../../../../core/registry/types.js';
 import type { QueueSettings } from '../../../../core/queue-types.js';
-import { SQS_ERRORS } from '../../errors.js';
-import { isFromAwsClient } from '../../lenience.js';
-import { optionalText, textMapOf } from '../../requests/input.js';
-import { FIFO_SUFFIX, isSameAttribute, queueChannel } from '../../names.js';
-import { creatorRegion, keyOf } from '../../namespaces/namespaces.js';
-import { retriedOperation } from '../../operation.js';
-import type { Call } from '../../operation.js';
-import { queueUrl } from '../../urls.js';
+import { SQS_ERRORS } from '../../shared/errors.js';
+import { isFromAwsClient } from '../../shared/lenience.js';
+import { optionalText, textMapOf } from '../../shared/calls/input.js';
+import { FIFO_SUFFIX, isSameAttribute, queueChannel } from '../../shared/names.js';
+import { creatorRegion, keyOf } from '../../shared/namespaces.js';
+import { retriedOperation } from '../../shared/calls/operation.js';
+import type { Call } from '../../shared/calls/operation.js';
+import { queueUrl } from '../../shared/urls.js';
 import { AwsError } from '../../wire/error.js';
 import { flatMap, scalar, structure } from '../../wire/shape.js';
 import { TO_CREATE_QUEUE } from '../access.js';
@@ -20,14 +20,13 @@ import {
   settingsOf,
 } from '../queues/queue-attributes.js';
 import { readName } from '../queues/queue-name.js';
-import { QUEUE_KIND } from '../queues/queue-registry.js';
-import type { QueueRecord } from '../queues/queue-registry.js';
+import { QUEUE_KIND, type QueueContext, type QueueRecord } from '../queues/queue-registry.js';
 import { checkDeadLetterQueue } from '../redrive/redrive-policy.js';
 import { checkTags, tagMap } from '../queues/queue-tags.js';
 import { checkPolicyQuotas, noteCreation } from '../queues/strict-checks.js';
 
 /** CreateQueue: creates the registry entry and the channel atomically. A repeat returns the same URL. */
-export const createQueue = retriedOperation({
+export const createQueue = retriedOperation<QueueContext>({
   name: 'CreateQueue',
   access: TO_CREATE_QUEUE,
   input: structure({
@@ -60,7 +59,11 @@ export const createQueue = retriedOperation({
 });
 
 /** Whether the queue exists with all the given values. Throws QueueNameExists when one differs. */
-function existsWith(call: Call, name: string, attributes: ReadonlyMap<string, string>): boolean {
+function existsWith(
+  call: Call<QueueContext>,
+  name: string,
+  attributes: ReadonlyMap<string, string>,
+): boolean {
   const queue = call.services.queues.find(name);
   if (queue === undefined) return false;
   for (const [attribute, value] of attributes) {

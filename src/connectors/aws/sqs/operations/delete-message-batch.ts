@@ -1,6 +1,6 @@
-import { batchJson } from '../../requests/batch.js';
-import type { BatchResult } from '../../requests/batch.js';
-import { operation } from '../../operation.js';
+import { batchJson } from '../../shared/calls/batch.js';
+import type { BatchResult } from '../../shared/calls/batch.js';
+import { operation } from '../../shared/calls/operation.js';
 import { flatList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';
 import { deleteAll } from '../receiving/deletion.js';
@@ -8,11 +8,12 @@ import { queueOf } from '../queues/queue-registry.js';
 import { readReceipt } from '../receiving/receipt.js';
 import { runReceiptBatch } from '../receiving/receipt-batch.js';
 import { failedEntries } from '../shapes.js';
+import type { SqsContext } from '../context.js';
 
 const ENTRY = 'DeleteMessageBatchRequestEntry';
 
 /** DeleteMessageBatch: up to ten deletions in one step. */
-export const deleteMessageBatch = operation<BatchResult<{ readonly Id: string }>>({
+export const deleteMessageBatch = operation<SqsContext, BatchResult<{ readonly Id: string }>>({
   name: 'DeleteMessageBatch',
   access: onQueue('read', 'none'),
   input: structure({

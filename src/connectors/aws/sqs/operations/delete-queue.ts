@@ -1,13 +1,13 @@
 import type { Change } from '../../../../core/registry/types.js';
-import { operation } from '../../operation.js';
+import { operation } from '../../shared/calls/operation.js';
 import { onQueue } from '../access.js';
 import { blockName } from '../queues/deleted-queues.js';
 import { MOVE_TASKS_KIND } from '../redrive/move-tasks.js';
-import { QUEUE_KIND, queueOf } from '../queues/queue-registry.js';
+import { QUEUE_KIND, queueOf, type QueueContext } from '../queues/queue-registry.js';
 import { queueUrlOnly } from '../shapes.js';
 
 /** DeleteQueue: deletes the queue and its messages. For an alias, the other protocol's channel remains. */
-export const deleteQueue = operation({
+export const deleteQueue = operation<QueueContext>({
   name: 'DeleteQueue',
   access: onQueue('manage', 'effects'),
   input: queueUrlOnly,

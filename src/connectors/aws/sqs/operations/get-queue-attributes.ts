@@ -1,17 +1,16 @@
-import { SQS_ERRORS } from '../../errors.js';
-import { textsOf } from '../../requests/input.js';
-import { queueArn, shownAttributes } from '../../names.js';
-import { operation } from '../../operation.js';
-import type { AwsServices } from '../../operation.js';
+import { SQS_ERRORS } from '../../shared/errors.js';
+import { textsOf } from '../../shared/calls/input.js';
+import { queueArn, shownAttributes } from '../../shared/names.js';
+import { operation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { flatList, flatMap, scalar, structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';
 import { effectiveAttributes, isQueueAttributeName } from '../queues/queue-attributes.js';
-import { queueOf } from '../queues/queue-registry.js';
-import type { Queue } from '../queues/queue-registry.js';
+import { queueOf, type QueueContext, type Queue } from '../queues/queue-registry.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** GetQueueAttributes: returns only the requested attributes. The message counts are exact. */
-export const getQueueAttributes = operation({
+export const getQueueAttributes = operation<QueueContext>({
   name: 'GetQueueAttributes',
   access: onQueue('any', 'none'),
   input: structure({ QueueUrl: scalar, AttributeNames: flatList('AttributeName') }),
@@ -35,7 +34,7 @@ export const getQueueAttributes = operation({
   },
 });
 
-function allAttributes({ broker, config }: AwsServices, queue: Queue): Map<string, string> {
+function allAttributes({ broker, config }: AwsContext, queue: Queue): Map<string, string> {
   const stats = broker.queueStats(queue.channel);
   return new Map([
     ['QueueArn', queueArn(config, queue.name)],

@@ -1,13 +1,14 @@
-import { missingParameter, queueDoesNotExist } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import { operation } from '../../operation.js';
-import { queueUrl } from '../../urls.js';
+import { missingParameter, queueDoesNotExist } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import { operation } from '../../shared/calls/operation.js';
+import { queueUrl } from '../../shared/urls.js';
 import { scalar, structure } from '../../wire/shape.js';
-import { keyOf } from '../../namespaces/namespaces.js';
+import { keyOf } from '../../shared/namespaces.js';
 import { onQueue, queueByName } from '../access.js';
+import type { QueueContext } from '../queues/queue-registry.js';
 
 /** GetQueueUrl: the URL of a queue by name, with the host the client used. */
-export const getQueueUrl = operation({
+export const getQueueUrl = operation<QueueContext>({
   name: 'GetQueueUrl',
   access: onQueue('any', 'none', queueByName),
   input: structure({ QueueName: scalar, QueueOwnerAWSAccountId: scalar }),

@@ -1,4 +1,4 @@
-import type { Operation } from '../../operation.js';
+import type { Operation } from '../../shared/calls/operation.js';
 import { addPermission } from './add-permission.js';
 import { cancelMessageMoveTask } from './cancel-message-move-task.js';
 import { changeMessageVisibility } from './change-message-visibility.js';
@@ -22,9 +22,10 @@ import { setQueueAttributes } from './set-queue-attributes.js';
 import { startMessageMoveTask } from './start-message-move-task.js';
 import { tagQueue } from './tag-queue.js';
 import { untagQueue } from './untag-queue.js';
+import type { SqsContext } from '../context.js';
 
 /** All supported SQS operations, by name. */
-export const SQS_OPERATIONS: ReadonlyMap<string, Operation> = new Map(
+export const SQS_OPERATIONS: ReadonlyMap<string, Operation<SqsContext>> = new Map(
   [
     addPermission,
     cancelMessageMoveTask,

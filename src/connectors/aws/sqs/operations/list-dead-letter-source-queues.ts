@@ -1,16 +1,16 @@
-import { invalidParameterValue } from '../../errors.js';
-import { queueChannel } from '../../names.js';
-import { operation } from '../../operation.js';
-import { pageOf } from '../../requests/paging.js';
-import { queueUrl } from '../../urls.js';
+import { invalidParameterValue } from '../../shared/errors.js';
+import { queueChannel } from '../../shared/names.js';
+import { operation } from '../../shared/calls/operation.js';
+import { pageOf } from '../../shared/calls/paging.js';
+import { queueUrl } from '../../shared/urls.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';
 import { readPaging } from '../paging.js';
 import { deadLetterSources } from '../redrive/dead-letter-sources.js';
-import { queueOf } from '../queues/queue-registry.js';
+import { queueOf, type QueueContext } from '../queues/queue-registry.js';
 
 /** ListDeadLetterSourceQueues: the queues whose RedrivePolicy names this one. */
-export const listDeadLetterSourceQueues = operation({
+export const listDeadLetterSourceQueues = operation<QueueContext>({
   name: 'ListDeadLetterSourceQueues',
   access: onQueue('any', 'none'),
   input: structure({ QueueUrl: scalar, MaxResults: scalar, NextToken: scalar }),

@@ -1,16 +1,17 @@
 import { pauseReason } from '../../../kit/delivery/mandate.js';
-import { invalidValue, missingParameter } from '../../errors.js';
-import { optionalInteger, optionalText } from '../../requests/input.js';
-import { queueArn } from '../../names.js';
-import { operation } from '../../operation.js';
+import { invalidValue, missingParameter } from '../../shared/errors.js';
+import { optionalInteger, optionalText } from '../../shared/calls/input.js';
+import { queueArn } from '../../shared/names.js';
+import { operation } from '../../shared/calls/operation.js';
 import { flatList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onQueue, queueBySourceArn } from '../access.js';
 import { moveMandate } from '../redrive/move-mandate.js';
 import { moveTaskHandle, queueOfArn } from '../redrive/move-task-handle.js';
 import { MOVE_TASKS_MAX } from '../redrive/move-tasks.js';
+import type { SqsContext } from '../context.js';
 
 /** ListMessageMoveTasks: a queue's most recent tasks, newest first. MaxResults defaults to 1. */
-export const listMessageMoveTasks = operation({
+export const listMessageMoveTasks = operation<SqsContext>({
   name: 'ListMessageMoveTasks',
   access: onQueue('any', 'none', queueBySourceArn),
   input: structure({ SourceArn: scalar, MaxResults: scalar }),

@@ -1,11 +1,11 @@
-import { operation } from '../../operation.js';
+import { operation } from '../../shared/calls/operation.js';
 import { structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';
-import { queueOf } from '../queues/queue-registry.js';
+import { queueOf, type QueueContext } from '../queues/queue-registry.js';
 import { tagMap } from '../queues/queue-tags.js';
 import { queueUrlOnly } from '../shapes.js';
 
-export const listQueueTags = operation({
+export const listQueueTags = operation<QueueContext>({
   name: 'ListQueueTags',
   access: onQueue('any', 'none'),
   input: queueUrlOnly,

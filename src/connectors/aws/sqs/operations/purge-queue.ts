@@ -1,14 +1,14 @@
-import { SQS_ERRORS } from '../../errors.js';
-import { operation } from '../../operation.js';
+import { SQS_ERRORS } from '../../shared/errors.js';
+import { operation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { onQueue } from '../access.js';
-import { queueOf } from '../queues/queue-registry.js';
+import { queueOf, type QueueContext } from '../queues/queue-registry.js';
 import { queueUrlOnly } from '../shapes.js';
 import { notePurge } from '../queues/strict-checks.js';
 import { SQS_POINTS } from '../strict-points.js';
 
 /** PurgeQueue: deletes all messages, including delayed and in-flight ones. AWS allows it once a minute. */
-export const purgeQueue = operation({
+export const purgeQueue = operation<QueueContext>({
   name: 'PurgeQueue',
   access: onQueue('read', 'effects'),
   input: queueUrlOnly,

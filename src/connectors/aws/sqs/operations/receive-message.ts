@@ -1,25 +1,25 @@
 import type { Delivery } from '../../../../core/queue-types.js';
 import { InjectedFault } from '../../../../core/ports/faults.js';
 import { Pieces } from '../../../../transport/http1/pieces.js';
-import { invalidParameterValue, invalidValue, SQS_ERRORS } from '../../errors.js';
-import { optionalInteger, optionalText, textsOf } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
-import { operation } from '../../operation.js';
-import type { Call } from '../../operation.js';
+import { invalidParameterValue, invalidValue, SQS_ERRORS } from '../../shared/errors.js';
+import { optionalInteger, optionalText, textsOf } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
+import { operation } from '../../shared/calls/operation.js';
+import type { Call } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { flatList, flatMap, scalar, structure } from '../../wire/shape.js';
 import { isLegalId } from '../../wire/text.js';
 import { onQueue } from '../access.js';
 import { readAttributeSelection, readSystemSelection } from '../receiving/attribute-selection.js';
-import { mayLeavePartition } from '../receiving/last-delivery.js';
-import { QUEUE_ATTRIBUTES } from '../queues/queue-attribute-table.js';
+import { QUEUE_ATTRIBUTES } from '../../config/queue-attribute-table.js';
 import { queueOf, RECEIVED_MAX } from '../queues/queue-registry.js';
 import type { Queue } from '../queues/queue-registry.js';
 import type { Received } from '../receiving/receive-attempts.js';
 import { ReceivedMessage, writeReceivedMessage } from '../receiving/received-message.js';
-import { readRange, readVisibilitySeconds } from '../receiving/visibility.js';
+import { readRange, readVisibilitySeconds, mayLeavePartition } from '../receiving/visibility.js';
 import { messageAttributes } from '../shapes.js';
 import { takingFrom } from '../../../../transport/net/consumer-connection.js';
+import type { SqsContext } from '../context.js';
 
 const WAIT_SECONDS_MAX = QUEUE_ATTRIBUTES.ReceiveMessageWaitTimeSeconds.max;
 /** Limit on the body bytes in one response. Ten messages of the maximum size fit. */
@@ -28,7 +28,7 @@ const ANSWER_BYTES_MAX = 12 * 1024 * 1024;
 const ZERO_VISIBILITY_LEASE_MS = 10_000;
 
 /** ReceiveMessage: a long poll ends as soon as a message is available or the client disconnects. */
-export const receiveMessage = operation<{ readonly Messages?: readonly ReceivedMessage[] }>({
+export const receiveMessage = operation<SqsContext, { readonly Messages?: readonly ReceivedMessage[] }>({
   name: 'ReceiveMessage',
   access: onQueue('read', 'none'),
   input: structure({
@@ -100,7 +100,12 @@ interface Want {
 }
 
 /** Repeats the earlier receive with this id and renews its leases, or else receives and saves the result. */
-async function receiveAgain(call: Call, queue: Queue, attemptId: string, want: Want): Promise<Received> {
+async function receiveAgain(
+  call: Call<SqsContext>,
+  queue: Queue,
+  attemptId: string,
+  want: Want,
+): Promise<Received> {
   const { attempts, broker, clock } = call.services;
   const earlier = attempts.recall(queue.name, attemptId, clock.now());
   if (earlier === 'spent') {

@@ -1,8 +1,8 @@
-import { batchJson, batchResult, failedEntry, readBatch } from '../../requests/batch.js';
-import type { BatchEntry, BatchResult, FailedEntry } from '../../requests/batch.js';
-import { toAwsError, invalidParameterValue, SQS_ERRORS } from '../../errors.js';
-import { operation } from '../../operation.js';
-import type { Call } from '../../operation.js';
+import { batchJson, batchResult, failedEntry, readBatch } from '../../shared/calls/batch.js';
+import type { BatchEntry, BatchResult, FailedEntry } from '../../shared/calls/batch.js';
+import { toAwsError, invalidParameterValue, SQS_ERRORS } from '../../shared/errors.js';
+import { operation } from '../../shared/calls/operation.js';
+import type { Call } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';
@@ -15,8 +15,7 @@ import {
   sentMessage,
 } from '../messages/outgoing-message.js';
 import type { CheckedMessage, PreparedMessage, SentMessage } from '../messages/outgoing-message.js';
-import { queueOf } from '../queues/queue-registry.js';
-import type { Queue } from '../queues/queue-registry.js';
+import { queueOf, type QueueContext, type Queue } from '../queues/queue-registry.js';
 import { failedEntries, outgoingFields, sentFields } from '../shapes.js';
 
 const BATCH_BYTES_MAX = 1_048_576;
@@ -42,7 +41,7 @@ class SentEntry implements SentMessage {
 }
 
 /** SendMessageBatch: stores up to ten messages in one journal entry. An invalid message fails alone. */
-export const sendMessageBatch = operation<BatchResult<SentEntry>>({
+export const sendMessageBatch = operation<QueueContext, BatchResult<SentEntry>>({
   name: 'SendMessageBatch',
   access: onQueue('write', 'none'),
   input: structure({
@@ -88,7 +87,7 @@ function checkOrdered({ contentBasedDedup }: Queue, entries: readonly BatchEntry
 
 /** Validates all entries and returns the invalid ones in `failed`. Throws BatchRequestTooLong. */
 function checkAll(
-  call: Call,
+  call: Call<QueueContext>,
   queue: Queue,
   entries: readonly BatchEntry[],
 ): {

@@ -1,13 +1,13 @@
-import { operation } from '../../operation.js';
+import { operation } from '../../shared/calls/operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';
 import { checkMessage, prepareMessage, sentFieldsJson, sentMessage } from '../messages/outgoing-message.js';
 import type { SentMessage } from '../messages/outgoing-message.js';
-import { queueOf } from '../queues/queue-registry.js';
+import { queueOf, type QueueContext } from '../queues/queue-registry.js';
 import { outgoingFields, sentFields } from '../shapes.js';
 
 /** SendMessage: responds once the message is durable. */
-export const sendMessage = operation<SentMessage>({
+export const sendMessage = operation<QueueContext, SentMessage>({
   name: 'SendMessage',
   access: onQueue('write', 'none'),
   input: structure({ QueueUrl: scalar, ...outgoingFields }),

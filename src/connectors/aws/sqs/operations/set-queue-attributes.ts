@@ -1,15 +1,16 @@
-import { missingParameter, SQS_ERRORS } from '../../errors.js';
-import { textMapOf } from '../../requests/input.js';
-import { operation } from '../../operation.js';
+import { missingParameter, SQS_ERRORS } from '../../shared/errors.js';
+import { textMapOf } from '../../shared/calls/input.js';
+import { operation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { flatMap, scalar, structure } from '../../wire/shape.js';
 import { TO_SET_QUEUE_ATTRIBUTES } from '../access.js';
 import { checkAttributes, mergeAttributes } from '../queues/queue-attributes.js';
 import { updateQueue } from '../queues/update-queue.js';
 import { checkDeadLetterQueue } from '../redrive/redrive-policy.js';
+import type { QueueContext } from '../queues/queue-registry.js';
 
 /** SetQueueAttributes: changes the registry entry and the channel settings atomically. */
-export const setQueueAttributes = operation({
+export const setQueueAttributes = operation<QueueContext>({
   name: 'SetQueueAttributes',
   access: TO_SET_QUEUE_ATTRIBUTES,
   input: structure({ QueueUrl: scalar, Attributes: flatMap('Attribute') }),

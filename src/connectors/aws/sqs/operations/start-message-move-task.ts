@@ -1,17 +1,18 @@
 import { ownerFor } from '../../../kit/delivery/mandate.js';
-import { invalidParameterValue, invalidValue, missingParameter } from '../../errors.js';
-import { optionalInteger, optionalText } from '../../requests/input.js';
-import { queueArn } from '../../names.js';
-import { operation } from '../../operation.js';
+import { invalidParameterValue, invalidValue, missingParameter } from '../../shared/errors.js';
+import { optionalInteger, optionalText } from '../../shared/calls/input.js';
+import { queueArn } from '../../shared/names.js';
+import { operation } from '../../shared/calls/operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { TO_START_MOVE_TASK } from '../access.js';
 import { moveTaskHandle, queueOfArn } from '../redrive/move-task-handle.js';
 import { deadLetterSources } from '../redrive/dead-letter-sources.js';
+import type { SqsContext } from '../context.js';
 
 const RATE_MAX = 500;
 
 /** StartMessageMoveTask: moves dead letters back to their source queues, or to one destination. */
-export const startMessageMoveTask = operation({
+export const startMessageMoveTask = operation<SqsContext>({
   name: 'StartMessageMoveTask',
   access: TO_START_MOVE_TASK,
   input: structure({ SourceArn: scalar, DestinationArn: scalar, MaxNumberOfMessagesPerSecond: scalar }),

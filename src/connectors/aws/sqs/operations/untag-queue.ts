@@ -1,12 +1,13 @@
-import { invalidParameterValue } from '../../errors.js';
-import { textsOf } from '../../requests/input.js';
-import { operation } from '../../operation.js';
+import { invalidParameterValue } from '../../shared/errors.js';
+import { textsOf } from '../../shared/calls/input.js';
+import { operation } from '../../shared/calls/operation.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';
 import { updateQueue } from '../queues/update-queue.js';
+import type { QueueContext } from '../queues/queue-registry.js';
 
 /** UntagQueue: ignores unknown keys. */
-export const untagQueue = operation({
+export const untagQueue = operation<QueueContext>({
   name: 'UntagQueue',
   access: onQueue('manage', 'effects'),
   input: structure({ QueueUrl: scalar, TagKeys: flatList('TagKey') }),

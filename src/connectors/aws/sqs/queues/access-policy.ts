@@ -1,15 +1,15 @@
 import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
-import { invalidValue, missingParameter } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
-import { queueArn } from '../../names.js';
-import type { AwsConfig } from '../../config.js';
+import { invalidValue, missingParameter } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
+import { queueArn } from '../../shared/names.js';
+import type { AwsConfig } from '../../config/config.js';
 import {
   allowStatement,
   statementsOf,
   type Permission,
   type PolicyJson,
-} from '../../access/policy-statements.js';
+} from '../../shared/access/policy-statements.js';
 import { checkStatements } from './queue-attributes.js';
 import type { Queue } from './queue-registry.js';
 

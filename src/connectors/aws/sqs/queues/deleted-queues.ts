@@ -1,10 +1,11 @@
 import { logRefusal } from '../../../../base/refusal-log.js';
 import type { Change } from '../../../../core/registry/types.js';
 import { readPage } from '../../../kit/resources/listing.js';
-import { SQS_ERRORS } from '../../errors.js';
-import type { AwsServices } from '../../operation.js';
+import { SQS_ERRORS } from '../../shared/errors.js';
 import { AwsError } from '../../wire/error.js';
 import { SQS_POINTS } from '../strict-points.js';
+import type { QueueContext } from './queue-registry.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** Registry kind for recently deleted queues, keyed by name, whose names cannot be reused yet. */
 export const DELETED_KIND = 'aws.deleted-queue';
@@ -18,7 +19,7 @@ interface DeletedQueue {
 }
 
 /** Registry changes that block a deleted queue's name from reuse and remove expired blocks. */
-export function blockName({ broker, config, clock, queues }: AwsServices, name: string): readonly Change[] {
+export function blockName({ broker, config, clock, queues }: QueueContext, name: string): readonly Change[] {
   if (config.recreateWaitSeconds === 0) return [];
   const now = clock.now();
   const { items, lastKey } = readPage(
@@ -37,7 +38,7 @@ export function blockName({ broker, config, clock, queues }: AwsServices, name: 
 }
 
 /** Throws QueueDeletedRecently while a deleted queue's name is blocked from reuse. */
-export function requireNameFree({ broker, config, clock, log, strict }: AwsServices, name: string): void {
+export function requireNameFree({ broker, config, clock, log, strict }: AwsContext, name: string): void {
   const seconds = config.recreateWaitSeconds;
   if (seconds === 0) return;
   const deletedAt = broker.registry.get<DeletedQueue>(DELETED_KIND, name)?.value.deletedAt;

@@ -1,8 +1,8 @@
 import { isJsonTooDeep } from '../../../../base/json-depth.js';
 import { tryParseJson } from '../../../../base/json.js';
 import type { QueueSettings } from '../../../../core/queue-types.js';
-import { invalidParameterValue, SQS_ERRORS } from '../../errors.js';
-import { GROUP_SEPARATOR, queueChannel, queueNameOfArn } from '../../names.js';
+import { invalidParameterValue, SQS_ERRORS } from '../../shared/errors.js';
+import { GROUP_SEPARATOR, queueChannel, queueNameOfArn } from '../../shared/names.js';
 import { prefixOfKey } from '../../../kit/access/namespaces.js';
 import { AwsError } from '../../wire/error.js';
 import { readRedriveAllowPolicy, readRedrivePolicy } from '../redrive/redrive-policy.js';
@@ -11,7 +11,7 @@ import {
   QUEUE_ATTRIBUTES_BY_NAME,
   type QueueAttribute,
   type QueueAttributeName,
-} from './queue-attribute-table.js';
+} from '../../config/queue-attribute-table.js';
 
 /** How long a deduplication id is remembered. */
 export const DEDUP_WINDOW_MS = 5 * 60 * 1000;

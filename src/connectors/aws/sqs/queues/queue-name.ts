@@ -1,5 +1,5 @@
-import { invalidParameterValue, missingParameter } from '../../errors.js';
-import { FIFO_SUFFIX } from '../../names.js';
+import { invalidParameterValue, missingParameter } from '../../shared/errors.js';
+import { FIFO_SUFFIX } from '../../shared/names.js';
 
 const NAME_CHARS_MAX = 80;
 const NAME = /^[A-Za-z0-9_-]+$/;

@@ -1,13 +1,14 @@
 import type { Broker } from '../../../../core/broker-api.js';
 import { isTapName, type ChannelName } from '../../../../core/channel-name.js';
-import { missingParameter, queueDoesNotExist } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import { queueChannel } from '../../names.js';
-import { queueKeyOfUrl } from '../../urls.js';
-import type { Call } from '../../operation.js';
+import { missingParameter, queueDoesNotExist } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import { queueChannel } from '../../shared/names.js';
+import { queueKeyOfUrl } from '../../shared/urls.js';
+import type { Call } from '../../shared/calls/operation.js';
 import { effectiveAttribute, numericAttribute } from './queue-attributes.js';
 import type { QueueAttributes } from './queue-attributes.js';
 import { RecentQueues } from './strict-checks.js';
+import type { AwsContext } from '../../shared/context.js';
 
 export const QUEUE_KIND = 'aws.queue';
 /** The most messages that one receive returns. */
@@ -38,6 +39,11 @@ export interface Queue {
   readonly delayMs: number;
   readonly visibilityTimeoutMs: number;
   readonly receiveWaitMs: number;
+}
+
+/** The context of code that looks up queues. */
+export interface QueueContext extends AwsContext {
+  readonly queues: QueueRegistry;
 }
 
 /** The queues created through the SQS API, which sees no others. */
@@ -110,7 +116,7 @@ function readOut(name: string, record: QueueRecord, version: number): Queue {
 }
 
 /** The queue a request is for: its QueueUrl, else its path. Throws MissingParameter and NonExistentQueue. */
-export function queueOf(call: Call): Queue {
+export function queueOf(call: Call<QueueContext>): Queue {
   const url = optionalText(call.input, 'QueueUrl');
   const name = queueKeyOfUrl(call.services, url ?? call.path);
   if (name === '' && url === undefined) throw missingParameter('QueueUrl');

@@ -1,4 +1,4 @@
-import { invalidParameterValue } from '../../errors.js';
+import { invalidParameterValue } from '../../shared/errors.js';
 import type { MapShape } from '../../wire/shape.js';
 import { scalar } from '../../wire/shape.js';
 

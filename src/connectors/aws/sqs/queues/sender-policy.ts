@@ -1,10 +1,10 @@
 import { tryParseObject } from '../../../../base/json.js';
 import { isTapName } from '../../../../core/channel-name.js';
-import { allowsSender } from '../../access/policy-evaluation.js';
-import { queueArn } from '../../names.js';
-import type { AwsServices } from '../../operation.js';
+import { allowsSender } from '../../shared/access/policy-evaluation.js';
+import { queueArn } from '../../shared/names.js';
 import { SQS_POINTS } from '../strict-points.js';
 import type { Queue } from './queue-registry.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** The senders that are remembered for one queue. */
 const SENDERS_MAX = 1_000;
@@ -12,7 +12,7 @@ const SENDERS_MAX = 1_000;
 /** By sender, so that a policy is not read for each message. A changed queue is another object. */
 const refusalsByQueue = new WeakMap<Queue, Map<string, string | undefined>>();
 
-type Services = Pick<AwsServices, 'config' | 'strict'>;
+type Services = Pick<AwsContext, 'config' | 'strict'>;
 
 /** Why strict mode does not let the topic or rule `sourceArn` deliver to a queue. Undefined if it does. */
 export function senderRefusal(services: Services, queue: Queue, sourceArn: string): string | undefined {

@@ -1,10 +1,11 @@
 import { isObject, tryParseObject } from '../../../../base/json.js';
-import { statementsOf } from '../../access/policy-statements.js';
-import { SQS_ERRORS } from '../../errors.js';
-import { queueChannel } from '../../names.js';
-import type { AwsServices } from '../../operation.js';
+import { statementsOf } from '../../shared/access/policy-statements.js';
+import { SQS_ERRORS } from '../../shared/errors.js';
+import { queueChannel } from '../../shared/names.js';
 import { AwsError } from '../../wire/error.js';
 import { SQS_POINTS } from '../strict-points.js';
+import type { AwsContext } from '../../shared/context.js';
+import type { QueueContext } from './queue-registry.js';
 
 const PRINCIPALS_MAX = 50;
 const CONDITIONS_MAX = 10;
@@ -14,7 +15,7 @@ const WAIT_MS = 60_000;
 const RECENT_MAX = 10_000;
 
 /** Checks a queue's new `Policy` against AWS's quotas. */
-export function checkPolicyQuotas({ strict }: AwsServices, queue: string, policy: string | undefined): void {
+export function checkPolicyQuotas({ strict }: AwsContext, queue: string, policy: string | undefined): void {
   for (const { Principal, Condition } of statementsOf(tryParseObject(policy ?? ''))) {
     const principals = valuesOf(Principal).flat().length;
     const conditions = valuesOf(Condition).flatMap(valuesOf).length;
@@ -57,7 +58,7 @@ export class RecentQueues {
 
 /* Strict mode enforces the two waits through their settings, which a user can override. */
 
-export function notePurge({ strict, queues, clock }: AwsServices, name: string): void {
+export function notePurge({ strict, queues, clock }: QueueContext, name: string): void {
   if (queues.purged.has(name, clock.now()))
     strict.allowed(
       SQS_POINTS['sqs-purged-recently'],
@@ -67,7 +68,7 @@ export function notePurge({ strict, queues, clock }: AwsServices, name: string):
   queues.purged.add(name, clock.now());
 }
 
-export function noteCreation({ strict, queues, clock }: AwsServices, name: string): void {
+export function noteCreation({ strict, queues, clock }: QueueContext, name: string): void {
   if (queues.deleted.has(name, clock.now()))
     strict.allowed(
       SQS_POINTS['sqs-deleted-recently'],

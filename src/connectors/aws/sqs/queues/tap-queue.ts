@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../base/clock.js';
 import { prefixOfKey } from '../../../kit/access/namespaces.js';
 import type { TapCreation } from '../../../kit/resources/attach-taps.js';
-import { FIFO_SUFFIX, queueChannel } from '../../names.js';
+import { FIFO_SUFFIX, queueChannel } from '../../shared/names.js';
 import { settingsOf } from './queue-attributes.js';
 import { QUEUE_KIND, type QueueRecord } from './queue-registry.js';
 

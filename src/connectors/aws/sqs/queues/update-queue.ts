@@ -1,14 +1,13 @@
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import type { Call } from '../../operation.js';
+import type { Call } from '../../shared/calls/operation.js';
 import { settingsBehindAlias, settingsOf } from './queue-attributes.js';
 import type { QueueAttributes } from './queue-attributes.js';
-import { QUEUE_KIND, queueOf } from './queue-registry.js';
-import type { Queue, QueueRecord } from './queue-registry.js';
+import { QUEUE_KIND, queueOf, type QueueContext, type Queue, type QueueRecord } from './queue-registry.js';
 import { checkPolicyQuotas } from './strict-checks.js';
 
 /** Updates the record of the request's queue by compare-and-set, together with its channel settings. */
 export async function updateQueue(
-  call: Call,
+  call: Call<QueueContext>,
   change: (queue: Queue) => { readonly attributes: QueueAttributes; readonly tags: QueueRecord['tags'] },
 ): Promise<void> {
   const { broker, clock } = call.services;

@@ -1,4 +1,4 @@
-import { SQS_ERRORS } from '../../errors.js';
+import { SQS_ERRORS } from '../../shared/errors.js';
 import { AwsError } from '../../wire/error.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { isQueueAttributeName } from '../queues/queue-attributes.js';

@@ -1,8 +1,9 @@
-import { invalidValue, toAwsError } from '../../errors.js';
-import type { Call } from '../../operation.js';
+import { invalidValue, toAwsError } from '../../shared/errors.js';
+import type { Call } from '../../shared/calls/operation.js';
 import type { AwsError } from '../../wire/error.js';
 import type { Queue } from '../queues/queue-registry.js';
 import type { Receipt } from './receipt.js';
+import type { SqsContext } from '../context.js';
 
 /**
  * Deletes the messages of the receipts in one step, and returns the error of each receipt at its index. Standard queues
@@ -11,7 +12,7 @@ import type { Receipt } from './receipt.js';
  * expired or lost its lease is an error. Repeating a deletion is not.
  */
 export async function deleteAll(
-  call: Call,
+  call: Call<SqsContext>,
   queue: Queue,
   receipts: readonly Receipt[],
 ): Promise<readonly (AwsError | undefined)[]> {
@@ -28,7 +29,7 @@ export async function deleteAll(
 }
 
 async function deleteNow(
-  call: Call,
+  call: Call<SqsContext>,
   queue: Queue,
   receipts: readonly Receipt[],
 ): Promise<readonly (AwsError | undefined)[]> {

@@ -1,8 +1,8 @@
 import type { Delivery, PeekedMessage, PeekOptions } from '../../../../core/queue-types.js';
-import type { AwsServices } from '../../operation.js';
 import type { Queue } from '../queues/queue-registry.js';
 import { readSystemSelection } from './attribute-selection.js';
 import { ReceivedMessage } from './received-message.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** Limits on the listed messages of each state: visible, in flight and delayed. */
 const LISTED_MAX = 10_000;
@@ -14,7 +14,7 @@ type State = NonNullable<PeekOptions['state']>;
 
 /** A queue's messages in the order of their arrival, as ReceiveMessage returns them with all attributes. Changes nothing. */
 export async function listMessages(
-  { broker, config }: AwsServices,
+  { broker, config }: AwsContext,
   queue: Queue,
   show: { readonly invisible: boolean; readonly delayed: boolean },
 ): Promise<readonly object[]> {

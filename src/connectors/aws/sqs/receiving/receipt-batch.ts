@@ -1,8 +1,8 @@
-import { batchResult, failedEntry, readBatch } from '../../requests/batch.js';
-import type { BatchResult, FailedEntry } from '../../requests/batch.js';
-import { toAwsError, SQS_ERRORS } from '../../errors.js';
-import type { Input } from '../../requests/input.js';
-import type { Call } from '../../operation.js';
+import { batchResult, failedEntry, readBatch } from '../../shared/calls/batch.js';
+import type { BatchResult, FailedEntry } from '../../shared/calls/batch.js';
+import { toAwsError, SQS_ERRORS } from '../../shared/errors.js';
+import type { Input } from '../../shared/calls/input.js';
+import type { Call } from '../../shared/calls/operation.js';
 import type { AwsError } from '../../wire/error.js';
 
 /** Reads a batch and acts on its valid entries. An invalid entry fails alone. `act` returns errors by index. */

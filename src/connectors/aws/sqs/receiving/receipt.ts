@@ -1,9 +1,9 @@
-import { SQS_ERRORS } from '../../errors.js';
-import { missingParameter } from '../../errors.js';
-import { optionalText } from '../../requests/input.js';
-import type { Input } from '../../requests/input.js';
-import { GROUP_SEPARATOR } from '../../names.js';
-import type { Call } from '../../operation.js';
+import { SQS_ERRORS } from '../../shared/errors.js';
+import { missingParameter } from '../../shared/errors.js';
+import { optionalText } from '../../shared/calls/input.js';
+import type { Input } from '../../shared/calls/input.js';
+import { GROUP_SEPARATOR } from '../../shared/names.js';
+import type { Call } from '../../shared/calls/operation.js';
 import type { LeaseToken } from '../../../../core/queue-types.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { AwsError } from '../../wire/error.js';

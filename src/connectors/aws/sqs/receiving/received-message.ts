@@ -1,8 +1,8 @@
 import type { Delivery } from '../../../../core/queue-types.js';
 import type { Pieces } from '../../../../transport/http1/pieces.js';
-import { groupOfChannel, queueArnOfChannel } from '../../names.js';
-import { keyOfArn } from '../../namespaces/namespaces.js';
-import type { AwsConfig } from '../../config.js';
+import { groupOfChannel, queueArnOfChannel } from '../../shared/names.js';
+import { keyOfArn } from '../../shared/namespaces.js';
+import type { AwsConfig } from '../../config/config.js';
 import { attributesMd5 } from '../../wire/message-attributes.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { encodeReceiptHandle } from '../../wire/receipt-handle.js';

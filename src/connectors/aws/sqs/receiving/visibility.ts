@@ -1,14 +1,16 @@
 import type { Settlement } from '../../../../core/queue-types.js';
-import { invalidValue, missingParameter } from '../../errors.js';
-import type { Input } from '../../requests/input.js';
-import { optionalInteger } from '../../requests/input.js';
-import type { Call } from '../../operation.js';
+import { invalidValue, missingParameter } from '../../shared/errors.js';
+import type { Input } from '../../shared/calls/input.js';
+import { optionalInteger } from '../../shared/calls/input.js';
+import type { Call } from '../../shared/calls/operation.js';
 import type { AwsError } from '../../wire/error.js';
-import { QUEUE_ATTRIBUTES } from '../queues/queue-attribute-table.js';
-import { mayLeavePartition } from './last-delivery.js';
+import { QUEUE_ATTRIBUTES } from '../../config/queue-attribute-table.js';
 import type { Queue } from '../queues/queue-registry.js';
 import { readReceipt } from './receipt.js';
 import type { Receipt } from './receipt.js';
+import type { SqsContext } from '../context.js';
+import type { LeaseToken } from '../../../../core/queue-types.js';
+import type { AwsContext } from '../../shared/context.js';
 
 const VISIBILITY_SECONDS_MAX = QUEUE_ATTRIBUTES.VisibilityTimeout.max;
 
@@ -39,7 +41,7 @@ export function readVisibilityChange(call: Call, queue: Queue, input: Input): Vi
  * succeeds and changes nothing.
  */
 export async function changeAll(
-  call: Call,
+  call: Call<SqsContext>,
   queue: Queue,
   changes: readonly VisibilityChange[],
 ): Promise<readonly (AwsError | undefined)[]> {
@@ -90,4 +92,18 @@ export function readRange(input: Input, name: string, low: number, high: number)
 /** A VisibilityTimeout parameter, 0 to 12 hours, in seconds. */
 export function readVisibilitySeconds(input: Input): number | undefined {
   return readRange(input, 'VisibilityTimeout', 0, VISIBILITY_SECONDS_MAX);
+}
+
+/**
+ * Whether a requeue must be durable before the response. It may dead-letter the messages to another
+ * partition, which can take longer than the client's next request takes to arrive.
+ */
+export function mayLeavePartition(
+  { broker, placement }: AwsContext,
+  queue: Queue,
+  tokens: readonly LeaseToken[],
+): boolean {
+  if (placement === undefined) return false;
+  const allowed = broker.queueStats(queue.channel)?.settings.deadLetter?.maxReceiveCount;
+  return allowed !== undefined && tokens.some(({ attempt }) => attempt >= allowed);
 }

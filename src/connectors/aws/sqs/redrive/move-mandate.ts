@@ -1,6 +1,6 @@
 import type { RegistryView } from '../../../../core/registry/types.js';
 import type { Mandate } from '../../../kit/delivery/mandate.js';
-import { queueNeed } from '../../access/requirements.js';
+import { queueNeed } from '../../shared/access/requirements.js';
 import { deadLetterSources } from './dead-letter-sources.js';
 import type { MoveTask } from './move-tasks.js';
 

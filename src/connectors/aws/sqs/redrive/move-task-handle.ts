@@ -1,10 +1,10 @@
 import { tryParseObject } from '../../../../base/json.js';
-import { invalidParameterValue, SQS_ERRORS } from '../../errors.js';
-import { queueKeyOfArn } from '../../names.js';
-import type { AwsConfig } from '../../config.js';
-import type { Call } from '../../operation.js';
+import { invalidParameterValue, SQS_ERRORS } from '../../shared/errors.js';
+import { queueKeyOfArn } from '../../shared/names.js';
+import type { AwsConfig } from '../../config/config.js';
+import type { Call } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
-import type { Queue } from '../queues/queue-registry.js';
+import type { Queue, QueueContext } from '../queues/queue-registry.js';
 
 const HANDLE_CHARS_MAX = 2_048;
 
@@ -27,7 +27,7 @@ export function readMoveTaskHandle(
 }
 
 /** The queue an ARN parameter names. Throws InvalidParameterValue and ResourceNotFoundException. */
-export function queueOfArn(call: Call, parameter: string, arn: string): Queue {
+export function queueOfArn(call: Call<QueueContext>, parameter: string, arn: string): Queue {
   const name = queueKeyOfArn(call.services.config, arn);
   if (name === undefined) {
     throw invalidParameterValue(

@@ -9,7 +9,7 @@ import { moveMandate } from './move-mandate.js';
 import { MoveRun } from './move-run.js';
 import type { QueueRegistry } from '../queues/queue-registry.js';
 import { progressStore, watchWork, worksHere, type WorkParts } from '../../../kit/delivery/work-placement.js';
-import { queueChannel } from '../../names.js';
+import { queueChannel } from '../../shared/names.js';
 
 export const MOVE_TASKS_KIND = 'aws.move-tasks';
 /** The running task with its count, in the partition of its source queue. */

@@ -1,11 +1,11 @@
-import { isFromAwsClient, isInOtherRegion, refuseUnlessLenient } from '../../lenience.js';
+import { isFromAwsClient, isInOtherRegion, refuseUnlessLenient } from '../../shared/lenience.js';
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { invalidValue, queueDoesNotExist } from '../../errors.js';
-import { queueChannel, queueNameOfArn } from '../../names.js';
-import { keyOfArn } from '../../namespaces/namespaces.js';
+import { invalidValue, queueDoesNotExist } from '../../shared/errors.js';
+import { queueChannel, queueNameOfArn } from '../../shared/names.js';
+import { keyOfArn } from '../../shared/namespaces.js';
 import { prefixOfKey } from '../../../kit/access/namespaces.js';
-import type { Call } from '../../operation.js';
-import type { Queue } from '../queues/queue-registry.js';
+import type { Call } from '../../shared/calls/operation.js';
+import type { Queue, QueueContext } from '../queues/queue-registry.js';
 import { SQS_POINTS } from '../strict-points.js';
 
 const MAX_RECEIVE_COUNT_MAX = 1_000;
@@ -71,7 +71,11 @@ export function readRedriveAllowPolicy(text: string): string {
  * Checks that the dead-letter queue of a normalized RedrivePolicy is in the namespace of `source`, exists, has the same
  * type and allows `source`. Throws NonExistentQueue and InvalidParameterValue.
  */
-export function checkDeadLetterQueue(call: Call, policy: string, source: Pick<Queue, 'name' | 'fifo'>): void {
+export function checkDeadLetterQueue(
+  call: Call<QueueContext>,
+  policy: string,
+  source: Pick<Queue, 'name' | 'fifo'>,
+): void {
   const { services } = call;
   const { config, queues, strict } = services;
   const { deadLetterTargetArn } = JSON.parse(policy) as { deadLetterTargetArn: string };

@@ -1,5 +1,5 @@
 import { nothing } from '../../../kit/access/declarations.js';
-import { operation } from '../../operation.js';
+import { operation } from '../../shared/calls/operation.js';
 import { scalars, structure } from '../../wire/shape.js';
 
 /**

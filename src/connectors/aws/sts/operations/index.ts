@@ -1,4 +1,4 @@
-import type { Operation } from '../../operation.js';
+import type { Operation } from '../../shared/calls/operation.js';
 import { getCallerIdentity } from './get-caller-identity.js';
 
 /** The supported STS operations, by name. */

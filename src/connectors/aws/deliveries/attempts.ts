@@ -1,0 +1,125 @@
+import type { PostResult } from '../../../transport/outgoing/post-events.js';
+import { topicResource } from '../shared/access/requirements.js';
+import { servicesOfKey } from '../shared/calls/in-process-call.js';
+import { readPublication } from '../sns/publishing/publication.js';
+import { TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.js';
+import { AwsError } from '../wire/error.js';
+import { isPassing } from '../targets/hand-over.js';
+import { mayDeliver } from '../targets/mandates.js';
+import { deliveryCall, queueMessage } from '../targets/queue-message.js';
+import { destinationOf, permanentFailure, type Attempt } from '../event-model/target.js';
+import {
+  ASYNC_DROP_REASON,
+  ASYNC_RETRY_DELAYS_MS,
+  ASYNC_RUNS_MAX,
+  usesLambdaRetries,
+} from '../functions/async-invocation.js';
+import { pendingMessage } from '../targets/delivery-queue.js';
+import { publishedOnTime } from '../targets/late-sends.js';
+import { deliverAtLeader } from '../sns/publishing/fifo-forwarding.js';
+import type { PublishContext } from '../sns/publishing/context.js';
+import type { EventsContext } from '../events/context.js';
+import type { Functions } from '../functions/functions.js';
+import { type Job, reportCall } from '../targets/job.js';
+
+/** What a delivery to any kind of target uses. */
+export interface DeliveryContext extends PublishContext, EventsContext {
+  readonly functions: Functions | undefined;
+}
+
+/** Queues and topics get their message before the first `await`, which keeps the order of the hand-overs. */
+export async function attempt(job: Job<DeliveryContext>): Promise<Attempt> {
+  if (job.handOver.failure !== undefined) return job.handOver.failure;
+  const { kind, key } = destinationOf(job.services.config, job.handOver.target.Arn);
+  if (kind === 'queue') return sendToQueue(job, key);
+  if (kind === 'topic') return publishToTopic(job, key);
+  if (kind === 'function') return invokeFunction(job, key);
+  return (await job.services.eventBridge()).attempt(job);
+}
+
+/** The message is stored and the delivery acknowledged in one journal entry, so the queue gets it exactly once. */
+async function sendToQueue(
+  { services, delivery, handOver }: Job<DeliveryContext>,
+  key: string,
+): Promise<Attempt> {
+  const message = queueMessage(services, handOver, key);
+  if ('kind' in message) return message;
+  const [sent] = await services.broker.send([message], {
+    acks: [delivery],
+    allOrNothing: true,
+    onlyAsLeader: true,
+  });
+  if (sent?.ok !== false) return { kind: 'settled' };
+  if (isPassing(sent.error)) throw sent.error;
+  return permanentFailure(
+    'ERROR_FROM_TARGET',
+    `the queue '${key}' refuses the message: ${sent.error.message}`,
+  );
+}
+
+async function publishToTopic(
+  { services, delivery, handOver }: Job<DeliveryContext>,
+  key: string,
+): Promise<Attempt> {
+  const topic = services.topics.find(key);
+  if (topic === undefined) return permanentFailure('NO_RESOURCE', `the topic '${key}' does not exist`);
+  const call = deliveryCall(servicesOfKey(services, key), handOver);
+  const { target, parameters, payload } = handOver;
+  const input = { MessageGroupId: target.SqsParameters?.MessageGroupId, ...parameters, Message: payload };
+  try {
+    const read = { ...readPublication(call, topic, input), note: handOver.note };
+    const publication = publishedOnTime(services, handOver, topic, read);
+    const [published] = await deliverAtLeader(call, topic, [publication]);
+    const copyIds = { [delivery.sequence]: published?.MessageId ?? '' };
+    return {
+      kind: 'done',
+      report: { event: 'moved', target: topicResource(key), copyIds, reason: handOver.sender },
+    };
+  } catch (error) {
+    if (!(error instanceof AwsError)) throw error;
+    return permanentFailure('ERROR_FROM_TARGET', `the topic '${key}' refuses the message: ${error.message}`);
+  }
+}
+
+async function invokeFunction(job: Job<DeliveryContext>, name: string): Promise<Attempt> {
+  const { services, handOver, signals } = job;
+  const handler = services.functions?.find(name);
+  if (handler === undefined)
+    return permanentFailure(
+      'NO_RESOURCE',
+      `the function '${name}' is not in the configuration's list \`functions\``,
+    );
+  if (!(await handler.slots.take(signals.closing))) return { kind: 'interrupted', isCounted: false };
+  try {
+    if (!mayDeliver(services, handOver)) return { kind: 'interrupted', isCounted: false };
+    const timeoutMs = handler.waitMs() ?? TIMEOUT_SECONDS_MAX * 1000;
+    const invocation = await handler.invoke(handOver.payload, timeoutMs, signals.stopping);
+    if (invocation.kind === 'aborted') return { kind: 'interrupted', isCounted: invocation.sent === true };
+    if (invocation.kind === 'failed' && usesLambdaRetries(services.strict, name))
+      return await retryAsLambda(job, invocation);
+    const reason = reportCall(job, invocation);
+    if (invocation.kind === 'succeeded') return { kind: 'done' };
+    const code = invocation.kind === 'failed' ? 'ERROR_FROM_TARGET' : 'CONNECTION_FAILURE';
+    return { kind: 'failure', code, reason, isTemporary: true };
+  } finally {
+    handler.slots.release();
+  }
+}
+
+/** The payload is stored again with the number of errors, because the receive count also has the attempts that found the function down. */
+async function retryAsLambda(job: Job<DeliveryContext>, result: PostResult): Promise<Attempt> {
+  const { services, delivery, handOver } = job;
+  const functionErrors = (handOver.functionErrors ?? 0) + 1;
+  const reason = reportCall(job, result, { number: functionErrors, of: ASYNC_RUNS_MAX });
+  const delayMs = ASYNC_RETRY_DELAYS_MS[functionErrors - 1];
+  if (delayMs === undefined) return permanentFailure('ERROR_FROM_TARGET', `${ASYNC_DROP_REASON}: ${reason}`);
+  const again = { ...pendingMessage({ ...handOver, functionErrors }), policy: { delayMs } };
+  const [sent] = await services.broker.send([again], {
+    acks: [delivery],
+    allOrNothing: true,
+    isMove: true,
+    onlyAsLeader: true,
+  });
+  if (sent?.ok === false) throw sent.error;
+  return { kind: 'settled' };
+}

@@ -1,0 +1,129 @@
+import { expiryTime } from '../../../base/expiry.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { OutgoingMessage } from '../../../core/message.js';
+import type { RetryDecision } from '../../kit/delivery/outcome.js';
+import { FIFO_SUFFIX, queueKeyOfArn } from '../shared/names.js';
+import { queueMessage } from '../targets/queue-message.js';
+import type { Attempt, Failure } from '../event-model/target.js';
+import { EVENT_AGE_SECONDS_MAX, RETRIES_MAX, type Job } from '../targets/job.js';
+import type { QueueContext } from '../sqs/queues/queue-registry.js';
+
+/** The delay doubles from one second up to this, so that AWS's 185 retries take about its 24 hours. */
+const DELAY_MS_MAX = 480_000;
+
+/** Plain counters of all targets, read at scrape time. */
+export interface TargetCounters {
+  attempts: number;
+  retries: number;
+  deadLettered: number;
+  dropped: number;
+}
+
+/**
+ * A full storage quota throttles one target, and must not pause the others of its queue. The target is not at fault, so a message that
+ * could not be dead-lettered waits without using up its retry policy. Any other error is thrown again.
+ */
+export function afterQuotaRefusal(job: Job<QueueContext>, caught: unknown): Attempt {
+  const { errorCode, message: reason } = BrokerError.from(caught);
+  if (errorCode !== 'storage-quota') throw caught;
+  const failure: Failure = { kind: 'failure', code: 'THROTTLING', reason, isTemporary: true };
+  const letter = deadLetterOf(job, failure, undefined);
+  if (letter !== undefined && !('kind' in letter)) return failure;
+  const ageMs = job.services.clock.now() - job.delivery.enqueuedAt;
+  return {
+    kind: 'interrupted',
+    isCounted: false,
+    delayMs: Math.min(Math.max(ageMs, 1000), DELAY_MS_MAX),
+    report: { reason },
+  };
+}
+
+/** Applies a target's retry policy to a failed attempt. */
+export function decide(job: Job<QueueContext>, failure: Failure, counters: TargetCounters): RetryDecision {
+  const { services, delivery, handOver } = job;
+  if (!failure.isTemporary) return giveUp(job, failure, counters);
+  const { MaximumRetryAttempts = RETRIES_MAX, MaximumEventAgeInSeconds = EVENT_AGE_SECONDS_MAX } =
+    handOver.target.RetryPolicy ?? {};
+  if (delivery.receiveCount > MaximumRetryAttempts)
+    return giveUp(job, failure, counters, 'MaximumRetryAttempts');
+  const backoffMs = Math.min(1000 * 2 ** (delivery.receiveCount - 1), DELAY_MS_MAX);
+  const delayMs = Math.max(backoffMs, failure.retryAfterMs ?? 0);
+  if (expiryTime(services.clock) + delayMs - delivery.enqueuedAt > MaximumEventAgeInSeconds * 1000)
+    return giveUp(job, failure, counters, 'MaximumEventAgeInSeconds');
+  counters.retries++;
+  return { kind: 'retry', delayMs };
+}
+
+/** `exhausted` names the limit of the retry policy that was reached. */
+function giveUp(
+  job: Job<QueueContext>,
+  failure: Failure,
+  counters: TargetCounters,
+  exhausted?: string,
+): RetryDecision {
+  const { services, delivery, handOver } = job;
+  const { broker, events, clock, log } = services;
+  const { sender, target, queue: resource, id: messageId } = handOver;
+  const reason = `${sender}: ${exhausted === undefined ? '' : `${exhausted} is reached: `}${failure.reason}`;
+  const message = deadLetterOf(job, failure, exhausted);
+  if (message === undefined || 'kind' in message) {
+    counters.dropped++;
+    const whole =
+      message === undefined ? reason : `${reason}; it cannot be dead-lettered, because ${message.reason}`;
+    log.warn('Dropped a message for an EventBridge or Scheduler target', {
+      target: target.Arn,
+      reason: whole,
+    });
+    return { kind: 'drop', dropReason: 'delivery-failed', reason: whole };
+  }
+  const details = {
+    reason,
+    consumer: target.Arn,
+    target: broker.baseOf(message.channel),
+    attempt: delivery.receiveCount,
+  };
+  if (events.isObserved)
+    events.report({ event: 'dead-lettered', at: clock.now(), resource, messageId, ...details });
+  return {
+    kind: 'dead-letter',
+    message,
+    onStored: () => counters.deadLettered++,
+    onRefused: (error) =>
+      log.warn('Failed to dead-letter a message for an EventBridge or Scheduler target; retrying', {
+        target: target.Arn,
+        message: BrokerError.from(error).message,
+      }),
+  };
+}
+
+function deadLetterOf(
+  { services, delivery, handOver }: Job<QueueContext>,
+  { code, reason }: Failure,
+  exhausted: string | undefined,
+): OutgoingMessage | Failure | undefined {
+  const { target, deadLetterAttributes } = handOver;
+  const key = queueKeyOfArn(services.config, target.DeadLetterConfig?.Arn ?? '');
+  // A function that has run has taken the event, whatever happens to it afterwards.
+  if (key === undefined || handOver.functionErrors !== undefined) return undefined;
+  const texts = {
+    ...deadLetterAttributes,
+    TARGET_ARN: target.Arn,
+    ERROR_CODE: code,
+    // The reason may quote an endpoint's response, with characters that SQS refuses.
+    ERROR_MESSAGE: reason.replace(/[^\x20-\x7e]/g, '?'),
+    ...(exhausted !== undefined && {
+      EXHAUSTED_RETRY_CONDITION: exhausted,
+      RETRY_ATTEMPTS: String(delivery.receiveCount - 1),
+    }),
+  };
+  const attributes = Object.entries(texts).map(
+    ([name, StringValue]) => [name, { DataType: 'String', StringValue }] as const,
+  );
+  const fifoIds = key.endsWith(FIFO_SUFFIX) && {
+    MessageGroupId: target.SqsParameters?.MessageGroupId ?? 'default',
+    MessageDeduplicationId: services.ids.uuid(),
+  };
+  return queueMessage(services, { ...handOver, scheduledAt: undefined }, key, {
+    input: { MessageAttributes: Object.fromEntries(attributes), ...fifoIds },
+  });
+}

@@ -1,0 +1,35 @@
+import { need, type Need, type Right } from '../../../kit/access/declarations.js';
+import type { Mandate } from '../../../kit/delivery/mandate.js';
+import type { Owned } from '../../shared/access/ownership.js';
+import type { AwsConfig } from '../../config/config.js';
+import { busChannel, connectionResource, destinationResource, partsOfRuleKey } from './names.js';
+import type { DestinationRecord, ReplayRecord, RuleRecord } from './records.js';
+import { targetChannels, targetNeeds } from '../target-access.js';
+
+export function busNeed(right: Right, bus: string): Need {
+  return need(right, 'queue', busChannel(bus));
+}
+
+/** A rule reads its bus and writes to its targets. */
+export function ruleMandate(config: AwsConfig, key: string, { owner, targets }: RuleRecord): Mandate {
+  return { owner, needs: [busNeed('read', partsOfRuleKey(key).bus), ...targetNeeds(config, targets)] };
+}
+
+export function ownedRule(config: AwsConfig, key: string, { owner, targets }: RuleRecord): Owned {
+  return { owner, targets: targetChannels(config, targets), parent: busChannel(partsOfRuleKey(key).bus) };
+}
+
+/** Manage is needed only to set it up. */
+export function destinationMandate(key: string, { owner, connection }: DestinationRecord): Mandate {
+  return {
+    owner,
+    needs: [
+      need('any', 'queue', destinationResource(key)),
+      need('write', 'queue', connectionResource(connection)),
+    ],
+  };
+}
+
+export function replayMandate({ owner, bus }: ReplayRecord): Mandate {
+  return { owner, needs: [busNeed('write', bus)] };
+}

@@ -1,0 +1,49 @@
+import { need, type Need } from '../../kit/access/declarations.js';
+import type { Owned } from '../shared/access/ownership.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { topicResource } from '../shared/access/requirements.js';
+import type { AwsConfig } from '../config/config.js';
+import { SQS_PREFIX } from '../shared/names.js';
+import { busChannel, destinationResource } from './events/names.js';
+import { destinationOf, type Destination, type TargetDescription } from './target.js';
+import type { AwsContext } from '../shared/context.js';
+
+/** A destination's name in access rules and traces. Undefined for a function, and for a service that Polymq lacks. */
+export function channelOf({ kind, key }: Destination): ChannelName | undefined {
+  if (kind === 'queue') return (SQS_PREFIX + key) as ChannelName;
+  if (kind === 'topic') return topicResource(key);
+  if (kind === 'api-destination') return destinationResource(key);
+  return kind === 'bus' ? busChannel(key) : undefined;
+}
+
+/** Write on each target and on its dead-letter queue. */
+export function targetNeeds(config: AwsConfig, targets: readonly TargetDescription[]): readonly Need[] {
+  return targets
+    .flatMap(({ Arn, DeadLetterConfig }) => [Arn, DeadLetterConfig?.Arn ?? ''])
+    .flatMap((arn) => channelOf(destinationOf(config, arn)) ?? [])
+    .map((channel) => need('write', 'queue', channel));
+}
+
+export function targetChannels(config: AwsConfig, targets: readonly TargetDescription[]): Owned['targets'] {
+  return targets.map(({ Arn }) => channelOf(destinationOf(config, Arn)));
+}
+
+/** Whether `targets` lead anywhere that those `before` did not. */
+export function hasNewDestination(
+  targets: readonly TargetDescription[],
+  before: readonly TargetDescription[],
+): boolean {
+  return targets.some(
+    ({ Arn, DeadLetterConfig }) =>
+      !before.some((one) => one.Arn === Arn && one.DeadLetterConfig?.Arn === DeadLetterConfig?.Arn),
+  );
+}
+
+/** Such a target is accepted, so that a stack which has one can be deployed. */
+export function warnIfUnsupported({ config, log }: AwsContext, { Arn }: TargetDescription): void {
+  if (destinationOf(config, Arn).kind === 'other')
+    log.warn(
+      'Polymq cannot deliver to this kind of EventBridge or Scheduler target, and will drop its messages',
+      { target: Arn },
+    );
+}

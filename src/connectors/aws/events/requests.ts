@@ -1,0 +1,46 @@
+import { COMMON_ERRORS } from '../shared/errors.js';
+import type { ServiceOperation } from '../shared/calls/operation.js';
+import type { RunningService } from '../shared/lazy-service.js';
+import { AwsError } from '../wire/error.js';
+import { parseJsonInput } from '../wire/json.js';
+import { ARCHIVE_OPERATIONS } from './archives/archives.js';
+import { REPLAY_OPERATIONS } from './archives/replays.js';
+import { DESTINATION_OPERATIONS } from './destinations/api-destinations.js';
+import { CONNECTION_OPERATIONS } from './destinations/connections.js';
+import { TARGET_PREFIX } from '../event-model/events/names.js';
+import { EVENTS_OPERATIONS } from './operations/index.js';
+import type { EventsContext } from './context.js';
+import type { QueueContext } from '../sqs/queues/queue-registry.js';
+import { EventBridge } from './event-bridge.js';
+
+/** By the header X-Amz-Target. */
+export const EVENTBRIDGE_OPERATIONS: ReadonlyMap<string, ServiceOperation<EventsContext>> = new Map(
+  [
+    ...EVENTS_OPERATIONS.values(),
+    ...ARCHIVE_OPERATIONS,
+    ...REPLAY_OPERATIONS,
+    ...CONNECTION_OPERATIONS,
+    ...DESTINATION_OPERATIONS,
+  ].map((operation) => [TARGET_PREFIX + operation.name, operation]),
+);
+
+const read: NonNullable<RunningService<EventsContext>['read']> = (request) => {
+  const target = request.header('x-amz-target') ?? '';
+  const operation = EVENTBRIDGE_OPERATIONS.get(target);
+  if (operation === undefined) {
+    const name = target.slice(TARGET_PREFIX.length, 100);
+    throw new AwsError(
+      COMMON_ERRORS.unknownOperation,
+      `Polymq's EventBridge does not have the operation ${name}.`,
+    );
+  }
+  const { input } = parseJsonInput(request.body) ?? {};
+  if (input === undefined)
+    throw new AwsError(COMMON_ERRORS.serialization, 'The request body is not a JSON structure.');
+  return { operation, input };
+};
+
+/** EventBridge together with its API. The operations use `EventBridge`, so it cannot import them. */
+export function createEventBridge(services: QueueContext): EventBridge & RunningService<EventsContext> {
+  return Object.assign(new EventBridge(services), { read });
+}

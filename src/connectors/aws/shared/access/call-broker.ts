@@ -1,0 +1,19 @@
+import type { Client } from '../../../../core/access/gatekeeper.js';
+import { ownBrokerOf } from '../../../../core/access/own-authority.js';
+import type { Broker } from '../../../../core/broker-api.js';
+import { withMethods } from '../../../kit/access/with-methods.js';
+import { topicResource, topicUsedBy, type Asked } from './requirements.js';
+import type { AwsContext } from '../context.js';
+
+/** The broker for a call that has the rights that its operation declares. Those cover the records and internal queues that an SNS operation changes. */
+export function brokerForCall(client: Client, asked: Asked & { readonly services: AwsContext }): Broker {
+  const { service, operation, services } = asked;
+  if (service !== 'sns' || operation === 'Publish' || operation === 'PublishBatch') return client.broker;
+  return withMethods(client.broker, {
+    async change(changes) {
+      const versions = await ownBrokerOf(services).change(changes);
+      client.noteChange(operation, topicResource(topicUsedBy(asked)));
+      return versions;
+    },
+  });
+}

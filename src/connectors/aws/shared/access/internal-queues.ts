@@ -1,0 +1,12 @@
+import type { ChannelName } from '../../../../core/channel-name.js';
+import type { AwsContext } from '../context.js';
+
+/** Guards a queue of pending deliveries that an earlier release has created without `isInternal`. */
+export async function markInternal(
+  { broker, clients }: Pick<AwsContext, 'broker' | 'clients'>,
+  channel: ChannelName,
+): Promise<void> {
+  const settings = clients.hasRules ? broker.queueStats(channel)?.settings : undefined;
+  if (settings !== undefined && settings.isInternal !== true)
+    await broker.change([{ do: 'update-queue', channel, settings: { isInternal: true } }]);
+}

@@ -1,0 +1,68 @@
+import { BrokerError } from '../../../../core/errors.js';
+import { authorize } from '../../../kit/access/declarations.js';
+import type { Actor } from '../../../kit/resources/resources.js';
+import { SNS_ERRORS, SQS_ERRORS } from '../errors.js';
+import { EVENTS_ERRORS } from '../events-errors.js';
+import type { Input } from './input.js';
+import type { Call, Operation, ServiceOperation } from './operation.js';
+import { AwsError } from '../../wire/error.js';
+import { configOfKey } from '../namespaces.js';
+import { brokerForCall } from '../access/call-broker.js';
+import type { AwsContext } from '../context.js';
+
+/** A call that comes from this process instead of an HTTP request. The caller has checked the permissions. */
+export function inProcessCall<C extends AwsContext>(services: C, senderId: string, input: Input): Call<C> {
+  return {
+    services,
+    client: undefined,
+    input,
+    senderId,
+    signed: true,
+    isInProcess: true,
+    origin: services.origin(),
+    path: '/',
+    header: () => undefined,
+    whileConnected: (work) => work(new AbortController().signal),
+  };
+}
+
+/** Runs one operation with the permission checks that the endpoint makes. */
+export type Run<C> = (actor: Actor, operation: Operation<C>, input: Input) => Promise<unknown>;
+
+export function runnerOf<C extends AwsContext>(services: C, service: 'sqs' | 'sns'): Run<C> {
+  return async ({ client, senderId }, operation, input) => {
+    if (client === undefined) return operation.run(inProcessCall(services, senderId, input));
+    const asked = { services, service, operation: operation.name, input, path: '/' };
+    const own = { ...services, broker: brokerForCall(client, asked) };
+    return runAuthorized(operation, { ...inProcessCall(own, senderId, input), client });
+  };
+}
+
+export async function runAuthorized<C>(
+  { name, access, run }: ServiceOperation<C>,
+  call: Call<C>,
+): Promise<unknown> {
+  const noteSuccess = authorize(call.client, name, access, call);
+  const result = await run(call);
+  noteSuccess?.();
+  return result;
+}
+
+/** The services for calls in the namespace of the resource with this key. */
+export function servicesOfKey<C extends AwsContext>(services: C, key: string): C {
+  return { ...services, config: configOfKey(services.config, key) };
+}
+
+export function brokerErrorOf(caught: unknown): BrokerError {
+  if (!(caught instanceof AwsError)) return BrokerError.from(caught);
+  const { kind, message, isClientError } = caught;
+  if (
+    kind === SQS_ERRORS.queueDoesNotExist ||
+    kind === SNS_ERRORS.notFound ||
+    kind === EVENTS_ERRORS.notFound
+  )
+    return new BrokerError('not-found', message);
+  if (kind === SQS_ERRORS.queueNameExists || kind === EVENTS_ERRORS.alreadyExists)
+    return new BrokerError('already-exists', message);
+  return new BrokerError(isClientError ? 'invalid-argument' : 'unavailable', message);
+}

@@ -1,0 +1,33 @@
+import type { Clients } from '../../kit/access/clients.js';
+import type { Broker } from '../../../core/broker-api.js';
+import type { MessageEvents } from '../../../core/ports/observer.js';
+import type { Placement } from '../../../core/ports/placement.js';
+import type { Clock } from '../../../base/clock.js';
+import type { IdSource } from '../../../base/ids.js';
+import type { Log } from '../../../base/log.js';
+import type { Faults } from '../../../core/faults/faults.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
+import type { AwsConfig } from '../config/config.js';
+import type { Grants } from '../../../core/access/grants.js';
+import type { RelaxedSettings } from '../../kit/relaxed-settings.js';
+
+/** What every AWS service may use. Each service extends it with its own parts, as `SqsContext` and `SnsContext` do. */
+export interface AwsContext {
+  /** In a client's call, the broker of `brokerForCall`. In background work, the connector's own. */
+  readonly broker: Broker;
+  readonly grants: Grants;
+  /** Absent: the test API is off. */
+  readonly faults?: Faults | undefined;
+  /** Undefined on a single node, which has all channels. */
+  readonly placement: Placement | undefined;
+  readonly events: MessageEvents;
+  readonly clients: Clients;
+  readonly clock: Clock;
+  readonly ids: IdSource;
+  readonly log: Log;
+  readonly strict: StrictMode;
+  readonly relaxed: RelaxedSettings;
+  readonly config: AwsConfig;
+  /** The base URL of links when no request shows which host the client used: the advertised URL, or else the certificate's host or localhost. */
+  readonly origin: () => string;
+}

@@ -1,0 +1,60 @@
+import type { ErrorKind } from '../../../core/errors.js';
+import type { RegistryEntry } from '../../../core/registry/types.js';
+import type { Connector } from '../../kit/connector.js';
+import type { AwsConfig } from '../config/config.js';
+import type { ServiceOperation } from './calls/operation.js';
+import type { Input } from './calls/input.js';
+import type { AwsErrorKind } from '../wire/error.js';
+import type { AwsContext } from './context.js';
+
+/** The part of a request that tells its service. */
+export interface RequestLine {
+  readonly method: string;
+  /** Path and query. */
+  readonly url: string;
+  header(name: string): string | undefined;
+}
+
+/** What every process knows of a part of the AWS connector whose code is loaded on first use. */
+export interface ServiceEntry<C, S extends RunningService<C> = RunningService<C>> {
+  /** Absent for a part that takes no requests. */
+  readonly api?: ServiceApi;
+  /** The registry entries that make a node load the code without a request: those of a kind, or only those that pass `matters`. */
+  readonly usedWith: readonly { readonly kind: string; matters?(entry: RegistryEntry): boolean }[];
+  /** `services` has the connector's own broker, and the default region and account. */
+  load(services: C): Promise<S>;
+}
+
+/** How a service with a JSON protocol appears on the AWS port. */
+export interface ServiceApi {
+  /** Its name in signatures, in IAM actions, in the metrics and in LocalStack's health route. */
+  readonly name: string;
+  readonly contentType: string;
+  /** The field of an error response that has its text. Each service's model has its own spelling. */
+  readonly errorTextField: 'message' | 'Message';
+  /** The service's error for each kind of core error. */
+  readonly errors: Readonly<Record<ErrorKind, AwsErrorKind>>;
+  claims(request: RequestLine): boolean;
+  /** The ARN of the resource that has this name in access rules, if it is the service's. */
+  arnOf(config: AwsConfig, channel: string): string | undefined;
+}
+
+/** A loaded part. Its methods are called in the order of a connector's. */
+export interface RunningService<C = AwsContext> {
+  /** Reads an authenticated request. Throws AwsError. Present if the entry has an `api`. */
+  read?(request: RequestLine & { readonly body: Buffer }): {
+    readonly operation: ServiceOperation<C>;
+    readonly input: Input;
+  };
+  /** Starts the workers that run where their queue is led. */
+  work?(): void;
+  /** Called before a reset restores the registry. `clear` follows. */
+  beforeReset?(): Promise<void>;
+  /** Called after a reset has restored the registry and emptied the queues. */
+  clear?(): void | Promise<void>;
+  drain?(graceMs: number): Promise<void>;
+  stop(): void | Promise<void>;
+  readonly takePublishCounts?: Connector['takePublishCounts'];
+  /** Running totals for the metrics, in snake_case. */
+  counters?(): Readonly<Record<string, number>>;
+}

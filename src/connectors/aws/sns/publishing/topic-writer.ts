@@ -1,0 +1,93 @@
+import { BrokerError } from '../../../../core/errors.js';
+import type { Copies, PortableWriter, ReachedQueue, WriterRequest } from '../../../kit/portable/writer.js';
+import type { Call } from '../../shared/calls/operation.js';
+import { inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
+import { plannedFor } from './copies.js';
+import { copiesOf } from './fan-out.js';
+import { isSubject, readPublication, type Publication } from './publication.js';
+import type { Topic } from '../topics/topic-registry.js';
+import { attributesInput, decodeBody, groupIdOf, requireBody, RULES } from '../../messages/portable/input.js';
+import { hasLengthLimit } from '../../../../core/queue-state.js';
+import { isTapName } from '../../../../core/channel-name.js';
+import { MessageEvents } from '../../../../core/ports/observer.js';
+import { queueChannel } from '../../shared/names.js';
+import { sequenceNumber } from '../../sqs/messages/sequence-number.js';
+import { deliverAtLeader } from './fifo-forwarding.js';
+import type { PublishContext } from './context.js';
+
+/** The most copies that one publish to a FIFO topic stores. */
+const FIFO_COPIES_MAX = 1_000;
+
+/** Makes the checks and the fan-out of Publish. */
+export async function topicWriter(
+  services: PublishContext,
+  { resource, senderId }: WriterRequest,
+): Promise<PortableWriter> {
+  if (services.config.signQueueDeliveries) await services.signing.ready();
+  const topic = services.topics.find(resource.name);
+  if (topic === undefined) throw new BrokerError('not-found', `SNS topic '${resource.name}' does not exist.`);
+  const call = inProcessCall(servicesOfKey(services, resource.name), senderId, {});
+  const publish = topic.fifo
+    ? inOrder(call, topic)
+    : (one: Publication) => copiesOf(call.services, topic, one);
+  const queuesOf = queueFinder(call.services, topic);
+  return {
+    ...RULES,
+    needsKey: topic.fifo,
+    toleratesRefusals: true,
+    holds: (name, value) => name === 'trace-context' || (name === 'subject' && isSubject(value)),
+    prepare(message, { note, moveId, isMove }) {
+      requireBody(message);
+      const checked = readPublication(call, topic, {
+        Message: decodeBody(message),
+        Subject: message.properties.subject,
+        MessageAttributes: attributesInput(message),
+        MessageGroupId: groupIdOf(message),
+        MessageDeduplicationId: topic.fifo ? moveId() : undefined,
+      });
+      const publication = { ...checked, note, isMove, traceHeader: message.properties['trace-context'] };
+      return {
+        id: publication.messageId,
+        queues: queuesOf(publication),
+        publish: () => publish(publication),
+      };
+    },
+  };
+}
+
+/** Planning the copies twice is costly, so it is done only if a subscribed queue has a length limit, which takes an alias. */
+function queueFinder(
+  services: PublishContext,
+  topic: Topic,
+): (publication: Publication) => readonly ReachedQueue[] {
+  const hasLimit = [...services.topics.subscriptionsOf(topic.name)].some(
+    ({ queueName }) =>
+      queueName !== undefined &&
+      !isTapName(queueName) &&
+      hasLengthLimit(services.broker, queueChannel(queueName)),
+  );
+  if (!hasLimit) return () => [];
+  const quiet = { ...services, events: new MessageEvents(), counters: { ...services.counters } };
+  // The number is part of the envelope, and always has the same length.
+  const numbered = topic.fifo ? { sequenceNumber: sequenceNumber(topic.record.createdAt, 1) } : {};
+  return (publication) =>
+    plannedFor(quiet, topic, { ...publication, ...numbered }).flatMap(({ queue, bytes = 0 }) =>
+      queue === undefined ? [] : { channel: queueChannel(queue), bytes },
+    );
+}
+
+/** A FIFO topic numbers its messages in its ledger's partition, so it stores them itself. Its deduplication drops a repeat. */
+function inOrder(call: Call<PublishContext>, topic: Topic): (publication: Publication) => Copies {
+  const subscriptions = [...call.services.topics.subscriptionsOf(topic.name)].length;
+  const step = Math.ceil(FIFO_COPIES_MAX / (subscriptions + 1));
+  const waiting: Publication[] = [];
+  let ready: Promise<void> | undefined;
+  const flush = async (): Promise<void> => {
+    ready = undefined;
+    while (waiting.length > 0) await deliverAtLeader(call, topic, waiting.splice(0, step));
+  };
+  return (publication) => {
+    waiting.push(publication);
+    return { ready: (ready ??= Promise.resolve().then(flush)) };
+  };
+}

@@ -1,0 +1,174 @@
+import type { ChannelName } from '../../../../core/channel-name.js';
+import { BrokerError } from '../../../../core/errors.js';
+import type { Delivery } from '../../../../core/queue-types.js';
+import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
+import { HANDSHAKE_CHANNEL, topicArn } from '../../shared/names.js';
+import { configFor } from '../../shared/namespaces.js';
+import { deliveryPolicy } from '../subscriptions/delivery-policy.js';
+import type { DeliveryPolicy } from '../subscriptions/delivery-policy.js';
+import { confirmationText, confirmationToSign } from '../publishing/notification.js';
+import type { Confirmation } from '../publishing/notification.js';
+import { certificateUrl, linkOrigin } from '../publishing/queue-copy.js';
+import type { SubscriptionRecord } from '../subscriptions/subscription.js';
+import { postHeaders } from './headers.js';
+import { WebhookSender } from './webhook-sender.js';
+import type { SenderContext, WebhookQueue, Post } from './webhook-sender.js';
+import type { PublishContext } from '../publishing/context.js';
+import type { AwsContext } from '../../shared/context.js';
+import type { TopicContext } from '../topics/topic-registry.js';
+
+/** A confirmation request that waits to be posted. It is stored as JSON in a message's body. */
+interface Handshake extends Confirmation {
+  readonly endpoint: string;
+  /** Set only for an UnsubscribeConfirmation. */
+  readonly subscriptionArn: string | undefined;
+  readonly origin: string;
+  readonly signatureVersion: '1' | '2';
+  /** The delivery policies, as JSON text, that determine its retries. */
+  readonly topicPolicy: string | undefined;
+  readonly subscriptionPolicy: string | undefined;
+}
+
+/** Whether the queue of confirmations exists, and so may hold some from an earlier run. */
+export function mayHaveHandshakes({ broker }: AwsContext): boolean {
+  return broker.queueStats(HANDSHAKE_CHANNEL) !== undefined;
+}
+
+async function makeQueue(services: AwsContext): Promise<void> {
+  if (mayHaveHandshakes(services)) return;
+  await services.broker.change([
+    { do: 'create-queue', channel: HANDSHAKE_CHANNEL, ifMissing: true, at: ON_CONTROLLER },
+  ]);
+}
+
+/** The subject of a confirmation. `ended` is the key of a deleted subscription, which confirming restores. */
+interface About {
+  readonly token: string;
+  readonly ended?: string | undefined;
+}
+
+/** Stores the confirmation of a subscription to be posted to its endpoint. */
+export async function storeHandshake(
+  services: PublishContext,
+  record: SubscriptionRecord,
+  about: About,
+): Promise<void> {
+  await services.signing.ready();
+  const handshake = handshakeOf(services, record, about);
+  const body = Buffer.from(JSON.stringify(handshake), 'utf8');
+  await makeQueue(services);
+  const [sent] = await services.broker.send([{ channel: HANDSHAKE_CHANNEL, body, id: handshake.messageId }]);
+  if (sent?.ok !== true)
+    throw sent?.error ?? new BrokerError('internal', 'The broker returned no result for a sent message');
+}
+
+export function handshakeOf(
+  services: TopicContext,
+  record: SubscriptionRecord,
+  { token, ended }: About,
+): Handshake {
+  const { clock, ids, topics } = services;
+  const config = configFor(services.config, record);
+  const arn = topicArn(config, record.topic);
+  const subscriptionArn = ended === undefined ? undefined : topicArn(config, ended);
+  const origin = linkOrigin(services, record);
+  const topic = topics.find(record.topic)?.record.attributes;
+  return {
+    type: ended === undefined ? 'SubscriptionConfirmation' : 'UnsubscribeConfirmation',
+    messageId: ids.uuid(),
+    token,
+    topicArn: arn,
+    message:
+      subscriptionArn === undefined
+        ? `You have chosen to subscribe to the topic ${arn}.\nTo confirm the subscription, visit the SubscribeURL ` +
+          'included in this message.'
+        : `You have chosen to deactivate subscription ${subscriptionArn}.\nTo cancel this operation and restore the ` +
+          'subscription, visit the SubscribeURL included in this message.',
+    subscribeUrl: `${origin}/?Action=ConfirmSubscription&TopicArn=${arn}&Token=${token}`,
+    timestamp: clock.now(),
+    endpoint: record.endpoint,
+    subscriptionArn,
+    origin,
+    signatureVersion: topic?.['SignatureVersion'] === '2' ? '2' : '1',
+    topicPolicy: topic?.['DeliveryPolicy'],
+    subscriptionPolicy: record.attributes['DeliveryPolicy'],
+  };
+}
+
+/** The signed document of a confirmation. The signing key must exist. */
+export function handshakeText(services: PublishContext, handshake: Handshake): string {
+  const { signatureVersion, origin } = handshake;
+  return confirmationText(handshake, {
+    version: signatureVersion,
+    signature: services.signing.sign(confirmationToSign(handshake), signatureVersion),
+    certificateUrl: certificateUrl(services, origin),
+  });
+}
+
+/** The sender of all confirmations. */
+export class HandshakeSender implements WebhookQueue {
+  readonly #services: PublishContext;
+  readonly #sender: WebhookSender;
+  readonly name = 'confirmations';
+  readonly channel: ChannelName = HANDSHAKE_CHANNEL;
+
+  constructor(services: PublishContext, context: SenderContext) {
+    this.#services = services;
+    this.#sender = new WebhookSender(context, this);
+  }
+
+  drain(): Promise<void> {
+    return this.#sender.drain();
+  }
+
+  stop(): Promise<void> {
+    return this.#sender.stop();
+  }
+
+  prepare(): Promise<void> {
+    return makeQueue(this.#services);
+  }
+
+  policy(delivery: Delivery): DeliveryPolicy {
+    const handshake = read(delivery);
+    const policy = deliveryPolicy(handshake?.topicPolicy, handshake?.subscriptionPolicy);
+    // A throttle applies to one endpoint, but this sender serves all endpoints.
+    return { ...policy, perSecondMax: undefined };
+  }
+
+  post(delivery: Delivery): Post | undefined {
+    const handshake = read(delivery);
+    if (handshake === undefined || !URL.canParse(handshake.endpoint)) return undefined;
+    const { type, messageId } = handshake;
+    return {
+      url: new URL(handshake.endpoint),
+      headers: postHeaders({
+        type,
+        messageId,
+        topicArn: handshake.topicArn,
+        subscriptionArn: handshake.subscriptionArn,
+        contentType: undefined,
+        raw: false,
+      }),
+      body: handshakeText(this.#services, handshake),
+    };
+  }
+
+  /** An undeliverable confirmation is dropped, and its subscription stays unconfirmed. */
+  deadLetter(): undefined {
+    return undefined;
+  }
+}
+
+function read({ message }: Delivery): Handshake | undefined {
+  const { body } = message;
+  try {
+    const text = Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString('utf8');
+    const value = JSON.parse(text) as Partial<Handshake> | null;
+    return typeof value?.endpoint === 'string' && typeof value.token === 'string'
+      ? (value as Handshake)
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}

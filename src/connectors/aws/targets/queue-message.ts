@@ -1,0 +1,67 @@
+import type { OutgoingMessage } from '../../../core/message.js';
+import type { Call } from '../shared/calls/operation.js';
+import { inProcessCall } from '../shared/calls/in-process-call.js';
+import type { Input } from '../shared/calls/input.js';
+import { checkMessage, prepareMessage } from '../sqs/messages/outgoing-message.js';
+import { AwsError } from '../wire/error.js';
+import { permanentFailure, type Failure, type HandOver } from '../event-model/target.js';
+import { sentOnTime } from './late-sends.js';
+import { senderRefusal } from '../sqs/queues/sender-policy.js';
+import type { AwsContext } from '../shared/context.js';
+import type { QueueContext } from '../sqs/queues/queue-registry.js';
+
+const SENDER_ID = 'events.amazonaws.com';
+
+/** The call with which a payload is sent or published. */
+export function deliveryCall<C extends AwsContext>(services: C, { traceHeader }: HandOver): Call<C> {
+  const call = inProcessCall(services, SENDER_ID, {});
+  if (traceHeader === undefined) return call;
+  return { ...call, header: (name) => (name === 'x-amzn-trace-id' ? traceHeader : undefined) };
+}
+
+/** The payload that was last made into a message. An event's other queues share its bytes and its checksum. */
+export interface LastBody {
+  known?: { readonly payload: string; readonly body: Buffer; readonly md5: string };
+}
+
+/** Builds the message for an SQS queue with the checks of SendMessage. Only a dead letter has `input`: its parameters besides the body. */
+export function queueMessage(
+  services: QueueContext,
+  handOver: HandOver,
+  queueKey: string,
+  { input, last = {} }: { readonly input?: Input; readonly last?: LastBody } = {},
+): OutgoingMessage | Failure {
+  const queue = services.queues.find(queueKey);
+  if (queue === undefined) return permanentFailure('NO_RESOURCE', `the queue '${queueKey}' does not exist`);
+  const ruleArn = handOver.deadLetterAttributes['RULE_ARN'];
+  const needsPolicy = input === undefined && ruleArn !== undefined && handOver.target.RoleArn === undefined;
+  const refusal = needsPolicy ? senderRefusal(services, queue, ruleArn) : undefined;
+  if (refusal !== undefined) return permanentFailure('NO_PERMISSIONS', refusal);
+  try {
+    const call = deliveryCall(services, handOver);
+    const { payload } = handOver;
+    const known = last.known?.payload === payload ? last.known : undefined;
+    const checked = checkMessage(
+      call,
+      queue,
+      { ...(input ?? parametersOf(handOver)), MessageBody: payload },
+      known?.body,
+    );
+    const { message: prepared, bodyMd5: md5 } = prepareMessage(call, checked, known?.md5);
+    const message = sentOnTime(services, handOver, queue, prepared);
+    last.known = known ?? { payload, body: checked.body, md5 };
+    const { note } = handOver;
+    if (!services.events.isObserved) return note === undefined ? message : { ...message, note };
+    return { ...message, note, provenance: { source: handOver.queue, parentId: handOver.id } };
+  } catch (error) {
+    if (!(error instanceof AwsError)) throw error;
+    return permanentFailure(
+      'ERROR_FROM_TARGET',
+      `the queue '${queueKey}' refuses the message: ${error.message}`,
+    );
+  }
+}
+
+function parametersOf({ target, parameters }: HandOver): Input {
+  return { MessageGroupId: target.SqsParameters?.MessageGroupId, ...parameters };
+}
