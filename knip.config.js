@@ -14,7 +14,7 @@ export default {
     'test/{fault,cross,fuzz,image,interop,upgrade}/**/*.ts',
     'test/compare/*/suite.ts',
     'test/conformance/support/record-modules.ts',
-    'test/support/harness/stalls.setup.ts',
+    'test/support/harness/*.setup.ts',
     'test/system/clients/service-bus/vendor/*.ts',
     'web/src/main.tsx',
     'web/vite.config.ts',

@@ -16,7 +16,9 @@ const shared = {
   environment: 'node',
   restoreMocks: true,
   unstubEnvs: true,
-  setupFiles: POLYMQ_TEST_STALLS === '1' ? 'test/support/harness/stalls.setup.ts' : undefined,
+  setupFiles: ['internal-errors', ...(POLYMQ_TEST_STALLS === '1' ? ['stalls'] : [])].map(
+    (name) => `test/support/harness/${name}.setup.ts`,
+  ),
   // A condition that is waited for may take long on a busy machine.
   expect: { poll: { timeout: 15_000 } },
   env: {

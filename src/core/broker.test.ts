@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { allowInternalErrors } from '../../test/support/harness/internal-errors.js';
 import { ManualClock } from '../base/clock.js';
 import { silentLog } from '../base/log.js';
 import type { MemoryFaults, MemoryJournal } from '../journal/memory/index.js';
@@ -240,6 +241,7 @@ describe('changes', () => {
   });
 
   it('continue when a watcher throws', async () => {
+    allowInternalErrors(/Error: a bug/);
     const { broker } = await open();
     broker.registry.watch('k', () => {
       throw new Error('a bug');

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { Cluster } from '../rig/deployments/cluster.js';
 import type { Environment } from '../rig/deployments/program.js';
 import { SingleProcess } from '../rig/deployments/single-process.js';
+import { takeInternalErrors } from '../support/harness/internal-errors.js';
 import type { Server } from './suite.js';
 
 /** The controller, and one for each node. */
@@ -33,7 +34,7 @@ export async function startPolymq(
   return {
     endpoints: deployment.nodes,
     problems: () => [
-      ...deployment.internalErrors,
+      ...takeInternalErrors(),
       ...deployment.programs.flatMap(({ crashed, output }) =>
         crashed === undefined ? [] : [[crashed, ...output].join('\n')],
       ),

@@ -10,6 +10,7 @@ import { StallWatch } from '../rig/stall-watch.js';
 import { nameOf, type FlowOptions } from '../rig/workload/flow.js';
 import { Troubles, Worker } from '../rig/workload/worker.js';
 import { Workload } from '../rig/workload/workload.js';
+import { checkInternalErrors } from '../support/harness/internal-errors.js';
 import { createScenarios, type Scenario } from './scenarios.js';
 
 export interface KillOptions {
@@ -83,7 +84,7 @@ export async function runKills({ kills, seed, only = [], log, keepStore }: KillO
         `kill ${kill} after ${ms} ms, checked in ${(performance.now() - restartedAt).toFixed(0)} ms; ${await sizesOf(broker)}`,
       );
     }
-    if (broker.internalErrors.length > 0) throw new Error(broker.internalErrors.join('\n'));
+    checkInternalErrors();
     return workload.summary;
   } catch (error) {
     await broker.stop();

@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
+import { allowInternalErrors } from '../../../test/support/harness/internal-errors.js';
 import { SystemClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import {
@@ -256,6 +257,7 @@ describe('unary calls', () => {
   });
 
   it('survive handlers that throw', async () => {
+    allowInternalErrors(/Error: secret/);
     await serve({
       echo: () => {
         throw new Error('secret');

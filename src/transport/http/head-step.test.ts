@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { allowInternalErrors } from '../../../test/support/harness/internal-errors.js';
 import { SystemClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import { createGrpcListener } from '../../../test/support/harness/listeners.js';
@@ -57,6 +58,7 @@ describe.each(STEPS)('the head step, with %s', (_, head) => {
   });
 
   it('keeps pipelined answers in order when the client has closed its side', async () => {
+    allowInternalErrors(/Error: broken/);
     const { socket, until } = await http1(head);
     socket.end(`${post('/open', 1)}a${post('/closed', 1)}b${post('/broken', 0)}${post('/open', 1)}c`);
     expect((await until('<c>')).match(/(?<=HTTP\/1.1 )\d+/g)).toEqual(['200', '401', '500', '200']);

@@ -2,6 +2,7 @@ import { connect } from 'node:net';
 import { request, Agent } from 'node:http';
 import type { Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
+import { allowInternalErrors } from '../../../test/support/harness/internal-errors.js';
 import { SystemClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import { DEFAULT_HTTP_LIMITS } from '../http1/limits.js';
@@ -87,6 +88,7 @@ describe('HTTP listener', () => {
   });
 
   it('answers a failing handler with 500', async () => {
+    allowInternalErrors(/Error: no\b/);
     const { port } = await listen(() => Promise.reject(new Error('no')));
     expect((await post(port, '')).status).toBe(500);
     const other = await listen(() => {

@@ -2,6 +2,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { allowInternalErrors } from '../../../test/support/harness/internal-errors.js';
 import { ManualClock, SystemClock } from '../../base/clock.js';
 import type { Clock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
@@ -266,6 +267,7 @@ describe('HTTP/1.1 server', () => {
   });
 
   it('refuses headers that would break the answer', async () => {
+    allowInternalErrors(/in an HTTP request handler/);
     const { port } = await serve((exchange) => exchange.reply(200, ['X', 'a\r\nSet-Cookie: b'], ''));
     const peer = new Peer(port);
     peer.send(get('/'));

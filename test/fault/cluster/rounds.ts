@@ -7,6 +7,7 @@ import type { Deployment } from '../../rig/deployments/deployment.js';
 import { StallWatch } from '../../rig/stall-watch.js';
 import { Workload } from '../../rig/workload/workload.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
+import { checkInternalErrors } from '../../support/harness/internal-errors.js';
 import { startOffsets } from './offsets.js';
 import { formatPauses, formatSeconds, type Pauses } from './pauses.js';
 import type { SideLoad } from './side-load.js';
@@ -15,13 +16,11 @@ import type { SideLoad } from './side-load.js';
 const LEASE_MS = 10_000;
 /** After this many rounds, all messages are received and the queues must be empty. */
 const DRAIN_EVERY = 10;
-const INTERNAL_ERROR = /"message":"Internal error/;
 /** Output lines that are worth noting in a round's summary. */
 const NOTES = [
   [/new stream leader for .*(-journal-|KV_)/, 'NATS chose its last leader'],
   [/Resetting stream cluster state/, 'NATS reset a stream'],
   [/returned a missing or different copy of a stored message/, 'a node met replicas that differ'],
-  [INTERNAL_ERROR, 'a node logged an internal error'],
 ] as const;
 
 export interface Round {
@@ -70,7 +69,6 @@ export async function playRounds(
   for (const program of cluster.programs) {
     program.on('line', (line) => {
       keep(program.name, line);
-      if (INTERNAL_ERROR.test(line)) log(`${program.name}: ${line}`);
       for (const [pattern, note] of NOTES) if (pattern.test(line)) notedAt.set(note, performance.now());
     });
   }
@@ -99,10 +97,12 @@ export async function playRounds(
       trials.set(name, [...(trials.get(name) ?? []), pauses]);
       const notes = [...notedAt].map(([event, at]) => `${event} at ${formatSeconds(at - startedAt)} s`);
       log([where, ...notes, describeLoad(), text].join('; '));
+      checkInternalErrors();
       if (count % DRAIN_EVERY === 0) await workload.drain();
     }
     if (count % DRAIN_EVERY !== 0) await workload.drain();
     const summaries = await Promise.all(sides.map((side) => side.finish()));
+    checkInternalErrors();
     log(['nothing lost:', workload.summary, ...summaries].join('\n'));
   } catch (error) {
     await workload.stop();

@@ -8,6 +8,7 @@ import type { Deployment } from '../../rig/deployments/deployment.js';
 import { suffer, type Fault } from '../../rig/deployments/faults.js';
 import { SingleProcess } from '../../rig/deployments/single-process.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
+import { takeInternalErrors } from '../../support/harness/internal-errors.js';
 import { Actors } from './actors.js';
 import { backUp, transfer } from './copies.js';
 
@@ -37,9 +38,9 @@ export async function runLedgers({ shape, faults, copies, seed, ...plan }: Plan)
   const ledgers: Ledger[] = [];
   const problems: string[] = [];
   const asOf = { broker: Infinity, backup: Infinity, export: Infinity };
-  const audit = async (copy: keyof typeof asOf, deployment: Deployment, readers: Actors): Promise<void> => {
+  const audit = async (copy: keyof typeof asOf, readers: Actors): Promise<void> => {
     const found = await Promise.all(ledgers.map((ledger) => ledger.audit(readers, asOf[copy])));
-    problems.push(...[...found.flat(), ...deployment.internalErrors].map((one) => `in the ${copy}, ${one}`));
+    problems.push(...[...found.flat(), ...takeInternalErrors()].map((one) => `in the ${copy}, ${one}`));
   };
   try {
     await deploy(shape, async (deployment, actors) => {
@@ -55,7 +56,7 @@ export async function runLedgers({ shape, faults, copies, seed, ...plan }: Plan)
         console.log(`After ${fault}: ${ledgers.map((ledger) => ledger.summary()).join('; ')}`);
       }
       for (const ledger of ledgers) problems.push(...(await ledger.finish()));
-      await audit('broker', deployment, actors);
+      await audit('broker', actors);
       if (!copies.export) return;
       actors.cut();
       await deployment.stop('SIGTERM');
@@ -66,7 +67,7 @@ export async function runLedgers({ shape, faults, copies, seed, ...plan }: Plan)
       await deploy(copies[copy], async (deployment, readers) => {
         await transfer(deployment, 'import', join(folder.path, copy));
         await deployment.start();
-        await audit(copy, deployment, readers);
+        await audit(copy, readers);
       });
     }
     return problems;

@@ -3,7 +3,6 @@ import * as v from 'valibot';
 import { TestRunner } from 'vitest';
 import { SystemClock } from '../../../src/base/clock.js';
 import type { Clock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
 import type { Log } from '../../../src/base/log.js';
 import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
 import { amqpConfigSchema } from '../../../src/connectors/amqp/config.js';
@@ -20,6 +19,7 @@ import type { MemoryFaults } from '../../../src/journal/memory/index.js';
 import { startConnector, withConnectors } from '../../support/broker/access.js';
 import { startServer } from '../../support/broker/server.js';
 import { clusterUrl } from '../../support/cluster/test-cluster.js';
+import { watchedLog } from '../../support/harness/internal-errors.js';
 
 declare module 'vitest' {
   interface TaskMeta {
@@ -67,7 +67,7 @@ export async function startAmqpServer(options: AmqpServerOptions = {}): Promise<
       logged.push(`${message} ${inspect(fields)}`);
   };
   // A cluster rightly warns that the tests' NATS servers are unfit for production.
-  const errors: Log = { ...silentLog, error: note, child: () => errors };
+  const errors = watchedLog({ error: note });
   const log: Log = {
     ...errors,
     warn: note,

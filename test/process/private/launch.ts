@@ -1,7 +1,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { createInterface } from 'node:readline';
 import { onTestFinished } from 'vitest';
 import { programArguments } from '../../support/broker/process.js';
+import { watchOutput } from '../../support/harness/internal-errors.js';
 
 /** Runs `polymq` with pipes. `ended` waits until every process that inherited them has gone. */
 export function launch(args: readonly string[], environment: Readonly<Record<string, string>> = {}) {
@@ -12,6 +14,7 @@ export function launch(args: readonly string[], environment: Readonly<Record<str
   const seen = { out: '', error: '' };
   child.stdout.setEncoding('utf8').on('data', (text: string) => (seen.out += text));
   child.stderr.setEncoding('utf8').on('data', (text: string) => (seen.error += text));
+  createInterface({ input: child.stderr }).on('line', watchOutput);
   const ended = once(child, 'close').then(() => ({ ...seen, ending: child.exitCode ?? child.signalCode }));
   const printed = async (stream: keyof typeof seen, text: string): Promise<string> => {
     while (!seen[stream].includes(text)) {

@@ -1,5 +1,6 @@
 import { programArguments } from '../../support/broker/process.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
+import { watchOutput } from '../../support/harness/internal-errors.js';
 import type { Endpoint } from '../clients/client.js';
 import { until, type Poll } from '../patience.js';
 import { Disturbances } from './disturbances.js';
@@ -20,7 +21,6 @@ type QueueCounts = { channel: string } & Record<'ready' | 'delayed' | 'inFlight'
 export class BrokerNode extends Program implements Endpoint {
   readonly host: string;
   readonly ports = new Map<string, number>();
-  readonly internalErrors: string[] = [];
 
   constructor(name: string, host: string, command: readonly string[], environment: Environment) {
     super(name, command, {
@@ -29,9 +29,7 @@ export class BrokerNode extends Program implements Endpoint {
       ...environment,
     });
     this.host = host;
-    this.on('line', (line) => {
-      if (line.includes('"message":"Internal error')) this.internalErrors.push(line);
-    });
+    this.on('line', (line) => watchOutput(line, this.command));
   }
 
   readonly port = (listener: string): number => {
@@ -88,10 +86,6 @@ export abstract class Deployment {
   /** Whether every node has ended, or has been told to. */
   get isDown(): boolean {
     return this.nodes.every(({ pid }) => pid === undefined);
-  }
-
-  get internalErrors(): string[] {
-    return this.nodes.flatMap((node) => node.internalErrors);
   }
 
   async start(): Promise<void> {

@@ -2,11 +2,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { expect, onTestFinished } from 'vitest';
-import type { Log } from '../../../src/base/log.js';
 import { readConfig } from '../../../src/app/read-config.js';
 import { startPolymq, type RunningBroker } from '../../../src/app/start.js';
 import { temporaryFolder } from '../harness/folder.js';
+import { watchedLog, watchOutput } from '../harness/internal-errors.js';
 import { FREE_HOSTED_PORTS } from './hosted-ports.js';
 import { programArguments } from './process.js';
 
@@ -36,7 +37,7 @@ export async function startDev(variables: Environment = {}): Promise<DevBroker> 
   const { config } = await readConfig({ flags: new Map(), environment, all: false });
   const logged: string[] = [];
   const write = (message: string): void => void logged.push(message);
-  const log: Log = { debug: () => undefined, info: write, warn: write, error: write, child: () => log };
+  const log = watchedLog({ info: write, warn: write, error: write });
   const running = await startPolymq({ config, log });
   onTestFinished(() => running.stop(0));
   return {
@@ -71,6 +72,7 @@ export async function spawnDev(
   let output = '';
   for (const stream of [child.stdout, child.stderr])
     stream.setEncoding('utf8').on('data', (text: string) => (output += text));
+  createInterface({ input: child.stdout }).on('line', watchOutput);
   await expect
     .poll(() => output.includes(awaited) || child.exitCode !== null, { timeout: 120_000 })
     .toBe(true);

@@ -1,7 +1,9 @@
 import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
+import { watchOutput } from '../harness/internal-errors.js';
 import { FREE_HOSTED_PORTS } from './hosted-ports.js';
 
 const root = join(import.meta.dirname, '../../..');
@@ -118,7 +120,14 @@ export async function spawnBroker(options: ProcessOptions): Promise<BrokerProces
   let errorOutput = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => (errorOutput += text));
   const lines: Record<string, unknown>[] = [];
-  const ready = readLines(child.stdout, lines, options.line ?? 'ready');
+  const ready = new Promise<Record<string, unknown>>((resolve) => {
+    createInterface({ input: child.stdout }).on('line', (text) => {
+      const line = parsed(text);
+      lines.push(line);
+      watchOutput(text, command);
+      if (line['message'] === (options.line ?? 'ready')) resolve(line);
+    });
+  });
 
   const kill = async (signal: NodeJS.Signals = 'SIGKILL'): Promise<Exit> => {
     child.kill(signal);
@@ -145,26 +154,6 @@ export async function spawnBroker(options: ProcessOptions): Promise<BrokerProces
     kill,
     exited,
   };
-}
-
-/** Collects JSON lines; resolves with the wanted one. */
-function readLines(
-  stream: Readable,
-  lines: Record<string, unknown>[],
-  wanted: string,
-): Promise<Record<string, unknown>> {
-  return new Promise((resolve) => {
-    let rest = '';
-    stream.setEncoding('utf8').on('data', (text: string) => {
-      const parts = (rest + text).split('\n');
-      rest = parts.pop() ?? '';
-      for (const part of parts) {
-        const line = parsed(part);
-        lines.push(line);
-        if (line['message'] === wanted) resolve(line);
-      }
-    });
-  });
 }
 
 function parsed(text: string): Record<string, unknown> {

@@ -2,6 +2,7 @@ import { onTestFinished } from 'vitest';
 import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../../src/app/index.js';
 import type { StartOptions } from '../../../src/app/start.js';
 import type { Log, LogFields } from '../../../src/base/log.js';
+import { watchedLog } from '../harness/internal-errors.js';
 
 export type NatsSettings = NonNullable<ConfigOverrides['nats']>;
 
@@ -32,7 +33,5 @@ export function warningLog(): Log & { readonly lines: readonly string[] } {
   const lines: string[] = [];
   const keep = (message: string, fields?: LogFields): void =>
     void lines.push(`${message} ${JSON.stringify(fields ?? {})}`);
-  const ignore = (): void => undefined;
-  const log = { lines, debug: ignore, info: ignore, warn: keep, error: keep, child: (): Log => log };
-  return log;
+  return { ...watchedLog({ warn: keep, error: keep }), lines };
 }

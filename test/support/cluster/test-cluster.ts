@@ -19,6 +19,7 @@ import {
   type RunningBroker,
   type StartOptions,
 } from '../../../src/app/start.js';
+import { watchedLog } from '../harness/internal-errors.js';
 import { startLoadBalancer, type LoadBalancer } from './load-balancer.js';
 import type { OwnBroker } from '../../../src/core/own-broker.js';
 
@@ -305,8 +306,7 @@ function withFreePorts(config: ConfigOverrides): ConfigOverrides {
 function standbyLog(): { readonly log: Log; readonly addresses: Promise<readonly Address[]> } {
   let found: (addresses: readonly Address[]) => void = () => undefined;
   const addresses = new Promise<readonly Address[]>((resolve) => (found = resolve));
-  const log: Log = {
-    debug: () => undefined,
+  const log = watchedLog({
     info: (message, fields) => {
       if (message !== 'standby') return;
       const byName = fields?.['addresses'] as Readonly<Record<string, string>>;
@@ -317,9 +317,6 @@ function standbyLog(): { readonly log: Log; readonly addresses: Promise<readonly
         }),
       );
     },
-    warn: () => undefined,
-    error: () => undefined,
-    child: () => log,
-  };
+  });
   return { log, addresses };
 }

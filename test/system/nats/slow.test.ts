@@ -1,10 +1,10 @@
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { silentLog, type Log } from '../../../src/base/log.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { startForwarded } from '../../support/cluster/test-cluster.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { startSlowLink } from '../../support/cluster/slow-link.js';
+import { watchedLog } from '../../support/harness/internal-errors.js';
 
 const MIB = 1 << 20;
 const BODY = Buffer.alloc(MIB / 16);
@@ -32,7 +32,7 @@ describe.skipIf(natsMissing !== undefined)('when NATS accepts data more slowly t
       onTestFinished(() => link.stop());
       const troubles: string[] = [];
       const note = (message: string): void => void troubles.push(message);
-      const log: Log = { ...silentLog, warn: note, error: note, child: () => log };
+      const log = watchedLog({ warn: note, error: note });
       const connectors = { amqp: { enable: true, port: 0 } };
       const config = { host: '127.0.0.1', api: { port: 0 }, connectors, nats: { replicas: 1 } } as const;
       const nodes = await startForwarded({ config, log }, node, link.url);
