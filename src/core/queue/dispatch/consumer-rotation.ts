@@ -1,7 +1,15 @@
 import { LinkedList, type Link } from '../../../base/linked-list.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { ConsumeRequest } from '../../queue-types.js';
-import type { Selection } from './selection.js';
+import type { Queue } from '../state/grouped-queue.js';
+
+/** Finds the ready messages of one queue that a selector wants. */
+export interface Selection {
+  /** Set while the search waits for the disk or for its next turn. The queue is served again afterwards. */
+  readonly paused: Promise<void> | undefined;
+  /** The member's first wanted message by priority and sequence, or -1. In an ordered group, no message overtakes another. */
+  front(member: Queue): number;
+}
 
 /** A consumer and its remaining credit. */
 export interface ConsumerState {

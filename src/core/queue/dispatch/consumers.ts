@@ -3,7 +3,7 @@ import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import type { Bodies } from '../state/bodies.js';
 import type { ConsumePlace } from '../state/channels.js';
-import type { ConsumerState, Recipient, Run } from './consumer-rotation.js';
+import type { ConsumerState, Recipient, Run, Selection } from './consumer-rotation.js';
 import { Rotation } from './consumer-rotation.js';
 import type { EarlyDelivery } from './early-deliveries.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
@@ -12,7 +12,6 @@ import type { Picker } from './picker.js';
 import type { Consumer, ConsumeRequest } from '../../queue-types.js';
 import type { UnreadableBodies } from './unreadable-bodies.js';
 import { Receivers } from './receivers.js';
-import type { Selection } from './selection.js';
 import { admitSingle, electIfDue, isServed } from './single-active.js';
 
 interface Parts {

@@ -1,21 +1,8 @@
-import type { GroupedQueue } from '../state/grouped-queue.js';
+import type { GroupedQueue, OrderedBatch } from '../state/grouped-queue.js';
 import type { QueueStore } from '../state/queue-store.js';
 
 /** The lease of a message whose acknowledgement waits for an earlier message is renewed for this long whenever it ends. */
 const WAITING_ACK_LEASE_MS = 10_000;
-
-/**
- * The messages of an ordered group that were dispatched together and are settled in order (see `SettleRequest.inOrder`). It lives in
- * memory only: after a restart it is rebuilt from the leases, and messages whose acknowledgement was waiting are delivered again.
- */
-export interface OrderedBatch {
-  /** Ascending. Those that are no longer in flight are skipped. */
-  readonly sequences: number[];
-  /** Index of the first message that has not been removed. */
-  next: number;
-  /** Sequences that were acknowledged before an earlier message. They stay in flight. */
-  readonly waitingAcks: Set<number>;
-}
 
 export function orderedBatch(sequences: number[]): OrderedBatch {
   return { sequences, next: 0, waitingAcks: new Set() };

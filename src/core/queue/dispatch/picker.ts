@@ -3,9 +3,9 @@ import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import type { ReceiveRequest } from '../../queue-types.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { orderedBatch, type OrderedBatch } from './ordered-batches.js';
-import type { Selection } from './selection.js';
+import type { GroupedQueue, OrderedBatch, Queue } from '../state/grouped-queue.js';
+import type { Selection } from './consumer-rotation.js';
+import { orderedBatch } from './ordered-batches.js';
 
 /** How much one pick may take, and from which message group. */
 export interface PickLimits {

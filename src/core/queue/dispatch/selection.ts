@@ -6,6 +6,7 @@ import type { Bodies } from '../state/bodies.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { State } from '../state/message-table.js';
 import type { SlotList } from '../state/slot-list.js';
+import type { Selection } from './consumer-rotation.js';
 import { MessageOut } from './delivery.js';
 
 /** A selector's cost grows with a message's size. The selections of a queue ask for time after testing this much together. */
@@ -61,7 +62,7 @@ export class Selections {
       testedBytes: 0,
     };
     this.#queues.set(groupedQueue, known);
-    const selection = known.all.get(selector) ?? new Selection(this.#parts, groupedQueue, selector, known);
+    const selection = known.all.get(selector) ?? new Search(this.#parts, groupedQueue, selector, known);
     known.all.set(selector, selection);
     return selection;
   }
@@ -76,9 +77,8 @@ export class Selections {
   }
 }
 
-/** Finds the ready messages of one queue that a selector wants. It tests a message once each time that it becomes ready. */
-export class Selection {
-  /** Set while the search waits for the disk or for its next turn. The queue is served again afterwards. */
+/** Tests a message once each time that it becomes ready. */
+class Search implements Selection {
   paused: Promise<void> | undefined;
   readonly #parts: Parts;
   readonly #groupedQueue: GroupedQueue;
@@ -102,7 +102,6 @@ export class Selection {
     this.#returnsSeen = returns.count;
   }
 
-  /** The member's first wanted message by priority and sequence, or -1. In an ordered group, no message overtakes another. */
   front(member: Queue): number {
     this.#catchUp();
     for (const list of member.listsByPriority) {

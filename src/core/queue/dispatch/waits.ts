@@ -1,7 +1,6 @@
 import type { Link } from '../../../base/linked-list.js';
 import { realTiming, type Timing } from '../../../base/scheduler.js';
 import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
 import type { BrokerError } from '../../errors.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
 import type { Delivery, ReceiveRequest } from '../../queue-types.js';
@@ -24,15 +23,20 @@ export interface Waiter {
   readonly abort: () => void;
 }
 
+/** What waiting calls need of the core. */
+export interface WaitContext extends Timing {
+  readonly limits: { readonly waitersMax: number };
+}
+
 /** Keeps waiting receives in order until each is served, times out or is aborted. */
 export class Waits {
-  readonly #core: Pick<CoreContext, 'limits' | 'clock'>;
+  readonly #core: WaitContext;
   /** Waits are on real time, so that a long poll gets what a jump of the clock makes due. */
   readonly #timing: Timing;
   /** Waiters across all queues. */
   #count = 0;
 
-  constructor(core: Timing & Pick<CoreContext, 'limits'>) {
+  constructor(core: WaitContext) {
     this.#core = core;
     this.#timing = realTiming(core);
   }

@@ -1,11 +1,11 @@
 import { LinkedList } from '../../../base/linked-list.js';
 import { NumberMap } from '../../../base/number-map.js';
+import type { ChannelName } from '../../channel-name.js';
 import { BrokerError } from '../../errors.js';
 import type { AcquiredLock, AcquireRequest, GroupLock } from '../../lock-types.js';
 import type { Delivery, ReceiveRequest } from '../../queue-types.js';
 import type { NamedConsumer } from '../../waiting-types.js';
 import type { Queue } from '../state/grouped-queue.js';
-import type { QueueStore } from '../state/queue-store.js';
 import type { Waiting } from './lock-waits.js';
 
 /** The locks of one queue. They live in memory only. */
@@ -47,14 +47,18 @@ export class HeldLock {
   }
 }
 
+interface Groups {
+  readonly byName: { get(name: ChannelName): Queue | undefined };
+}
+
 /** Undefined if the lock has ended. */
-export function findLock(store: QueueStore, { group, id }: GroupLock): HeldLock | undefined {
+export function findLock(store: Groups, { group, id }: GroupLock): HeldLock | undefined {
   const lock = store.byName.get(group)?.lock;
   return lock?.id === id ? lock : undefined;
 }
 
 /** Counts as a use by the holder. Throws `lease-lost` if the lock has ended. */
-export function requireLock(store: QueueStore, lock: GroupLock): HeldLock {
+export function requireLock(store: Groups, lock: GroupLock): HeldLock {
   const held = findLock(store, lock);
   if (held === undefined) throw lockLost(lock.group);
   held.group.groupedQueue.locks?.unused.delete(held);

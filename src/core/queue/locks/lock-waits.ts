@@ -1,7 +1,7 @@
 import type { LinkedList } from '../../../base/linked-list.js';
 import { realTiming, type Timing } from '../../../base/scheduler.js';
-import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
+import type { WaitContext } from '../dispatch/waits.js';
 
 interface Patient {
   readonly waitMs: number;
@@ -16,11 +16,11 @@ export interface Waiting<Request, Result> {
 
 /** Times the calls that wait for a free group, or for a message of a locked one. Like long polls, they are on real time. */
 export class LockWaits {
-  readonly #core: CoreContext;
+  readonly #core: WaitContext;
   readonly #timing: Timing;
   #count = 0;
 
-  constructor(core: CoreContext) {
+  constructor(core: WaitContext) {
     this.#core = core;
     this.#timing = realTiming(core);
   }

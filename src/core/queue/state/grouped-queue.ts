@@ -3,7 +3,6 @@ import { LinkedMap } from '../../../base/linked-map.js';
 import { NumberMap } from '../../../base/number-map.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { ConsumerState, Rotation } from '../dispatch/consumer-rotation.js';
-import type { OrderedBatch } from '../dispatch/ordered-batches.js';
 import type { Receivers } from '../dispatch/receivers.js';
 import type { Waiter } from '../dispatch/waits.js';
 import type { HeldLock, QueueLocks } from '../locks/held-lock.js';
@@ -23,6 +22,19 @@ export interface DedupEntry {
   readonly enqueuedAt: number;
   readonly expiresAt: number;
   readonly delayedTo: number;
+}
+
+/**
+ * The messages of an ordered group that were dispatched together and are settled in order (see `SettleRequest.inOrder`). It lives in
+ * memory only: after a restart it is rebuilt from the leases, and messages whose acknowledgement was waiting are delivered again.
+ */
+export interface OrderedBatch {
+  /** Ascending. Those that are no longer in flight are skipped. */
+  readonly sequences: number[];
+  /** Index of the first message that has not been removed. */
+  next: number;
+  /** Sequences that were acknowledged before an earlier message. They stay in flight. */
+  readonly waitingAcks: Set<number>;
 }
 
 /** A group is noisy when it has at least 30 messages in flight and more than 10 % of the queue's. */
