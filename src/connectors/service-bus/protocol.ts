@@ -8,7 +8,7 @@ import { PREFIX, ENTITY_KIND } from './entities/names.js';
 import { DEAD_LETTER_SCHEME } from './entities/queue-settings.js';
 import { Usage } from './entities/usage.js';
 import { HttpServer } from './http/http-server.js';
-import { openSession } from './http/open-session.js';
+import { openSession, type SharedWithHttp } from './http/open-session.js';
 import { EntityWatch } from './links/entity-watch.js';
 import { DeadLetterNumbers } from './management/dead-letter-numbers.js';
 import { deadLetterRouter } from './messages/dead-letters.js';
@@ -20,20 +20,20 @@ import { Router } from './publishing/router.js';
 import { SendCounts } from './publishing/send-counts.js';
 import { declarationsOf, runningResources } from './resources/operations.js';
 import { openAmqpSession } from './session/amqp-session.js';
-import { newCounters, type Shared } from './shared.js';
+import { newCounters } from './shared.js';
 import { viewOf } from './tracing/view.js';
 import { PromisedSequences } from './transactions/promised-sequences.js';
 import { applyDeclarations } from '../kit/resources/declarations.js';
 import { FAULT_ERRORS } from './errors.js';
 
-export async function loadProtocol(config: ServiceBusConfig): Promise<HostedProtocol<Shared>> {
+export async function loadProtocol(config: ServiceBusConfig): Promise<HostedProtocol<SharedWithHttp>> {
   return {
     createServer: (context) => createServer(config, context),
     sessionsOf: (_listener, shared) => (context) => openSession(context, shared, openAmqpSession),
   };
 }
 
-function createServer(config: ServiceBusConfig, context: ServerContext): ProtocolServer<Shared> {
+function createServer(config: ServiceBusConfig, context: ServerContext): ProtocolServer<SharedWithHttp> {
   const counters = newCounters();
   const entities = new Entities(config, context);
   const router = new Router(context);
@@ -44,7 +44,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     usage.touch(entity);
   };
   const forwarding = forwardingLoops(context, new Forwarder({ config, context, router, entities, onSent }));
-  const shared: Shared = {
+  const shared: SharedWithHttp = {
     config,
     counters,
     entities,

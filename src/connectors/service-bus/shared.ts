@@ -3,7 +3,6 @@ import type { Keys } from './access/keys.js';
 import type { ServiceBusConfig } from './config.js';
 import type { Entities } from './entities/entities.js';
 import type { Usage } from './entities/usage.js';
-import type { HttpServer } from './http/http-server.js';
 import type { EntityWatch } from './links/entity-watch.js';
 import type { DeadLetterNumbers } from './management/dead-letter-numbers.js';
 import type { Publisher } from './publishing/publisher.js';
@@ -17,7 +16,6 @@ export interface Shared {
   readonly publisher: Publisher;
   readonly keys: Keys;
   readonly usage: Usage;
-  readonly http: HttpServer;
   readonly entityWatch: EntityWatch;
   readonly deadLetterNumbers: DeadLetterNumbers;
   readonly promisedSequences: PromisedSequences;

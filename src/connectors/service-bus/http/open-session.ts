@@ -5,6 +5,7 @@ import { isJoinExpected } from '../../../transport/amqp10/connection.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { Shared } from '../shared.js';
+import type { HttpServer } from './http-server.js';
 import { acceptWebSocket, replyUpgradeRequired } from '../../../transport/web-socket/acceptor.js';
 import { WebSocketStream } from '../../../transport/web-socket/stream.js';
 import { inputOf } from '../../../transport/net/connection-input.js';
@@ -23,8 +24,13 @@ const WEB_SOCKETS = {
 /** Serves AMQP on `stream`, which is the socket or the bytes of a WebSocket. */
 type OpenAmqp = (context: SessionContext, shared: Shared, stream: Duplex) => Session;
 
+/** The HTTP server is not part of `Shared`, because its requests use that. */
+export interface SharedWithHttp extends Shared {
+  readonly http: HttpServer;
+}
+
 /** Serves a connection as AMQP or as HTTP, depending on its first byte. */
-export function openSession(given: SessionContext, common: Shared, openAmqp: OpenAmqp): Session {
+export function openSession(given: SessionContext, common: SharedWithHttp, openAmqp: OpenAmqp): Session {
   const { socket, bodies, clock, log, loginDeadline } = given;
   const keys = common.keys.on(socket);
   const shared = keys === common.keys ? common : { ...common, keys };
