@@ -42,7 +42,7 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   const sources: Source[] = [flagSource(flags), environmentSource(environment)];
   if (isPrivate) sources.unshift(valuesSource('flag', new Map(Object.entries(PRIVATE_SETTINGS))));
   if (file !== undefined && file !== '') {
-    const text = textOf(input.file === undefined ? 'POLYMQ_CONFIG' : '--config', file);
+    const text = readConfigFile(input.file === undefined ? 'POLYMQ_CONFIG' : '--config', file);
     const { yamlSource } = await import('../ops/config/yaml-source.js');
     sources.push(yamlSource(file, text, SETTINGS, input.environment));
   }
@@ -143,7 +143,7 @@ function checked(loaded: Loaded<Config>, isOffline = false): Loaded<Config> {
   return loaded;
 }
 
-function textOf(name: string, file: string): string {
+function readConfigFile(name: string, file: string): string {
   try {
     return readTextFile(name, file);
   } catch (error) {

@@ -23,9 +23,9 @@ const ALL = [a, b, c, d];
 const LEASE = { kind: 'lease', leaseMs: 60_000 } as const;
 
 const to = (channel: ChannelName, text: string): OutgoingMessage => ({ channel, body: Buffer.from(text) });
-const textOf = ({ message }: Pick<Delivery, 'message'>): string => Buffer.from(message.body).toString();
+const decodeBody = ({ message }: Pick<Delivery, 'message'>): string => Buffer.from(message.body).toString();
 const texts = async (broker: Broker, channel: ChannelName): Promise<string[]> =>
-  (await broker.peek(channel, 10_000)).map(textOf);
+  (await broker.peek(channel, 10_000)).map(decodeBody);
 const make = (...channels: ChannelName[]): Change[] =>
   channels.map((channel) => ({ do: 'create-queue', channel }));
 
@@ -293,7 +293,7 @@ describe('when partitions move', () => {
     await broker.send([to(channel, '1'), to(channel, '2')]);
     await other.stop();
     await broker.send([to(channel, '3'), to(channel, '4')]);
-    await expect.poll(() => got.map(textOf)).toEqual(['1', '2', '3']);
+    await expect.poll(() => got.map(decodeBody)).toEqual(['1', '2', '3']);
     await cluster.arrived();
     expect(got).toHaveLength(3);
     expect(await broker.settle({ tokens: got, settlement: { kind: 'ack' } })).toEqual({ refused: [] });

@@ -232,7 +232,7 @@ export class Serving {
       const names = { alias, channel, replace: true };
       await setAlias(this.#serves().broker, names, undefined, CHANNELS).catch((error: unknown) => {
         throw new Error(
-          `aliases (ALIASES): cannot make '${alias}' an alias of '${channel}': ${textOf(error)}`,
+          `aliases (ALIASES): cannot make '${alias}' an alias of '${channel}': ${describeError(error)}`,
           {
             cause: error,
           },
@@ -416,10 +416,10 @@ export class Serving {
 
 function cannotStart({ name }: Pick<Connector, 'name'>): (error: unknown) => never {
   return (error) => {
-    throw new Error(`${name} cannot start: ${textOf(error)}`, { cause: error });
+    throw new Error(`${name} cannot start: ${describeError(error)}`, { cause: error });
   };
 }
 
-function textOf(error: unknown): string {
+function describeError(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

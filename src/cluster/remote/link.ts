@@ -192,7 +192,7 @@ export class Link {
         { reason: cause.message },
       );
     else if (cause !== undefined)
-      this.#parts.log.error('Internal error on the link to another node', { error: textOf(cause) });
+      this.#parts.log.error('Internal error on the link to another node', { error: formatStack(cause) });
     this.#parts.gone();
     const broken = new BrokerError('unavailable', 'The link to another node was lost', { cause });
     const unseen = new NotHere('Cannot reach the other node');
@@ -207,11 +207,11 @@ export function forCaller(caught: unknown, log: Log): BrokerError {
   const error = BrokerError.from(caught);
   if (error.kind === 'internal')
     log.error('Internal error while handling a call from another node', {
-      error: textOf(error.cause ?? error),
+      error: formatStack(error.cause ?? error),
     });
   return error;
 }
 
-function textOf(caught: unknown): string {
+function formatStack(caught: unknown): string {
   return caught instanceof Error ? (caught.stack ?? caught.message) : String(caught);
 }

@@ -236,7 +236,7 @@ class Converter {
     if (value === null && anchor !== undefined && node.source === '')
       throw new ContentError(`a value that begins with & is a YAML anchor. ${QUOTE_IT}`, this.#line(node));
     if (value === null) return null;
-    const text = textOf(node);
+    const text = restoreBraces(node);
     if (typeof value === 'number' || typeof value === 'boolean') return new Unquoted(text, value);
     return type === 'PLAIN' ? new Unquoted(text, text) : text;
   }
@@ -284,7 +284,7 @@ class Converter {
 
   #key(node: unknown, depth: number): string {
     const key = this.convert(node, depth + 1);
-    const text = isScalar(node) ? textOf(node) : key instanceof Unquoted ? key.text : key;
+    const text = isScalar(node) ? restoreBraces(node) : key instanceof Unquoted ? key.text : key;
     if (typeof text !== 'string') {
       const cause =
         'a map or a list is used as a key. If this is a {{ template }}, render it first or put it in quotes';
@@ -298,6 +298,6 @@ class Converter {
   }
 }
 
-function textOf({ source = '' }: Scalar): string {
+function restoreBraces({ source = '' }: Scalar): string {
   return source.replaceAll(OPEN, '{').replaceAll(CLOSE, '}');
 }

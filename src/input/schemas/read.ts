@@ -12,7 +12,7 @@ export type ShapeRead<T> =
 
 /** A value in its shape, with defaults filled in, or everything that is wrong with it: one problem a place. */
 export function readShape<S extends v.GenericSchema>(shape: S, value: unknown): ShapeRead<v.InferOutput<S>> {
-  const read = v.safeParse(shape, value, { abortPipeEarly: true, message: textOf });
+  const read = v.safeParse(shape, value, { abortPipeEarly: true, message: describeIssue });
   if (read.success) return { value: read.output };
   const [first, ...others] = read.issues;
   return { problems: [problemOf(first), ...others.map(problemOf)] };
@@ -30,7 +30,7 @@ export function isUnknownName({ type, expected }: v.BaseIssue<unknown>): boolean
 }
 
 /** What the schema has no text of its own for. The validator's texts would quote the value. */
-function textOf({ kind, type, path, requirement, input }: v.BaseIssue<unknown>): string {
+function describeIssue({ kind, type, path, requirement, input }: v.BaseIssue<unknown>): string {
   if (kind === 'schema')
     return path?.at(-1)?.origin === 'key' ? 'is missing' : `must be ${wordOf(type)}, not ${kindOf(input)}`;
   return CHECKS[type]?.(requirement, input) ?? 'is not valid';

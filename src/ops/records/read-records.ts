@@ -10,7 +10,7 @@ import { LISTED_BODY_BYTES_MAX } from '../messages/decode/decoded-json.js';
 import { runWaiting } from '../messages/decode/waiting-steps.js';
 import { matcherOf, type Filter } from '../messages/filter.js';
 import { PartitionScan, recordsBetween, type PlacedRecord } from './partition-scan.js';
-import { NO_VALUE, recordJson, textOf } from './record-json.js';
+import { NO_VALUE, recordJson, formatBytes } from './record-json.js';
 import { offsetAt, partitionsOf, type Partition, type PartitionedTopic } from './topic.js';
 
 /** One request ends after it has examined this much, and returns its cursor. */
@@ -101,7 +101,7 @@ function testOf(
     });
   return async ({ messageId, key, value, attributes }) => {
     if (wanted === undefined && matcher === undefined) return true;
-    const keyText = key === null ? undefined : textOf(key);
+    const keyText = key === null ? undefined : formatBytes(key);
     const shown = {
       messageId,
       body: bufferOf(value ?? NO_VALUE),

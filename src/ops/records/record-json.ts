@@ -6,7 +6,7 @@ import type { PartitionedTopic } from './topic.js';
 
 export const NO_VALUE = new Uint8Array(0);
 
-export function textOf(bytes: Uint8Array): string {
+export function formatBytes(bytes: Uint8Array): string {
   return bodyJson(bytes, Infinity).body;
 }
 

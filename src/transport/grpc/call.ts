@@ -180,7 +180,7 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
       return this.route.method.request.decode(bytes);
     } catch (caught) {
       if (caught instanceof GrpcError) throw caught;
-      throw new GrpcError(status.INTERNAL, `Error deserializing request: ${textOf(caught)}`);
+      throw new GrpcError(status.INTERNAL, `Error deserializing request: ${describeError(caught)}`);
     }
   }
 
@@ -251,6 +251,6 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
   }
 }
 
-function textOf(caught: unknown): string {
+function describeError(caught: unknown): string {
   return caught instanceof Error ? caught.message : String(caught);
 }

@@ -22,7 +22,7 @@ function made<T extends { close(): void }>(client: T): T {
 }
 
 const body = (text: string): Uint8Array => Utils.stringToBytes(text);
-const textOf = (message: { body?: Uint8Array | string }): string =>
+const decodeBody = (message: { body?: Uint8Array | string }): string =>
   Buffer.from(message.body as Uint8Array).toString();
 const subscribers = (count: number) => until(() => server.broker.live.stats().subscribers === count);
 
@@ -31,7 +31,7 @@ describe('kubemq-js events', () => {
     const client = made(new EventsClient(options('events')));
     const seen: Record<string, string[]> = { all: [], one: [], two: [] };
     const take = (name: string) => (error: Error | null, event: { body: Uint8Array | string }) => {
-      if (!error) seen[name]!.push(textOf(event));
+      if (!error) seen[name]!.push(decodeBody(event));
     };
     const all = await client.subscribe({ channel: 'k.>' }, take('all'));
     const one = await client.subscribe({ channel: 'k.*', group: 'g' }, take('one'));
@@ -55,8 +55,8 @@ describe('kubemq-js commands and queries', () => {
     const seen: string[] = [];
     const subscription = await client.subscribe({ channel: 'k.c', group: 'g' }, (error, command) => {
       if (error) return;
-      seen.push(textOf(command));
-      const executed = textOf(command) === 'do';
+      seen.push(decodeBody(command));
+      const executed = decodeBody(command) === 'do';
       void client.response({
         id: command.id,
         replyChannel: command.replyChannel,
@@ -92,7 +92,7 @@ describe('kubemq-js commands and queries', () => {
         executed: true,
         error: '',
         metadata: 'answer',
-        body: body(textOf(query).toUpperCase()),
+        body: body(decodeBody(query).toUpperCase()),
       });
     });
     await subscribers(1);
@@ -107,7 +107,7 @@ describe('kubemq-js commands and queries', () => {
     for (let i = 0; i < 2; i++) {
       const reply = await client.send(query);
       expect(reply).toMatchObject({ executed: true, metadata: 'answer' });
-      expect(textOf(reply)).toBe('HELLO');
+      expect(decodeBody(reply)).toBe('HELLO');
     }
     expect(seen).toHaveLength(1);
     expect(seen[0]).toMatchObject({ channel: 'k.q', metadata: 'm' });

@@ -21,7 +21,7 @@ afterAll(async () => {
 
 const stats = (channel: string) => server.broker.queueStats(channel as never)!;
 const body = (text: string): Uint8Array => Utils.stringToBytes(text);
-const textOf = (message: { body?: Uint8Array | string }): string =>
+const decodeBody = (message: { body?: Uint8Array | string }): string =>
   Buffer.from(message.body as Uint8Array).toString();
 
 describe('kubemq-js queues', () => {
@@ -38,7 +38,7 @@ describe('kubemq-js queues', () => {
     ]);
     expect(batch.map((result) => result.isError)).toEqual([false, false]);
     const peeked = await queues.peek({ channel: 'k.q', maxNumberOfMessages: 10, waitTimeoutSeconds: 1 });
-    expect(peeked.messages.map(textOf)).toEqual(['one', 'two', 'three']);
+    expect(peeked.messages.map(decodeBody)).toEqual(['one', 'two', 'three']);
     const pulled = await queues.pull({ channel: 'k.q', maxNumberOfMessages: 1, waitTimeoutSeconds: 1 });
     expect(pulled).toMatchObject({ isError: false, messagesReceived: 1 });
     expect(pulled.messages[0]).toMatchObject({
@@ -99,7 +99,7 @@ describe('kubemq-js queues', () => {
     await transaction('k.t', (message) => message.resendToChannel('k.t2'));
     await transaction('k.t2', (message) => message.resendNewMessage({ channel: 'k.t3', body: body('new') }));
     const pulled = await queues.pull({ channel: 'k.t3', maxNumberOfMessages: 5, waitTimeoutSeconds: 1 });
-    expect(pulled.messages.map(textOf)).toEqual(['new']);
+    expect(pulled.messages.map(decodeBody)).toEqual(['new']);
     expect(stats('k.t2')).toMatchObject({ ready: 0, inFlight: 0 });
   });
 
@@ -140,7 +140,7 @@ describe('kubemq-js Events Store', () => {
       },
     );
     await until(() => seen.length === 3);
-    expect(seen.map(textOf)).toEqual(['1', '2', '3']);
+    expect(seen.map(decodeBody)).toEqual(['1', '2', '3']);
     expect(seen.map((event) => event.sequence)).toEqual([1, 2, 3]);
     expect(seen[0]).toMatchObject({ channel, metadata: 'm' });
     subscription.unsubscribe();
@@ -152,7 +152,7 @@ describe('kubemq-js Events Store', () => {
     const second = await reader.subscribe(
       { channel, clientId: 'reader', requestType: EventStoreType.StartFromFirst },
       (error, event) => {
-        if (!error) again.push(textOf(event));
+        if (!error) again.push(decodeBody(event));
       },
     );
     await until(() => again.length === 1);

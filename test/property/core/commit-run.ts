@@ -26,7 +26,7 @@ const LOCK_MS = 100_000_000;
 const LEASE = { kind: 'lease', leaseMs: 1 } as const;
 
 const channelOf = (group: string): ChannelName => `q.g.${group}` as ChannelName;
-const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString().trimEnd();
+const decodeTrimmed = (bytes: Uint8Array): string => Buffer.from(bytes).toString().trimEnd();
 /** Padded, so that a few of them fill an extent. */
 const bytesOf = (text: string): Buffer => Buffer.from(text.padEnd(200 + 20 * text.length));
 const picked = <T>(items: readonly T[], pick: number): T | undefined => items[pick % items.length];
@@ -271,7 +271,7 @@ function delivered(wanted: readonly ModelMessage[], deliveries: readonly Deliver
       token: { channel: group, sequence, attempt },
     });
   }
-  expect(deliveries.map((one) => [textOf(one.message.body), one.receiveCount])).toEqual(
+  expect(deliveries.map((one) => [decodeTrimmed(one.message.body), one.receiveCount])).toEqual(
     wanted.map((one) => [one.body, one.receives]),
   );
 }
@@ -308,19 +308,19 @@ async function viewOf(broker: OpenBroker, locks: ReadonlyMap<string, GroupLock>)
   for (const group of withState) {
     const held = locks.get(group.slice(-1));
     const lock = held ?? (await groupLocks.acquire({ channel, group, lockMs: 1, waitMs: 0 }))!;
-    states[group.slice(-1)] = textOf((await groupLocks.stateOf(lock))!);
+    states[group.slice(-1)] = decodeTrimmed((await groupLocks.stateOf(lock))!);
     if (held === undefined) await groupLocks.release(lock);
   }
   return {
     messages: messages.map((one) => [
       one.channel.slice(-1),
-      textOf(one.message.body),
+      decodeTrimmed(one.message.body),
       one.state,
       one.delayedTo === PARKED,
       one.receiveCount,
     ]),
     parked: broker.queueStats(channel)?.parked ?? 0,
-    dead: (await browse(broker, DEAD)).map(({ message }) => textOf(message.body)).sort(),
+    dead: (await browse(broker, DEAD)).map(({ message }) => decodeTrimmed(message.body)).sort(),
     states,
   };
 }

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { Delivery, LeaseToken } from '../../../src/core/queue-types.js';
 import type { Inside, Seen } from '../../support/core/inside.js';
-import { textOf } from '../../support/core/inside.js';
+import { readLabel } from '../../support/core/inside.js';
 import type { QueueModel } from './queue-model.js';
 import { baseOf, isGroup } from './queue-model.js';
 import { same, seenOf, shortOf } from './queue-views.js';
@@ -27,13 +27,13 @@ export function takeHanded(model: QueueModel, all: readonly Handed[], now: numbe
   const tokens: Token[] = [];
   let left = all;
   const isReady = ({ delivery }: Handed): boolean => {
-    const m = model.messages.get(textOf(delivery.message.body));
+    const m = model.messages.get(readLabel(delivery.message.body));
     return m?.state === 'ready' && m.channel === delivery.channel;
   };
   for (let dropped = true; dropped;) {
     tokens.push(...takeReady(model, left.filter(isReady), now));
     const taken = new Set(tokens.map(({ text }) => text));
-    left = left.filter(({ delivery }) => !taken.has(textOf(delivery.message.body)));
+    left = left.filter(({ delivery }) => !taken.has(readLabel(delivery.message.body)));
     dropped = model.trim();
     model.land(model.held);
   }
@@ -44,10 +44,10 @@ export function takeHanded(model: QueueModel, all: readonly Handed[], now: numbe
 function takeReady(model: QueueModel, all: readonly Handed[], now: number): Token[] {
   const tokens: Token[] = [];
   const handed = [...all].sort((a, b) => a.delivery.sequence - b.delivery.sequence);
-  const together = new Set(handed.map(({ delivery }) => textOf(delivery.message.body)));
+  const together = new Set(handed.map(({ delivery }) => readLabel(delivery.message.body)));
   const lockedBy = new Map<string, object>();
   for (const { delivery, leaseMs, batch } of handed) {
-    const text = textOf(delivery.message.body);
+    const text = readLabel(delivery.message.body);
     const m = model.messages.get(text);
     if (m?.state !== 'ready') expect.fail(`${text} was delivered and is ${m?.state ?? 'gone'}`);
     if (model.locked(m.channel) && lockedBy.get(m.channel) !== batch) {

@@ -7,7 +7,7 @@ import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import type { LogSettings, LogSubscription, StartPosition } from '../../../src/core/log-types.js';
 import type { MemoryImage } from '../../../src/journal/memory/index.js';
-import { cursorsOf, forgetInside, inside, textOf } from '../../support/core/inside.js';
+import { cursorsOf, forgetInside, inside, readLabel } from '../../support/core/inside.js';
 import { WatchedJournal } from '../../support/core/watched-journal.js';
 import type { LogStep } from './log-steps.js';
 import { RETENTIONS } from './log-steps.js';
@@ -97,7 +97,7 @@ export class LogRun {
   }
 
   #aim(): void {
-    const targets = [{ queue: TARGET, route: (m: { body: Uint8Array }) => targetOf(textOf(m.body)) }];
+    const targets = [{ queue: TARGET, route: (m: { body: Uint8Array }) => targetOf(readLabel(m.body)) }];
     for (const log of LOGS) this.#broker.setFanOut(name(log), targets);
   }
 
@@ -271,7 +271,7 @@ export class LogRun {
     if (expected.length === 0) return;
     const found = await reader.subscription.next(max);
     same(
-      found.map((e) => [e.sequence, e.storedAt, textOf(e.message.body)]),
+      found.map((e) => [e.sequence, e.storedAt, readLabel(e.message.body)]),
       expected.map((e) => [e.sequence, e.storedAt, e.text]),
     );
     reader.next = expected.at(-1)!.sequence + 1;
@@ -289,7 +289,7 @@ export class LogRun {
     const dispatchMode = { kind: 'auto' } as const;
     const taken = await this.#broker.receive({ channel: TARGET, max, waitMs: 0, dispatchMode });
     for (const { message } of taken) {
-      const text = textOf(message.body);
+      const text = readLabel(message.body);
       if (!this.#copies.delete(text)) expect.fail(`${text} was copied twice, or never`);
       this.#taken.add(text);
     }
@@ -348,7 +348,11 @@ export class LogRun {
 
   async #readAll(log: LogName): Promise<ModelEvent[]> {
     const events = await this.#broker.readLog({ channel: name(log), fromSequence: 1, max: 10_000 });
-    return events.map((e) => ({ sequence: e.sequence, storedAt: e.storedAt, text: textOf(e.message.body) }));
+    return events.map((e) => ({
+      sequence: e.sequence,
+      storedAt: e.storedAt,
+      text: readLabel(e.message.body),
+    }));
   }
 
   async #check(): Promise<void> {

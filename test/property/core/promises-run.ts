@@ -13,7 +13,7 @@ import type {
   Settlement,
 } from '../../../src/core/queue-types.js';
 import type { MemoryImage } from '../../../src/journal/memory/index.js';
-import { forgetInside, inside, textOf, type Inside, type Seen } from '../../support/core/inside.js';
+import { forgetInside, inside, readLabel, type Inside, type Seen } from '../../support/core/inside.js';
 import { WatchedJournal } from '../../support/core/watched-journal.js';
 import { Promises } from './promises.js';
 import { TINY_PAGES } from '../../support/core/tiny-pages.js';
@@ -232,7 +232,7 @@ export class PromisesRun {
     });
     const acks =
       pick % 6 === 1 ? this.#deliveries.splice(0, count).filter((one) => this.#broker.holds(one)) : [];
-    const acked = acks.map(({ message }) => textOf(message.body));
+    const acked = acks.map(({ message }) => readLabel(message.body));
     for (const text of acked) this.#promises.ending(text);
     const sent = this.#broker.send(
       messages.map(({ message }) => message),
@@ -333,7 +333,7 @@ export class PromisesRun {
     const ended = held.filter(
       ({ channel }) => settlement.kind === 'ack' || (step.do === 'reject' && !hasDeadLetters(channel)),
     );
-    const own = ended.map(({ message }) => textOf(message.body));
+    const own = ended.map(({ message }) => readLabel(message.body));
     for (const text of own) this.#promises.ending(text);
     const settled = this.#broker.settle({ tokens, settlement, durable: step.do === 'ackForGood' });
     this.#expect(step.do, settled);
@@ -349,7 +349,7 @@ export class PromisesRun {
   /** The holder of a delivery has not noticed that the broker restarted. */
   #ackFormer({ pick, count }: PromiseStep): void {
     const tokens = this.#former.splice(pick % Math.max(1, this.#former.length), count);
-    for (const { message } of tokens) this.#promises.ending(textOf(message.body));
+    for (const { message } of tokens) this.#promises.ending(readLabel(message.body));
     this.#expect('an ack', this.#broker.settle({ tokens, settlement: { kind: 'ack' } }));
   }
 
@@ -427,7 +427,7 @@ export class PromisesRun {
   /** Whose copies are left is known by the log. */
   async #checkLog(messages: readonly Seen[]): Promise<void> {
     const events = await this.#broker.readLog({ channel: LOG, fromSequence: 1, max: 10_000 });
-    const texts = events.map(({ message }) => textOf(message.body));
+    const texts = events.map(({ message }) => readLabel(message.body));
     for (const text of this.#events) if (!texts.includes(text)) expect.fail(`${text} left the log`);
     expect(new Set(texts).size).toBe(texts.length);
     const { runs } = await this.#broker.copiesLeft(COPIES, LOG);
@@ -507,7 +507,7 @@ function lasting({ state, deadline, ...seen }: Seen): string {
 }
 
 function copyOf({ body }: { readonly body: Uint8Array }): ChannelName {
-  const number = Number(textOf(body).slice(1));
+  const number = Number(readLabel(body).slice(1));
   return number % 3 === 0 ? COPIES : on(`${COPIES}.g.${String(number % 3)}`);
 }
 

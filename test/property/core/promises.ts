@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
-import { textOf, type Seen } from '../../support/core/inside.js';
+import { readLabel, type Seen } from '../../support/core/inside.js';
 
 /** What the broker has promised about a message. */
 interface Said {
@@ -76,7 +76,7 @@ export class Promises {
     newest = new Map<string, number>(),
   ): void {
     for (const delivery of deliveries) {
-      const text = textOf(delivery.message.body);
+      const text = readLabel(delivery.message.body);
       const said = this.#of(text);
       if (said.gone === 'surely') this.#problems.push(`${text} came again`);
       said.at = delivery.channel;

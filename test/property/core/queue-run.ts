@@ -4,7 +4,7 @@ import { BrokerError } from '../../../src/core/errors.js';
 import type { Consumer, LeaseToken } from '../../../src/core/queue-types.js';
 import type { ModelMessage, ModelSend } from './queue-model.js';
 import { baseOf, isGroup } from './queue-model.js';
-import { textOf } from '../../support/core/inside.js';
+import { readLabel } from '../../support/core/inside.js';
 import type { Handed } from './comparing.js';
 import type { Consuming, Wait } from './queue-rig.js';
 import { QueueRig, TICK_MS } from './queue-rig.js';
@@ -159,8 +159,8 @@ export class QueueRun extends QueueRig {
     for (const { delivery, early } of handed) {
       const both = sentEarly && early === true;
       if (!both && this.isDurable(delivery.channel))
-        expect.fail(`${textOf(delivery.message.body)} was delivered before it was durable`);
-      if (both) this.model.landEarly(textOf(delivery.message.body));
+        expect.fail(`${readLabel(delivery.message.body)} was delivered before it was durable`);
+      if (both) this.model.landEarly(readLabel(delivery.message.body));
     }
   }
 

@@ -74,7 +74,7 @@ export function cursorsOf(log: string): ReadonlyMap<string, number> {
 }
 
 /** The text a test put at the front of a body, up to its first colon. */
-export function textOf(body: Uint8Array): string {
+export function readLabel(body: Uint8Array): string {
   const text = Buffer.from(body).toString('latin1');
   const colon = text.indexOf(':');
   return colon < 0 ? text : text.slice(0, colon);
@@ -113,7 +113,7 @@ function readTable(store: QueueStore, journal: Pick<Journal, 'peek'>, problems: 
     const extras = table.extras.get(slot);
     const { body } = new MessageView(payload, new Map());
     found.set(slot, {
-      text: textOf(body),
+      text: readLabel(body),
       bodyBytes: body.length,
       attempt: table.count(slot),
       maxReceiveCount: extras?.maxReceiveCount ?? 0,

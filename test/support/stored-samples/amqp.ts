@@ -20,7 +20,7 @@ export class AmqpCarried implements Carried {
       await this.#publish(channel, 'low', 1);
       await this.#publish(channel, 'high', 4);
       // Out while the connection ends.
-      expect(textOf(await channel.get(QUEUE))).toBe('high');
+      expect(decodeBody(await channel.get(QUEUE))).toBe('high');
     });
   }
 
@@ -28,7 +28,7 @@ export class AmqpCarried implements Carried {
     return this.#with(portOf, async (channel) => {
       expect((await channel.checkQueue(QUEUE)).messageCount).toBe(2);
       const message = await channel.get(QUEUE);
-      expect(textOf(message)).toBe('high');
+      expect(decodeBody(message)).toBe('high');
       expect(message && message.fields.redelivered).toBe(true);
       expect(message && message.properties).toMatchObject({
         headers: { count: 7, list: [true, 'x'] },
@@ -45,12 +45,12 @@ export class AmqpCarried implements Carried {
     return this.#with(portOf, async (channel) => {
       await channel.assertQueue(QUEUE, { arguments: ARGUMENTS });
       const first = await channel.get(QUEUE);
-      expect(textOf(first)).toBe('low');
+      expect(decodeBody(first)).toBe('low');
       if (first) channel.reject(first, false);
       const second = await channel.get(QUEUE, { noAck: true });
-      expect(textOf(second)).toBe('more');
+      expect(decodeBody(second)).toBe('more');
       const dead = await channel.get('dead', { noAck: true });
-      expect(textOf(dead)).toBe('low');
+      expect(decodeBody(dead)).toBe('low');
       expect(dead && dead.properties.headers?.['x-death']).toMatchObject([
         { queue: QUEUE, reason: 'rejected' },
       ]);
@@ -77,6 +77,6 @@ export class AmqpCarried implements Carried {
   }
 }
 
-function textOf(message: GetMessage | false): string | undefined {
+function decodeBody(message: GetMessage | false): string | undefined {
   return message === false ? undefined : message.content.toString();
 }

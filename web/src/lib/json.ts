@@ -52,7 +52,7 @@ export function isRecord(value: unknown): value is Record<string, unknown> {
 }
 
 /** A setting's value as text. */
-export function textOf(value: unknown): string {
+export function formatValue(value: unknown): string {
   if (value === undefined || value === null) return '';
   return typeof value === 'string' ? value : JSON.stringify(value);
 }

@@ -1,7 +1,7 @@
 import { resourcePath } from '../api/client.js';
 import type { Field, HistoryPoint, Related, ResourceDetail } from '../api/types.js';
 import { age, bytes, count, duration, moment, nameOf, rate } from '../lib/format.js';
-import { isRecord, textOf } from '../lib/json.js';
+import { isRecord, formatValue } from '../lib/json.js';
 import { presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
@@ -36,7 +36,7 @@ const RELATIONS: Readonly<Record<string, string>> = {
 /** Nested settings by their dotted paths. */
 function settingsOf(definition: Readonly<Record<string, unknown>>, prefix = ''): [string, string][] {
   return Object.entries(definition).flatMap(([name, value]): [string, string][] =>
-    isRecord(value) ? settingsOf(value, `${prefix}${name}.`) : [[prefix + name, textOf(value)]],
+    isRecord(value) ? settingsOf(value, `${prefix}${name}.`) : [[prefix + name, formatValue(value)]],
   );
 }
 

@@ -1,7 +1,7 @@
 import { useId } from 'preact/hooks';
 import type { Field, ResourceList } from '../api/types.js';
 import { count } from '../lib/format.js';
-import { textOf } from '../lib/json.js';
+import { formatValue } from '../lib/json.js';
 import { query } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { useDebounced } from '../lib/use-task.js';
@@ -66,7 +66,7 @@ function Parts(props: {
         key={keyOf(part)}
         field={part}
         value={formValueOf(part, members)}
-        set={(value) => set(withPart(field, text, part, textOf(value)))}
+        set={(value) => set(withPart(field, text, part, formatValue(value)))}
       />
     ));
 }
@@ -88,7 +88,7 @@ function Control({
 }) {
   const { type, required = false, references, referencesBy, min, max } = field;
   const text = { label: field.label ?? labelOf(keyOf(field)), help: helpOf(field) };
-  const fallback = textOf(field.default);
+  const fallback = formatValue(field.default);
   if (typeof value !== 'string') return <PairsField {...text} pairs={value} set={set} />;
   if (type === 'json') return <TextField {...text} rows={3} required={required} value={value} set={set} />;
   if (references !== undefined && referencesBy !== undefined)

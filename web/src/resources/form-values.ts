@@ -1,5 +1,5 @@
 import type { Field, Kind } from '../api/types.js';
-import { isRecord, parseKeepingNumbers, textOf } from '../lib/json.js';
+import { isRecord, parseKeepingNumbers, formatValue } from '../lib/json.js';
 import { presentationOf } from '../lib/protocols.js';
 import { pairsToObject, type PairList } from '../ui/inputs.js';
 
@@ -19,8 +19,8 @@ export function labelOf(key: string): string {
 /** A field's value in a definition, as its control shows it. */
 export function formValueOf(field: Field, definition: unknown): FormValue {
   const value = field.path.reduce((outer, key) => (isRecord(outer) ? outer[key] : undefined), definition);
-  if (field.type !== 'map') return textOf(value);
-  return Object.entries(isRecord(value) ? value : {}).map(([name, entry]) => [name, textOf(entry)]);
+  if (field.type !== 'map') return formatValue(value);
+  return Object.entries(isRecord(value) ? value : {}).map(([name, entry]) => [name, formatValue(entry)]);
 }
 
 function requestValueOf(kind: Kind, field: Field, value: FormValue): unknown {

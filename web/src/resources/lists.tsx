@@ -1,6 +1,6 @@
 import type { Resource, Stats } from '../api/types.js';
 import { age, count, moment, nameOf, plural, rate, shorten } from '../lib/format.js';
-import { textOf, valueAt } from '../lib/json.js';
+import { formatValue, valueAt } from '../lib/json.js';
 import { allKinds, presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
 import { TypeMark } from '../ui/layout.js';
@@ -61,7 +61,7 @@ function scopeOf({ id, definition: { vhost } }: Resource): string {
 
 /** A part of a route. Each kind has its own fields for it. */
 function partOf({ kind, definition }: Resource, part: 'from' | 'to' | 'filter'): string {
-  return textOf(
+  return formatValue(
     presentationOf(kind)
       ?.[part]?.map((path) => valueAt(definition, path))
       .find(Boolean),

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { hasStatus, resourcePath } from '../api/client.js';
 import type { Kind, Pairs, ResourceDetail } from '../api/types.js';
 import { count, nameOf } from '../lib/format.js';
-import { textOf, valueAt } from '../lib/json.js';
+import { formatValue, valueAt } from '../lib/json.js';
 import { presentationOf } from '../lib/protocols.js';
 import { linkTo, linkWith, setParams } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
@@ -111,7 +111,7 @@ function SubscribeButton({
   // A default exchange takes no bindings.
   if (!subscriber || topic.name === '') return null;
   const initial = Object.entries(subscriber.fields).map(
-    ([key, path]) => [key, textOf(valueAt(topic, path))] as const,
+    ([key, path]) => [key, formatValue(valueAt(topic, path))] as const,
   );
   return (
     <>

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { ResourceList } from '../api/types.js';
 import { nameOf } from '../lib/format.js';
-import { textOf, valueAt } from '../lib/json.js';
+import { formatValue, valueAt } from '../lib/json.js';
 import { query } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { useDebounced } from '../lib/use-task.js';
@@ -27,7 +27,7 @@ export function ResourcePicker(props: {
     `resources${query({ kind, search, sort: 'name', max: CHOICES_MAX })}`,
     0,
   );
-  const choices = new Map(data?.resources.map((one) => [textOf(valueAt(one, by)), nameOf(one)]));
+  const choices = new Map(data?.resources.map((one) => [formatValue(valueAt(one, by)), nameOf(one)]));
   if (value !== '' && !choices.has(value)) choices.set(value, value);
   return (
     <Labelled label={label} help={help}>

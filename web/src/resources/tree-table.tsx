@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { KindPresentation, Resource } from '../api/types.js';
 import { shorten } from '../lib/format.js';
-import { textOf } from '../lib/json.js';
+import { formatValue } from '../lib/json.js';
 import { linkTo } from '../lib/route.js';
 import { Icon } from '../ui/icon.js';
 import { Table, type Column } from '../ui/table.js';
@@ -84,7 +84,7 @@ export function TreeTable(props: {
             title: 'Message',
             look: 'text',
             show: ({ definition }) => (
-              <code>{shorten(textOf(definition[valueField] ?? '(binary)'), VALUE_CHARACTERS)}</code>
+              <code>{shorten(formatValue(definition[valueField] ?? '(binary)'), VALUE_CHARACTERS)}</code>
             ),
           },
         ];

@@ -74,7 +74,7 @@ export function printKinds(
         },
         {
           heading: 'DEFAULT',
-          value: (row) => (row['required'] === true ? '(required)' : textOf(row['default'] ?? '')),
+          value: (row) => (row['required'] === true ? '(required)' : formatValue(row['default'] ?? '')),
         },
         { heading: 'HELP', value: (row) => row.help },
       ],
@@ -233,9 +233,9 @@ function statsColumns<Row>(statsOf: (row: Row) => Stats): readonly Column<Row>[]
 function linesOf(value: unknown, path: readonly string[] = []): readonly string[] {
   if (isTable(value))
     return Object.entries(value).flatMap(([name, inner]) => linesOf(inner, [...path, name]));
-  return value === undefined ? [] : [`${path.join('.')}: ${textOf(value)}`];
+  return value === undefined ? [] : [`${path.join('.')}: ${formatValue(value)}`];
 }
 
-function textOf(value: unknown): string {
+function formatValue(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }

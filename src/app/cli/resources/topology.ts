@@ -45,7 +45,7 @@ export function topologyCommand(program: Command, terminal: Terminal): void {
         topology,
         withQuery('topology', { search, focus, depth, max }),
       );
-      terminal.out(json === undefined ? textOf(answer) : `${JSON.stringify(answer)}\n`);
+      terminal.out(json === undefined ? formatTopology(answer) : `${JSON.stringify(answer)}\n`);
       if (answer.truncated)
         terminal.error(
           `polymq: Only a part of the ${answer.total} nodes and their edges is shown. Give a search text or --focus.\n`,
@@ -53,7 +53,7 @@ export function topologyCommand(program: Command, terminal: Terminal): void {
     });
 }
 
-function textOf({ nodes, edges }: v.InferOutput<typeof topology>): string {
+function formatTopology({ nodes, edges }: v.InferOutput<typeof topology>): string {
   const labels = new Map(nodes.map(({ id, type, name }) => [id, `${type} ${name}`]));
   const lines = nodes.flatMap(
     ({ id, type, name, stats: { ready = 0, inRate = 0, lag = 0 }, problems: found }) => {

@@ -2,7 +2,16 @@ import type { ExpansionBudget } from '../../../input/files/expansion.js';
 import { NotKnown, notKnown } from '../../../connectors/kit/not-known.js';
 import type { TerraformBlock, TerraformResource } from '../../../connectors/kit/terraform.js';
 import { parametersIn } from './unknowns.js';
-import { EvaluationError, isList, known, listOf, mapOf, textOf, toPlain, type Value } from './values.js';
+import {
+  EvaluationError,
+  isList,
+  known,
+  listOf,
+  mapOf,
+  convertToString,
+  toPlain,
+  type Value,
+} from './values.js';
 
 /** The arguments of a block, from a configuration or from Terraform's JSON output. */
 export interface Arguments {
@@ -67,7 +76,7 @@ class BlockReader implements TerraformBlock {
   }
 
   text(name: string): string | undefined {
-    return this.#use(name, (value) => (value === null || value === '' ? undefined : textOf(value)));
+    return this.#use(name, (value) => (value === null || value === '' ? undefined : convertToString(value)));
   }
 
   required(name: string): string {
@@ -90,7 +99,7 @@ class BlockReader implements TerraformBlock {
         const text =
           item === null
             ? undefined
-            : this.attempt(`${name}.${key}`, () => this.#use(name, () => textOf(item)));
+            : this.attempt(`${name}.${key}`, () => this.#use(name, () => convertToString(item)));
         return text === undefined ? [] : [[key, text]];
       }),
     );

@@ -9,7 +9,7 @@ import {
   known,
   listOf,
   mapOf,
-  textOf,
+  convertToString,
   ValueSet,
   type Value,
   type ValueMap,
@@ -62,7 +62,7 @@ export function unified(values: readonly Value[], budget: ExpansionBudget, depth
   if (present.every(isScalar)) {
     const hasString = present.some((value) => typeof value === 'string');
     return hasString
-      ? values.map((value) => (isScalar(value) ? orUnknown(() => textOf(value)) : value))
+      ? values.map((value) => (isScalar(value) ? orUnknown(() => convertToString(value)) : value))
       : values;
   }
   if (!present.every(Array.isArray) && !present.every((value) => value instanceof Map)) return values;

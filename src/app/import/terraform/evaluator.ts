@@ -21,7 +21,7 @@ import {
   mapOf,
   numberOf,
   numericOf,
-  textOf,
+  convertToString,
   ValueSet,
   type Value,
 } from './values.js';
@@ -144,13 +144,13 @@ export class Evaluator {
           expression.items.map((item) => this.#item(item, scope)),
         );
       case 'template': {
-        const texts = this.#all(expression.items, scope).map(textOf);
+        const texts = this.#all(expression.items, scope).map(convertToString);
         for (const text of texts) this.budget.spendChars(text.length);
         return texts.join('');
       }
       case 'object': {
         const entries = expression.entries.map(
-          ([key, item]) => [textOf(this.evaluate(key, scope)), this.#item(item, scope)] as const,
+          ([key, item]) => [convertToString(this.evaluate(key, scope)), this.#item(item, scope)] as const,
         );
         return withKind('structural', new Map(entries));
       }
@@ -245,7 +245,7 @@ export class Evaluator {
     for (const [index, item] of entriesOf(collection)) {
       const scope = scopeOf(index, item);
       if (condition !== undefined && !flagOf(this.evaluate(condition, scope))) continue;
-      const name = key && textOf(this.evaluate(key, scope));
+      const name = key && convertToString(this.evaluate(key, scope));
       if (name === undefined) list.push(this.#item(value, scope));
       else if (!groups.has(name)) groups.set(name, withKind('structural', [this.#item(value, scope)]));
       else if (expression.isGrouped) groups.get(name)?.push(this.#item(value, scope));
@@ -273,10 +273,16 @@ export class Evaluator {
 }
 
 function itemAt(collection: Value, key: Value): Value {
-  if (isDeployed(collection)) return collection.at(typeof key === 'number' ? key : textOf(key));
-  if (collection instanceof Deferred) return collection.get(textOf(key));
+  if (isDeployed(collection)) return collection.at(typeof key === 'number' ? key : convertToString(key));
+  if (collection instanceof Deferred) return collection.get(convertToString(key));
   if (collection instanceof ValueSet) fail('a set has no indexes');
-  const item = isList(collection) ? listOf(collection)[numberOf(key)] : mapOf(collection).get(textOf(key));
+  const item = isList(collection)
+    ? listOf(collection)[numberOf(key)]
+    : mapOf(collection).get(convertToString(key));
   if (item !== undefined) return item;
-  fail(isList(collection) ? 'an index is beyond the end of its list' : `a map has no key '${textOf(key)}'`);
+  fail(
+    isList(collection)
+      ? 'an index is beyond the end of its list'
+      : `a map has no key '${convertToString(key)}'`,
+  );
 }

@@ -2,7 +2,7 @@ import { callFunction } from './functions/index.js';
 import { render } from './functions/encodings.js';
 import type { Instance } from './block.js';
 import type { Evaluator } from './evaluator.js';
-import { isList, listOf, mapOf, textOf, type Value } from './values.js';
+import { isList, listOf, mapOf, convertToString, type Value } from './values.js';
 
 type Attribute = (argument: (name: string) => Value, evaluator: Evaluator, address: string) => Value;
 
@@ -15,7 +15,9 @@ const ATTRIBUTES: ReadonlyMap<string, Attribute> = new Map(
       const entries = (isList(variables) ? listOf(variables) : [variables])
         .flatMap((one) => [...mapOf(one)])
         .map(([name, value]) => [name, callFunction('tostring', [value], evaluator)] as const);
-      return textOf(render(address, textOf(argument('template')), new Map(entries), evaluator));
+      return convertToString(
+        render(address, convertToString(argument('template')), new Map(entries), evaluator),
+      );
     },
     'data.local_file.content': (argument, evaluator) =>
       callFunction('file', [argument('filename')], evaluator),

@@ -20,7 +20,7 @@ import {
   listOf,
   mapOf,
   numberOf,
-  textOf,
+  convertToString,
   ValueSet,
   type Value,
 } from './values.js';
@@ -174,7 +174,7 @@ export class Module {
           if (isList(value) && !(value instanceof ValueSet) && listOf(value).length > 0)
             fail('for_each needs a map or a set');
           budget.spend(entriesOf(value).length * INSTANCE_STEPS);
-          return entriesOf(value).map(([key, item]) => eachOf(textOf(key), item));
+          return entriesOf(value).map(([key, item]) => eachOf(convertToString(key), item));
         }
         // Terraform 0.11 took true and false.
         const length = typeof value === 'boolean' ? Number(value) : numberOf(value);
@@ -184,7 +184,7 @@ export class Module {
       }),
     );
     return listOf(known(items)).map((item, index) => {
-      const key = forEach === undefined ? index : textOf(mapOf(item).get('key'));
+      const key = forEach === undefined ? index : convertToString(mapOf(item).get('key'));
       const scope = scopeWith(this.#scope, forEach === undefined ? 'count' : 'each', item);
       return { key, address: `${this.prefix}${address}[${JSON.stringify(key)}]`, scope };
     });

@@ -15,7 +15,7 @@ const KEYS = /\[("[^"]*"|\d+)\]/g;
 const tableOf = (value: unknown): Table => (isTable(value) ? value : {});
 const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
 const tablesOf = (value: unknown): readonly Table[] => listOf(value).filter(isTable);
-const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');
+const readString = (value: unknown): string => (typeof value === 'string' ? value : '');
 
 /** Where an expression of a plan stands. */
 interface Site {
@@ -52,7 +52,7 @@ export class Shown implements Resources {
     for (const { module, mode, type, name, instances } of tablesOf(data['resources']))
       for (const { index_key: key, attributes, deposed } of tablesOf(instances)) {
         const address =
-          [module, type, name].map(textOf).filter(Boolean).join('.') +
+          [module, type, name].map(readString).filter(Boolean).join('.') +
           (key === undefined ? '' : `[${JSON.stringify(key)}]`);
         this.#add({ address, mode, type, values: attributes, deposed_key: deposed }, '');
       }
@@ -73,15 +73,15 @@ export class Shown implements Resources {
   }
 
   #addModule({ address, resources, child_modules }: Table): void {
-    for (const resource of tablesOf(resources)) this.#add(resource, textOf(address));
+    for (const resource of tablesOf(resources)) this.#add(resource, readString(address));
     for (const child of tablesOf(child_modules)) this.#addModule(child);
   }
 
   #add(resource: Table, module: string): void {
     if (resource['mode'] === 'data' || resource['deposed_key'] !== undefined) return;
     const [address, type, values] = [
-      textOf(resource['address']),
-      textOf(resource['type']),
+      readString(resource['address']),
+      readString(resource['type']),
       tableOf(resource['values']),
     ];
     const site = { calls: callsIn(module), key: /\[("[^"]*"|\d+)\]$/.exec(address)?.[0] ?? '', hops: 0 };
@@ -135,7 +135,7 @@ export class Shown implements Resources {
 
   /** A plan has no expressions, but lists what each refers to. Undefined unless that is one attribute of one instance. */
   #follow(expression: unknown, name: string, site: Site): Value | undefined {
-    const all = listOf(tableOf(expression)['references']).map(textOf);
+    const all = listOf(tableOf(expression)['references']).map(readString);
     const isKeyed = all.some((one) => one === 'each.key' || one === 'count.index');
     const [reference, ...others] = all.filter(
       (one) =>
@@ -182,13 +182,13 @@ export class Shown implements Resources {
   /** The arguments of a provider that are constants or variables. */
   #provider(resource: Table | undefined): Arguments {
     const providers = tableOf(this.#configuration['provider_config']);
-    const key = textOf(resource?.['provider_config_key']);
+    const key = readString(resource?.['provider_config_key']);
     const { expressions } = tableOf(providers[key] ?? providers[key.replace(/.*:/, '')]);
     const values = Object.entries(tableOf(expressions)).map(([name, expression]) => {
       const { constant_value, references } = tableOf(expression);
       const variable =
         listOf(references).length === 1
-          ? this.#variables[textOf(listOf(references)[0]).replace(/^var\./, '')]
+          ? this.#variables[readString(listOf(references)[0]).replace(/^var\./, '')]
           : undefined;
       return [name, constant_value ?? tableOf(variable)['value']];
     });

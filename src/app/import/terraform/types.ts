@@ -2,7 +2,17 @@ import { orUnknown } from '../../../connectors/kit/not-known.js';
 import { asUniform, withKind } from './collection-kinds.js';
 import type { Evaluator, Scope } from './evaluator.js';
 import type { Expression } from './syntax/expression.js';
-import { fail, flagOf, listOf, mapOf, numericOf, textOf, known, ValueSet, type Value } from './values.js';
+import {
+  fail,
+  flagOf,
+  listOf,
+  mapOf,
+  numericOf,
+  convertToString,
+  known,
+  ValueSet,
+  type Value,
+} from './values.js';
 
 const NO_NAMES: Scope = () => fail('a default value cannot refer to anything');
 
@@ -31,7 +41,7 @@ export function conform(value: Value, type: Expression | undefined, evaluator: E
   return orUnknown((): Value => {
     switch (nameOf(type)) {
       case 'string':
-        return textOf(value);
+        return convertToString(value);
       case 'number':
         return numericOf(value);
       case 'bool':
@@ -70,7 +80,7 @@ function conformObject(
   const given = mapOf(value);
   return new Map(
     fields.map(([key, type]) => {
-      const name = textOf(constantOf(key, evaluator));
+      const name = convertToString(constantOf(key, evaluator));
       const item = given.get(name);
       if (type.kind !== 'call' || type.name !== 'optional')
         return [

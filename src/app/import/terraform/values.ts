@@ -70,7 +70,7 @@ function wrongType(value: Value | undefined, wanted: string): never {
   fail(`expected ${wanted}, but found ${found}`);
 }
 
-export function textOf(value: Value | undefined): string {
+export function convertToString(value: Value | undefined): string {
   if (isNumeric(value)) return numberText(value);
   if (typeof value === 'boolean') return String(value);
   return typeof value === 'string' ? value : wrongType(value, 'a string');

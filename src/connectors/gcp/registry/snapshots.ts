@@ -111,15 +111,15 @@ export class Snapshots {
 
   /** The sequences up to `upTo` that were unacknowledged, in runs. */
   unackedOf({ id, record }: SnapshotInfo): readonly number[] {
-    return decodeRuns(record.unacked + this.#textOf(id, 1, record.parts));
+    return decodeRuns(record.unacked + this.#joinParts(id, 1, record.parts));
   }
 
   /** The unacknowledged messages that are not in the topic's log, as `saveDirectMessages` encoded them. */
   directMessagesOf({ id, record }: SnapshotInfo): string {
-    return this.#textOf(id, record.parts + 1, partCount(record));
+    return this.#joinParts(id, record.parts + 1, partCount(record));
   }
 
-  #textOf(id: string, firstPart: number, lastPart: number): string {
+  #joinParts(id: string, firstPart: number, lastPart: number): string {
     let text = '';
     for (let part = firstPart; part <= lastPart; part++) {
       const entry = this.#broker.registry.get<PartRecord>(SNAPSHOT_PART_KIND, partKey(id, part));

@@ -77,7 +77,7 @@ function cached(cache, key, create, dispose) {
 }
 ${INTL_HOST_SOURCE}
 // Copies a string out of the interpreter. Undefined if the value is not a string, or is too long.
-function textOf(context, handle, charsMax) {
+function readString(context, handle, charsMax) {
   if (context.typeof(handle) !== 'string') return undefined;
   const length = context.getProp(handle, 'length').consume((value) => context.getNumber(value));
   return length > charsMax ? undefined : context.getString(handle);
@@ -86,8 +86,8 @@ function textOf(context, handle, charsMax) {
 function unwrap(context, { value, error }) {
   if (error === undefined) return value;
   const reason = error.consume((thrown) =>
-    textOf(context, thrown, REASON_CHARS_MAX) ??
-    context.getProp(thrown, 'message').consume((message) => textOf(context, message, REASON_CHARS_MAX)));
+    readString(context, thrown, REASON_CHARS_MAX) ??
+    context.getProp(thrown, 'message').consume((message) => readString(context, message, REASON_CHARS_MAX)));
   throw new Failure(reason ?? 'it threw no error');
 }
 
@@ -113,7 +113,7 @@ function open({ name, code }) {
   const evaluate = (text) => keep(unwrap(context, context.evalCode(text, 'transform.js', { type: 'global' })));
   const intl = keep(context.newFunction('callIntl', (request) => {
     timedOut ||= performance.now() > deadline;
-    const json = timedOut ? undefined : textOf(context, request, limits.intlCallCharsMax);
+    const json = timedOut ? undefined : readString(context, request, limits.intlCallCharsMax);
     if (json === undefined) throw new RangeError('an Intl call may have at most ' + limits.intlCallCharsMax + ' characters of arguments');
     return context.newString(callIntl(json));
   }));
@@ -143,7 +143,7 @@ function call({ runtime, context, call, fn }, input) {
   text.dispose();
   max.dispose();
   const result = unwrap(context, returned).consume((list) => {
-    const part = (index, charsMax) => context.getProp(list, index).consume((item) => textOf(context, item, charsMax));
+    const part = (index, charsMax) => context.getProp(list, index).consume((item) => readString(context, item, charsMax));
     const kind = part(0, Infinity);
     if (kind === 'error') {
       return { kind: 'failed', reason: part(1, limits.attributesJsonCharsMax)?.slice(0, REASON_CHARS_MAX) ?? 'it threw an error' };

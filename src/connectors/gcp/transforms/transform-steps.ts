@@ -42,7 +42,7 @@ async function published(
   const last = (
     await transformSteps(sandbox, transforms, {
       message: { data, attributes: attributeMap(attributes) },
-      metadata: { orderingKey: textOf(orderingKey) },
+      metadata: { orderingKey: decodeUtf8(orderingKey) },
     })
   ).at(-1);
   switch (last?.kind) {
@@ -86,13 +86,13 @@ export function transformDelivered(sandbox: Sandbox): DeliveryStep {
 }
 
 function attributeMap(attributes: readonly AttributeView[]): ReadonlyMap<string, string> {
-  return new Map(attributes.map(({ key, value }) => [textOf(key), textOf(value)]));
+  return new Map(attributes.map(({ key, value }) => [decodeUtf8(key), decodeUtf8(value)]));
 }
 
 function attributeViews({ attributes }: TransformedParts): readonly AttributeView[] {
   return [...attributes].map(([key, value]) => attributeView(key, value));
 }
 
-function textOf(bytes: Uint8Array): string {
+function decodeUtf8(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString();
 }

@@ -45,7 +45,7 @@ const int32 = fc.integer();
 /** A field that no message here has. */
 const unknownField = new BinaryWriter().tag(999, WireType.LengthDelimited).string('from the future').finish();
 
-const textOf = (view: Uint8Array): string => Buffer.from(view).toString();
+const decodeUtf8 = (view: Uint8Array): string => Buffer.from(view).toString();
 const idsOf = (list: AckIdList): string[] =>
   Array.from({ length: ackIdCount(list) }, (_, i) => ackIdText(list, i));
 
@@ -62,8 +62,8 @@ describe('PublishRequest', () => {
         view.messages.forEach((read, i) => {
           const sent = messages[i]!;
           expect(Buffer.from(read.data)).toEqual(Buffer.from(sent.data));
-          expect(textOf(read.orderingKey)).toBe(sent.orderingKey);
-          const pairs = read.attributes.map(({ key, value }) => [textOf(key), textOf(value)]);
+          expect(decodeUtf8(read.orderingKey)).toBe(sent.orderingKey);
+          const pairs = read.attributes.map(({ key, value }) => [decodeUtf8(key), decodeUtf8(value)]);
           expect(new Map(pairs as [string, string][])).toEqual(new Map(Object.entries(sent.attributes)));
         });
       }),

@@ -23,7 +23,7 @@ function recordOf(text: string): NewRecord {
   return { key: Buffer.from(key), value: value === undefined ? null : Buffer.from(value) };
 }
 
-function textOf(key: Uint8Array | null, value: Uint8Array | null): string {
+function formatRecord(key: Uint8Array | null, value: Uint8Array | null): string {
   return [key ?? Buffer.from('none'), ...(value === null ? [] : [value])]
     .map((one) => Buffer.from(one).toString())
     .join('=');
@@ -67,7 +67,10 @@ class Rig extends CoreRig {
       if (batch.kind === 'commit' || batch.kind === 'abort') return `${batch.offset}:${batch.kind}`;
       const bytes = wireBatchOf(batch);
       expect(hasValidCrc(bytes)).toBe(true);
-      return Array.from(readRecords(bytes), ({ offset, key, value }) => `${offset}:${textOf(key, value)}`);
+      return Array.from(
+        readRecords(bytes),
+        ({ offset, key, value }) => `${offset}:${formatRecord(key, value)}`,
+      );
     });
   }
 

@@ -9,7 +9,7 @@ const ENTRY_BYTES = 96;
 const EXACT_KEY_BYTES_MAX = 1_024;
 
 /** The prefix of a digest is not Latin-1, so no exact key has it. */
-function textOf(key: Uint8Array): string {
+function encodeKey(key: Uint8Array): string {
   return key.length <= EXACT_KEY_BYTES_MAX
     ? asBuffer(key).toString('latin1')
     : `\u0100${createHash('sha256').update(key).digest('base64')}`;
@@ -26,7 +26,7 @@ export class KeyMap {
 
   /** Returns false if there is no room for a new key. The first one always fits. */
   put(key: Uint8Array, offset: number): boolean {
-    const text = textOf(key);
+    const text = encodeKey(key);
     if (!this.#offsets.has(text)) {
       const bytes = text.length + ENTRY_BYTES;
       if (bytes > this.#bytesLeft && this.#offsets.size > 0) return false;
@@ -37,6 +37,6 @@ export class KeyMap {
   }
 
   hasLater(key: Uint8Array, offset: number): boolean {
-    return (this.#offsets.get(textOf(key)) ?? -1) > offset;
+    return (this.#offsets.get(encodeKey(key)) ?? -1) > offset;
   }
 }

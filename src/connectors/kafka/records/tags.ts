@@ -27,7 +27,7 @@ export interface TaggedParts {
 }
 
 export function keyTag(key: Uint8Array): readonly [name: string, value: string] {
-  return [isUtf8(key) ? KEY_TAG : BINARY_KEY_TAG, textOf(key)];
+  return [isUtf8(key) ? KEY_TAG : BINARY_KEY_TAG, encodeTagValue(key)];
 }
 
 /** Of a repeated header, the tag has the last value. */
@@ -82,13 +82,13 @@ export function fromBase64(text: string): Buffer | undefined {
   return bytes.toString('base64') === text ? bytes : undefined;
 }
 
-function textOf(bytes: Uint8Array | null): string {
+function encodeTagValue(bytes: Uint8Array | null): string {
   return bytes === null ? '' : asBuffer(bytes).toString(isUtf8(bytes) ? 'utf8' : 'base64');
 }
 
 function plainTags(headers: readonly RecordHeader[]): Map<string, string> {
   return new Map(
-    headers.filter(({ name }) => !RESERVED.has(name)).map(({ name, value }) => [name, textOf(value)]),
+    headers.filter(({ name }) => !RESERVED.has(name)).map(({ name, value }) => [name, encodeTagValue(value)]),
   );
 }
 

@@ -35,9 +35,9 @@ export function contentOfRecord(
   { key, value, headers, timestamp }: RecordContent,
   place: { readonly partition: number; readonly offset?: number },
 ): MessageContent {
-  const textOf = (bytes: Uint8Array | null): string => asBuffer(bytes ?? NO_BYTES).toString();
-  const attributes = new Map(headers.map(({ name, value: bytes }) => [name, textOf(bytes)]));
-  const keyText = key === null ? undefined : textOf(key);
+  const decodeUtf8 = (bytes: Uint8Array | null): string => asBuffer(bytes ?? NO_BYTES).toString();
+  const attributes = new Map(headers.map(({ name, value: bytes }) => [name, decodeUtf8(bytes)]));
+  const keyText = key === null ? undefined : decodeUtf8(key);
   if (keyText !== undefined) attributes.set(KEY_TAG, keyText);
   const readProperties: MessageContent['readProperties'] = () => ({
     key: keyText,

@@ -193,7 +193,7 @@ export class RestApi {
     this.#cloudEvents
       .then((endpoints) => endpoints.handle(exchange, path, query))
       .catch((caught: unknown) => {
-        log.error('Failed to load the CloudEvents endpoints', { error: textOf(caught) });
+        log.error('Failed to load the CloudEvents endpoints', { error: describeError(caught) });
         this.#reply(exchange, 500, envelope(null, 'Internal error'));
       });
   }
@@ -211,8 +211,8 @@ export class RestApi {
       request = route.request.decode(exchange.body.toString());
       Object.assign(request as object, given(route, query));
     } catch (caught) {
-      this.#reportUnread(exchange, textOf(caught));
-      this.#reply(exchange, 400, envelope(null, textOf(caught)));
+      this.#reportUnread(exchange, describeError(caught));
+      this.#reply(exchange, 400, envelope(null, describeError(caught)));
       return;
     }
     const call = new RestUnaryCall({
@@ -234,7 +234,7 @@ export class RestApi {
     try {
       if (route.kind === 'subscribe') request = subscription(route, query);
     } catch (caught) {
-      this.#reply(exchange, 400, envelope(null, textOf(caught)));
+      this.#reply(exchange, 400, envelope(null, describeError(caught)));
       return;
     }
     const call = new SocketCall({
@@ -366,6 +366,6 @@ function subscription(route: SocketRoute, query: URLSearchParams): unknown {
   });
 }
 
-function textOf(caught: unknown): string {
+function describeError(caught: unknown): string {
   return caught instanceof Error ? caught.message : String(caught);
 }

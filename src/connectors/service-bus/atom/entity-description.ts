@@ -19,7 +19,7 @@ import {
   elements,
   nameOf,
   SERVICE_BUS_NAMESPACES,
-  textOf,
+  readChildText,
   timeText,
   type Content,
   type XmlElement,
@@ -92,12 +92,12 @@ function oneOf<T extends string>(name: string, text: string, choices: readonly T
 
 function readAuthorizationRule(rule: XmlElement, ids: IdSource): AuthorizationRule {
   const key = (name: string): string =>
-    textOf(rule, name) ?? Buffer.from(ids.bytes(KEY_BYTES)).toString('base64');
+    readChildText(rule, name) ?? Buffer.from(ids.bytes(KEY_BYTES)).toString('base64');
   const rights = childrenOf(childOf(rule, 'Rights')).map(({ text }) =>
     oneOf('AccessRights', text.trim(), RIGHTS),
   );
   return {
-    keyName: textOf(rule, 'KeyName') ?? '',
+    keyName: readChildText(rule, 'KeyName') ?? '',
     primaryKey: key('PrimaryKey'),
     secondaryKey: key('SecondaryKey'),
     rights: [...new Set(rights)],

@@ -21,7 +21,7 @@ import { isUpdate, type Answer, type Call } from './call.js';
 import { readDescription, writeEntry, writeFeed, writePage, type Entry } from './documents.js';
 import { kindOf, readSettings, writeEntity } from './entity-description.js';
 import { readRule } from './rule-description.js';
-import { badRequest, childOf, nameOf, textOf } from './xml.js';
+import { badRequest, childOf, nameOf, readChildText } from './xml.js';
 
 /** The headers with a token for each forwarding target. */
 const TARGET_TOKENS = {
@@ -154,7 +154,7 @@ export async function putEntity(call: Call): Promise<Answer> {
       ...given,
       maxMessageSizeInKilobytes: messageKilobytesOf(call, given.maxMessageSizeInKilobytes, 0),
     },
-    rules: rule && [readRule(rule, textOf(rule, 'Name') ?? DEFAULT_RULE_NAME, call.now)],
+    rules: rule && [readRule(rule, readChildText(rule, 'Name') ?? DEFAULT_RULE_NAME, call.now)],
   });
   return { status: 201, xml: writeEntry(call, await entryOf(call, created)) };
 }

@@ -13,7 +13,7 @@ import {
   element,
   elements,
   SERVICE_BUS_NAMESPACES,
-  textOf,
+  readChildText,
   timeText,
   typeOf,
   type XmlElement,
@@ -60,7 +60,7 @@ function readSql(parent: XmlElement): SqlText {
   const parameters = readValues(childOf(parent, 'Parameters'));
   return {
     kind: 'sql',
-    expression: textOf(parent, 'SqlExpression') ?? '',
+    expression: readChildText(parent, 'SqlExpression') ?? '',
     ...(parameters.length > 0 && { parameters }),
   };
 }
@@ -75,7 +75,9 @@ function readFilter(filter: XmlElement | undefined): RuleFilter {
     throw badRequest(
       `A Filter has the type '${type.slice(0, 100)}'. Use SqlFilter, CorrelationFilter, TrueFilter or FalseFilter.`,
     );
-  const fields = CORRELATION_FIELDS.map((field) => [field, textOf(filter, capitalized(field))] as const);
+  const fields = CORRELATION_FIELDS.map(
+    (field) => [field, readChildText(filter, capitalized(field))] as const,
+  );
   return {
     kind: 'correlation',
     ...Object.fromEntries(fields.filter(([, value]) => value !== undefined)),

@@ -68,7 +68,7 @@ export function childOf(parent: XmlElement | undefined, name: string): XmlElemen
 }
 
 /** Undefined if the child is absent or empty. */
-export function textOf(parent: XmlElement | undefined, name: string): string | undefined {
+export function readChildText(parent: XmlElement | undefined, name: string): string | undefined {
   const text = childOf(parent, name)?.text;
   return text === '' ? undefined : text;
 }

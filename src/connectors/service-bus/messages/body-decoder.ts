@@ -3,7 +3,7 @@ import { splitMessage } from '../../../transport/amqp10/message/sections.js';
 import type { Value } from '../../../transport/amqp10/types/value.js';
 import type { BodyDecoder } from '../../kit/decoding/body-decoder.js';
 import { JsonWriter } from '../../kit/decoding/json-writer.js';
-import { textOf } from './text.js';
+import { formatValue } from './text.js';
 
 /** The descriptor of a data, sequence or value section, in hex. */
 const SECTION = /^00(?:53|800{14})7[567]/;
@@ -34,12 +34,12 @@ function write(one: Value, json: JsonWriter): void {
   else if (one.type === 'map')
     json.object(() => {
       for (const [key, value] of one.value) {
-        json.key(textOf(key));
+        json.key(formatValue(key));
         write(value, json);
       }
     });
   else if (one.type === 'described') write(one.value, json);
   else if (one.type === 'char' || one.type === 'timestamp' || Buffer.isBuffer(one.value))
-    json.scalar(textOf(one));
+    json.scalar(formatValue(one));
   else json.scalar(one.value);
 }

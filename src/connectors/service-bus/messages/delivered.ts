@@ -6,7 +6,7 @@ import { Encoder, encodeValue } from '../../../transport/amqp10/types/encoder.js
 import { of, type Fields } from '../../../transport/amqp10/types/value.js';
 import type { BrokerFacts, OtherSections } from './origin.js';
 import { HEADER_TTL_MS_MAX, timeToLiveOf, type Envelope } from './system-properties.js';
-import { textOf } from './text.js';
+import { formatValue } from './text.js';
 
 /** Azure does not annotate an active message. */
 const STATES = { deferred: of.int(1), scheduled: of.int(2) } as const;
@@ -133,7 +133,7 @@ function deliveredProperties(
 ): Required<Properties> {
   const { messageId, creationTime, absoluteExpiryTime } = sent;
   return {
-    messageId: messageId !== undefined && textOf(messageId) === id ? messageId : of.string(id),
+    messageId: messageId !== undefined && formatValue(messageId) === id ? messageId : of.string(id),
     userId: sent.userId,
     to: sent.to,
     subject: sent.subject,

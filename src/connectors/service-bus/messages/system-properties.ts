@@ -4,7 +4,7 @@ import { readFields, readHeader, readProperties } from '../../../transport/amqp1
 import type { Header, Properties } from '../../../transport/amqp10/message/read.js';
 import { as, NO_FIELDS, of, type Fields, type Value } from '../../../transport/amqp10/types/value.js';
 import type { OtherSections } from './origin.js';
-import { textOf } from './text.js';
+import { formatValue } from './text.js';
 
 export interface SystemProperties {
   readonly messageId?: string | undefined;
@@ -93,8 +93,8 @@ function scheduledAtOf(annotations: Fields): number | undefined {
 export function systemPropertiesOf(envelope: Envelope): SystemProperties {
   const { properties, annotations } = envelope;
   return {
-    messageId: properties.messageId && textOf(properties.messageId),
-    correlationId: properties.correlationId && textOf(properties.correlationId),
+    messageId: properties.messageId && formatValue(properties.messageId),
+    correlationId: properties.correlationId && formatValue(properties.correlationId),
     to: properties.to,
     replyTo: properties.replyTo,
     label: properties.subject,

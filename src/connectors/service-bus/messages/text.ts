@@ -5,7 +5,7 @@ import { formatIsoDuration, formatTime, ticksOfMs, TIME_MIN } from '../rules/tic
 const CODE_POINT_MAX = 0x10ffff;
 
 /** A value as text, for ids and for protocols whose properties are strings. Bytes are in base64, and times and durations in ISO 8601. */
-export function textOf(one: Value): string {
+export function formatValue(one: Value): string {
   switch (one.type) {
     case 'null':
       return '';
@@ -29,7 +29,7 @@ export function textOf(one: Value): string {
       if (ticks !== undefined && descriptor === 'com.microsoft:timespan') return formatIsoDuration(ticks);
       if (ticks !== undefined && descriptor === 'com.microsoft:datetime-offset')
         return formatTime(ticks + TIME_MIN);
-      return textOf(one.value);
+      return formatValue(one.value);
     }
     default:
       return String(one.value);
@@ -39,8 +39,8 @@ export function textOf(one: Value): string {
 function plainOf(one: Value): unknown {
   if (one.type === 'list' || one.type === 'array') return one.value.map(plainOf);
   if (one.type === 'map')
-    return Object.fromEntries(one.value.map(([key, value]) => [textOf(key), plainOf(value)]));
+    return Object.fromEntries(one.value.map(([key, value]) => [formatValue(key), plainOf(value)]));
   return one.type === 'null' || one.type === 'boolean' || typeof one.value === 'number'
     ? one.value
-    : (as.integer(one) ?? textOf(one));
+    : (as.integer(one) ?? formatValue(one));
 }

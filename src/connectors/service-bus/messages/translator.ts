@@ -1,12 +1,12 @@
 import type { Translator } from '../../../core/message.js';
 import { readFields } from '../../../transport/amqp10/message/read.js';
 import { ORIGIN_PROTOCOL, readOrigin } from './origin.js';
-import { textOf } from './text.js';
+import { formatValue } from './text.js';
 
 /** Other protocols see the application properties as tags. */
 const translate: Translator = (origin) => {
   const fields = readFields(readOrigin(origin).sections.applicationProperties);
-  return { tags: new Map(Array.from(fields, ([name, value]) => [name, textOf(value)])) };
+  return { tags: new Map(Array.from(fields, ([name, value]) => [name, formatValue(value)])) };
 };
 
 export const TRANSLATORS = { [ORIGIN_PROTOCOL]: translate };

@@ -22,7 +22,7 @@ import { ServiceBusError } from '../errors.js';
 import { mintId, ServiceBusMessage } from '../messages/message.js';
 import { ORIGIN_PROTOCOL } from '../messages/origin.js';
 import type { SystemProperties } from '../messages/system-properties.js';
-import { textOf } from '../messages/text.js';
+import { formatValue } from '../messages/text.js';
 import type { Shared } from '../shared.js';
 import { attributesOf } from '../tracing/view.js';
 import { FORGOTTEN_FACTS } from './message-format.js';
@@ -54,7 +54,7 @@ export const readPortable: PortableReader = (stored, { channel }) => {
 };
 
 function readAttribute(name: string, typed: Value): Attribute {
-  const value = textOf(typed);
+  const value = formatValue(typed);
   const type = propertyTypeOf(typed);
   if (type === 'boolean' || type === 'binary') return { name, value, type };
   if (type === 'double') return { name, value, type: numberTypeOf(value) && 'number' };

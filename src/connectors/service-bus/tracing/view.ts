@@ -11,7 +11,7 @@ import { findEntity } from '../entities/entity.js';
 import { keyOfChannel, PREFIX } from '../entities/names.js';
 import { SESSION_SEPARATOR, sessionIdOf } from '../../kit/session-groups.js';
 import { ServiceBusMessage } from '../messages/message.js';
-import { textOf } from '../messages/text.js';
+import { formatValue } from '../messages/text.js';
 
 const DETAILS: ContentDetails = {
   propertyAliases: {
@@ -32,7 +32,7 @@ const DETAILS: ContentDetails = {
 };
 
 export function attributesOf({ applicationProperties }: ServiceBusMessage): Tags {
-  return new Map(Array.from(applicationProperties, ([name, value]) => [name, textOf(value)]));
+  return new Map(Array.from(applicationProperties, ([name, value]) => [name, formatValue(value)]));
 }
 
 /** The system properties that a sender sets as text, under the names of the current SDKs. */

@@ -36,12 +36,12 @@ async function send(share: string, count: number): Promise<void> {
 
 const take = (max: number, waitMs = 0): Promise<readonly Delivery[]> =>
   broker.receive({ channel: queue, max, waitMs, dispatchMode: { kind: 'lease', leaseMs: LEASE_MS } });
-const textOf = ({ message }: Delivery): string => Buffer.from(message.body).toString();
+const decodeBody = ({ message }: Delivery): string => Buffer.from(message.body).toString();
 
 /** One by one, without settling. */
 async function texts(count: number): Promise<readonly string[]> {
   const out: string[] = [];
-  for (let i = 0; i < count; i++) out.push(...(await take(1)).map(textOf));
+  for (let i = 0; i < count; i++) out.push(...(await take(1)).map(decodeBody));
   return out;
 }
 
@@ -81,7 +81,7 @@ describe('fair message groups', () => {
     await send('c', 60);
     await send('d', 60);
     // 32 and 31 of 363, then 34 and 33 of 367, which are all below 10 %.
-    expect((await take(30)).map(textOf).every((text) => text.startsWith('c'))).toBe(true);
+    expect((await take(30)).map(decodeBody).every((text) => text.startsWith('c'))).toBe(true);
     expect(await texts(4)).toEqual(['d0', 'c30', 'd1', 'c31']);
   });
 
@@ -89,11 +89,11 @@ describe('fair message groups', () => {
     await send('a', 100);
     await send('', 100);
     const [first] = [await take(40)];
-    expect(new Set(first.map((one) => textOf(one)[0]))).toEqual(new Set(['a']));
+    expect(new Set(first.map((one) => decodeBody(one)[0]))).toEqual(new Set(['a']));
     const plain = await take(100);
-    expect(plain.map(textOf)).toEqual(Array.from({ length: 100 }, (_, i) => String(i)));
+    expect(plain.map(decodeBody)).toEqual(Array.from({ length: 100 }, (_, i) => String(i)));
     await send('b', 100);
-    expect((await take(35)).map(textOf)[0]).toBe('b0');
+    expect((await take(35)).map(decodeBody)[0]).toBe('b0');
     // a has 40 in flight and b has 35, so b is served until it has as many.
     expect(await texts(5)).toEqual(['b35', 'b36', 'b37', 'b38', 'b39']);
     expect(new Set(await texts(2))).toEqual(new Set(['a40', 'b40']));
@@ -124,7 +124,7 @@ describe('fair message groups', () => {
     const waiting = [take(1, 10_000), take(1, 10_000)];
     await send('a', 1);
     await send('b', 1);
-    expect((await Promise.all(waiting)).flat().map(textOf)).toEqual(['a0', 'b0']);
+    expect((await Promise.all(waiting)).flat().map(decodeBody)).toEqual(['a0', 'b0']);
   });
 
   it.each(['its journal', 'a checkpoint'])('are as fair after a restart from %s', async (from) => {

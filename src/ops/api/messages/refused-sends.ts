@@ -85,14 +85,14 @@ function addresseeOf(
   client: Client,
   manager?: ResourceManager,
 ): Addressee {
-  const channel = textOf(params['channel']);
+  const channel = readString(params['channel']);
   if (manager === undefined || kind === 'events') return { resource: channel ?? '', resourceKind: kind };
   const prefix =
     channel === undefined
       ? manager.prefixes.find((one) => one.kind === params['kind'])
       : manager.prefixOf(channel);
-  const resourceKind = channel === undefined ? (textOf(params['kind']) ?? '') : (prefix?.kind ?? '');
-  const id = textOf(params['id']) ?? '';
+  const resourceKind = channel === undefined ? (readString(params['kind']) ?? '') : (prefix?.kind ?? '');
+  const id = readString(params['id']) ?? '';
   if (!manager.kinds.includes(resourceKind)) return { resource: channel ?? id, resourceKind: kind };
   const collection = manager.collection(resourceKind);
   const isLegal = channel !== undefined && channelNameProblem(channel) === undefined;
@@ -125,12 +125,12 @@ function messagesOf({ body }: FastifyRequest): readonly unknown[] {
 
 function contentOf({ body, bodyEncoding, tags, attributes, metadata, groupId }: Fields): MessageContent {
   const texts = Object.entries(fieldsOf(tags ?? attributes)).map(
-    ([name, value]) => [name, textOf(value) ?? ''] as const,
+    ([name, value]) => [name, readString(value) ?? ''] as const,
   );
   return {
-    body: Buffer.from(textOf(body) ?? '', bodyEncoding === 'base64' ? 'base64' : 'utf8'),
+    body: Buffer.from(readString(body) ?? '', bodyEncoding === 'base64' ? 'base64' : 'utf8'),
     attributes: new Map(texts),
-    readProperties: () => ({ metadata: textOf(metadata), groupId: textOf(groupId) }),
+    readProperties: () => ({ metadata: readString(metadata), groupId: readString(groupId) }),
   };
 }
 
@@ -138,6 +138,6 @@ function fieldsOf(value: unknown): Fields {
   return typeof value === 'object' && value !== null ? (value as Fields) : {};
 }
 
-function textOf(value: unknown): string | undefined {
+function readString(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }

@@ -16,7 +16,7 @@ import {
   numberOf,
   numericOf,
   sortedEntries,
-  textOf,
+  convertToString,
   ValueSet,
   type Value,
 } from '../values.js';
@@ -44,7 +44,7 @@ export const COLLECTION_FUNCTIONS: Functions = {
   compact: ([list]) =>
     listOf(list)
       .filter((item) => known(item) !== null && item !== '')
-      .map(textOf),
+      .map(convertToString),
   concat: (lists) => lists.flatMap(listOf),
   contains: ([list, value], { budget }) => indexOf(list, value, budget) >= 0,
   distinct: ([list], { budget }) => distinct(unified(listOf(list), budget), budget),
@@ -65,19 +65,21 @@ export const COLLECTION_FUNCTIONS: Functions = {
       ? mapOf(value).size
       : isList(value)
         ? listOf(value).length
-        : Array.from(textOf(value)).length,
+        : Array.from(convertToString(value)).length,
   // `list` and `map` are from before Terraform 0.12.
   list: (values) => values,
   map: (values) =>
     new Map(
-      values.flatMap((key, at) => (at % 2 === 0 ? [[textOf(key), values[at + 1] ?? null] as const] : [])),
+      values.flatMap((key, at) =>
+        at % 2 === 0 ? [[convertToString(key), values[at + 1] ?? null] as const] : [],
+      ),
     ),
   lookup: ([map, key, fallback]) => {
-    if (isDeployed(map)) return map.at(textOf(key));
-    if (map instanceof Deferred && fallback === undefined) return map.get(textOf(key));
-    const value = mapOf(map).get(textOf(key));
+    if (isDeployed(map)) return map.at(convertToString(key));
+    if (map instanceof Deferred && fallback === undefined) return map.get(convertToString(key));
+    const value = mapOf(map).get(convertToString(key));
     if (value !== undefined) return value;
-    return fallback === undefined ? fail(`a map has no key '${textOf(key)}'`) : fallback;
+    return fallback === undefined ? fail(`a map has no key '${convertToString(key)}'`) : fallback;
   },
   matchkeys: ([values, keys, wanted], { budget }) =>
     listOf(values).filter((_, at) => indexOf(wanted, listOf(keys)[at], budget) >= 0),
@@ -121,7 +123,7 @@ export const COLLECTION_FUNCTIONS: Functions = {
       ? fail('a slice is beyond its list')
       : listOf(list).slice(from, to);
   },
-  sort: ([list]) => listOf(list).map(textOf).sort(),
+  sort: ([list]) => listOf(list).map(convertToString).sort(),
   sum: ([list]) => listOf(list).reduce((sum: Numeric, item) => calculate('add', sum, numericOf(item)), 0),
   tolist: ([list]) => (list === null ? null : listOf(list)),
   tomap: ([map]) => (map === null ? null : mapOf(map)),
@@ -129,7 +131,7 @@ export const COLLECTION_FUNCTIONS: Functions = {
   transpose: ([map], { budget }) => {
     const result = new Map<string, string[]>();
     for (const [key, list] of sortedEntries(map))
-      for (const item of listOf(list).map(textOf)) {
+      for (const item of listOf(list).map(convertToString)) {
         budget.spend(1);
         if (result.get(item)?.push(key) === undefined) result.set(item, [key]);
       }
@@ -138,7 +140,7 @@ export const COLLECTION_FUNCTIONS: Functions = {
   values: ([map]) => sortedEntries(map).map(([, value]) => value),
   zipmap: ([keys, values]) => {
     if (listOf(keys).length !== listOf(values).length) fail('the lists of zipmap differ in length');
-    return new Map(listOf(keys).map((key, at) => [textOf(key), listOf(values)[at] ?? null]));
+    return new Map(listOf(keys).map((key, at) => [convertToString(key), listOf(values)[at] ?? null]));
   },
 };
 

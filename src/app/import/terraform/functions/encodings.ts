@@ -8,7 +8,7 @@ import { Unquoted } from '../../../../input/files/scalars.js';
 import { parseYaml } from '../../../../input/files/yaml.js';
 import { notKnown } from '../../../../connectors/kit/not-known.js';
 import type { Evaluator } from '../evaluator.js';
-import { fail, fromPlain, identityOf, mapOf, textOf, ValueSet, type Value } from '../values.js';
+import { fail, fromPlain, identityOf, mapOf, convertToString, ValueSet, type Value } from '../values.js';
 import type { Functions } from './index.js';
 
 /** The size of a file that a function reads. */
@@ -20,27 +20,27 @@ const ALIASED_VALUES_MAX = 100_000;
 const hash =
   (algorithm: string, encoding: 'hex' | 'base64'): Functions[string] =>
   ([text]) =>
-    createHash(algorithm).update(textOf(text)).digest(encoding);
+    createHash(algorithm).update(convertToString(text)).digest(encoding);
 
 /** The functions that encode, decode, and read files. */
 export const ENCODING_FUNCTIONS: Functions = {
   base64decode: ([text]) =>
-    /^[A-Za-z0-9+/]*={0,2}$/.test(textOf(text))
-      ? Buffer.from(textOf(text), 'base64').toString()
+    /^[A-Za-z0-9+/]*={0,2}$/.test(convertToString(text))
+      ? Buffer.from(convertToString(text), 'base64').toString()
       : fail('base64decode needs Base64'),
-  base64encode: ([text]) => Buffer.from(textOf(text)).toString('base64'),
+  base64encode: ([text]) => Buffer.from(convertToString(text)).toString('base64'),
   base64sha256: hash('sha256', 'base64'),
   md5: hash('md5', 'hex'),
   sha1: hash('sha1', 'hex'),
   sha256: hash('sha256', 'hex'),
   sha512: hash('sha512', 'hex'),
   csvdecode: ([text]) => {
-    const [names = [], ...rows] = rowsOf(textOf(text));
+    const [names = [], ...rows] = rowsOf(convertToString(text));
     if (rows.some((row) => row.length !== names.length)) fail('the rows of csvdecode differ in length');
     return rows.map((row) => new Map(names.map((name, at) => [name, row[at] ?? ''])));
   },
   jsondecode: ([text]) => {
-    const data = tryJson(textOf(text));
+    const data = tryJson(convertToString(text));
     return data === undefined ? fail('jsondecode needs JSON') : fromPlain(data);
   },
   jsonencode: ([value], { budget }) =>
@@ -49,13 +49,13 @@ export const ENCODING_FUNCTIONS: Functions = {
       (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
     ),
   urlencode: ([text]) =>
-    encodeURIComponent(Buffer.from(textOf(text)).toString())
+    encodeURIComponent(Buffer.from(convertToString(text)).toString())
       .replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
       .replaceAll('%20', '+'),
   yamldecode: ([text], { budget }) => {
     let data: unknown;
     try {
-      data = parseYaml(textOf(text), { aliasedValuesMax: ALIASED_VALUES_MAX }).value;
+      data = parseYaml(convertToString(text), { aliasedValuesMax: ALIASED_VALUES_MAX }).value;
     } catch (error) {
       if (!(error instanceof ContentError)) throw error;
       fail(`yamldecode needs YAML: ${error.message}`);
@@ -69,12 +69,12 @@ export const ENCODING_FUNCTIONS: Functions = {
     return fromPlain(JSON.parse(JSON.stringify(data ?? null, typed)));
   },
 
-  abspath: ([path], { folder }) => resolve(folder, textOf(path)).replaceAll('\\', '/'),
+  abspath: ([path], { folder }) => resolve(folder, convertToString(path)).replaceAll('\\', '/'),
   file: ([path], evaluator) => readFile(pathOf(path, evaluator), evaluator),
   fileexists: ([path], evaluator) => statOf(pathOf(path, evaluator), evaluator)?.isFile() === true,
   fileset: ([path, pattern], evaluator) =>
     new ValueSet(
-      filesMatching(pathOf(path, evaluator), posix.normalize(textOf(pattern)).split('/'), evaluator),
+      filesMatching(pathOf(path, evaluator), posix.normalize(convertToString(pattern)).split('/'), evaluator),
       evaluator.budget,
     ),
   templatefile: ([path, variables], evaluator) => {
@@ -82,7 +82,7 @@ export const ENCODING_FUNCTIONS: Functions = {
     return render(file, readFile(file, evaluator), variables, evaluator);
   },
   templatestring: ([text, variables], evaluator) =>
-    render('templatestring', textOf(text), variables, evaluator),
+    render('templatestring', convertToString(text), variables, evaluator),
 };
 
 /** The rows of RFC 4180, without empty lines. */
@@ -102,7 +102,7 @@ function rowsOf(text: string): string[][] {
 }
 
 function pathOf(path: Value | undefined, { folder }: Evaluator): string {
-  return isAbsolute(textOf(path)) ? textOf(path) : join(folder, textOf(path));
+  return isAbsolute(convertToString(path)) ? convertToString(path) : join(folder, convertToString(path));
 }
 
 function statOf(path: string, { budget }: Evaluator): Stats | undefined {

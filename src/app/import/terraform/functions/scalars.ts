@@ -11,7 +11,7 @@ import {
   listOf,
   numberOf,
   numericOf,
-  textOf,
+  convertToString,
   type Value,
 } from '../values.js';
 import type { Functions } from './index.js';
@@ -30,25 +30,25 @@ export const SCALAR_FUNCTIONS: Functions = {
   min: (values) => extreme(values, -1),
   parseint: ([text, base]) => {
     const isDigit = (char: string): boolean => Number.parseInt(char, 36) < numberOf(base);
-    const digits = Array.from(textOf(text).replace(/^[+-]/, ''));
+    const digits = Array.from(convertToString(text).replace(/^[+-]/, ''));
     return digits.length > 0 && digits.every(isDigit)
-      ? Number.parseInt(textOf(text), numberOf(base))
+      ? Number.parseInt(convertToString(text), numberOf(base))
       : fail('parseint needs digits');
   },
   pow: ([value, power]) => numberOf(value) ** numberOf(power),
   signum: ([value]) => Math.sign(numberOf(value)),
 
-  basename: ([path]) => posix.basename(textOf(path)),
-  chomp: ([text]) => trimmed(textOf(text), '\r\n', 'end'),
-  dirname: ([path]) => posix.dirname(textOf(path)),
-  endswith: ([text, end]) => textOf(text).endsWith(textOf(end)),
-  format: ([pattern, ...values], { budget }) => format(textOf(pattern), values, budget),
+  basename: ([path]) => posix.basename(convertToString(path)),
+  chomp: ([text]) => trimmed(convertToString(text), '\r\n', 'end'),
+  dirname: ([path]) => posix.dirname(convertToString(path)),
+  endswith: ([text, end]) => convertToString(text).endsWith(convertToString(end)),
+  format: ([pattern, ...values], { budget }) => format(convertToString(pattern), values, budget),
   formatlist: ([pattern, ...values], { budget }) => {
     const lengths = new Set(values.filter(isList).map((list) => listOf(list).length));
     if (lengths.size > 1) fail('the lists of formatlist differ in length');
     return Array.from({ length: [...lengths][0] ?? 1 }, (_, at) =>
       format(
-        textOf(pattern),
+        convertToString(pattern),
         values.map((value) => (isList(value) ? (listOf(value)[at] ?? null) : value)),
         budget,
       ),
@@ -56,45 +56,51 @@ export const SCALAR_FUNCTIONS: Functions = {
   },
   indent: ([count, text], { budget }) => {
     budget.spendChars(Math.max(0, numberOf(count)));
-    return joined(textOf(text).split('\n'), '\n'.padEnd(numberOf(count) + 1), budget);
+    return joined(convertToString(text).split('\n'), '\n'.padEnd(numberOf(count) + 1), budget);
   },
   join: ([separator, ...lists], { budget }) =>
-    joined(lists.flatMap(listOf).map(textOf), textOf(separator), budget),
-  lower: ([text]) => textOf(text).toLowerCase(),
+    joined(lists.flatMap(listOf).map(convertToString), convertToString(separator), budget),
+  lower: ([text]) => convertToString(text).toLowerCase(),
   regex: ([pattern, text], { budget }) =>
-    matchesOf(textOf(pattern), textOf(text), budget)[0] ?? fail('the pattern of regex does not match'),
-  regexall: ([pattern, text], { budget }) => matchesOf(textOf(pattern), textOf(text), budget),
+    matchesOf(convertToString(pattern), convertToString(text), budget)[0] ??
+    fail('the pattern of regex does not match'),
+  regexall: ([pattern, text], { budget }) =>
+    matchesOf(convertToString(pattern), convertToString(text), budget),
   replace: ([text, search, replacement], { budget }) => {
-    const [, pattern] = /^\/(.*)\/$/s.exec(textOf(search)) ?? [];
-    if (pattern !== undefined) return replaceMatches(pattern, textOf(text), textOf(replacement), budget);
-    return joined(textOf(text).split(textOf(search)), textOf(replacement), budget);
+    const [, pattern] = /^\/(.*)\/$/s.exec(convertToString(search)) ?? [];
+    if (pattern !== undefined)
+      return replaceMatches(pattern, convertToString(text), convertToString(replacement), budget);
+    return joined(convertToString(text).split(convertToString(search)), convertToString(replacement), budget);
   },
-  split: ([separator, text]) => textOf(text).split(textOf(separator)),
-  startswith: ([text, start]) => textOf(text).startsWith(textOf(start)),
-  strcontains: ([text, part]) => textOf(text).includes(textOf(part)),
-  strrev: ([text]) => Array.from(textOf(text)).reverse().join(''),
+  split: ([separator, text]) => convertToString(text).split(convertToString(separator)),
+  startswith: ([text, start]) => convertToString(text).startsWith(convertToString(start)),
+  strcontains: ([text, part]) => convertToString(text).includes(convertToString(part)),
+  strrev: ([text]) => Array.from(convertToString(text)).reverse().join(''),
   substr: ([text, offset, length]) =>
-    Array.from(textOf(text))
+    Array.from(convertToString(text))
       .slice(numberOf(offset))
       .slice(0, numberOf(length) < 0 ? undefined : numberOf(length))
       .join(''),
-  title: ([text]) => textOf(text).replace(/(?<![\p{L}\p{N}_])\p{L}/gu, (char) => char.toUpperCase()),
-  trim: ([text, chars]) => trimmed(textOf(text), textOf(chars), 'both'),
+  title: ([text]) => convertToString(text).replace(/(?<![\p{L}\p{N}_])\p{L}/gu, (char) => char.toUpperCase()),
+  trim: ([text, chars]) => trimmed(convertToString(text), convertToString(chars), 'both'),
   trimprefix: ([text, start]) =>
-    textOf(text).slice(textOf(text).startsWith(textOf(start)) ? textOf(start).length : 0),
-  trimspace: ([text]) => textOf(text).trim(),
-  trimsuffix: ([text, end]) =>
-    textOf(text).slice(
-      0,
-      textOf(text).length - (textOf(text).endsWith(textOf(end)) ? textOf(end).length : 0),
+    convertToString(text).slice(
+      convertToString(text).startsWith(convertToString(start)) ? convertToString(start).length : 0,
     ),
-  upper: ([text]) => textOf(text).toUpperCase(),
+  trimspace: ([text]) => convertToString(text).trim(),
+  trimsuffix: ([text, end]) =>
+    convertToString(text).slice(
+      0,
+      convertToString(text).length -
+        (convertToString(text).endsWith(convertToString(end)) ? convertToString(end).length : 0),
+    ),
+  upper: ([text]) => convertToString(text).toUpperCase(),
 
   nonsensitive: ([value = null]) => value,
   sensitive: ([value = null]) => value,
   tobool: ([value]) => (value === null ? null : flagOf(value)),
   tonumber: ([value]) => (value === null ? null : numericOf(value)),
-  tostring: ([value]) => (value === null ? null : textOf(value)),
+  tostring: ([value]) => (value === null ? null : convertToString(value)),
 };
 
 function extreme([first, ...others]: readonly Value[], sign: 1 | -1): Numeric {
@@ -140,11 +146,11 @@ function format(pattern: string, values: readonly Value[], budget: ExpansionBudg
 }
 
 function formatted(value: Value | undefined, verb: string, precision: number | undefined): string {
-  if (verb === 's' || verb === 'v') return textOf(value).slice(0, precision);
-  if (verb === 'q') return JSON.stringify(textOf(value));
+  if (verb === 's' || verb === 'v') return convertToString(value).slice(0, precision);
+  if (verb === 'q') return JSON.stringify(convertToString(value));
   if (verb === 't') return String(flagOf(value));
   if (verb === 'f') return numberOf(value).toFixed(Math.min(precision ?? 6, 100));
-  if (verb === 'd' && /^-?[1-9]\d*$/.test(textOf(value))) return textOf(value);
+  if (verb === 'd' && /^-?[1-9]\d*$/.test(convertToString(value))) return convertToString(value);
   const radix = RADIXES[verb] ?? notKnown(`the verb %${verb} of format is not supported`);
   const digits = Number.isInteger(numberOf(value))
     ? numberOf(value).toString(radix)

@@ -12,17 +12,17 @@ const hex = (digits: string): Buffer => Buffer.from(digits.replaceAll(' ', ''), 
 
 /** Every id has the same schema, and each reference is the subject of its own name. */
 function sourceOf(type: SchemaType, schema: unknown, referenced: Record<string, unknown> = {}) {
-  const textOf = (one: unknown): string => (type === 'PROTOBUF' ? String(one) : JSON.stringify(one));
+  const serializeSchema = (one: unknown): string => (type === 'PROTOBUF' ? String(one) : JSON.stringify(one));
   const references = Object.keys(referenced).map((name) => ({ name, subject: name, version: 1 }));
   const asked: number[] = [];
   const source = {
     async schemaById(id: number): Promise<Schema> {
       asked.push(id);
-      return { type, text: textOf(schema), references };
+      return { type, text: serializeSchema(schema), references };
     },
     version: async (subject: string) => ({
       type,
-      text: textOf(referenced[subject]),
+      text: serializeSchema(referenced[subject]),
       references: [],
       subject,
       version: 1,

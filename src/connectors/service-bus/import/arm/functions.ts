@@ -14,7 +14,7 @@ import {
   mergedTableOf,
   numberOf,
   tableOf,
-  textOf,
+  convertToString,
 } from './values.js';
 
 /** ARM's own limit. */
@@ -22,19 +22,23 @@ const RANGE_ITEMS_MAX = 10_000;
 
 type Call = (values: readonly unknown[], budget: ExpansionBudget) => unknown;
 
-/** Like `textOf`, but keeps unknown parts in the text. */
+/** Like `convertToString`, but keeps unknown parts in the text. */
 const partOf = (value: unknown): string =>
-  value instanceof NotKnown ? gapFor(value) : typeof value === 'string' ? value : textOf(value ?? '');
-const lower = (value: unknown): string => textOf(value).toLowerCase();
+  value instanceof NotKnown
+    ? gapFor(value)
+    : typeof value === 'string'
+      ? value
+      : convertToString(value ?? '');
+const lower = (value: unknown): string => convertToString(value).toLowerCase();
 const identityOf = (value: unknown): string => JSON.stringify(allKnown(value));
 const sequenceOf = (value: unknown): string | readonly unknown[] =>
-  Array.isArray(value) ? listOf(value) : textOf(value);
+  Array.isArray(value) ? listOf(value) : convertToString(value);
 const sizeOf = (value: unknown): number =>
   known(value) === null ? 0 : isTable(value) ? Object.keys(value).length : sequenceOf(value).length;
 const itemAt = (from: unknown, key: unknown): unknown =>
-  Array.isArray(known(from)) ? listOf(from)[numberOf(key)] : field(from, textOf(key));
+  Array.isArray(known(from)) ? listOf(from)[numberOf(key)] : field(from, convertToString(key));
 const compared = (a: unknown, b: unknown): number =>
-  typeof a === 'number' ? a - numberOf(b) : textOf(a).localeCompare(textOf(b), 'en');
+  typeof a === 'number' ? a - numberOf(b) : convertToString(a).localeCompare(convertToString(b), 'en');
 const divisor = (value: unknown): number => numberOf(value) || notKnown('an expression divides by zero');
 
 function joined(parts: readonly string[], separator: string, budget: ExpansionBudget): string {
@@ -71,7 +75,9 @@ export const FUNCTIONS: ReadonlyMap<string, Call> = new Map(
   Object.entries<Call>({
     [INDEX]: ([from, key]) => {
       const item = itemAt(from, key);
-      return item === undefined ? notKnown(`an expression reads ${textOf(key)}, which does not exist`) : item;
+      return item === undefined
+        ? notKnown(`an expression reads ${convertToString(key)}, which does not exist`)
+        : item;
     },
     tryget: ([from, ...keys]) => keys.reduce((item, key) => itemAt(item, key), from) ?? null,
     true: () => true,
@@ -83,9 +89,9 @@ export const FUNCTIONS: ReadonlyMap<string, Call> = new Map(
     bool: ([value]) => flagOf(value),
     int: ([value]) => numberOf(value),
     string: ([value]) =>
-      typeof known(value) === 'object' && value !== null ? identityOf(value) : textOf(value ?? ''),
+      typeof known(value) === 'object' && value !== null ? identityOf(value) : convertToString(value ?? ''),
     json: ([text]) => {
-      const value = tryJson(textOf(text));
+      const value = tryJson(convertToString(text));
       return value === undefined ? notKnown('json() needs JSON') : value;
     },
     coalesce: (values) => values.find((value) => value !== null) ?? null,
@@ -104,7 +110,7 @@ export const FUNCTIONS: ReadonlyMap<string, Call> = new Map(
 
     concat: (values) => (values.some(Array.isArray) ? values.flatMap(listOf) : values.map(partOf).join('')),
     format: ([pattern, ...values], budget) =>
-      textOf(pattern).replace(
+      convertToString(pattern).replace(
         /\{\{|\}\}|\{(\d+)([,:][^{}]*)?\}/g,
         (found, index?: string, style?: string) => {
           if (index === undefined) return found.charAt(0);
@@ -121,25 +127,25 @@ export const FUNCTIONS: ReadonlyMap<string, Call> = new Map(
     resourceid: resourceId,
     tolower: ([text]) => partOf(text).toLowerCase(),
     toupper: ([text]) => partOf(text).toUpperCase(),
-    trim: ([text]) => textOf(text).trim(),
+    trim: ([text]) => convertToString(text).trim(),
     replace: ([text, old, replacement], budget) =>
-      joined(textOf(text).split(textOf(old)), textOf(replacement), budget),
+      joined(convertToString(text).split(convertToString(old)), convertToString(replacement), budget),
     split: ([text, separators]) =>
       [separators]
         .flat()
         .reduce(
-          (parts: string[], separator) => parts.flatMap((part) => part.split(textOf(separator))),
-          [separators === '/' ? partOf(text) : textOf(text)],
+          (parts: string[], separator) => parts.flatMap((part) => part.split(convertToString(separator))),
+          [separators === '/' ? partOf(text) : convertToString(text)],
         ),
-    join: ([list, separator], budget) => joined(listOf(list).map(partOf), textOf(separator), budget),
+    join: ([list, separator], budget) => joined(listOf(list).map(partOf), convertToString(separator), budget),
     substring: ([text, start = 0, length]) =>
-      textOf(text).slice(
+      convertToString(text).slice(
         numberOf(start),
         length === undefined ? undefined : numberOf(start) + numberOf(length),
       ),
     padleft: ([text, width, char = ' '], budget) => {
       budget.spendChars(Math.max(0, numberOf(width)));
-      return textOf(text).padStart(numberOf(width), textOf(char));
+      return convertToString(text).padStart(numberOf(width), convertToString(char));
     },
     startswith: ([text, start]) => lower(text).startsWith(lower(start)),
     endswith: ([text, end]) => lower(text).endsWith(lower(end)),
@@ -148,20 +154,22 @@ export const FUNCTIONS: ReadonlyMap<string, Call> = new Map(
         ? within.map(identityOf).indexOf(identityOf(item))
         : lower(within).indexOf(lower(item)),
     lastindexof: ([text, part]) => lower(text).lastIndexOf(lower(part)),
-    base64: ([text]) => Buffer.from(textOf(text)).toString('base64'),
-    base64tostring: ([text]) => Buffer.from(textOf(text), 'base64').toString(),
+    base64: ([text]) => Buffer.from(convertToString(text)).toString('base64'),
+    base64tostring: ([text]) => Buffer.from(convertToString(text), 'base64').toString(),
 
     array: ([value]) => (Array.isArray(known(value)) ? value : [value]),
     createarray: (values) => values,
     createobject: (values) =>
-      Object.fromEntries(values.flatMap((key, at) => (at % 2 === 0 ? [[textOf(key), values[at + 1]]] : []))),
+      Object.fromEntries(
+        values.flatMap((key, at) => (at % 2 === 0 ? [[convertToString(key), values[at + 1]]] : [])),
+      ),
     length: ([value]) => sizeOf(value),
     empty: ([value]) => sizeOf(value) === 0,
     contains: ([within, item]) => {
       if (Array.isArray(within)) return within.map(identityOf).includes(identityOf(item));
       return isTable(within)
-        ? field(within, textOf(item)) !== undefined
-        : textOf(within).includes(textOf(item));
+        ? field(within, convertToString(item)) !== undefined
+        : convertToString(within).includes(convertToString(item));
     },
     first: ([value]) => sequenceOf(value).at(0) ?? null,
     last: ([value]) => sequenceOf(value).at(-1) ?? null,

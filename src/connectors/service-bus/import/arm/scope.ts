@@ -3,7 +3,7 @@ import { isTable, type Table } from '../../../../input/schemas/read.js';
 import { NotKnown, notKnown, orUnknown } from '../../../kit/not-known.js';
 import { INDEX, parseExpression, type Expression } from './expression.js';
 import { FUNCTIONS } from './functions.js';
-import { EitherObject, field, flagOf, listOf, numberOf, textOf } from './values.js';
+import { EitherObject, field, flagOf, listOf, numberOf, convertToString } from './values.js';
 
 /** ARM's own limit. */
 const COPIES_MAX = 800;
@@ -42,8 +42,8 @@ export class Scope {
         return Object.fromEntries(
           Object.entries(written).flatMap(([key, item]): [string, unknown][] =>
             key.toLowerCase() === 'copy' && Array.isArray(item)
-              ? item.map((loop) => [textOf(field(loop, 'name')), this.#loop(loop, bindings)])
-              : [[textOf(this.value(key, bindings)), this.value(item, bindings)]],
+              ? item.map((loop) => [convertToString(field(loop, 'name')), this.#loop(loop, bindings)])
+              : [[convertToString(this.value(key, bindings)), this.value(item, bindings)]],
           ),
         );
       if (typeof written !== 'string' || !/^\[.*\]$/s.test(written)) return written;
@@ -58,7 +58,7 @@ export class Scope {
   turns(loop: unknown, bindings: Bindings, ...otherNames: readonly string[]): Bindings[] {
     const length = numberOf(this.value(field(loop, 'count'), bindings));
     if (length > COPIES_MAX) notKnown(`a copy loop has more than ${COPIES_MAX} turns`);
-    const names = [textOf(field(loop, 'name')).toLowerCase(), ...otherNames];
+    const names = [convertToString(field(loop, 'name')).toLowerCase(), ...otherNames];
     this.budget.spend(Math.max(0, length) * (bindings.size + 1));
     return Array.from(
       { length },
@@ -89,13 +89,15 @@ export class Scope {
       if (name === 'if') return choose(argument);
       const referenced = name === 'reference' ? this.#written(argument(0), argument(2)) : undefined;
       if (referenced !== undefined) return referenced;
-      if (name === 'parameters' || name === 'variables') return this.#named(name, textOf(argument(0)));
-      if (name === 'lambdavariables') return bindings.get(`lambda ${textOf(argument(0)).toLowerCase()}`);
+      if (name === 'parameters' || name === 'variables')
+        return this.#named(name, convertToString(argument(0)));
+      if (name === 'lambdavariables')
+        return bindings.get(`lambda ${convertToString(argument(0)).toLowerCase()}`);
       if (/^(map|filter|toobject)$/.test(name))
         return this.#withLambdas(name, listOf(argument(0)), items.slice(1), bindings);
       const values = items.map((_, at) => argument(at));
       if (name === 'copyindex') {
-        const loop = typeof values[0] === 'string' ? textOf(values.shift()).toLowerCase() : '';
+        const loop = typeof values[0] === 'string' ? convertToString(values.shift()).toLowerCase() : '';
         return (
           numberOf(bindings.get(`copy ${loop}`) ?? notKnown('copyIndex() is outside its loop')) +
           numberOf(values[0] ?? 0)
@@ -139,14 +141,17 @@ export class Scope {
       if (typeof lambda !== 'object' || lambda.name !== 'lambda') notKnown(`${name}() needs a lambda`);
       const own = lambda.items
         .slice(0, -1)
-        .map((variable, at) => [`lambda ${textOf(variable).toLowerCase()}`, values[at]] as const);
+        .map((variable, at) => [`lambda ${convertToString(variable).toLowerCase()}`, values[at]] as const);
       this.budget.spend(bindings.size + 1);
       return this.#evaluate(lambda.items.at(-1) ?? '', new Map([...bindings, ...own]));
     };
     if (name === 'map') return list.map((item, at) => apply(first, item, at));
     if (name === 'filter') return list.filter((item, at) => flagOf(apply(first, item, at)));
     return Object.fromEntries(
-      list.map((item) => [textOf(apply(first, item)), second === undefined ? item : apply(second, item)]),
+      list.map((item) => [
+        convertToString(apply(first, item)),
+        second === undefined ? item : apply(second, item),
+      ]),
     );
   }
 
@@ -176,7 +181,7 @@ export class Scope {
     const variables = field(this.template, 'variables');
     const loops = field(variables, 'copy');
     const loop: unknown = Array.isArray(loops)
-      ? loops.find((one) => textOf(field(one, 'name')).toLowerCase() === name.toLowerCase())
+      ? loops.find((one) => convertToString(field(one, 'name')).toLowerCase() === name.toLowerCase())
       : undefined;
     const value =
       loop === undefined ? this.value(field(variables, name), new Map()) : this.#loop(loop, new Map());

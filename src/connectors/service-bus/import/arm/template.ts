@@ -8,7 +8,7 @@ import type { EntityKind } from '../../entities/entity.js';
 import type { Plan } from '../plan.js';
 import { refuseMisplacedRule, declaredRule } from '../rules.js';
 import { Scope, type Bindings } from './scope.js';
-import { allKnown, field, flagOf, gapFor, known, tableOf, textOf, withoutGaps } from './values.js';
+import { allKnown, field, flagOf, gapFor, known, tableOf, convertToString, withoutGaps } from './values.js';
 
 const NAMESPACES = 'microsoft.servicebus/namespaces';
 const DEPLOYMENTS = 'microsoft.resources/deployments';
@@ -185,7 +185,7 @@ class TemplateReader {
           ? gapFor(written)
           : typeof written === 'string'
             ? written
-            : textOf(written);
+            : convertToString(written);
       const count = type.split('/').length - 1;
       const name =
         site.parentName === '' || own.split('/').length >= count ? own : `${site.parentName}/${own}`;

@@ -51,7 +51,7 @@ export function allKnown(value: unknown): unknown {
   return own;
 }
 
-export function textOf(value: unknown): string {
+export function convertToString(value: unknown): string {
   const own = known(value);
   if (typeof own === 'boolean') return own ? 'True' : 'False';
   return typeof own === 'string' || typeof own === 'number'
@@ -67,7 +67,7 @@ export function numberOf(value: unknown): number {
 }
 
 export function flagOf(value: unknown): boolean {
-  const word = typeof value === 'number' ? String(value !== 0) : textOf(value).toLowerCase();
+  const word = typeof value === 'number' ? String(value !== 0) : convertToString(value).toLowerCase();
   return word === 'true' || word === 'false'
     ? word === 'true'
     : notKnown('an expression needs true or false');

@@ -61,7 +61,7 @@ public class Starter {
     return seen.poll(WAIT_MS, TimeUnit.MILLISECONDS);
   }
 
-  static String textOf(jakarta.jms.Message message) throws JMSException {
+  static String readText(jakarta.jms.Message message) throws JMSException {
     return message == null ? "none" : message.getBody(String.class);
   }
 
@@ -77,12 +77,12 @@ public class Starter {
       session.rollback();
       producer.send(queue, session.createTextMessage("kept"));
       session.commit();
-      texts.add(textOf(consumer.receive(WAIT_MS)));
+      texts.add(readText(consumer.receive(WAIT_MS)));
       session.rollback();
       var again = consumer.receive(WAIT_MS);
-      texts.add(textOf(again) + " " + again.getJMSRedelivered());
+      texts.add(readText(again) + " " + again.getJMSRedelivered());
       session.commit();
-      texts.add(textOf(consumer.receiveNoWait()));
+      texts.add(readText(consumer.receiveNoWait()));
       return String.join(", ", texts);
     }
   }
@@ -94,7 +94,7 @@ public class Starter {
       var topic = session.createTopic("events");
       var first = session.createSharedDurableConsumer(topic, "archive");
       var second = session.createSharedDurableConsumer(topic, "archive");
-      return textOf(second.receive(WAIT_MS)) + ", " + textOf(first.receiveNoWait());
+      return readText(second.receive(WAIT_MS)) + ", " + readText(first.receiveNoWait());
     }
   }
 
@@ -109,7 +109,7 @@ public class Starter {
       producer.setDeliveryDelay(0);
       producer.send(queue, session.createTextMessage("now"));
       var consumer = session.createConsumer(queue);
-      return textOf(consumer.receive(WAIT_MS)) + ", " + textOf(consumer.receiveNoWait());
+      return readText(consumer.receive(WAIT_MS)) + ", " + readText(consumer.receiveNoWait());
     }
   }
 
