@@ -7,7 +7,6 @@ import type { RouteParts } from './parts.js';
 import { ROUTE, ROUTE_KIND, ROUTES_SERVICE, TAP_KIND, type RouteRecord } from './records.js';
 import type { RunningRoutes, Tally } from './running-routes.js';
 import type { BodyBudget } from '../../base/body-budget.js';
-import { isWorkSpread, whenWorkIsSpread } from '../../connectors/kit/delivery/work-placement.js';
 import type { Peers } from '../peers.js';
 import type { RouteQuestion } from './route-peers.js';
 import { deferred } from '../../base/deferred.js';
@@ -58,23 +57,24 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     if (parts.leads) return this.declare().finally(() => this.#hasDeclared.resolve(NOTHING));
     const { broker, log } = parts;
     const loadIfUsed = (): void => {
-      if (this.#loading !== undefined || !isWorkSpread(parts) || broker.registry.count(ROUTE_KIND) === 0)
+      if (this.#loading !== undefined || !parts.placement.isSpread || broker.registry.count(ROUTE_KIND) === 0)
         return;
       this.#loadOnce()
         .then((running) => running.sync())
         .catch((error: unknown) => log.error('Failed to start the routes', { error }));
     };
-    this.#unwatch = [broker.registry.watch(ROUTE_KIND, loadIfUsed), whenWorkIsSpread(parts, loadIfUsed)];
+    this.#unwatch = [broker.registry.watch(ROUTE_KIND, loadIfUsed), parts.placement.watch(loadIfUsed)];
+    loadIfUsed();
   }
 
   /**
    * For the connectors that start on every node of a cluster: resolves when the controller's leader has stored the declared routes, or has not
    * answered for half a minute. A message that came earlier would miss its route.
    */
-  untilDeclared(parts: Pick<RouteParts, 'broker' | 'placement'>): Promise<unknown> | undefined {
+  untilDeclared(parts: Pick<RouteParts, 'placement'>): Promise<unknown> | undefined {
     const { promise } = this.#hasDeclared;
     parts.placement.serve(DECLARED_SERVICE, { call: () => promise });
-    if (this.#declared.length === 0 || !isWorkSpread(parts)) return undefined;
+    if (this.#declared.length === 0 || !parts.placement.isSpread) return undefined;
     return this.#askLeader(parts);
   }
 

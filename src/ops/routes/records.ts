@@ -1,10 +1,12 @@
 import type { ChannelName } from '../../core/channel-name.js';
 import type { RouteDefinition } from './definition.js';
 import type { StoredRoute } from '../../connectors/kit/resources/route-records.js';
+import { ROUTE_KIND } from '../../core/queue-state.js';
+import type { RegistryIndex, RegistryView } from '../../core/registry/types.js';
 
 /** The kind of a route in the admin API. */
 export const ROUTE = 'route';
-export { ROUTE_KIND } from '../../core/queue-state.js';
+export { ROUTE_KIND };
 export { TAP_KIND } from '../../connectors/kit/resources/route-records.js';
 
 export const ROUTE_LABEL_PREFIX = 'route ';
@@ -29,6 +31,13 @@ export interface RouteRecord extends StoredRoute {
   readonly isPausedByClient?: boolean | undefined;
   /** It comes from the configuration. */
   readonly isDeclared?: boolean | undefined;
+}
+
+const BY_ID: RegistryIndex = { kind: ROUTE_KIND, groupOf: ({ value }) => (value as RouteRecord).id };
+
+export function findRoute(registry: RegistryView, id: string): RouteRecord | undefined {
+  const [entry] = registry.scanGroup<RouteRecord>(BY_ID, id);
+  return entry?.value;
 }
 
 export function deadLetterQueueOf(route: string): ChannelName {

@@ -3,7 +3,7 @@ import { BrokerError } from '../../core/errors.js';
 import { LocalSource, RETRY_MS } from './local-source.js';
 import { LocalTarget } from './local-target.js';
 import type { RouteParts } from './parts.js';
-import { ROUTE_KIND, TAP_KIND, type RouteRecord } from './records.js';
+import { findRoute, ROUTE_KIND, TAP_KIND, type RouteRecord } from './records.js';
 import { Route } from './route.js';
 import { closeTaps } from './taps.js';
 import type { RouteCounts } from './forward.js';
@@ -12,13 +12,17 @@ import { NameWatch } from './name-watch.js';
 import { Readers } from './readers.js';
 import { isSameRoute, ResolvedEnds } from './resolved-ends.js';
 import type { OwnRoutes, RouteSharing } from './route-sharing.js';
-import { isWorkSpread } from '../../connectors/kit/delivery/work-placement.js';
 import type { RoutePeers } from './route-peers.js';
+import { Supervisor } from '../../connectors/kit/delivery/supervisor.js';
+import type { Worker } from '../../connectors/kit/delivery/worker-kind.js';
+import { placeOf } from './site.js';
 
-export interface RunningRoute {
+export interface RunningRoute extends Worker<RouteRecord> {
   readonly record: RouteRecord;
   readonly source: LocalSource;
   readonly route: Route;
+  /** Resolves when its tap is open and it takes messages. */
+  readonly started: Promise<void>;
 }
 
 /** What a route has done on this node. It stays when the route moves to another, so that the sum over all nodes is right. */
@@ -29,26 +33,25 @@ export interface Tally {
   sampled: number;
 }
 
-/** Keeps one `Route` running for each route in the registry. In a cluster, only for those that belong on this node. */
+/** Runs the routes that belong on this node, and closes the taps of deleted ones. */
 export class RunningRoutes {
   readonly parts: RouteParts;
   /** By the id of the route. */
   readonly tallies: Map<string, Tally>;
   /** Only in a cluster with several partitions. */
   readonly sharing: RouteSharing | undefined;
-  readonly #running = new Map<string, RunningRoute>();
-  /** The routes that were running at the last `pause`, by name. */
-  readonly #paused = new Map<string, RunningRoute>();
-  /** The ids of the running routes. */
-  readonly #ids = new Set<string>();
-  /** What the next `sync` looks at: the names of routes, and the ids of those whose taps may be left over. */
+  /** Its keys are the ids of the routes, which stay when a route is renamed. */
+  readonly #supervisor: Supervisor<RouteRecord, RunningRoute>;
+  /** The routes that were running at the last `pause`. */
+  readonly #paused = new Set<RunningRoute>();
+  /** What the next `sync` waits for: the ids of changed routes, and of those whose taps may be left over. */
   readonly #changed = new Set<string>();
   readonly #tapOwners = new Set<string>();
+  /** The first look-ups of the routes that are starting. */
+  readonly #lookups = new Set<Promise<void>>();
   readonly #watch: NameWatch;
   readonly #readers: Readers;
   readonly #unwatch: readonly ((() => void) | undefined)[];
-  /** The next `sync` looks at everything. */
-  #isStale = true;
   #state: 'running' | 'paused' | 'stopped' = 'running';
   #last: Promise<void> = Promise.resolve();
   #isSyncQueued = false;
@@ -61,32 +64,34 @@ export class RunningRoutes {
     this.#watch = new NameWatch(parts);
     this.#readers = new Readers(parts);
     const { registry } = parts.broker;
-    const review = (name: string): void => {
-      this.#changed.add(name);
-      void this.sync();
-    };
-    const release = ({ record, route }: RunningRoute): Promise<void> => {
-      this.#running.delete(record.definition.name);
-      this.#ids.delete(record.id);
-      return route.stop(false);
-    };
-    this.sharing = share?.({
-      running: this.#running,
+    const sharing = share?.({
+      running: () => this.all,
+      held: () => this.#supervisor.all(),
       watch: this.#watch,
       readers: this.#readers,
-      release,
-      review,
+      review: (id) => this.#review(id),
     });
+    this.sharing = sharing;
+    this.#supervisor = new Supervisor<RouteRecord, RunningRoute>(
+      { ...parts, clients: parts.gate },
+      {
+        kind: 'route',
+        keys: () => this.#storedIds(),
+        find: (id) => findRoute(registry, id),
+        watch: (changed) => [this.#watchRecords(changed)],
+        placeOf: (record) => placeOf(parts, record),
+        isSame: isSameRoute,
+        isExclusive: true,
+        ...(sharing && { prepare: ({ id }) => sharing.claim(id) }),
+        start: (record) => (sharing?.isClaimed(record.id) === false ? undefined : this.#start(record)),
+      },
+    );
     this.#unwatch = [
-      registry.watch(ROUTE_KIND, (name, entry) => {
-        // The taps of another node's route are closed here.
-        if (entry === undefined && isWorkSpread(parts)) this.#reviewTaps();
-        review(name);
-      }),
+      registry.watch(ROUTE_KIND, () => void this.sync()),
       // A topic that is created while its route is deleted may still get a tap.
       registry.watch(TAP_KIND, (_name, entry) => {
         const tap = entry?.value as TapRecord | undefined;
-        if (tap === undefined || this.#ids.has(tap.route)) return;
+        if (tap === undefined || this.#exists(tap.route)) return;
         this.#tapOwners.add(tap.route);
         void this.sync();
       }),
@@ -97,16 +102,17 @@ export class RunningRoutes {
   }
 
   get all(): readonly RunningRoute[] {
-    return [...this.#running.values()];
+    return Array.from(this.#supervisor.entries(), ([, running]) => running);
   }
 
   /** Undefined while all routes run on one node. */
   get peers(): RoutePeers | undefined {
-    return isWorkSpread(this.parts) ? this.sharing?.peers : undefined;
+    return this.sharing?.peers;
   }
 
   get(name: string): RunningRoute | undefined {
-    return this.#running.get(name);
+    const record = this.parts.broker.registry.get<RouteRecord>(ROUTE_KIND, name)?.value;
+    return record && this.#supervisor.get(record.id);
   }
 
   /** Resolves when the running routes and their taps match the registry. Never rejects: what fails is tried again later. */
@@ -131,12 +137,8 @@ export class RunningRoutes {
     if (this.#state === 'running') this.#state = 'paused';
     return this.#inTurn(async () => {
       this.#timer?.cancel();
-      const { all } = this;
-      await Promise.all(all.map(({ route }) => route.stop(false)));
-      for (const one of all) this.#paused.set(one.record.definition.name, one);
-      this.#running.clear();
-      this.#ids.clear();
-      this.#isStale = true;
+      for (const one of this.#supervisor.all()) this.#paused.add(one);
+      await this.#supervisor.stop();
     });
   }
 
@@ -149,7 +151,8 @@ export class RunningRoutes {
     this.#state = 'stopped';
     for (const unwatch of this.#unwatch) unwatch?.();
     this.#watch.stop();
-    await Promise.all([this.pause(), this.sharing?.stop()]);
+    this.sharing?.stop();
+    await this.pause();
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {
@@ -163,59 +166,69 @@ export class RunningRoutes {
     }));
   }
 
-  async #sync(): Promise<void> {
+  #storedIds(): readonly string[] {
+    return this.parts.broker.registry.list<RouteRecord>(ROUTE_KIND).map(({ value }) => value.id);
+  }
+
+  #exists(id: string): boolean {
+    return findRoute(this.parts.broker.registry, id) !== undefined;
+  }
+
+  #review(id: string): void {
+    this.#changed.add(id);
+    void this.sync();
+  }
+
+  #watchRecords(changed: (id: string) => void): () => void {
     const { registry } = this.parts.broker;
-    if (this.#isStale) {
-      for (const { key } of registry.list(ROUTE_KIND)) this.#changed.add(key);
-      this.#reviewTaps();
-      this.#isStale = false;
+    const idsByName = new Map(
+      registry.list<RouteRecord>(ROUTE_KIND).map(({ key, value }) => [key, value.id]),
+    );
+    return registry.watch(ROUTE_KIND, (name, entry) => {
+      const before = idsByName.get(name);
+      const now = (entry?.value as RouteRecord | undefined)?.id;
+      if (now === undefined) idsByName.delete(name);
+      else idsByName.set(name, now);
+      for (const id of new Set([before, now])) {
+        if (id === undefined) continue;
+        // A rename is two changes of one batch.
+        queueMicrotask(() => changed(id));
+        this.#changed.add(id);
+      }
+    });
+  }
+
+  async #sync(): Promise<void> {
+    const supervisor = this.#supervisor;
+    if (!supervisor.isStarted) await this.#startAll();
+    const changed = [...this.#changed];
+    this.#changed.clear();
+    for (const id of changed) {
+      this.sharing?.follow(id);
+      supervisor.review(id);
     }
-    // A route that is stored from here on is not running yet, and its taps must stay.
-    const tapOwners = [...this.#tapOwners];
-    const removed = await this.#replaceChanged();
-    for (const id of removed) this.#tapOwners.add(id);
+    await Promise.all(changed.map((id) => supervisor.settled(id).then(() => supervisor.get(id)?.started)));
+    for (const id of changed) if (!this.#exists(id)) this.#tapOwners.add(id);
     for (const id of this.tallies.keys()) if (!this.#exists(id)) this.tallies.delete(id);
-    for (const id of [...removed, ...tapOwners]) {
+    for (const id of [...this.#tapOwners]) {
       if (this.parts.leads && !this.#exists(id)) await closeTaps(this.parts, id);
       this.#tapOwners.delete(id);
     }
   }
 
-  #reviewTaps(): void {
-    for (const { value } of this.parts.broker.registry.list<TapRecord>(TAP_KIND))
-      this.#tapOwners.add(value.route);
-  }
-
-  #exists(id: string): boolean {
-    return this.#ids.has(id) || this.sharing?.recordOf(id) !== undefined;
-  }
-
-  /** Stops and starts the routes whose records have changed. Returns the ids of those that are gone. */
-  async #replaceChanged(): Promise<readonly string[]> {
-    const names = [...this.#changed];
-    const records = names.flatMap(
-      (name) => this.parts.broker.registry.get<RouteRecord>(ROUTE_KIND, name)?.value ?? [],
-    );
-    this.#changed.clear();
-    const byId = new Map(records.map((record) => [record.id, record]));
-    const running = names.flatMap((name) => this.#running.get(name) ?? []);
-    const earlier = new Map([...this.#paused.values(), ...running].map((one) => [one.record.id, one]));
-    for (const [id, { record, route }] of earlier) {
-      if (this.#ids.has(id) && isSameRoute(byId.get(id), record)) continue;
-      await route.stop(!byId.has(id));
-      this.#running.delete(record.definition.name);
-      this.#ids.delete(id);
+  async #startAll(): Promise<void> {
+    for (const { record, route } of this.#paused) {
+      if (!this.#exists(record.id)) await route.stop(true);
+      this.#changed.add(record.id);
     }
     this.#paused.clear();
-    const wanted = records.filter(({ id }) => !this.#ids.has(id));
-    const mayStart = this.sharing && (await this.sharing.claim(names, wanted));
-    const added = wanted.filter((record) => mayStart?.(record) ?? true).map((record) => this.#add(record));
-    await Promise.all(added.map(({ source }) => source.follow()));
-    for (const { route } of added) route.start();
-    return [...earlier.keys()].filter((id) => !byId.has(id));
+    for (const id of this.#storedIds()) this.#changed.add(id);
+    for (const { value } of this.parts.broker.registry.list<TapRecord>(TAP_KIND))
+      this.#tapOwners.add(value.route);
+    this.#supervisor.start();
   }
 
-  #add(record: RouteRecord): RunningRoute {
+  #start(record: RouteRecord): RunningRoute {
     const { parts } = this;
     const ends = new ResolvedEnds(parts, record);
     const source = new LocalSource(parts, ends, this.#watch, this.#readers);
@@ -224,13 +237,15 @@ export class RunningRoutes {
     const { counts = { results, omitted: new Map<string, number>() }, sampled = 0 } =
       this.tallies.get(record.id) ?? {};
     this.tallies.set(record.id, { name: record.definition.name, counts, sampled });
-    const running = {
-      record,
-      source,
-      route: new Route(parts, record, { source, target, counts }),
-    };
-    this.#running.set(record.definition.name, running);
-    this.#ids.add(record.id);
-    return running;
+    const route = new Route(parts, record, { source, target, counts });
+    const lookup: Promise<void> = source.follow().finally(() => this.#lookups.delete(lookup));
+    this.#lookups.add(lookup);
+    let stopped: Promise<void> | undefined;
+    // Routes that start together must know each other's sources before any takes a message.
+    const started = lookup.then(async () => {
+      await Promise.all(this.#lookups);
+      if (stopped === undefined) route.start();
+    });
+    return { record, source, route, started, stop: () => (stopped ??= route.stop(!this.#exists(record.id))) };
   }
 }

@@ -1,14 +1,18 @@
 // Where a route runs in a cluster. See docs/adr/0085-work-runs-at-its-source.md.
-import { isWorkSpread } from '../../connectors/kit/delivery/work-placement.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { hasLengthLimit } from '../../core/queue-state.js';
 import { findEnd, sourceName, targetName } from './names.js';
 import type { RouteParts } from './parts.js';
 import type { RouteRecord, RouteSite } from './records.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js';
 
-export function runsHere(parts: RouteParts, { resolved }: RouteRecord): boolean {
-  const site = isWorkSpread(parts) ? resolved?.site : undefined;
-  return site === undefined ? parts.leads : parts.placement.owns(site);
+/** Undefined if it runs on the controller's leader, and this node does not serve as that. */
+export function placeOf(
+  { placement, leads }: RouteParts,
+  { resolved }: RouteRecord,
+): RoutingTarget | undefined {
+  const place = placement.workTarget(resolved?.site ?? ON_CONTROLLER);
+  return place === ON_CONTROLLER && !leads ? undefined : place;
 }
 
 /** Undefined: on the controller's leader. */
@@ -17,7 +21,7 @@ export function chooseSite(
   record: RouteRecord,
   source: { readonly channels: readonly ChannelName[]; readonly readsLog: boolean },
 ): RouteSite | undefined {
-  if (!isWorkSpread(parts) || record.definition.paused === true) return undefined;
+  if (!parts.placement.isSpread || record.definition.paused === true) return undefined;
   const to = targetName(parts, record);
   // An end that has never existed may turn out to be one that only the controller knows.
   if ([sourceName(parts, record), to].some(({ kind }) => kind === undefined || parts.needsController(kind)))
