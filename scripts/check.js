@@ -8,7 +8,8 @@ const CHECKS = {
   lint: 'node --max-old-space-size=8192 --max-semi-space-size=64 node_modules/eslint/bin/eslint.js .',
   types: 'tsc --noEmit && tsc --noEmit -p web',
   format: 'prettier --check --log-level warn .',
-  layers: 'depcruise --config .dependency-cruiser.cjs --output-type err src test bench scripts web',
+  layers:
+    'depcruise --config .dependency-cruiser.cjs --output-type err src test bench scripts web && node scripts/check-cycles.js',
   unused: 'knip',
 };
 
