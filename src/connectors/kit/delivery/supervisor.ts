@@ -45,6 +45,10 @@ export class Supervisor<Definition, Running extends Worker<Definition> = Worker<
     this.#kind = kind;
   }
 
+  get kind(): string {
+    return this.#kind.kind;
+  }
+
   get isStarted(): boolean {
     return this.#watches !== undefined;
   }
@@ -237,6 +241,6 @@ export class Supervisor<Definition, Running extends Worker<Definition> = Worker<
   }
 
   #logFailure(text: string, key: string, error: unknown): void {
-    this.#parts.log.error(text, { resource: `${this.#kind.kind} ${key}`, error });
+    this.#parts.log.error(text, { resource: `${this.kind} ${key}`, error });
   }
 }
