@@ -268,7 +268,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     for (const connection of this.#shared.connections.values())
       for (const channel of connection.info()?.session.channels.all() ?? [])
         channel.acknowledgements.releaseAll();
-    await this.#shared.shovels.restartAll();
+    await this.#shared.shovels.restart();
   }
 
   connections(): Iterable<ClientConnection> {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
@@ -142,6 +142,35 @@ describe('a delayed exchange', () => {
     await raw.call(1, 'exchange.delete', { ticket: 0, exchange: 'later', ifUnused: false, nowait: false });
     clock.advance(1_010);
     await expect.poll(() => held('exchanges:delays')).toBeUndefined();
+    expect(server.logged).toEqual([]);
+    await raw.close();
+    await server.stop();
+  });
+
+  it('routes a message once if its lease ends before its copies are stored', ONE_NODE, async () => {
+    const clock = new ManualClock();
+    const server = await startAmqpServer({ clock });
+    const { broker } = server;
+    const raw = await RawAmqp.open(server.port);
+    await raw.exchange('later', TYPE, options);
+    raw.publish('k', 'once', { exchange: 'later', properties: delayed({ tag: 'I', value: 1_000 }) });
+    await raw.declare('late');
+    await raw.bind('late', 'later', 'k');
+    const held = (name: string): number | undefined => {
+      const stats = broker.queueStats(channelName(`amqp.default.${name}`));
+      return stats && stats.ready + stats.delayed + stats.inFlight;
+    };
+    await expect.poll(() => held('exchanges:delays')).toBe(1);
+    const send = broker.send.bind(broker);
+    const sends = vi.spyOn(broker, 'send').mockImplementationOnce(async (messages, given) => {
+      await broker.settle({ tokens: given?.acks ?? [], settlement: { kind: 'nack', to: 'origin' } });
+      return send(messages, given);
+    });
+    clock.advance(1_010);
+    await expect
+      .poll(() => sends.mock.settledResults.filter(({ type }) => type !== 'incomplete'))
+      .toHaveLength(2);
+    expect(['late', 'exchanges:delays'].map(held)).toEqual([1, 0]);
     expect(server.logged).toEqual([]);
     await raw.close();
     await server.stop();

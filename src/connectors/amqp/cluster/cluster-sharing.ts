@@ -1,7 +1,7 @@
 import { percentEncode } from '../../../base/percent.js';
 import type { PublishGrant } from '../../../core/access/grants.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
 import { STORE_FEATURE_KIND } from '../../../core/ports/store-features.js';
 import type { Change } from '../../../core/registry/types.js';
 import { decodeSelector } from '../amqp10/links/queue-selector.js';
@@ -132,7 +132,6 @@ export class ClusterSharing implements Sharing {
       broker.registry.watch(MEMBERSHIP.kind, onMembership),
       broker.registry.watch(STORE_FEATURE_KIND, () => queueMicrotask(() => void this.#membership.update())),
       nodes.peers.watchMembers(() => void this.#membership.update()),
-      nodes.placement.watch(() => shovels.follow()),
     );
     nodes.inBackground(() => this.#keepChecking());
   }
@@ -140,7 +139,7 @@ export class ClusterSharing implements Sharing {
   async #keepChecking(): Promise<void> {
     while (!this.#nodes.isStopped) {
       void this.#membership.update();
-      this.#context.shovels.follow();
+      this.#context.shovels.reviewAll();
       this.#reports.send();
       await this.#nodes.pause(CLUSTER_LIMITS.tickMs);
     }
@@ -159,7 +158,7 @@ export class ClusterSharing implements Sharing {
     this.#context.topology.lead();
     await this.#membership.lead();
     this.#isLeading = true;
-    this.#context.shovels.follow();
+    this.#context.shovels.reviewAll();
   }
 
   stop(): void {
@@ -360,8 +359,9 @@ export class ClusterSharing implements Sharing {
   }
 
   /** A shovel runs where its source is led. One that counts its messages stays with the controller, because a move would restart the count. */
-  runsShovel(record: ShovelRecord): boolean {
-    if (!this.servesHere) return this.#isLeading;
+  placeOfShovel(record: ShovelRecord): RoutingTarget | undefined {
+    const controller = this.#isLeading ? ON_CONTROLLER : undefined;
+    if (!this.servesHere) return controller;
     const plan = this.#plans.get(record) ?? planOf(record.value);
     this.#plans.set(record, plan);
     const [uri] = plan.source.uris;
@@ -372,8 +372,6 @@ export class ClusterSharing implements Sharing {
           ?.queues.get(record.copyQueue ?? plan.source.queue ?? '')
       : undefined;
     // A stream's reader would lose its position in a move.
-    return queue === undefined || queue.type === 'stream'
-      ? this.#isLeading
-      : this.#nodes.placement.owns({ queue: queue.channel });
+    return queue === undefined || queue.type === 'stream' ? controller : { queue: queue.channel };
   }
 }

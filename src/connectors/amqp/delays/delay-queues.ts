@@ -2,6 +2,8 @@ import { DELAYS_SUFFIX } from '../config.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import type { ConnectionContext } from '../connection/context.js';
+import { Supervisor, type SupervisorParts } from '../../kit/delivery/supervisor.js';
+import type { DueContext, routeWhenDue } from './due-messages.js';
 import { PREFIX } from '../mapping/queue-channel.js';
 import { NameLocks } from '../topology/name-locks.js';
 import type { Delays } from '../topology/topology.js';
@@ -25,43 +27,61 @@ const QUEUE: Omit<Queue, 'channel'> = {
   alive: true,
 };
 
-interface Running {
+interface DelayQueue {
+  readonly vhost: Vhost;
   readonly queues: readonly [Queue];
-  readonly loop: { stop(): Promise<void> };
 }
+
+type Parts = DueContext & SupervisorParts & Pick<ConnectionContext, 'ids' | 'supervise'>;
 
 /**
  * Keeps one queue for each virtual host with a delayed exchange, in which messages that have no queue yet wait until they are due.
  * No policy applies to it. It outlives the exchanges while it has messages, because a client may declare them again.
  */
 export class DelayQueues implements Delays {
-  readonly #context: ConnectionContext;
-  /** By the name of the virtual host. */
-  readonly #running = new Map<string, Running>();
+  readonly #context: Parts;
+  /** The queues that exist and are needed, by the name of the virtual host. */
+  readonly #needed = new Map<string, DelayQueue>();
+  readonly #workers: Supervisor<DelayQueue>;
   readonly #locks = new NameLocks();
-  #isStarted = false;
   /** The numbers of publications start again in each process. */
   #runId: string | undefined;
 
-  constructor(context: ConnectionContext) {
+  constructor(context: Parts) {
+    let code: { readonly routeWhenDue: typeof routeWhenDue } | undefined;
     this.#context = context;
+    this.#workers = new Supervisor<DelayQueue>(context, {
+      kind: 'AMQP delay queue',
+      keys: () => this.#needed.keys(),
+      find: (name) => this.#needed.get(name),
+      watch: () => [],
+      placeOf: () => ON_CONTROLLER,
+      prepare: async () => (code = await import('./due-messages.js')),
+      start: ({ vhost, queues: [{ channel }] }) =>
+        code?.routeWhenDue(context, {
+          vhost,
+          channel,
+          onOrphan: () => context.supervise(this.review(vhost)),
+          publicationIn: (metadata) => this.#publicationIn(metadata),
+        }),
+    });
   }
 
   async start(): Promise<void> {
-    this.#isStarted = true;
+    this.#workers.start();
     await Promise.all(this.#context.topology.vhosts.all.map((vhost) => this.review(vhost)));
   }
 
-  async stop(): Promise<void> {
-    this.#isStarted = false;
-    await Promise.all([...this.#running.keys()].map((name) => this.#end(name)));
+  stop(): Promise<void> {
+    this.#needed.clear();
+    return this.#workers.stop();
   }
 
   queuesOf(vhost: Vhost): readonly [Queue] | undefined {
     const { broker, supervise, topology } = this.#context;
     // In a finalized cluster every node fills the queues, and the controller's leader routes their messages.
     const queues =
-      this.#running.get(vhost.name)?.queues ??
+      this.#needed.get(vhost.name)?.queues ??
       (topology.sharing.isShared ? ([{ ...QUEUE, channel: this.#channelOf(vhost) }] as const) : undefined);
     if (queues !== undefined && broker.queueStats(queues[0].channel) !== undefined) return queues;
     supervise(this.review(vhost));
@@ -72,10 +92,10 @@ export class DelayQueues implements Delays {
     return `${(this.#runId ??= this.#context.ids.uuid())} ${publication}`;
   }
 
-  readonly #publicationIn = (metadata: string): number | undefined => {
+  #publicationIn(metadata: string): number | undefined {
     const [runId, publication] = metadata.split(' ', 2);
     return runId === this.#runId ? Number(publication) : undefined;
-  };
+  }
 
   review(vhost: Vhost, isDeleted = false): Promise<void> {
     return this.#locks
@@ -94,7 +114,7 @@ export class DelayQueues implements Delays {
 
   async #review(vhost: Vhost, isDeleted: boolean): Promise<void> {
     const broker = ownBrokerOf(this.#context);
-    if (!this.#isStarted) {
+    if (!this.#workers.isStarted) {
       await this.#context.topology.sharing.reviewDelays(vhost, isDeleted);
       return;
     }
@@ -102,13 +122,13 @@ export class DelayQueues implements Delays {
     const exists = broker.queueStats(channel) !== undefined;
     const isNeeded = !isDeleted && this.#isNeeded(vhost, channel);
     if (exists && !isNeeded) await broker.change([{ do: 'delete-queue', channel, ifEmpty: !isDeleted }]);
-    if (!exists || !isNeeded) await this.#end(vhost.name);
+    if (!exists || !isNeeded) await this.#setNeeded(vhost, undefined);
     if (!isNeeded) return;
     if (!exists)
       await broker.change([
         { do: 'create-queue', channel, settings: {}, ifMissing: true, at: ON_CONTROLLER },
       ]);
-    await this.#begin(vhost, channel);
+    if (!this.#needed.has(vhost.name)) await this.#setNeeded(vhost, [{ ...QUEUE, channel }]);
   }
 
   #isNeeded(vhost: Vhost, channel: ChannelName): boolean {
@@ -117,22 +137,11 @@ export class DelayQueues implements Delays {
     );
   }
 
-  async #begin(vhost: Vhost, channel: ChannelName): Promise<void> {
-    const { routeWhenDue } = await import('./due-messages.js');
-    if (!this.#isStarted || this.#running.has(vhost.name)) return;
-    const onOrphan = (): void => this.#context.supervise(this.review(vhost));
-    const loop = routeWhenDue(this.#context, {
-      vhost,
-      channel,
-      onOrphan,
-      publicationIn: this.#publicationIn,
-    });
-    this.#running.set(vhost.name, { queues: [{ ...QUEUE, channel }], loop });
-  }
-
-  async #end(name: string): Promise<void> {
-    const running = this.#running.get(name);
-    this.#running.delete(name);
-    await running?.loop.stop();
+  /** Resolves when the queue's worker has started or stopped. */
+  #setNeeded(vhost: Vhost, queues: readonly [Queue] | undefined): Promise<void> {
+    if (queues === undefined) this.#needed.delete(vhost.name);
+    else this.#needed.set(vhost.name, { vhost, queues });
+    this.#workers.review(vhost.name);
+    return this.#workers.settled(vhost.name);
   }
 }

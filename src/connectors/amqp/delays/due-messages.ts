@@ -5,6 +5,7 @@ import type { Delivery } from '../../../core/queue-types.js';
 import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.js';
 import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
 import { channelOf } from '../mapping/queue-channel.js';
+import { move } from '../../kit/delivery/move.js';
 import { AMQP_LIMITS } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { withoutDeletedStreams } from '../tracing/dropped-copies.js';
@@ -20,6 +21,14 @@ import { ownBrokerOf } from '../../../core/access/own-authority.js';
 const WINDOW = 200;
 const WINDOW_BYTES = 8 * 2 ** 20;
 
+/** A full queue does what it does for a client's publish. Waiting would hold up the other exchanges of the virtual host. */
+const NO_WAITING = { whenFull: 'overflow', whenRefused: 'skip', quotas: 'pass' } as const;
+
+export type DueContext = Pick<
+  ConnectionContext,
+  'broker' | 'grants' | 'events' | 'clock' | 'log' | 'topology'
+>;
+
 interface DelayQueue {
   readonly vhost: Vhost;
   readonly channel: ChannelName;
@@ -29,7 +38,7 @@ interface DelayQueue {
 }
 
 /** Routes each message of a delay queue when its delay ends, by the bindings of that moment. */
-export function routeWhenDue(context: ConnectionContext, from: DelayQueue): DeliveryLoop<Delivery> {
+export function routeWhenDue(context: DueContext, from: DelayQueue): DeliveryLoop<Delivery> {
   const { clock, log } = context;
   const broker = ownBrokerOf(context);
   const { channel } = from;
@@ -59,7 +68,7 @@ export function routeWhenDue(context: ConnectionContext, from: DelayQueue): Deli
 }
 
 async function route(
-  context: ConnectionContext,
+  context: DueContext,
   { vhost, onOrphan, publicationIn }: DelayQueue,
   delivery: Delivery,
 ): Promise<void> {
@@ -94,7 +103,7 @@ async function route(
 
 /** The last journal entry also removes the waiting message, so a crash can repeat copies of a very wide fan-out but not lose one. */
 async function store(
-  context: ConnectionContext,
+  context: DueContext,
   delivery: Delivery,
   { policy, priority, bytes }: PublishProperties,
   { queues, publication }: { readonly queues: readonly Queue[]; readonly publication: number | undefined },
@@ -118,23 +127,20 @@ async function store(
   const step = Math.max(1, Math.min(AMQP_LIMITS.widePublish, fitting));
   for (let start = 0; start < queues.length; start += step) {
     const some = queues.slice(start, start + step);
-    const acks = start + step >= queues.length ? [delivery] : [];
-    const append = withoutDeletedStreams(context, some.filter(({ type }) => type === 'stream').map(copyFor));
-    const outcomes = await broker.send(some.filter(({ type }) => type !== 'stream').map(copyFor), {
-      acks,
-      append,
-      // Waiting would hold up the other exchanges of the virtual host.
-      quotas: 'pass',
-    });
+    const isLast = start + step >= queues.length;
+    const appends = withoutDeletedStreams(context, some.filter(({ type }) => type === 'stream').map(copyFor));
+    const sends = some.filter(({ type }) => type !== 'stream').map(copyFor);
+    const outcomes = await (isLast
+      ? move(broker, { ...NO_WAITING, deliveries: [delivery], sends, appends })
+      : broker.send(sends, { append: appends, quotas: NO_WAITING.quotas }));
     for (const outcome of outcomes) if (!outcome.ok) events.countRefusedCopy(outcome.error);
     // A send that stores nothing may leave its acknowledgement undone.
-    if (acks.length > 0 && append.length === 0 && !outcomes.some(({ ok }) => ok))
-      await remove(context, delivery);
+    if (isLast && appends.length === 0 && !outcomes.some(({ ok }) => ok)) await remove(context, delivery);
   }
 }
 
 /** Removes a message that no queue has taken. Its drop is reported at its exchange, or at the queues that refused it. */
-async function remove({ broker }: ConnectionContext, delivery: Delivery): Promise<void> {
+async function remove({ broker }: DueContext, delivery: Delivery): Promise<void> {
   const report = { event: 'moved', reason: 'its delay ended' } as const;
   await broker.settle({ tokens: [delivery], settlement: { kind: 'ack' }, report });
 }

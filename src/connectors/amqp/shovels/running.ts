@@ -1,10 +1,12 @@
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { MetricFamily } from '../../kit/connector.js';
 import { SHOVEL, SHOVEL_KIND, type ShovelRecord, type ShovelStatus } from '../model/shovels.js';
-import type { Shovel, ShovelContext } from './shovel.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import type { runAsUserOf, Shovel, ShovelContext } from './shovel.js';
+import { Supervisor } from '../../kit/delivery/supervisor.js';
 import { USER_KIND } from '../access/local-access.js';
 import type { ShovelAction } from '../topology/sharing.js';
+
+type Definition = RegistryEntry<ShovelRecord>;
 
 /** What the APIs that manage the connector use: the context of its connections, and its shovels. */
 export interface AdminContext extends ShovelContext {
@@ -14,58 +16,56 @@ export interface AdminContext extends ShovelContext {
 /** Runs the shovels of the registry. Their code is loaded with the first one. */
 export class RunningShovels {
   readonly #context: ShovelContext;
-  readonly #running = new Map<string, Shovel>();
-  /** The last of the starts and stops of each shovel, which run one after another. */
-  readonly #steps = new Map<string, Promise<void>>();
+  readonly #workers: Supervisor<Definition, Shovel>;
   /** The forwarded messages that the history has already been told of. */
   readonly #sampled = new WeakMap<Shovel, number>();
-  #unwatch: (() => void) | undefined;
 
   constructor(context: ShovelContext) {
+    const { broker, topology } = context;
+    let code: { readonly Shovel: typeof Shovel; readonly runAsUserOf: typeof runAsUserOf } | undefined;
     this.#context = context;
+    this.#workers = new Supervisor<Definition, Shovel>(context, {
+      kind: 'shovel',
+      keys: () => broker.registry.list(SHOVEL_KIND).map(({ key }) => key),
+      find: (key) => broker.registry.get<ShovelRecord>(SHOVEL_KIND, key),
+      watch: (changed) => [
+        broker.registry.watch(SHOVEL_KIND, changed),
+        broker.registry.watch(USER_KIND, () => this.reviewAll()),
+      ],
+      placeOf: ({ value }) => topology.sharing.placeOfShovel(value),
+      isSame: (before, now) => before.version === now.version,
+      ownerOf: ({ value }) => code?.runAsUserOf(context, value),
+      isExclusive: true,
+      prepare: async () => (code = await import('./shovel.js')),
+      start: (definition, pause) => {
+        // A virtual host that a client created by connecting is not stored.
+        topology.vhosts.open(definition.value.vhost);
+        return code && new code.Shovel(context, definition, pause, () => void this.restart(definition.key));
+      },
+    });
   }
 
   start(): void {
-    if (this.#unwatch !== undefined) return;
-    const { registry } = this.#context.broker;
-    const stops = [
-      registry.watch(SHOVEL_KIND, (key) => void this.restart(key)),
-      registry.watch(USER_KIND, () => {
-        for (const { rights } of this.#running.values()) rights.check();
-      }),
-    ];
-    this.#unwatch = () => {
-      for (const stop of stops) stop();
-    };
-    for (const { key } of registry.list(SHOVEL_KIND)) void this.restart(key);
+    this.#workers.start();
   }
 
-  async stop(): Promise<void> {
-    this.#unwatch?.();
-    this.#unwatch = undefined;
-    await this.restartAll();
+  stop(): Promise<void> {
+    return this.#workers.stop();
+  }
+
+  /** Call it when the place of a shovel, or the rights of its owner, may have changed. */
+  reviewAll(): void {
+    for (const { key } of this.#context.broker.registry.list(SHOVEL_KIND)) this.#workers.review(key);
   }
 
   /** Undefined until the shovel has been started. */
   statusOf(key: string): ShovelStatus | undefined {
-    return this.#running.get(key)?.status() ?? this.#context.topology.sharing.shovelStatus(key);
+    return this.#workers.get(key)?.status() ?? this.#context.topology.sharing.shovelStatus(key);
   }
 
   /** Those that run on this node. */
   statuses(): Record<string, ShovelStatus> {
-    return Object.fromEntries(Array.from(this.#running, ([key, shovel]) => [key, shovel.status()]));
-  }
-
-  /** Starts and stops the shovels whose source has changed its leader. */
-  follow(): void {
-    if (this.#unwatch === undefined) return;
-    for (const { key } of this.#context.broker.registry.list(SHOVEL_KIND))
-      if (!this.#steps.has(key) && this.#runsHere(key) !== this.#running.has(key)) void this.restart(key);
-  }
-
-  #runsHere(key: string): boolean {
-    const entry = this.#entryOf(key);
-    return entry !== undefined && this.#context.topology.sharing.runsShovel(entry.value);
+    return Object.fromEntries(Array.from(this.#workers.entries(), ([key, shovel]) => [key, shovel.status()]));
   }
 
   /** Like `settled` or `restart`, on whichever node runs the shovel. */
@@ -73,39 +73,20 @@ export class RunningShovels {
     await Promise.all([this[action](key), this.#context.topology.sharing.afterShovel(action, key)]);
   }
 
-  /** Resolves when the changes of the shovel so far have taken effect. */
-  async settled(key: string): Promise<void> {
-    await this.#steps.get(key);
+  /** Resolves when the changes so far, of one shovel or of all, have taken effect. */
+  async settled(key?: string): Promise<void> {
+    await this.#workers.settled(key);
+    for (const [one, shovel] of [...this.#workers.entries()]) if ((key ?? one) === one) await shovel.prepared;
   }
 
-  /** Stops the shovel, and starts it as the registry has it then, if it still does. */
-  restart(key: string): Promise<void> {
-    return this.#inTurn(key, async () => {
-      const before = this.#running.get(key);
-      await before?.stop(this.#entryOf(key)?.value.copyQueue !== before.record.copyQueue);
-      this.#running.delete(key);
-      if (this.#unwatch === undefined || !this.#runsHere(key)) return;
-      const { Shovel } = await import('./shovel.js');
-      const entry = this.#entryOf(key);
-      if (entry === undefined) return;
-      // A virtual host that a client created by connecting is not stored.
-      this.#context.topology.vhosts.open(entry.value.vhost);
-      const shovel: Shovel = new Shovel(this.#context, entry.value, {
-        onFinished: () => void this.#finish(shovel, entry),
-        onRightsChanged: () => void this.restart(key),
-      });
-      this.#running.set(key, shovel);
-      await shovel.prepared;
-    });
-  }
-
-  async restartAll(): Promise<void> {
-    const keys = new Set([...this.#running.keys(), ...this.#steps.keys()]);
-    await Promise.all(Array.from(keys, (key) => this.restart(key)));
+  /** Stops one shovel or all, and starts those that the registry still has. */
+  async restart(key?: string): Promise<void> {
+    await this.#workers.restart(key);
+    await this.settled(key);
   }
 
   *takePublishCounts(): Iterable<{ kind: string; id: string; count: number }> {
-    for (const [id, shovel] of this.#running) {
+    for (const [id, shovel] of this.#workers.entries()) {
       const { forwarded } = shovel.status();
       const count = forwarded - (this.#sampled.get(shovel) ?? 0);
       this.#sampled.set(shovel, forwarded);
@@ -114,8 +95,8 @@ export class RunningShovels {
   }
 
   metrics(): readonly MetricFamily[] {
-    if (this.#running.size === 0) return [];
-    const all = Array.from(this.#running.values(), (shovel) => ({
+    if (this.#workers.size === 0) return [];
+    const all = Array.from(this.#workers.entries(), ([, shovel]) => ({
       labels: { vhost: shovel.record.vhost, shovel: shovel.record.name },
       ...shovel.status(),
     }));
@@ -133,31 +114,5 @@ export class RunningShovels {
         samples: all.map(({ labels, reason }) => ({ labels, value: reason === undefined ? 0 : 1 })),
       },
     ];
-  }
-
-  /** The definition is deleted after the acknowledgements have been sent, so whoever sees it gone finds the source settled. */
-  #finish(shovel: Shovel, { key, version }: RegistryEntry<ShovelRecord>): Promise<void> {
-    return this.#inTurn(key, async () => {
-      if (this.#running.get(key) !== shovel || this.#entryOf(key)?.version !== version) return;
-      await shovel.stop(false);
-      await ownBrokerOf(this.#context).change([{ do: 'remove', kind: SHOVEL_KIND, key, expected: version }]);
-    });
-  }
-
-  #entryOf(key: string): RegistryEntry<ShovelRecord> | undefined {
-    return this.#context.broker.registry.get<ShovelRecord>(SHOVEL_KIND, key);
-  }
-
-  #inTurn(key: string, step: () => Promise<void>): Promise<void> {
-    const done = (this.#steps.get(key) ?? Promise.resolve())
-      .then(step)
-      .catch((error: unknown) =>
-        this.#context.log.error('Failed to start, stop or delete a shovel', { shovel: key, error }),
-      )
-      .then(() => {
-        if (this.#steps.get(key) === done) this.#steps.delete(key);
-      });
-    this.#steps.set(key, done);
-    return done;
   }
 }

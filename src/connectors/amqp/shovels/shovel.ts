@@ -10,15 +10,18 @@ import { ANY_MESSAGE, CYCLE, Cycles } from './cycles.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import { LocalSession } from './local-session.js';
 import { type ShovelPlan, planOf, type EndpointPlan } from './plan.js';
-import type { ShovelStatus, ShovelRecord } from '../model/shovels.js';
+import { type ShovelStatus, type ShovelRecord, SHOVEL_KIND } from '../model/shovels.js';
 import { rewrite } from './rewrite.js';
 import { reasonOf, type Session } from './session.js';
 import { Transfer } from './transfer.js';
 import type { ShovelUri } from './uri.js';
-import { MandateWatch, type Mandate } from '../../kit/delivery/mandate.js';
+import type { Worker } from '../../kit/delivery/worker-kind.js';
+import type { Mandate, PauseState } from '../../kit/delivery/mandate.js';
 import { ACCESSES } from '../../../core/access/resource.js';
 import { need, type Need } from '../../kit/access/declarations.js';
 import type { ImportedUsers } from '../access/imported-users.js';
+import type { RegistryEntry } from '../../../core/registry/types.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 interface Endpoint {
   readonly title: 'source' | 'destination';
@@ -35,22 +38,19 @@ export interface ShovelContext extends ConnectionContext {
   readonly importedUsers: ImportedUsers;
 }
 
-interface ShovelEvents {
-  /** The shovel has moved as many messages as `src-delete-after` asks for. */
-  readonly onFinished: () => void;
-  readonly onRightsChanged: () => void;
-}
-
 const STOP_POLL_MS = 5;
 
 /** A running shovel. Each endpoint has its own loop of connections, so that a failure of one does not make the other start again. */
-export class Shovel {
+export class Shovel implements Worker<unknown> {
   readonly record: ShovelRecord;
   /** Resolves when a source exchange in this broker is being collected from, or the first attempt at that has failed. */
   readonly prepared: Promise<void>;
   #onPrepared = (): void => undefined;
-  /** While its owner lacks a right, it makes no connection. It is started again at each change. */
-  readonly rights: MandateWatch;
+  readonly #definition: RegistryEntry<ShovelRecord>;
+  /** While its owner lacks a right, it makes no connection. */
+  readonly #rights: PauseState;
+  readonly #pausedFor: string | undefined;
+  readonly #restart: () => void;
   readonly #context: ShovelContext;
   readonly #clock: Clock;
   readonly #plan: ShovelPlan;
@@ -59,16 +59,23 @@ export class Shovel {
   readonly #transfer: Transfer;
   readonly #closing = new AbortController();
   readonly #loops: Promise<unknown>;
-  readonly #onFinished: () => void;
+  #closed: Promise<void> | undefined;
+  #finishing: Promise<void> | undefined;
+  #stopped: Promise<void> | undefined;
   /** The source's session, from the moment at which it asks for messages. */
   #consuming: Session | undefined;
-  #isTaking = true;
   #forwarded = 0;
   #remaining: number;
   #since: number;
   #logged: string | undefined;
 
-  constructor(context: ShovelContext, record: ShovelRecord, { onFinished, onRightsChanged }: ShovelEvents) {
+  constructor(
+    context: ShovelContext,
+    definition: RegistryEntry<ShovelRecord>,
+    rights: PauseState,
+    restart: () => void,
+  ) {
+    const record = definition.value;
     const plan = planOf(record.value);
     const endpointOf = (title: Endpoint['title']): Endpoint => ({
       title,
@@ -83,7 +90,10 @@ export class Shovel {
     this.#plan = plan;
     this.#source = endpointOf('source');
     this.#destination = endpointOf('destination');
-    this.#onFinished = onFinished;
+    this.#definition = definition;
+    this.#rights = rights;
+    this.#pausedFor = rights.reason;
+    this.#restart = restart;
     this.#remaining = typeof plan.deleteAfter === 'number' ? plan.deleteAfter : Infinity;
     this.#since = context.clock.now();
     const passage = () => ({
@@ -104,13 +114,8 @@ export class Shovel {
     });
     this.prepared = new Promise((resolve) => (this.#onPrepared = resolve));
     if (plan.source.exchange === undefined || this.#source.uri.remote !== undefined) this.#onPrepared();
-    this.rights = new MandateWatch(context, {
-      label: `shovel ${record.name}`,
-      mandate: () => runAsUserOf(context, record),
-      onChange: onRightsChanged,
-    });
-    this.#destination.problem = this.rights.reason;
-    if (this.rights.reason !== undefined) this.#closing.abort();
+    this.#destination.problem = rights.reason;
+    if (rights.reason !== undefined) this.#closing.abort();
     this.#loops = Promise.all([
       this.#keepConnected(this.#source, (session) => this.#serveSource(session)),
       this.#keepConnected(this.#destination, (session) => this.#serveDestination(session)),
@@ -134,17 +139,48 @@ export class Shovel {
     };
   }
 
-  /** Waits a short time for the confirms that are due, so that a stop repeats no message. `isRemoved` deletes the queue of a source exchange. */
-  async stop(isRemoved: boolean): Promise<void> {
-    this.#isTaking = false;
-    this.rights.close();
+  /** It starts again whenever its owner gains or loses a right that it needs. */
+  update(): void {
+    if (this.#closed === undefined && this.#rights.reason !== this.#pausedFor) this.#restart();
+  }
+
+  /** Also deletes the queue of a source exchange, if the registry's definition no longer has it. */
+  stop(): Promise<void> {
+    return (this.#stopped ??= this.#stop());
+  }
+
+  async #stop(): Promise<void> {
+    await (this.#finishing ?? (this.#closed ??= this.#close()));
+    const now = this.#context.broker.registry.get<ShovelRecord>(SHOVEL_KIND, this.#definition.key);
+    if (now?.value.copyQueue !== this.record.copyQueue) await this.#deleteCopyQueue();
+  }
+
+  /**
+   * Call it when the shovel has moved as many messages as `src-delete-after` asks for. The definition is deleted after the acknowledgements
+   * have been sent, so whoever sees it gone finds the source settled.
+   */
+  #finish(): void {
+    if (this.#closed !== undefined) return;
+    const { key, version } = this.#definition;
+    const remove = async (): Promise<void> => {
+      await (this.#closed = this.#close());
+      await ownBrokerOf(this.#context).change([{ do: 'remove', kind: SHOVEL_KIND, key, expected: version }]);
+    };
+    this.#finishing = remove().catch((error: unknown) =>
+      this.#context.log.error('Failed to delete a shovel that has finished', { shovel: key, error }),
+    );
+  }
+
+  /** Waits a short time for the confirms that are due, so that a stop repeats no message. */
+  async #close(): Promise<void> {
+    // The caller may be in the middle of settling a message.
+    await Promise.resolve();
     // Unlike the clock's timers, this one keeps a stopping process alive.
     for (let ms = 0; this.#transfer.isBusy && ms < SHOVEL_LIMITS.stopStepMs; ms += STOP_POLL_MS)
       await setTimeout(STOP_POLL_MS);
     this.#closing.abort();
     await this.#loops;
     this.#reportLost();
-    if (isRemoved) await this.#deleteCopyQueue();
   }
 
   /** With `on-publish` or `no-ack`, the source no longer has the messages that the shovel still holds. */
@@ -247,7 +283,7 @@ export class Shovel {
     try {
       if (destination.queue !== undefined && cycles.leadsBack(this.#plan, ANY_MESSAGE))
         return `nothing is moved to queue '${destination.queue}', because ${CYCLE}`;
-      if (this.#remaining === 0) this.#onFinished();
+      if (this.#remaining === 0) this.#finish();
       else
         await session.consume({
           queue,
@@ -256,7 +292,11 @@ export class Shovel {
           prefetch: Math.min(prefetch, this.#remaining),
           deliver: (message, acknowledge) => {
             // The source requeues what is not taken when the session closes.
-            if (this.#consuming === session && this.#isTaking && this.#transfer.size < this.#remaining)
+            if (
+              this.#consuming === session &&
+              this.#closed === undefined &&
+              this.#transfer.size < this.#remaining
+            )
               this.#transfer.add(message, acknowledge);
           },
         });
@@ -300,7 +340,7 @@ export class Shovel {
   #onForwarded(): void {
     this.#forwarded++;
     if (this.#transfer.size === 0) this.#logged = undefined;
-    if (--this.#remaining === 0) this.#onFinished();
+    if (--this.#remaining === 0) this.#finish();
   }
 
   async #deleteCopyQueue(): Promise<void> {
@@ -351,7 +391,10 @@ async function ensureQueue(
 }
 
 /** A shovel runs while its owner could create it, and may use its endpoints in this broker. */
-function runAsUserOf({ importedUsers, topology }: ShovelContext, { owner, value }: ShovelRecord): Mandate {
+export function runAsUserOf(
+  { importedUsers, topology }: ShovelContext,
+  { owner, value }: ShovelRecord,
+): Mandate {
   if (owner === undefined || importedUsers.isAdministrator(owner)) return { owner, needs: [] };
   const { source, destination } = planOf(value);
   // With several URIs, the shovel goes on to the next one by itself.

@@ -4,6 +4,7 @@ import { NO_LOCKS } from './name-locks.js';
 import { queueChange } from './records.js';
 import { TRANSIENT, type Sharing } from './sharing.js';
 import type { Topology } from './topology.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 
 const nothing = (): undefined => undefined;
 
@@ -69,7 +70,7 @@ export function localSharing(broker: Broker, topology: Topology): Sharing {
     refreshStats: nothing,
     alarms: () => broker.resourceAlarms(),
 
-    runsShovel: () => true,
+    placeOfShovel: () => ON_CONTROLLER,
     shovelStatus: nothing,
     afterShovel: nothing,
   };

@@ -1,3 +1,4 @@
+import type { RoutingTarget } from '../../../core/ports/placement.js';
 import type { Change } from '../../../core/registry/types.js';
 import type { Binding, Queue, QueueDefinition } from '../model/types.js';
 import type { Vhost } from './vhost.js';
@@ -187,7 +188,8 @@ export interface Sharing {
 
   // Shovels
 
-  runsShovel(record: ShovelRecord): boolean;
+  /** The shovel runs on the leader of this target. Undefined: not on this node. */
+  placeOfShovel(record: ShovelRecord): RoutingTarget | undefined;
   /** The last reported status of a shovel on another node. */
   shovelStatus(key: string): ShovelStatus | undefined;
   /** Has the other nodes wait for a shovel or restart it, and fetches the status of all their shovels. */
