@@ -295,7 +295,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   *#occupants(): Iterable<Occupant> {
-    yield* this.#sharing.occupants();
+    yield* this.#sharing.reports.occupants();
     for (const connection of this.#shared.connections.values()) {
       const session = connection.info()?.session;
       if (session === undefined) continue;

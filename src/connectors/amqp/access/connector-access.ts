@@ -3,15 +3,8 @@ import { ACCESSES, ANY_ACCESS, type Origin } from '../../../core/access/resource
 import type { ChannelName } from '../../../core/channel-name.js';
 import { type Identity as TokenIdentity, passwordToken, watchShown } from '../../kit/access/identity.js';
 import { type QueueChannelMapping, channelOf } from '../mapping/queue-channel.js';
-import {
-  DEFAULT_EXCHANGE,
-  permissionOf,
-  principalIn,
-  type Asked,
-  type AccessPolicy,
-  type Credentials,
-  type Topic,
-} from './access-policy.js';
+import type { Asked, AccessPolicy, Credentials, Topic } from './access-policy.js';
+import { DEFAULT_EXCHANGE, permissionOf, principalIn } from './access-policy.js';
 import type { Identity } from '../model/clients.js';
 import type { LocalAccess } from './local-access.js';
 import { checkLogin, isListed } from './login.js';

@@ -1,11 +1,6 @@
 import type { Exchange } from '../model/types.js';
-import {
-  type AccessPolicy,
-  type Asked,
-  type Permission,
-  DEFAULT_EXCHANGE,
-  permissionOf,
-} from './access-policy.js';
+import type { AccessPolicy, Asked, Permission } from './access-policy.js';
+import { DEFAULT_EXCHANGE, permissionOf } from './access-policy.js';
 import type { Identity } from '../model/clients.js';
 import { isReplyName } from '../topology/direct-replies.js';
 import { isImported } from './imported-users.js';

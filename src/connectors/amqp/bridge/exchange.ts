@@ -12,9 +12,8 @@ import type {
 import type { ConnectionContext } from '../connection/context.js';
 import { encodeOrigin, encodeRoute } from '../mapping/message-origin.js';
 import { DURATION_MS_MAX } from '../mapping/publish-properties.js';
-import { routingTypeOf, type Exchange, type BridgeQueue, type Queue } from '../model/types.js';
+import { internalQueue, routingTypeOf, type Exchange, type BridgeQueue, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
-import { EMPTY_TABLE } from '../wire/field-table.js';
 import { encodeProperties } from '../wire/properties.js';
 import { ReplyError } from '../wire/reply.js';
 import { propertiesOf, routingKeyOf, SHORT_STRING_BYTES_MAX, topicOf } from './messages.js';
@@ -38,20 +37,7 @@ export class ExchangeEndpoint implements BridgedExchange, BridgeQueue {
     this.#bridge = bridge;
     this.#name = exchange;
     this.vhost = vhost;
-    this.queue = {
-      name: inbox,
-      channel: inbox,
-      type: 'classic',
-      durable: true,
-      exclusiveTo: undefined,
-      autoDelete: false,
-      arguments: EMPTY_TABLE,
-      effective: EMPTY_TABLE,
-      policies: { user: undefined, operator: undefined, definition: {} },
-      consumers: 0,
-      usedAt: 0,
-      alive: true,
-    };
+    this.queue = internalQueue(inbox, inbox);
   }
 
   get hasUsers(): boolean {

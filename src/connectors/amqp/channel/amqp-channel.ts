@@ -318,7 +318,7 @@ export class AmqpChannel implements AckedChannel {
    */
   end(): readonly Queue[] {
     this.closed = true;
-    this.host.sharing.noteClientsChanged();
+    this.host.sharing.reports.sendSoon();
     this.acknowledgements.stop();
     this.dropReplyConsumer();
     // Pending confirms are dropped, because the channel is gone.

@@ -1,6 +1,5 @@
 import type { Broker, BrokerView } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
-import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
@@ -16,7 +15,7 @@ import type { AmqpChannel } from './amqp-channel.js';
 import type { ClientWriter } from './client-writer.js';
 import type { Consumer } from './consuming/consumer.js';
 import type { DirectReplies } from '../topology/direct-replies.js';
-import type { HeldBytes } from './transaction.js';
+import type { HeldBytes, Commit } from './transaction.js';
 import type { ConsumerConnection, MessageEvents } from '../../../core/ports/observer.js';
 import type { Grants } from '../../../core/access/grants.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
@@ -84,11 +83,7 @@ export interface ChannelHost extends SessionServices {
   /**
    * Stores messages and acknowledges deliveries atomically. Returns false if nothing was stored.
    */
-  commit(
-    messages: readonly OutgoingMessage[],
-    events: readonly OutgoingMessage[],
-    acks: readonly LeaseToken[],
-  ): Promise<boolean>;
+  commit(commit: Commit): Promise<boolean>;
   /**
    * Schedules a refill of the consumer's credit for the end of this tick, or for when the socket
    * has room.

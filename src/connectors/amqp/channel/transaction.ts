@@ -6,6 +6,7 @@ import type { Content } from '../wire/frame-writer.js';
 import { ReplyError } from '../wire/reply.js';
 import type { SettleHow } from './host.js';
 import type { Unacked } from './unacked.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
 
 /** An uncommitted publish, with one message for each queue that it was routed to when it was received. */
 export interface HeldPublish {
@@ -29,6 +30,13 @@ export interface HeldSettlement {
   readonly tag: number;
   readonly unacked: Unacked;
   readonly how: SettleHow;
+}
+
+/** What a transaction stores and acknowledges in one journal entry. `events` are its messages for streams. */
+export interface Commit {
+  readonly messages: readonly OutgoingMessage[];
+  readonly events: readonly OutgoingMessage[];
+  readonly acks: readonly LeaseToken[];
 }
 
 interface Held {

@@ -15,12 +15,9 @@ import {
   type RegistryChange,
   type DeletionConditions,
   type PartitionedSender,
-  type QueueLease,
-  type UncommittedPublish,
-  type ShovelAction,
 } from '../topology/sharing.js';
 import { planOf, type ShovelPlan } from '../shovels/plan.js';
-import type { ShovelRecord, ShovelStatus } from '../model/shovels.js';
+import type { ShovelRecord } from '../model/shovels.js';
 import { bindingOfRecord, bindingRecord, type BindingRecord, queueChange } from '../topology/records.js';
 import type { Binding, Queue, QueueDefinition } from '../model/types.js';
 import { Vhost } from '../topology/vhost.js';
@@ -40,9 +37,8 @@ import { CONSUMED, consumedKey, TRANSIENT_VHOSTS, vhostChange } from '../topolog
 import { followSharedVhosts } from './vhosts.js';
 import { recount } from '../channel/remote-queue.js';
 import { queueLock } from '../topology/lock-names.js';
-import type { LeaseToken, ResourceAlarm } from '../../../core/queue-types.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Occupant, Wants, Suffice, ListedClient } from '../model/clients.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
+import type { Wants, Suffice, ListedClient } from '../model/clients.js';
 
 /**
  * Joins the AMQP connectors of a cluster's nodes. Only a node with several partitions loads it. Until the cluster is finalized, only the
@@ -52,12 +48,12 @@ export class ClusterSharing implements Sharing {
   readonly node: string;
   readonly locks: ClusterLocks;
   readonly replies: RemoteReplies;
+  readonly reports: Reports;
+  readonly commits: Transactions;
   readonly #local: Sharing;
   readonly #uses: QueueUses;
   readonly #deletions: QueueDeletions;
-  readonly #reports: Reports;
   readonly #stats: ClusterStats;
-  readonly #transactions: Transactions;
   readonly #context: NodesParts['context'];
   readonly #nodes: Nodes;
   readonly #membership: Membership;
@@ -76,9 +72,9 @@ export class ClusterSharing implements Sharing {
     this.locks = new ClusterLocks(nodes);
     this.#uses = new QueueUses(nodes, this.locks);
     this.#deletions = new QueueDeletions(nodes, this.#uses);
-    this.#reports = new Reports(nodes);
+    this.reports = new Reports(nodes);
     this.#stats = new ClusterStats(nodes, loadApi);
-    this.#transactions = new Transactions(nodes);
+    this.commits = new Transactions(nodes);
     this.#membership = new Membership(nodes, this.locks, this.#uses, this.#deletions);
     this.#bound = nodes.define('bound', (record: BindingRecord) =>
       topology.onBound?.(topology.vhosts.recorded(record.vhost), bindingOfRecord(record)),
@@ -87,12 +83,12 @@ export class ClusterSharing implements Sharing {
       topology.delays?.review(topology.vhosts.known(name) ?? new Vhost(name), isDeleted),
     );
     this.replies = new RemoteReplies(nodes);
-    limits.onChanged = () => this.#reports.sendSoon();
+    limits.onChanged = () => this.reports.sendSoon();
     parts.peers.registerSelectors((source) => decodeSelector(source, clock));
   }
 
   get isShared(): boolean {
-    return this.#nodes.listed !== undefined;
+    return this.#nodes.isShared;
   }
 
   get hasTopology(): boolean {
@@ -103,7 +99,7 @@ export class ClusterSharing implements Sharing {
     return this.#membership.isListed && !this.#isBridged;
   }
 
-  /** An exchange that is joined with MQTT routes by MQTT's subscriptions, which only the controller's leader knows. */
+  /** With the MQTT bridge, routing depends on MQTT's subscriptions, which only the controller's leader knows. */
   get #isBridged(): boolean {
     return this.#context.topology.bridgeQueue !== undefined;
   }
@@ -117,7 +113,7 @@ export class ClusterSharing implements Sharing {
     const nodes = this.#nodes;
     let wasListed = this.#membership.isListed;
     const onMembership = (): void => {
-      // Their exclusive queues are being deleted.
+      // A node that is no longer listed loses its exclusive queues, so its clients must reconnect.
       if (wasListed && !this.#membership.isListed)
         for (const connection of connections.values())
           connection.closeConnection(
@@ -140,7 +136,7 @@ export class ClusterSharing implements Sharing {
     while (!this.#nodes.isStopped) {
       void this.#membership.update();
       this.#context.shovels.reviewAll();
-      this.#reports.send();
+      this.reports.send();
       await this.#nodes.pause(CLUSTER_LIMITS.tickMs);
     }
   }
@@ -179,7 +175,7 @@ export class ClusterSharing implements Sharing {
     if (!this.isShared || limits.isEmpty) return checked;
     return Promise.resolve(checked).then(async (identity) => {
       const isConnection = identity !== undefined && identity.origin?.protocol !== 'amqp-management';
-      if (isConnection && limits.limitsConnections(identity.user)) await this.#reports.refresh();
+      if (isConnection && limits.limitsConnections(identity.user)) await this.reports.refresh();
       return identity;
     });
   }
@@ -300,42 +296,6 @@ export class ClusterSharing implements Sharing {
     return this.isShared ? new SendQueues(this.#nodes, client, grant) : undefined;
   }
 
-  prepareCommit(
-    acks: readonly QueueLease[],
-    publishes: readonly UncommittedPublish[],
-  ): Promise<void> | undefined {
-    return this.isShared ? this.#transactions.prepare(acks, publishes) : undefined;
-  }
-
-  get needsValidAcks(): boolean {
-    return this.isShared;
-  }
-
-  isInDoubt(error: BrokerError): boolean {
-    return this.isShared && error.errorCode !== 'not-admitted';
-  }
-
-  /** The failure of another node closes only the channel, so that the connection keeps its other consumers. */
-  commitError(caught: unknown, outcome: string): unknown {
-    if (!this.isShared || !(caught instanceof BrokerError)) return caught;
-    if (caught.kind !== 'unavailable' && caught.kind !== 'draining') return caught;
-    return new ReplyError(caught.kind === 'draining' ? 320 : 406, `${outcome}: ${caught.message}`, {
-      cause: caught,
-    });
-  }
-
-  noteClientsChanged(): void {
-    this.#reports.sendSoon();
-  }
-
-  occupants(): Iterable<Occupant> {
-    return this.#reports.occupants();
-  }
-
-  refreshOccupants(): Promise<unknown> | undefined {
-    return this.isShared ? this.#reports.refresh() : undefined;
-  }
-
   clients(query: URLSearchParams, wants: Wants, suffice?: Suffice): Promise<readonly ListedClient[]> {
     return this.#stats.clients(query, wants, suffice);
   }
@@ -346,19 +306,7 @@ export class ClusterSharing implements Sharing {
     return Promise.all([this.clients(new URLSearchParams(), {}), this.#recount(queues)]);
   }
 
-  alarms(): readonly ResourceAlarm[] {
-    return this.#reports.alarms();
-  }
-
-  shovelStatus(key: string): ShovelStatus | undefined {
-    return this.#reports.shovelStatus(key);
-  }
-
-  afterShovel(action: ShovelAction, key: string): Promise<void> {
-    return this.#reports.afterShovel(action, key);
-  }
-
-  /** A shovel runs where its source is led. One that counts its messages stays with the controller, because a move would restart the count. */
+  /** A shovel runs where its source is led. One that counts its messages stays with the controller, because changing nodes would restart the count. */
   placeOfShovel(record: ShovelRecord): RoutingTarget | undefined {
     const controller = this.#isLeading ? ON_CONTROLLER : undefined;
     if (!this.servesHere) return controller;
@@ -371,7 +319,7 @@ export class ClusterSharing implements Sharing {
           .known(uri.vhost)
           ?.queues.get(record.copyQueue ?? plan.source.queue ?? '')
       : undefined;
-    // A stream's reader would lose its position in a move.
+    // A stream's reader would lose its position if it changed nodes.
     return queue === undefined || queue.type === 'stream' ? controller : { queue: queue.channel };
   }
 }

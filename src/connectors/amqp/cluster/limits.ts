@@ -14,6 +14,6 @@ export const CLUSTER_LIMITS = {
   tickMs: 1_000,
   /** How long a node may take to hear of a deletion that a partition has applied. */
   deletionLagMs: 1_000,
-  /** The requesters on other nodes that are remembered to be gone. */
+  /** The most requesters of direct replies on other nodes that are remembered as disconnected. */
   absentRequesters: 1_000,
 } as const;

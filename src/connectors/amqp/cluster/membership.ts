@@ -22,7 +22,7 @@ import {
 } from '../topology/transient.js';
 import { forgetIfUnrecorded } from './vhosts.js';
 
-/** On the controller's leader: begins the sharing, lists the nodes that serve clients, and cleans up after those that have left. */
+/** Runs on the controller's leader. It writes the transient definitions to the registry, lists the nodes that serve clients, and cleans up after those that have left. */
 export class Membership {
   readonly #nodes: Nodes;
   readonly #locks: Locks;
@@ -63,7 +63,7 @@ export class Membership {
     if (!this.isListed && !(await this.#nodes.retryOnFailover(() => this.#hasSurvivor()).catch(() => true))) {
       await dropTransient(ownBrokerOf(context));
       for (const vhost of context.topology.vhosts.all) forgetIfUnrecorded(context, vhost);
-      // The declared queues are then spread too. No node is listed until they exist.
+      // Sharing begins now, so that the configuration's queues are spread too. No node is listed until they exist.
       if (isFinalized(context.broker.registry)) await this.#share([]);
     } else await restoreChannels(ownBrokerOf(context), context.topology.vhosts, context.topology.sharing);
   }

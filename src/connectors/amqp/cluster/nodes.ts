@@ -72,6 +72,10 @@ export class Nodes {
     );
   }
 
+  get isShared(): boolean {
+    return this.listed !== undefined;
+  }
+
   get isStopped(): boolean {
     return this.#stopping.signal.aborted;
   }

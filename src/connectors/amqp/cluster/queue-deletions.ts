@@ -45,7 +45,7 @@ export class QueueDeletions {
         await context.broker.refresh(channels);
         if (ifUnused && !(await this.#uses.recount(vhost, [queue]))) throw unanswered();
         if (!ifEmpty || !queue.alive) return;
-        // A refusal must not wait for the search, which needs every partition.
+        // Refuse early if possible, because the search of the outboxes waits for every partition.
         check();
         const isAwaited = await this.#nodes.peers.holds.hasMessagesOnTheirWay(channels);
         // A message that has left its outbox meanwhile is in the queue now.
@@ -91,7 +91,7 @@ export class QueueDeletions {
     });
   }
 
-  /** Checks, holds and checks again. The first check spares a busy queue the hold. */
+  /** Checks the condition, blocks new uses on all nodes, and checks again. Thanks to the first check, a queue in use is never blocked. */
   async #delete(
     vhost: Vhost,
     names: readonly string[],

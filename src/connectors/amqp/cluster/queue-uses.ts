@@ -41,7 +41,7 @@ export class QueueUses {
     )?.value.exclusiveTo?.node;
   }
 
-  /** Brings the counts up to date, and waits for a deletion that the end of a connection to another node has made due. */
+  /** Updates the counts. If the queue is exclusive to a connection on another node that has just closed, it waits for the deletion. */
   async beforeDeclare(vhost: Vhost, queue: Queue): Promise<void> {
     const { broker } = this.#nodes.context;
     const isForeign = queue.exclusiveTo === ON_ANOTHER_NODE;

@@ -1,10 +1,6 @@
 import { LinkedMap } from '../../../base/linked-map.js';
-import {
-  type DeliveredContent,
-  isReplyName,
-  REPLY_QUEUE,
-  type ReplyConsumer,
-} from '../topology/direct-replies.js';
+import type { DeliveredContent, ReplyConsumer } from '../topology/direct-replies.js';
+import { isReplyName, REPLY_QUEUE } from '../topology/direct-replies.js';
 import { AMQP_LIMITS } from '../config.js';
 import { resourceKey } from '../topology/records.js';
 import type { Vhost } from '../topology/vhost.js';

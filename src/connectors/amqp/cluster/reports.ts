@@ -4,7 +4,7 @@ import type { ShovelStatus } from '../model/shovels.js';
 import { resourceKey } from '../topology/records.js';
 import { CLUSTER_LIMITS } from './limits.js';
 import type { Nodes, Call } from './nodes.js';
-import type { ShovelAction } from '../topology/sharing.js';
+import type { ShovelAction, NodeReports } from '../topology/sharing.js';
 
 interface Report {
   /** Empty unless a virtual host or a user has a limit. */
@@ -17,8 +17,7 @@ type ShovelRequest = readonly [action: ShovelAction, key: string];
 
 const EMPTY = JSON.stringify({ occupants: [], shovels: {}, alarms: [] });
 
-/** What the other nodes must know without asking: the connections that count against limits, alarms, and the state of shovels. */
-export class Reports {
+export class Reports implements NodeReports {
   readonly #nodes: Nodes;
   readonly #tell: Call<Report, null>;
   readonly #askToTell: Call<null, unknown>;
@@ -42,7 +41,7 @@ export class Reports {
     this.#afterShovel = nodes.define('shovel', act, CLUSTER_LIMITS.slowAnswerMs);
   }
 
-  /** The clients of a failed node reconnect at once, so theirs stop counting with its membership. */
+  /** The clients of a failed node reconnect at once, so its connections stop counting when it leaves the cluster. */
   *occupants(): Iterable<Occupant> {
     for (const node of this.#nodes.peers.members()) yield* this.#received.get(node)?.occupants ?? [];
   }
@@ -63,8 +62,8 @@ export class Reports {
     );
   }
 
-  refresh(): Promise<unknown> {
-    return this.#askToTell.all(null, () => true);
+  refresh(): Promise<unknown> | undefined {
+    return this.#nodes.isShared ? this.#askToTell.all(null, () => true) : undefined;
   }
 
   async afterShovel(...action: ShovelRequest): Promise<void> {

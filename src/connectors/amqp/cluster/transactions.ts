@@ -4,21 +4,43 @@ import { hasLengthLimit, roomIn } from '../../../core/queue-state.js';
 import type { Queue } from '../model/types.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Nodes } from './nodes.js';
-import type { QueueLease, UncommittedPublish } from '../topology/sharing.js';
+import type { QueueLease, UncommittedPublish, Commits } from '../topology/sharing.js';
+import { BrokerError } from '../../../core/errors.js';
 
 /** A transaction is one entry in the partition of its acknowledgements. Its messages for other partitions go through that one's outbox. */
-export class Transactions {
+export class Transactions implements Commits {
   readonly #nodes: Nodes;
 
   constructor(nodes: Nodes) {
     this.#nodes = nodes;
   }
 
-  /** Throws 406 for a transaction that could take effect only in part. It waits for a leader here, because a commit cannot be repeated. */
-  async prepare(acks: readonly QueueLease[], publishes: readonly UncommittedPublish[]): Promise<void> {
+  get needsValidAcks(): boolean {
+    return this.#nodes.isShared;
+  }
+
+  isInDoubt(error: BrokerError): boolean {
+    return this.#nodes.isShared && error.errorCode !== 'not-admitted';
+  }
+
+  /** The failure of another node closes only the channel, so that the connection keeps its other consumers. */
+  errorFor(caught: unknown, outcome: string): unknown {
+    if (!this.#nodes.isShared || !(caught instanceof BrokerError)) return caught;
+    if (caught.kind !== 'unavailable' && caught.kind !== 'draining') return caught;
+    return new ReplyError(caught.kind === 'draining' ? 320 : 406, `${outcome}: ${caught.message}`, {
+      cause: caught,
+    });
+  }
+
+  prepare(acks: readonly QueueLease[], publishes: readonly UncommittedPublish[]): Promise<void> | undefined {
+    return this.#nodes.isShared ? this.#prepare(acks, publishes) : undefined;
+  }
+
+  /** It waits for a leader here, because a commit cannot be repeated. */
+  async #prepare(acks: readonly QueueLease[], publishes: readonly UncommittedPublish[]): Promise<void> {
     const { context, placement } = this.#nodes;
     const { broker } = context;
-    // An alias has always been acknowledged after the commit.
+    // Aliases are left out: their deliveries may be acknowledged after the commit, in another partition.
     const [first, ...others] = [...new Set(acks.map(({ queue }) => queue))].filter(
       ({ channel }) => broker.resolve(channel) === channel,
     );
@@ -52,7 +74,7 @@ export class Transactions {
       );
   }
 
-  /** A queue takes a committed message from an outbox even if it is full. */
+  /** Checked beforehand, because a queue takes a committed message from an outbox even if it is full. */
   #requireRoom(messages: readonly OutgoingMessage[]): void {
     const rooms = new Map<ChannelName, ReturnType<typeof roomIn>>();
     for (const { channel, body } of messages) {

@@ -21,7 +21,7 @@ export function followSharedVhosts(nodes: Nodes): void {
     const vhost = topology.vhosts.known(percentDecode(key) ?? key);
     if (vhost === undefined) return;
     vhost.tracer = undefined;
-    // The rest of the change may remove what else it has.
+    // Deferred, because the rest of this change may remove its other records.
     queueMicrotask(() => forgetIfUnrecorded(context, vhost));
   };
   for (const { value } of broker.registry.list<TransientVhost>(TRANSIENT_VHOSTS)) take(value);

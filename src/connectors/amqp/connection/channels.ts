@@ -80,7 +80,7 @@ export class Channels {
     if (method.name === 'channel.open') {
       if (open !== undefined) throw new ReplyError(504, "second 'channel.open' seen");
       const { identity, limits, sharing } = this.#host;
-      const counted = limits.limitsChannels(identity.user) ? sharing.refreshOccupants() : undefined;
+      const counted = limits.limitsChannels(identity.user) ? sharing.reports.refresh() : undefined;
       if (counted === undefined) this.open(number);
       else this.#openAfter(number, counted);
     } else if (open === undefined) {
@@ -185,7 +185,7 @@ export class Channels {
 
   #admit(number: number): void {
     this.#host.vhost.churn.channels++;
-    this.#host.sharing.noteClientsChanged();
+    this.#host.sharing.reports.sendSoon();
     this.#host.writer.method(number, 'channel.open-ok', { reserved1: Buffer.alloc(0) });
   }
 

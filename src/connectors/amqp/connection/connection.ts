@@ -8,12 +8,8 @@ import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
 import { AMQP_LIMITS } from '../config.js';
 import { isTransient, replyErrorOf } from '../errors.js';
-import {
-  type CommandSink,
-  type PublishMethod,
-  CommandReader,
-  type OversizeContent,
-} from '../wire/command-reader.js';
+import type { CommandSink, PublishMethod, OversizeContent } from '../wire/command-reader.js';
+import { CommandReader } from '../wire/command-reader.js';
 import { FrameParser } from '../wire/frame-parser.js';
 import { HEARTBEAT_FRAME, PROTOCOL_HEADER } from '../wire/frames.js';
 import { type Method, type MethodName, shapeOf } from '../wire/methods.js';

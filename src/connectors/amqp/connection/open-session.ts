@@ -1,14 +1,13 @@
 import type { Slice } from '../../../base/slices.js';
 import { linkHolder, type Holder } from '../../../base/memory/holder.js';
 import { logRefusal } from '../../../base/refusal-log.js';
-import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { ClientWriter } from '../channel/client-writer.js';
 import type { Consumer } from '../channel/consuming/consumer.js';
 import type { ClientCapabilities, SettleHow } from '../channel/host.js';
-import { HeldBytes } from '../channel/transaction.js';
+import { HeldBytes, type Commit } from '../channel/transaction.js';
 import { AMQP_LIMITS } from '../config.js';
 import { isTransient, replyErrorOf } from '../errors.js';
 import type { FieldTable } from '../wire/field-table.js';
@@ -92,7 +91,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     this.faults = context.faults;
     this.strict = context.strict;
     this.vhost.churn.connections++;
-    this.sharing.noteClientsChanged();
+    this.sharing.reports.sendSoon();
     this.quota = context.clients.quotas?.of(session.identity.user);
     this.capabilities = session.capabilities;
     this.clientProperties = session.clientProperties;
@@ -145,13 +144,9 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     return this.#settlements.done;
   }
 
-  async commit(
-    messages: readonly OutgoingMessage[],
-    events: readonly OutgoingMessage[],
-    acks: readonly LeaseToken[],
-  ): Promise<boolean> {
-    if (!(await this.publisher.commit(messages, events, acks))) return false;
-    this.#settlements.settled += acks.length;
+  async commit(commit: Commit): Promise<boolean> {
+    if (!(await this.publisher.commit(commit))) return false;
+    this.#settlements.settled += commit.acks.length;
     return true;
   }
 
@@ -239,7 +234,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   onSocketClosed(): void {
     this.publisher.batches.flush();
     this.publisher.batches.stop();
-    this.sharing.noteClientsChanged();
+    this.sharing.reports.sendSoon();
     const { counters } = this.#line.context;
     counters.settled_deliveries_total += this.#settlements.settled;
     counters.published_messages_total += this.publisher.published;

@@ -123,7 +123,7 @@ function collectionsIn(vhosts: () => readonly VhostView[]) {
   };
 }
 
-/** All bindings, or those of the end with fewer bindings, if the parts of an id name a source and a destination. */
+/** All bindings, or those of the endpoint with fewer bindings, if the parts of an id name a source and a destination. */
 function* bindingsOf(vhost: VhostView, [source, kind, name = '']: readonly string[]): Iterable<Binding> {
   if (source === undefined) {
     for (const exchange of vhost.exchanges.keys()) yield* vhost.bindingsFrom(exchange);

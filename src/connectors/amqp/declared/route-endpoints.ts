@@ -5,7 +5,7 @@ import type { RouteEnd } from '../../kit/resources/route-ends.js';
 import { EVERY_MESSAGE } from '../topology/binding-table.js';
 import type { Topology } from '../topology/topology.js';
 
-/** A route reads an exchange through a queue whose binding takes every message, and passes its key to one as the routing key. */
+/** A route reads an exchange through a queue whose binding takes every message, and publishes to an exchange with its key as the routing key. */
 export function withAmqpRouteEndpoints(
   resources: ConnectorResources,
   topology: Topology,

@@ -103,7 +103,7 @@ export function withChannelQueues(
   return oncePerTick(() => [...vhosts(), ...channelQueues(broker, config)]);
 }
 
-/** Only AMQP creates transient channels, and their names tell the rest. */
+/** Only AMQP creates transient channels, and a channel's name gives its virtual host and queue. */
 function channelQueues(broker: BrokerView, config: AmqpConfig): readonly VhostView[] {
   return broker
     .queues(PREFIX)

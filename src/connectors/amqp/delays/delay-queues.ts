@@ -7,25 +7,12 @@ import type { DueContext, routeWhenDue } from './due-messages.js';
 import { PREFIX } from '../mapping/queue-channel.js';
 import { NameLocks } from '../topology/name-locks.js';
 import type { Delays } from '../topology/topology.js';
-import { isDelayed, type Queue } from '../model/types.js';
+import { internalQueue, isDelayed, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
-import { EMPTY_TABLE } from '../wire/field-table.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { isEmpty } from '../../../core/queue-state.js';
 
-const QUEUE: Omit<Queue, 'channel'> = {
-  name: DELAYS_SUFFIX.slice(1),
-  type: 'classic',
-  durable: true,
-  exclusiveTo: undefined,
-  autoDelete: false,
-  arguments: EMPTY_TABLE,
-  effective: EMPTY_TABLE,
-  policies: { user: undefined, operator: undefined, definition: {} },
-  consumers: 0,
-  usedAt: 0,
-  alive: true,
-};
+const NAME = DELAYS_SUFFIX.slice(1);
 
 interface DelayQueue {
   readonly vhost: Vhost;
@@ -82,7 +69,7 @@ export class DelayQueues implements Delays {
     // In a finalized cluster every node fills the queues, and the controller's leader routes their messages.
     const queues =
       this.#needed.get(vhost.name)?.queues ??
-      (topology.sharing.isShared ? ([{ ...QUEUE, channel: this.#channelOf(vhost) }] as const) : undefined);
+      (topology.sharing.isShared ? ([internalQueue(NAME, this.#channelOf(vhost))] as const) : undefined);
     if (queues !== undefined && broker.queueStats(queues[0].channel) !== undefined) return queues;
     supervise(this.review(vhost));
     return undefined;
@@ -128,7 +115,7 @@ export class DelayQueues implements Delays {
       await broker.change([
         { do: 'create-queue', channel, settings: {}, ifMissing: true, at: ON_CONTROLLER },
       ]);
-    if (!this.#needed.has(vhost.name)) await this.#setNeeded(vhost, [{ ...QUEUE, channel }]);
+    if (!this.#needed.has(vhost.name)) await this.#setNeeded(vhost, [internalQueue(NAME, channel)]);
   }
 
   #isNeeded(vhost: Vhost, channel: ChannelName): boolean {

@@ -118,7 +118,7 @@ export class Api {
     const { broker, topology } = this.context;
     if (first === 'exchanges' || first === 'vhosts')
       await topology.sharing.clients(new URLSearchParams(), {});
-    if (first === 'shovels') await topology.sharing.afterShovel('settled', '');
+    if (first === 'shovels') await topology.sharing.reports.afterShovel('settled', '');
     if (!COUNTING.includes(first)) return;
     const channels = this.vhosts(identity)
       .filter(({ name }) => vhostName === undefined || name === vhostName)

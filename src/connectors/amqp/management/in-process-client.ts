@@ -4,13 +4,8 @@ import type { Identity } from '../model/clients.js';
 import { AmqpChannel } from '../channel/amqp-channel.js';
 import { Confirms } from '../channel/confirms.js';
 import { operationOf, runSettled } from '../channel/dispatch.js';
-import {
-  type ChannelHost,
-  type ClientCapabilities,
-  type SettleHow,
-  settlementOf,
-  type SessionServices,
-} from '../channel/host.js';
+import type { ChannelHost, ClientCapabilities, SettleHow, SessionServices } from '../channel/host.js';
+import { settlementOf } from '../channel/host.js';
 import { HeldBytes } from '../channel/transaction.js';
 import { isTransient, replyErrorOf } from '../errors.js';
 import { Publisher, type PublisherHost } from '../publishing/publisher.js';

@@ -1,11 +1,6 @@
 import type { DeadLetterReason } from '../../../core/queue-types.js';
-import {
-  type FieldTable,
-  type FieldValue,
-  EMPTY_TABLE,
-  stringField,
-  decodeString,
-} from '../wire/field-table.js';
+import type { FieldTable, FieldValue } from '../wire/field-table.js';
+import { EMPTY_TABLE, stringField, decodeString } from '../wire/field-table.js';
 import { CONTENT_HEADER_FIXED_BYTES, FRAME_OVERHEAD } from '../wire/frames.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import type { MessageParts } from './message-origin.js';

@@ -21,7 +21,7 @@ export interface Occupant {
 
 export type Json = Readonly<Record<string, unknown>>;
 
-/** The views that a request needs of each client. */
+/** Which JSON views a request of the management API needs of each connection. */
 export interface Wants {
   readonly view?: 'connection' | 'channels' | 'consumers';
   /** Only the connection or the channel with this name gets views, and those have all samples. */
@@ -46,7 +46,7 @@ export interface ClientFacts {
   readonly vhost: string;
   readonly channelCount: number;
   readonly consumers: readonly ConsumerFacts[];
-  /** That of the connection, or those of its channels. */
+  /** The view of the connection, or the views of its channels. */
   readonly views: readonly Json[];
 }
 

@@ -32,7 +32,7 @@ export interface ShovelStatus {
   readonly forwarded: number;
   /** Messages that it has taken and the destination has not confirmed. */
   readonly pending: number;
-  /** Until it deletes itself. Infinity for never. */
+  /** Messages left until it deletes itself. Infinity if it never does. */
   readonly remaining: number;
 }
 

@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Identity } from './clients.js';
-import { type FieldTable, decodeString } from '../wire/field-table.js';
+import { type FieldTable, decodeString, EMPTY_TABLE } from '../wire/field-table.js';
 import type { ExchangeCounts, MessageCounts } from './message-counts.js';
 
 const ROUTING_TYPES = ['direct', 'fanout', 'topic', 'headers', 'x-consistent-hash'] as const;
@@ -71,7 +71,7 @@ export interface Queue extends QueueDefinition {
   effective: FieldTable;
   /** Consumers over AMQP on this node. */
   consumers: number;
-  /** Those on the other nodes of a cluster, when they were last asked. */
+  /** Consumers on the other nodes of a cluster, as of the last time that they were asked. */
   consumersElsewhere?: number;
   /** Unix ms of its last use, where that counts (`x-expires`). */
   usedAt: number;
@@ -79,6 +79,24 @@ export interface Queue extends QueueDefinition {
   alive: boolean;
   /** See `countsOf`. */
   counts?: MessageCounts;
+}
+
+/** A queue of the connector itself, which no client has declared and no policy applies to. */
+export function internalQueue(name: string, channel: ChannelName): Queue {
+  return {
+    name,
+    channel,
+    type: 'classic',
+    durable: true,
+    exclusiveTo: undefined,
+    autoDelete: false,
+    arguments: EMPTY_TABLE,
+    effective: EMPTY_TABLE,
+    policies: { user: undefined, operator: undefined, definition: {} },
+    consumers: 0,
+    usedAt: 0,
+    alive: true,
+  };
 }
 
 export function consumerCount(queue: Pick<Queue, 'consumers' | 'consumersElsewhere'>): number {
@@ -89,7 +107,7 @@ export function consumerCount(queue: Pick<Queue, 'consumers' | 'consumersElsewhe
 export interface BridgeQueue {
   readonly vhost: string;
   readonly queue: Queue;
-  /** Whoever changes the answer must raise the version of the virtual host. */
+  /** Routes are cached, so whoever changes the answer must increase `Vhost.version`. */
   takes(exchange: Exchange, routingKey: string): boolean;
   /** The queues to which `queue` passes such a message on. */
   queuesBehind(routingKey: string): readonly ChannelName[];

@@ -14,6 +14,7 @@ import { reportRefusedCopy, type RefusalHost } from '../tracing/refused-publishe
 import type { Content } from '../wire/frame-writer.js';
 import type { PublishRouter } from './router.js';
 import type { SendingClient, Sharing, PartitionedSender } from '../topology/sharing.js';
+import type { Commit } from '../channel/transaction.js';
 
 export interface BatchesHost extends RefusalHost, SendingClient {
   /** Set for a client without a connection, whose caller reports what is refused. */
@@ -150,11 +151,7 @@ export class Batches {
   }
 
   /** Stores a transaction after all earlier publishes. Rejects if a failover has left its outcome unknown. */
-  commit(
-    messages: readonly OutgoingMessage[],
-    events: readonly OutgoingMessage[],
-    acks: readonly LeaseToken[],
-  ): Promise<boolean> {
+  commit({ messages, events, acks }: Commit): Promise<boolean> {
     this.flush();
     return new Promise((done, fail) => {
       const batch = new Batch();
@@ -204,7 +201,7 @@ export class Batches {
     const options =
       commit === undefined
         ? { append, isMove }
-        : { append, allOrNothing: true, acks: commit.acks, needsValidAcks: sharing.needsValidAcks };
+        : { append, allOrNothing: true, acks: commit.acks, needsValidAcks: sharing.commits.needsValidAcks };
     // A shovel waits for a storage quota. `Publisher` has checked each publish of a client.
     return grant.send(messages, this.#host.isMoving === undefined ? { ...options, quotas: 'pass' } : options);
   }
@@ -262,7 +259,7 @@ export class Batches {
   }
 
   #onRefused(batch: Batch, error: BrokerError): void {
-    const isInDoubt = batch.commit !== undefined && this.#host.sharing.isInDoubt(error);
+    const isInDoubt = batch.commit !== undefined && this.#host.sharing.commits.isInDoubt(error);
     if (error.kind !== 'unavailable' || this.#isStopped || isInDoubt) {
       this.#reportRefused([...batch.messages, ...batch.events], error);
       if (isInDoubt && (error.kind === 'unavailable' || error.kind === 'draining')) batch.commit?.fail(error);

@@ -9,6 +9,7 @@ import type { PublishMethod } from '../wire/command-reader.js';
 import { decodeProperties } from '../wire/properties.js';
 import { Publisher, type PublisherHost } from './publisher.js';
 import type { FaultSubject } from '../../../core/faults/fault-reports.js';
+import type { Commit } from '../channel/transaction.js';
 
 /** The publisher of a connection when the test API is on. A fault applies to a publish by its exchange or by any queue that it reaches. */
 export class FaultyPublisher extends Publisher {
@@ -65,12 +66,12 @@ export class FaultyPublisher extends Publisher {
     }
   }
 
-  override async commit(...transaction: Parameters<Publisher['commit']>): Promise<boolean> {
+  override async commit(transaction: Commit): Promise<boolean> {
     const fault = this.#lostCommit;
-    const [, , acks] = transaction;
+    const { acks } = transaction;
     let stored = false;
     const commit = async (): Promise<void> => {
-      stored = await super.commit(...transaction);
+      stored = await super.commit(transaction);
     };
     if (acks.length === 0 || !this.#faults.isActive) await commit();
     else

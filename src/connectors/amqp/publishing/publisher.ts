@@ -1,7 +1,6 @@
 import type { IdSource } from '../../../base/ids.js';
 import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.js';
 import { keptBySender, type OutgoingMessage, type MessagePolicy } from '../../../core/message.js';
-import type { LeaseToken } from '../../../core/queue-types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import {
   type DirectReplies,
@@ -27,6 +26,7 @@ import { quotaRefusalOf, refuseForQuota } from './quota-refusal.js';
 import type { Clock } from '../../../base/clock.js';
 import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
+import type { Commit } from '../channel/transaction.js';
 
 export interface PublisherHost extends BatchesHost {
   readonly grants: Grants;
@@ -263,16 +263,13 @@ export class Publisher {
   }
 
   /** Stores messages and acknowledges deliveries atomically, after all earlier publishes. */
-  async commit(
-    messages: readonly OutgoingMessage[],
-    events: readonly OutgoingMessage[],
-    acks: readonly LeaseToken[],
-  ): Promise<boolean> {
-    if (messages.length > 0 || events.length > 0) return this.batches.commit(messages, events, acks);
+  async commit(commit: Commit): Promise<boolean> {
+    const { messages, events, acks } = commit;
+    if (messages.length > 0 || events.length > 0) return this.batches.commit(commit);
     if (acks.length === 0) return true;
     const { broker, sharing } = this.#host;
     const { refused } = await broker.settle({ tokens: acks, settlement: { kind: 'ack' }, durable: true });
-    return refused.length === 0 || !sharing.needsValidAcks;
+    return refused.length === 0 || !sharing.commits.needsValidAcks;
   }
 }
 

@@ -8,7 +8,7 @@ import { SHOVEL_KIND, type ShovelRecord } from '../model/shovels.js';
 
 /** The bindings of the shovels that copy from a new exchange. A shovel's queue is in the virtual host of its source. */
 export function awaitedBindings(
-  { broker, access }: ConnectionContext,
+  { broker, access }: Pick<ConnectionContext, 'broker' | 'access'>,
   vhost: Vhost,
   exchange: ExchangeDefinition,
 ): readonly Binding[] {

@@ -54,7 +54,10 @@ export async function removeShovel(
   await shovels.everywhere('settled', key);
 }
 
-export function shovelsOf({ broker }: ConnectionContext, vhost: string): readonly ShovelRecord[] {
+export function shovelsOf(
+  { broker }: Pick<ConnectionContext, 'broker'>,
+  vhost: string,
+): readonly ShovelRecord[] {
   return Array.from(
     broker.registry.scan<ShovelRecord>(SHOVEL_KIND, '', resourceKey(vhost, '')),
     ({ value }) => value,
@@ -74,7 +77,7 @@ function withStoredPasswords(value: Table, before: ShovelRecord | undefined): Ta
 
 /** A host name is checked when it is resolved, before each connection. */
 function checkEndpoints(
-  { config, topology }: ConnectionContext,
+  { config, topology }: Pick<ConnectionContext, 'config' | 'topology'>,
   plan: ShovelPlan,
   owner: string | undefined,
 ): void {

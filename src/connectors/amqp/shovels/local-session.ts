@@ -12,14 +12,8 @@ import { TranslatedConnection } from '../translated/connection.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
-import {
-  reasonOf,
-  REFUSED,
-  UNROUTABLE,
-  type Session,
-  type Subscription,
-  type ShovelMessage,
-} from './session.js';
+import type { Session, Subscription, ShovelMessage } from './session.js';
+import { reasonOf, REFUSED, UNROUTABLE } from './session.js';
 import { silentLog } from '../../../base/log.js';
 import { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { BrokerView } from '../../../core/broker-api.js';

@@ -60,7 +60,7 @@ export class RunningShovels {
 
   /** Undefined until the shovel has been started. */
   statusOf(key: string): ShovelStatus | undefined {
-    return this.#workers.get(key)?.status() ?? this.#context.topology.sharing.shovelStatus(key);
+    return this.#workers.get(key)?.status() ?? this.#context.topology.sharing.reports.shovelStatus(key);
   }
 
   /** Those that run on this node. */
@@ -70,7 +70,7 @@ export class RunningShovels {
 
   /** Like `settled` or `restart`, on whichever node runs the shovel. */
   async everywhere(action: ShovelAction, key: string): Promise<void> {
-    await Promise.all([this[action](key), this.#context.topology.sharing.afterShovel(action, key)]);
+    await Promise.all([this[action](key), this.#context.topology.sharing.reports.afterShovel(action, key)]);
   }
 
   /** Resolves when the changes so far, of one shovel or of all, have taken effect. */

@@ -15,7 +15,7 @@ interface HeartbeatParts {
 
 /** Starts the heartbeats of both directions, which have separate intervals in STOMP. Returns the function that stops them. */
 export function startHeartbeats(
-  { clock, log }: ConnectionContext,
+  { clock, log }: Pick<ConnectionContext, 'clock' | 'log'>,
   { fromClient, toClient }: Heartbeats,
   { socket, transport, output }: HeartbeatParts,
 ): () => void {

@@ -2,11 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { BrokerView } from '../../../core/broker-api.js';
 import { channelName, type ChannelName } from '../../../core/channel-name.js';
 import { DEFAULT_LOG_SETTINGS, type LogSettings } from '../../../core/log-types.js';
-import {
-  DEFAULT_QUEUE_SETTINGS,
-  type OrderingSettings,
-  type QueueSettings,
-} from '../../../core/queue-types.js';
+import type { OrderingSettings, QueueSettings } from '../../../core/queue-types.js';
+import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue-types.js';
 import type { Change } from '../../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.js';

@@ -11,14 +11,8 @@ import {
   withDeath,
 } from '../mapping/death-headers.js';
 import { foreignParts } from '../mapping/foreign-message.js';
-import {
-  decodeRoute,
-  encodeOrigin,
-  encodeRoute,
-  partsOf,
-  withSections,
-  type MessageParts,
-} from '../mapping/message-origin.js';
+import type { MessageParts } from '../mapping/message-origin.js';
+import { decodeRoute, encodeOrigin, encodeRoute, partsOf, withSections } from '../mapping/message-origin.js';
 import type { DeadLetterRoute } from '../mapping/queue-arguments.js';
 import { type FieldTable, EMPTY_TABLE } from '../wire/field-table.js';
 import { type Properties, decodeProperties, encodeProperties } from '../wire/properties.js';

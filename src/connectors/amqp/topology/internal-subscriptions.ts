@@ -20,7 +20,7 @@ interface TopologyParts {
   readonly sharing: Sharing;
 }
 
-/** Binds the routes that wait for a new exchange. */
+/** Gives each route whose source is a new exchange its internal subscription: a queue that is bound to receive every message. */
 export class InternalSubscriptions {
   readonly #broker: Broker;
   readonly #topology: TopologyParts;

@@ -56,22 +56,25 @@ export function localSharing(broker: Broker, topology: Topology): Sharing {
     repeatAfterFailover: (first) => first,
     mayFailOver: () => false,
     openSender: nothing,
-    prepareCommit: nothing,
-    needsValidAcks: false,
-    isInDoubt: () => false,
-    commitError: (caught) => caught,
+    commits: {
+      prepare: nothing,
+      needsValidAcks: false,
+      isInDoubt: () => false,
+      errorFor: (caught) => caught,
+    },
 
     replies: { suffix: '', find: nothing, verify: nothing },
     login: (check) => check(),
-    noteClientsChanged: nothing,
-    occupants: () => [],
-    refreshOccupants: nothing,
+    reports: {
+      sendSoon: nothing,
+      occupants: () => [],
+      refresh: nothing,
+      alarms: () => broker.resourceAlarms(),
+      shovelStatus: nothing,
+      afterShovel: nothing,
+    },
     clients: async () => [],
     refreshStats: nothing,
-    alarms: () => broker.resourceAlarms(),
-
     placeOfShovel: () => ON_CONTROLLER,
-    shovelStatus: nothing,
-    afterShovel: nothing,
   };
 }

@@ -8,14 +8,8 @@ import { updateOf } from './channel-settings.js';
 import { policyLock } from './lock-names.js';
 import { NameLocks } from './name-locks.js';
 import type { Policy, PolicySide } from './policy-set.js';
-import {
-  type PolicyRecord,
-  OPERATOR_POLICY_KIND,
-  POLICY_KIND,
-  policyOfRecord,
-  policyRecord,
-  resourceKey,
-} from './records.js';
+import type { PolicyRecord } from './records.js';
+import { OPERATOR_POLICY_KIND, POLICY_KIND, policyOfRecord, policyRecord, resourceKey } from './records.js';
 import type { Queue } from '../model/types.js';
 import type { Vhost } from './vhost.js';
 

@@ -76,7 +76,35 @@ export interface UncommittedPublish {
   readonly messages: readonly OutgoingMessage[];
 }
 
+/** The rules for `tx.commit`, which a failover can interrupt. */
+export interface Commits {
+  /** Rejects with 406 for a transaction that could take effect only in part. */
+  prepare(acks: readonly QueueLease[], publishes: readonly UncommittedPublish[]): Promise<void> | undefined;
+  /** Whether a commit fails if a message that it acknowledges has been requeued. */
+  readonly needsValidAcks: boolean;
+  /** Whether a commit that failed with this error may have been stored, so that it must not be repeated. */
+  isInDoubt(error: BrokerError): boolean;
+  /** The error for the client of a failed commit. `outcome` says what became of the transaction. */
+  errorFor(caught: unknown, outcome: string): unknown;
+}
+
 export type ShovelAction = 'settled' | 'restart';
+
+/** What nodes tell each other unasked: the connections that count against limits, alarms, and the status of shovels. */
+export interface NodeReports {
+  /** Call it when a connection or a channel opens or closes. */
+  sendSoon(): void;
+  /** The connections that count against limits, as last reported. */
+  occupants(): Iterable<Occupant>;
+  /** Call it before checking a limit, because what a client has just opened or closed on another node may not be reported yet. */
+  refresh(): Promise<unknown> | undefined;
+  /** The alarms of all partitions, each kind once. */
+  alarms(): readonly ResourceAlarm[];
+  /** The last reported status of a shovel on another node. */
+  shovelStatus(key: string): ShovelStatus | undefined;
+  /** Has the other nodes wait for a shovel or restart it, and fetches the status of all their shovels. */
+  afterShovel(action: ShovelAction, key: string): Promise<void> | undefined;
+}
 
 /**
  * What the AMQP connectors of several nodes share. `localSharing` implements it for one node, and `ClusterSharing` for a cluster with
@@ -156,44 +184,20 @@ export interface Sharing {
   mayFailOver(tokens: readonly LeaseToken[]): boolean;
   /** Undefined if publishes can go straight to the broker. */
   openSender(client: SendingClient, grant: PublishGrant): PartitionedSender | undefined;
-  /** Rejects with 406 for a transaction that could take effect only in part. */
-  prepareCommit(
-    acks: readonly QueueLease[],
-    publishes: readonly UncommittedPublish[],
-  ): Promise<void> | undefined;
-  /** Whether a commit fails if a message that it acknowledges has been requeued. */
-  readonly needsValidAcks: boolean;
-  /** Whether a commit that failed with this error may have been stored, so that it must not be repeated. */
-  isInDoubt(error: BrokerError): boolean;
-  /** The error for the client of a failed commit. `outcome` says what became of the transaction. */
-  commitError(caught: unknown, outcome: string): unknown;
+  readonly commits: Commits;
 
-  // The clients of other nodes
+  // The clients and shovels of other nodes
 
   readonly replies: RemoteRequesters;
   /** Runs the check of a login against the current users and limits. */
   login(check: () => LoginResult): LoginResult;
-  /** Call it when a connection or a channel opens or closes. */
-  noteClientsChanged(): void;
-  /** The connections that count against limits, as last reported. */
-  occupants(): Iterable<Occupant>;
-  /** Call it before checking a limit, because what a client has just opened or closed on another node may not be reported yet. */
-  refreshOccupants(): Promise<unknown> | undefined;
+  readonly reports: NodeReports;
   /** Also adds their counters and consumers to this node's. A node that does not answer is left out, and soon if the others' clients `suffice`. */
   clients(query: URLSearchParams, wants: Wants, suffice?: Suffice): Promise<readonly ListedClient[]>;
   /** Fetches all counters and message counts, for a sample of the management API's history. */
   refreshStats(): Promise<unknown> | undefined;
-  /** The alarms of all partitions, each kind once. */
-  alarms(): readonly ResourceAlarm[];
-
-  // Shovels
-
   /** The shovel runs on the leader of this target. Undefined: not on this node. */
   placeOfShovel(record: ShovelRecord): RoutingTarget | undefined;
-  /** The last reported status of a shovel on another node. */
-  shovelStatus(key: string): ShovelStatus | undefined;
-  /** Has the other nodes wait for a shovel or restart it, and fetches the status of all their shovels. */
-  afterShovel(action: ShovelAction, key: string): Promise<void> | undefined;
 }
 
 export type RegistryChange = Extract<Change, { kind: string }>;

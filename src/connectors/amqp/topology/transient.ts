@@ -73,7 +73,7 @@ export async function publishTransient(broker: Broker, vhosts: Vhosts, node: str
   await changeInParts(broker, changes);
 }
 
-/** Does what a restart does to transient definitions that live in memory. A later call finishes an interrupted one. */
+/** Deletes all transient definitions, as a restart of a single node does. A later call finishes an interrupted one. */
 export async function dropTransient(broker: Broker): Promise<void> {
   const removals = (kind: string): readonly Change[] =>
     broker.registry.list(kind).map(({ key }) => ({ do: 'remove', kind, key }));
@@ -88,7 +88,10 @@ export async function dropTransient(broker: Broker): Promise<void> {
   ]);
 }
 
-/** Creates the channels of transient queues that were declared before the cluster was finalized. They were lost with the controller's former leader, but their clients may still be connected. */
+/**
+ * Creates the channels of transient queues that were declared before the cluster was finalized. They were lost with the controller's
+ * former leader, but their clients may still be connected.
+ */
 export function restoreChannels(broker: Broker, vhosts: Vhosts, sharing: Sharing): Promise<void> {
   const changes = vhosts.all.flatMap(({ name, queues }) =>
     [...queues.values()]

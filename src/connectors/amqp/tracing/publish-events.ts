@@ -3,12 +3,8 @@ import { principalIn } from '../access/access-policy.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Provenance } from '../../../core/message.js';
-import {
-  newEvent,
-  type DropEvent,
-  type MessageEvent,
-  type MissedRoutes,
-} from '../../../core/ports/observer.js';
+import type { DropEvent, MessageEvent, MissedRoutes } from '../../../core/ports/observer.js';
+import { newEvent } from '../../../core/ports/observer.js';
 import { channelOf } from '../mapping/queue-channel.js';
 import { REPLY_QUEUE } from '../topology/direct-replies.js';
 import { headersOf, PublishContent } from '../mapping/event-view.js';

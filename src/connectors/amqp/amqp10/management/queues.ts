@@ -8,15 +8,8 @@ import type { Method } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import { NODE } from '../descriptor.js';
 import { fieldsOf } from '../messages/field-values.js';
-import {
-  argumentsIn,
-  bodyFields,
-  nameIn,
-  refuseReserved,
-  StatusError,
-  type Answer,
-  type Request,
-} from './request.js';
+import type { Answer, Request } from './request.js';
+import { argumentsIn, bodyFields, nameIn, refuseReserved, StatusError } from './request.js';
 import { NODE_RIGHTS } from '../rights.js';
 
 type Shown = Pick<Queue, 'name' | 'durable' | 'autoDelete' | 'exclusiveTo' | 'arguments' | 'consumers'> & {

@@ -1,11 +1,8 @@
 /** Converts a delivery of AMQP 0-9-1 to a message of AMQP 1.0, by RabbitMQ's rules. */
 import { bufferOf } from '../../../../base/bytes.js';
 import { encodeMessage, messagePieces } from '../../../../transport/amqp10/message/build.js';
-import {
-  readFields,
-  type Header,
-  type Properties as PropertiesSection,
-} from '../../../../transport/amqp10/message/read.js';
+import type { Header, Properties as PropertiesSection } from '../../../../transport/amqp10/message/read.js';
+import { readFields } from '../../../../transport/amqp10/message/read.js';
 import { splitMessage } from '../../../../transport/amqp10/message/sections.js';
 import { of, type Value } from '../../../../transport/amqp10/types/value.js';
 import type { DeliveredContent } from '../../topology/direct-replies.js';

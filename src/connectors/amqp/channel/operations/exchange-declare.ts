@@ -1,11 +1,7 @@
 import { erlangType } from '../../mapping/publish-properties.js';
 import { Equivalence } from '../../topology/equivalence.js';
-import {
-  type ExchangeDefinition,
-  type ExchangeType,
-  delayedTypeOf,
-  EXCHANGE_TYPES,
-} from '../../model/types.js';
+import type { ExchangeDefinition, ExchangeType } from '../../model/types.js';
+import { delayedTypeOf, EXCHANGE_TYPES } from '../../model/types.js';
 import { checkHashArguments } from '../../topology/consistent-hash.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';

@@ -28,11 +28,11 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
       : [],
   );
   try {
-    const preparing = host.sharing.prepareCommit(acks, publishes);
+    const preparing = host.sharing.commits.prepare(acks, publishes);
     if (preparing !== undefined) await preparing;
   } catch (caught) {
     channel.acknowledgements.restore(settlements);
-    throw host.sharing.commitError(caught, 'the transaction was rolled back');
+    throw host.sharing.commits.errorFor(caught, 'the transaction was rolled back');
   }
   for (const { report } of publishes) report?.();
   const orphans = publishes.flatMap(({ queues, messages }) =>
@@ -41,9 +41,13 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   channel.publishesInFlight++;
   let stored = false;
   try {
-    stored = await host.commit(messagesOf(publishes, false), messagesOf(publishes, true), acks);
+    stored = await host.commit({
+      messages: messagesOf(publishes, false),
+      events: messagesOf(publishes, true),
+      acks,
+    });
   } catch (caught) {
-    throw host.sharing.commitError(caught, 'the outcome of the transaction is unknown');
+    throw host.sharing.commits.errorFor(caught, 'the outcome of the transaction is unknown');
   } finally {
     channel.publishEnded();
     if (!stored) channel.acknowledgements.restore(settlements);

@@ -71,7 +71,7 @@ export function protocolOf(name: string): string {
 
 /** Fails while a resource alarm would block publishers. */
 function alarms(api: Api): ApiAnswer {
-  const raised = api.context.topology.sharing.alarms().map((resource) => ({
+  const raised = api.context.topology.sharing.reports.alarms().map((resource) => ({
     node: NODE,
     resource,
   }));

@@ -23,7 +23,7 @@ export async function nodeUsage(
   facts: NodeFacts,
 ) {
   const { memory, ports, storeSpace } = facts;
-  const alarms = topology.sharing.alarms();
+  const alarms = topology.sharing.reports.alarms();
   const { freeBytes = UNLIMITED, minFreeBytes = 0 } = storeSpace?.() ?? {};
   const files = (await openFiles()) ?? { used: connections.size, limit: COUNT_MAX };
   const residentBytes = process.memoryUsage.rss();

@@ -145,7 +145,7 @@ export function connectionsByVhost(all: readonly ConnectionInfo[]): ReadonlyMap<
 
 /** In the order in which they get a history. It yields undefined where a long sum can be paused. */
 export function* allStats(
-  { broker, topology }: ConnectionContext,
+  { broker, topology }: Pick<ConnectionContext, 'broker' | 'topology'>,
   connections: readonly ConnectionInfo[],
 ): Iterable<Stats | undefined> {
   const vhosts = topology.vhosts.all;

@@ -17,7 +17,7 @@ interface ProxyEndpoints extends Endpoints {
 interface Proxy {
   readonly subscriber: Subscriber;
   readonly queue: string;
-  /** `Link.breaks` when it was declared. It ends with its connection. */
+  /** `Link.breaks` when the queue was declared. RabbitMQ deletes it when that connection breaks. */
   readonly breaks: number;
   readonly move: QueueMove;
   /** By `proxyBindingId`. */
@@ -27,7 +27,7 @@ interface Proxy {
 }
 
 /**
- * Gives each queue that only Polymq has an exclusive proxy queue in RabbitMQ, with the same bindings, and moves the proxy queue's messages to it.
+ * For each queue that exists only in Polymq, declares an exclusive proxy queue in RabbitMQ with the same bindings, and forwards its messages.
  * RabbitMQ therefore routes as if the subscriber were still there, and deletes the proxy queues however the command ends.
  */
 export class ProxyQueues {

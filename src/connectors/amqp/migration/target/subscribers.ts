@@ -33,7 +33,7 @@ export class Subscribers {
   #changed = new AbortController();
   #followedUntil = 0;
 
-  constructor({ topology, clock, broker }: ConnectionContext) {
+  constructor({ topology, clock, broker }: Pick<ConnectionContext, 'topology' | 'clock' | 'broker'>) {
     this.#registry = broker.registry;
     this.#topology = topology;
     this.#clock = realTime(clock);
