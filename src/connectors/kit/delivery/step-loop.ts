@@ -7,17 +7,24 @@ import { pause } from './pause.js';
 export interface StepLoopOptions {
   readonly clock: Clock;
   readonly pause: PauseState;
-  /** Does a bounded part of the work and stores its progress. Returns whether more is left. `stopping` fires when the worker must end. */
-  step(stopping: AbortSignal): Promise<boolean>;
+  /**
+   * Does a bounded part of the work and stores its progress. Returns whether more is left, or how long to wait before the next step, in
+   * real time. `update` ends that wait. `stopping` fires when the worker must end.
+   */
+  step(stopping: AbortSignal): Promise<boolean | { readonly waitMs: number }>;
+  /** Makes a jump of the test clock wait for the worker unless it is paused. Default: false. */
+  readonly holdsClockJumps?: boolean;
   /** Reports a step that has rejected. It is tried again after a pause. */
   onFailure(error: unknown): void;
 }
 
-/** A worker that repeats one step until the work is done, such as a replay. A jump of the test clock waits for it unless it is paused. */
+/** A worker that repeats one step until the work is done, such as a replay. */
 export class StepLoop {
   readonly finished: Promise<void>;
   readonly #options: StepLoopOptions;
   readonly #stopping = new AbortController();
+  /** Fires at the first `update` since the current step began. */
+  #updated = new AbortController();
   #resume: (() => void) | undefined;
 
   constructor(options: StepLoopOptions) {
@@ -26,6 +33,7 @@ export class StepLoop {
   }
 
   update(): void {
+    this.#updated.abort();
     this.#resume?.();
   }
 
@@ -39,7 +47,7 @@ export class StepLoop {
   async #run(): Promise<void> {
     for (;;) {
       const steps = this.#runUntilPaused();
-      this.#options.clock.track?.(steps);
+      if (this.#options.holdsClockJumps === true) this.#options.clock.track?.(steps);
       if (!(await steps)) return;
       if (this.#mustWait()) await new Promise<void>((resume) => (this.#resume = resume));
     }
@@ -57,8 +65,11 @@ export class StepLoop {
       await nextTurn();
       if (signal.aborted) return false;
       if (this.#mustWait()) return true;
+      if (this.#updated.signal.aborted) this.#updated = new AbortController();
       try {
-        if (!(await options.step(signal))) return false;
+        const next = await options.step(signal);
+        if (next === false) return false;
+        if (next !== true) await pause(realTime(options.clock), next.waitMs, signal, this.#updated.signal);
       } catch (error) {
         options.onFailure(error);
         await pause(realTime(options.clock), RECOVERY_MS, signal);

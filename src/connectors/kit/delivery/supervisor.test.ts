@@ -165,4 +165,27 @@ describe('a supervisor', () => {
     await allow(true);
     expect([results.length, supervisor.size]).toEqual([0, 0]);
   });
+
+  it('waits as long as a step asks, unless the worker is updated during the step or the wait', async () => {
+    const clock = new ManualClock();
+    let steps = 0;
+    const loop: StepLoop = new StepLoop({
+      clock,
+      pause: { reason: undefined },
+      async step() {
+        if (++steps === 3) loop.update();
+        return { waitMs: 100 };
+      },
+      onFailure: () => undefined,
+    });
+    onTestFinished(() => loop.stop());
+    await idle();
+    expect(steps).toBe(1);
+    clock.advance(100);
+    await idle();
+    expect(steps).toBe(2);
+    loop.update();
+    await idle();
+    expect(steps).toBe(4);
+  });
 });
