@@ -1,6 +1,5 @@
 import { CaptureStore } from './sns/capture/capture-store.js';
 import type { Timer } from '../../base/clock.js';
-import type { Placement } from '../../core/ports/placement.js';
 import { browserGuard } from '../../transport/browser-guard/guard.js';
 import type { ConnectorStatus, SavedResources } from '../kit/connector.js';
 import { applyDeclarations } from '../kit/resources/declarations.js';
@@ -27,7 +26,7 @@ import { groupOperations, scheduleOperations } from './scheduler/declared/operat
 import { saveResources } from './declared/saved-resources.js';
 import { previewPublish } from './sns/publishing/preview.js';
 import { AdminPublisher } from './sns/publishing/admin-publisher.js';
-import { Replays } from './sns/archive/replays.js';
+import { superviseReplays } from './sns/archive/replays.js';
 import { TokenSweeper } from './sns/subscriptions/tokens.js';
 import { TopicRegistry } from './sns/topics/topic-registry.js';
 import { MoveTasks } from './sqs/redrive/move-tasks.js';
@@ -42,11 +41,13 @@ import { withAwsRouteEnds } from './declared/route-ends.js';
 import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { Http1Server } from '../../transport/http1/server.js';
 import { createGrants } from '../../core/access/own-authority.js';
-import { whenWorkIsSpread } from '../kit/delivery/work-placement.js';
 import { LazyServices } from './requests/lazy-services.js';
 import { PublishGates } from './sns/publishing/publish-gates.js';
 import type { EndpointContext } from './requests/context.js';
 import type { GetKind } from '../../transport/browser-guard/guard.js';
+import type { Workers } from './shared/lazy-service.js';
+import { serveFifoPublishes } from './sns/publishing/fifo-forwarding.js';
+import type { PublishContext } from './sns/publishing/context.js';
 
 /** SQS and SNS on one port. */
 export class AwsServer implements ProtocolServer<Http1Server> {
@@ -59,6 +60,8 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   readonly #endpoint: AwsEndpoint;
   /** Undefined if the configuration has neither functions nor triggers. */
   readonly #triggers: Triggers | undefined;
+  /** The workers that run where their queue is led. Those of EventBridge and Scheduler are in `lazy`. */
+  readonly #workers: readonly Workers[];
   readonly #tokens: TokenSweeper;
   readonly #adminPublisher: AdminPublisher;
   /** Undefined without an endpoint for other services. */
@@ -66,14 +69,12 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   #otherServices: OtherServices | undefined;
   #isLeader = false;
   #isWorking = false;
-  #unwatchSpread: (() => void) | undefined;
   #keyTimer: Timer | undefined;
   #unwatchQueues: (() => void) | undefined;
   #ending = false;
 
   constructor(context: ServerContext, config: AwsConfig, triggers?: Triggers) {
-    const { ownBroker: broker, placement, clients, clock, ids, log, tls } = context;
-    const queues = new QueueRegistry(broker);
+    const { ownBroker: broker, clock, log, tls } = context;
     const host = tls?.allowPlain === false ? publicHost(context) : 'localhost';
     const place = (): OwnPlace => ({
       config,
@@ -81,52 +82,31 @@ export class AwsServer implements ProtocolServer<Http1Server> {
       port: context.ports.addresses[0]?.port ?? config.port,
       secure: tls !== undefined && !tls.allowPlain,
     });
-    const signing = new Signing(broker, clock, ids);
     const lazy = new LazyServices(() => this.#ownServices);
-    const services = {
-      broker,
-      grants: createGrants(broker),
-      faults: context.faults,
-      strict: context.strict,
-      relaxed: context.relaxed,
-      placement: placement.isPartitioned ? placement : undefined,
-      events: context.events,
-      clients,
-      clock,
-      ids,
-      log,
-      config,
-      authentication: new Authentication(config.credentials, clock, context.identity),
-      queues,
-      topics: new TopicRegistry(broker),
-      attempts: new ReceiveAttempts(),
-      moveTasks: new MoveTasks({
-        broker,
-        placement: placement.isPartitioned ? placement : undefined,
-        clients,
-        clock,
-        log,
-        queues,
-      }),
-      captures: new CaptureStore(),
-      publishGates: new PublishGates(),
-      signing,
-      functions: triggers?.functions,
-      origin: () => originOf(place()),
-      counters: {
-        faults: 0,
-        fanOutDropped: 0,
-        fanOutDeadLettered: 0,
-        fanOutFiltered: 0,
-        published: new Map<string, number>(),
-      },
+    const services = createContext(context, config, () => originOf(place()));
+    // Background work has no request to take a region from, and a declared subscription has no region of its own.
+    const background = { ...services, config: configFor(config, { region: defaultRegion(config) }) };
+    const functions = triggers?.functions;
+    // Other nodes may publish as soon as the calls below are served, so the subscriptions are indexed first.
+    services.topics.start();
+    this.#services = {
+      ...services,
+      functions,
       lazy,
+      authentication: new Authentication(config.credentials, clock, context.identity),
+      attempts: new ReceiveAttempts(),
+      moveTasks: new MoveTasks(services),
+      webhooks: new Webhooks({ ...background, functions }),
+      fifoPublishes: serveFifoPublishes(services),
       eventBridge: () => lazy.get('events'),
       scheduler: () => lazy.get('scheduler'),
     };
-    // Background work has no request to take a region from, and a declared subscription has no region of its own.
-    const background = { ...services, config: configFor(config, { region: defaultRegion(config) }) };
-    this.#services = { ...services, webhooks: new Webhooks(background), replays: new Replays(background) };
+    this.#workers = [
+      this.#services.moveTasks.workers,
+      this.#services.webhooks.notifications,
+      superviseReplays(background),
+      ...(triggers === undefined ? [] : [triggers.supervise(this.#services)]),
+    ];
     this.#triggers = triggers;
     this.#tokens = new TokenSweeper(broker, clock, log);
     this.#ownServices = { ...this.#services, config: background.config };
@@ -167,12 +147,10 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   }
 
   async start(): Promise<void> {
-    const { placement, topics, lazy } = this.#services;
-    topics.start();
+    const { placement, lazy } = this.#services;
     this.#unwatchQueues ??= this.#forgetDeletedQueues();
-    this.#adminPublisher.start();
     await lazy.start();
-    if (placement !== undefined) await this.#join(placement);
+    if (placement.isPartitioned) await this.#join();
     this.#otherServices ??= await this.#loadOtherServices?.();
   }
 
@@ -186,32 +164,24 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     });
   }
 
-  async #join(placement: Placement): Promise<void> {
+  async #join(): Promise<void> {
     const { AwsRouting } = await import('./cluster/routing.js');
-    this.#endpoint.routing = new AwsRouting(placement, this.#services, (exchange) =>
-      this.#endpoint.handle(exchange),
-    );
-    this.#unwatchSpread = whenWorkIsSpread(this.#services, () => this.#work());
+    this.#endpoint.routing = new AwsRouting(this.#services, (exchange) => this.#endpoint.handle(exchange));
+    this.#startWorkers();
   }
 
-  /** Starts the workers that run where their queue is led. */
-  #work(): void {
+  #startWorkers(): void {
     if (this.#ending || this.#isWorking) return;
     this.#isWorking = true;
-    const { moveTasks, webhooks, replays, lazy } = this.#services;
-    moveTasks.start();
-    webhooks.start();
-    replays.start();
-    this.#triggers?.start(this.#services);
-    lazy.work();
+    for (const workers of this.#workers) workers.start();
+    this.#services.functions?.checkHosts();
+    this.#services.lazy.startWorkers();
   }
 
   /** Creates the declared resources, which must exist before the first request. */
   async declare(): Promise<void> {
-    const { signing, config, placement } = this.#services;
-    // In a cluster, the other nodes need the key to exist. A single node creates it for its first publish.
-    if (config.signQueueDeliveries && placement !== undefined) await signing.ready();
-    const { beforeListening, afterListening } = declarationsOf(config);
+    await this.#endpoint.routing?.declare();
+    const { beforeListening, afterListening } = declarationsOf(this.#services.config);
     await applyDeclarations(await this.loadResources(), [
       ...beforeListening,
       ...(this.#isLeader ? afterListening : []),
@@ -227,7 +197,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     this.#isLeader = true;
     const { webhooks, signing, config } = this.#services;
     webhooks.lead();
-    this.#work();
+    this.#startWorkers();
     this.#tokens.start();
     await applyDeclarations(await this.loadResources(), declarationsOf(config).afterListening);
     if (config.signQueueDeliveries) this.#keyTimer = signing.prepare();
@@ -236,14 +206,11 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   async drain(graceMs: number): Promise<void> {
     this.#ending = true;
     this.#endpoint.endPolls();
-    const { moveTasks, webhooks, replays } = this.#services;
     await Promise.all([
       this.#otherServices?.drain(graceMs),
       this.#endpoint.routing?.drain(graceMs),
-      moveTasks.stop(),
-      replays.stop(),
-      webhooks.drain(graceMs),
-      this.#triggers?.drain(graceMs),
+      ...this.#workers.map((workers) => workers.drain(graceMs)),
+      this.#services.webhooks.confirmations.drain(graceMs),
       this.#services.lazy.drain(graceMs),
       this.#tokens.stop(),
     ]);
@@ -254,19 +221,16 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     this.#endpoint.endPolls();
     this.#endpoint.routing?.stop();
     this.#adminPublisher.stop();
+    this.#services.fifoPublishes.stop();
     this.#keyTimer?.cancel();
     this.#unwatchQueues?.();
-    this.#unwatchSpread?.();
     await this.#otherServices?.stop();
-    const { moveTasks, webhooks, replays, topics } = this.#services;
-    await Promise.all([
-      moveTasks.stop(),
-      webhooks.stop(),
-      replays.stop(),
-      this.#tokens.stop(),
-      this.#triggers?.stop(),
-      this.#services.lazy.stop(),
-    ]);
+    const { functions, lazy, topics, webhooks } = this.#services;
+    await Promise.all(
+      [...this.#workers, webhooks.confirmations, this.#tokens, lazy].map((part) => part.stop()),
+    );
+    webhooks.close();
+    functions?.close();
     topics.stop();
   }
 
@@ -301,10 +265,12 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   }
 
   async clear(): Promise<void> {
-    const { attempts, captures, queues, webhooks } = this.#services;
+    const { attempts, captures, moveTasks, queues, webhooks } = this.#services;
     captures.clear();
     attempts.keepOnly(() => false);
     queues.forgetWaits();
+    // A reset that restores the resources has stopped them.
+    if (this.#isWorking && !this.#ending) moveTasks.workers.start();
     await Promise.all([webhooks.restart(), this.#services.lazy.clear()]);
   }
 
@@ -350,4 +316,34 @@ const SNS_LINK =
 function kindOfAwsGet(url: string): GetKind {
   if (SNS_LINK.test(url)) return 'link';
   return url.includes('?') ? 'action' : 'page';
+}
+
+/** The parts of the context that depend on no worker. */
+function createContext(
+  context: ServerContext,
+  config: AwsConfig,
+  origin: () => string,
+): PublishContext & Pick<EndpointContext, 'counters'> {
+  const { ownBroker: broker, faults, strict, relaxed, placement, events, clients, clock, ids, log } = context;
+  return {
+    broker,
+    grants: createGrants(broker),
+    faults,
+    strict,
+    relaxed,
+    placement,
+    events,
+    clients,
+    clock,
+    ids,
+    log,
+    config,
+    origin,
+    queues: new QueueRegistry(broker),
+    topics: new TopicRegistry(broker),
+    captures: new CaptureStore(),
+    publishGates: new PublishGates(),
+    signing: new Signing(broker, clock, ids),
+    counters: { faults: 0, fanOutDropped: 0, fanOutDeadLettered: 0, fanOutFiltered: 0, published: new Map() },
+  };
 }

@@ -5,12 +5,12 @@ import { FIFO_SUFFIX, ledgerChannel } from '../shared/names.js';
 import type { Call } from '../shared/calls/operation.js';
 import { queueOf } from '../sqs/queues/queue-registry.js';
 import { AwsError } from '../wire/error.js';
-import { isWorkSpread, workTarget } from '../../kit/delivery/work-placement.js';
 import { keyOf } from '../shared/namespaces.js';
 import { queueOfArn, readMoveTaskHandle } from '../sqs/redrive/move-task-handle.js';
 import { resourceKeyOf, topicOf } from '../sns/arn.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { TopicContext } from '../sns/topics/topic-registry.js';
+import { skipsRepeatedDefinitions } from '../shared/context.js';
 
 /** Where a request must run in a cluster. */
 export interface Route {
@@ -90,7 +90,6 @@ function publication(call: Call<TopicContext>): Route | undefined {
     return typeof arn === 'string' && arn.endsWith(FIFO_SUFFIX);
   });
   if (field === undefined) return undefined;
-  if (!isWorkSpread(call.services)) return CONTROLLER;
   return atWorker(call, ledgerChannel(topicOf(call, { TopicArn: call.input[field] }).name));
 }
 
@@ -106,12 +105,12 @@ function cancellation(call: Call<TopicContext>): Route | undefined {
 }
 
 function atWorker({ services }: Call<TopicContext>, queue: ChannelName): Route {
-  return { target: workTarget(services, { queue }), isLongPoll: false };
+  return { target: services.placement.workTarget({ queue }), isLongPoll: false };
 }
 
 /** Many clients create a resource before each use. If it exists, that is only a read. */
 function creation(exists: (call: Call<TopicContext>) => boolean): Rule {
-  return (call) => (isWorkSpread(call.services) && exists(call) ? undefined : CONTROLLER);
+  return (call) => (skipsRepeatedDefinitions(call.services) && exists(call) ? undefined : CONTROLLER);
 }
 
 function hasQueue({ services: { config, queues }, input }: Call<TopicContext>): boolean {

@@ -1,5 +1,4 @@
 import { within } from '../../../base/within.js';
-import type { Placement } from '../../../core/ports/placement.js';
 import { Forwarder } from '../../kit/forwarding/forwarder.js';
 import { decodeAnswer, encodeRequest, ForwardedExchange } from '../../kit/forwarding/http.js';
 import type { HttpExchange } from '../../../transport/http1/exchange.js';
@@ -9,7 +8,6 @@ import type { Call } from '../shared/calls/operation.js';
 import type { Exchange } from '../requests/request-call.js';
 import { routeOf, type Route } from './routes.js';
 import { takingFrom } from '../../../transport/net/consumer-connection.js';
-import { serveFifoPublishes } from '../sns/publishing/fifo-forwarding.js';
 import type { EndpointContext } from '../requests/context.js';
 import type { TopicContext } from '../sns/topics/topic-registry.js';
 
@@ -24,18 +22,12 @@ interface AdmittedRequest {
 /** Connects the AWS endpoint to the forwarder in a cluster. */
 export class AwsRouting {
   readonly forwarder: Forwarder;
-  readonly #stopServing: (() => void) | undefined;
   readonly #services: EndpointContext;
 
   /** `handle` must reply to the exchange, even when the request fails. */
-  constructor(
-    placement: Placement,
-    services: EndpointContext,
-    handle: (exchange: Exchange) => Promise<void>,
-  ) {
-    const { attempts } = services;
+  constructor(services: EndpointContext, handle: (exchange: Exchange) => Promise<void>) {
+    const { attempts, placement } = services;
     this.#services = services;
-    this.#stopServing = serveFifoPublishes(services);
     this.forwarder = new Forwarder(placement, 'aws', {
       call: async (request, signal) => {
         const exchange = new ForwardedExchange(request, signal);
@@ -47,13 +39,18 @@ export class AwsRouting {
     });
   }
 
+  /** Creates the signing key at once, because the other nodes need it. A single node creates it for its first publish. */
+  async declare(): Promise<void> {
+    const { config, signing } = this.#services;
+    if (config.signQueueDeliveries) await signing.ready();
+  }
+
   drain(graceMs: number): Promise<void> {
     return within(this.#services.clock, graceMs, this.forwarder.drain());
   }
 
   stop(): void {
     this.forwarder.stop();
-    this.#stopServing?.();
   }
 
   /** Resolves with true when the leader's answer has been sent to the client. On false or undefined, the request runs locally. */

@@ -76,7 +76,7 @@ export function queueOperations(
         const input = inputFor(services, { id, senderId }, message);
         const { dedupId } = checkMessage(inProcessCall(services, senderId, input), queue, input).place;
         // In a cluster, only the queue's leader knows the deduplication ids.
-        const isKnown = dedupId !== undefined && services.placement?.isHere({ queue: channel }) !== false;
+        const isKnown = dedupId !== undefined && services.placement.isHere({ queue: channel });
         const reason = 'the queue has recently had a message with the same deduplication id';
         return [isKnown && services.broker.remembers(channel, dedupId) ? { channel, reason } : { channel }];
       } catch (caught) {
@@ -128,7 +128,7 @@ function inputFor(
   const fresh = { ...input, MessageDeduplicationId: message.deduplicationId ?? services.ids.uuid() };
   const savedId = message.saved.properties['MessageDeduplicationId'];
   // In a cluster, only the queue's leader knows the deduplication ids.
-  if (savedId === undefined || services.placement?.isHere({ queue: queue.channel }) === false) return fresh;
+  if (savedId === undefined || !services.placement.isHere({ queue: queue.channel })) return fresh;
   const kept = { ...input, MessageDeduplicationId: savedId };
   const { dedupId = savedId } = checkMessage(inProcessCall(services, senderId, kept), queue, kept).place;
   return services.broker.remembers(queue.channel, dedupId) ? fresh : kept;

@@ -12,15 +12,15 @@ import { TAP_ATTRIBUTES } from '../sns/topics/topic-taps.js';
 import { QUEUE_KIND } from '../sqs/queues/queue-registry.js';
 import { tapQueueOf, type TapQueue } from '../sqs/queues/tap-queue.js';
 import type { AwsContext } from '../shared/context.js';
-import type { PublishContext } from '../sns/publishing/context.js';
 import type { EventsContext } from '../events/context.js';
+import type { ForwardingContext } from '../sns/publishing/fifo-forwarding.js';
 
 const reader = async () => (await import('../messages/portable/read.js')).readPortable;
 
 /** A route reads a topic through a raw subscription, and a bus through a rule. Each has an SQS queue in the source's namespace. */
 export function withAwsRouteEnds(
   resources: ConnectorResources,
-  services: PublishContext & EventsContext,
+  services: ForwardingContext & EventsContext,
 ): ConnectorResources {
   const queueFor = (source: string, { name, attributes }: TapQueue) => ({
     kind: 'sqs-queue',

@@ -33,7 +33,7 @@ export function saveResources({ broker, moveTasks, lazy }: EndpointContext): Sav
   return {
     async restore() {
       await lazy.beforeReset();
-      await moveTasks.stop();
+      await moveTasks.workers.stop();
     },
     timeFieldsOf: (kind) => TIME_FIELDS.get(kind),
     revise: (kind, key, { saved, current }) => {

@@ -1,3 +1,4 @@
+import { move, requireStored } from '../../kit/delivery/move.js';
 import type { PostResult } from '../../../transport/outgoing/post-events.js';
 import { topicResource } from '../shared/access/requirements.js';
 import { servicesOfKey } from '../shared/calls/in-process-call.js';
@@ -16,14 +17,15 @@ import {
 } from '../functions/async-invocation.js';
 import { pendingMessage } from '../targets/delivery-queue.js';
 import { publishedOnTime } from '../targets/late-sends.js';
-import { deliverAtLeader } from '../sns/publishing/fifo-forwarding.js';
-import type { PublishContext } from '../sns/publishing/context.js';
+import { deliverAtLeader, type ForwardingContext } from '../sns/publishing/fifo-forwarding.js';
 import type { EventsContext } from '../events/context.js';
 import type { Functions } from '../functions/functions.js';
 import { type Job, reportCall } from '../targets/job.js';
+import type { OutgoingMessage } from '../../../core/message.js';
+import type { SendOutcome } from '../../../core/queue-types.js';
 
 /** What a delivery to any kind of target uses. */
-export interface DeliveryContext extends PublishContext, EventsContext {
+export interface DeliveryContext extends ForwardingContext, EventsContext {
   readonly functions: Functions | undefined;
 }
 
@@ -37,18 +39,23 @@ export async function attempt(job: Job<DeliveryContext>): Promise<Attempt> {
   return (await job.services.eventBridge()).attempt(job);
 }
 
-/** The message is stored and the delivery acknowledged in one journal entry, so the queue gets it exactly once. */
-async function sendToQueue(
-  { services, delivery, handOver }: Job<DeliveryContext>,
-  key: string,
-): Promise<Attempt> {
-  const message = queueMessage(services, handOver, key);
-  if ('kind' in message) return message;
-  const [sent] = await services.broker.send([message], {
-    acks: [delivery],
-    allOrNothing: true,
-    onlyAsLeader: true,
+/** Stores the message and acknowledges the delivery in one journal entry, so the message is stored exactly once. */
+function replaceDelivery(
+  { services, delivery }: Job,
+  message: OutgoingMessage,
+): Promise<readonly SendOutcome[]> {
+  return move(services.broker, {
+    deliveries: [delivery],
+    sends: [message],
+    whenFull: 'overflow',
+    whenRefused: 'keep',
   });
+}
+
+async function sendToQueue(job: Job<DeliveryContext>, key: string): Promise<Attempt> {
+  const message = queueMessage(job.services, job.handOver, key);
+  if ('kind' in message) return message;
+  const [sent] = await replaceDelivery(job, message);
   if (sent?.ok !== false) return { kind: 'settled' };
   if (isPassing(sent.error)) throw sent.error;
   return permanentFailure(
@@ -108,18 +115,12 @@ async function invokeFunction(job: Job<DeliveryContext>, name: string): Promise<
 
 /** The payload is stored again with the number of errors, because the receive count also has the attempts that found the function down. */
 async function retryAsLambda(job: Job<DeliveryContext>, result: PostResult): Promise<Attempt> {
-  const { services, delivery, handOver } = job;
+  const { handOver } = job;
   const functionErrors = (handOver.functionErrors ?? 0) + 1;
   const reason = reportCall(job, result, { number: functionErrors, of: ASYNC_RUNS_MAX });
   const delayMs = ASYNC_RETRY_DELAYS_MS[functionErrors - 1];
   if (delayMs === undefined) return permanentFailure('ERROR_FROM_TARGET', `${ASYNC_DROP_REASON}: ${reason}`);
   const again = { ...pendingMessage({ ...handOver, functionErrors }), policy: { delayMs } };
-  const [sent] = await services.broker.send([again], {
-    acks: [delivery],
-    allOrNothing: true,
-    isMove: true,
-    onlyAsLeader: true,
-  });
-  if (sent?.ok === false) throw sent.error;
+  requireStored(await replaceDelivery(job, again));
   return { kind: 'settled' };
 }

@@ -1,4 +1,5 @@
-import { within } from '../../../base/within.js';
+import type { Worker } from '../../kit/delivery/worker-kind.js';
+import { Supervisor } from '../../kit/delivery/supervisor.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.js';
@@ -13,7 +14,6 @@ import { HeldDeliveries } from './held-deliveries.js';
 import { isAbandoned } from '../targets/mandates.js';
 import { afterQuotaRefusal, decide, type TargetCounters } from './retries.js';
 import type { Failure } from '../event-model/target.js';
-import { watchWork, worksHere } from '../../kit/delivery/work-placement.js';
 
 /** The limits on the attempts that run at once for one queue, and on their payloads. */
 const ATTEMPTS_MAX = 128;
@@ -29,56 +29,28 @@ const ABANDONED: Failure = {
 
 /** Runs one delivery loop for each queue of pending deliveries, on the node that leads the queue. */
 export class Deliveries implements RunningService {
+  readonly workers: Supervisor<ChannelName>;
   readonly #services: DeliveryContext;
-  readonly #loops = new Map<
-    string,
-    { readonly loop: DeliveryLoop<Delivery>; readonly held: HeldDeliveries }
-  >();
-  /** The loops of deleted and moved queues that are still stopping. */
-  readonly #ending = new Map<DeliveryLoop<Delivery>, Promise<void>>();
   readonly #counters: TargetCounters = { attempts: 0, retries: 0, deadLettered: 0, dropped: 0 };
-  /** Defined while this node runs workers. */
-  #unwatch: (() => void) | undefined;
 
   constructor(services: DeliveryContext) {
+    const { broker, placement } = services;
+    const { registry } = broker;
     this.#services = services;
-  }
-
-  work(): void {
-    const { registry } = this.#services.broker;
-    const exists = (key: string): boolean => registry.get(DELIVERY_QUEUE_KIND, key) !== undefined;
-    const place = (key: string): void => {
-      const queue = key as ChannelName;
-      if (!exists(key)) this.#close(key, 'stop');
-      else if (worksHere(this.#services, { queue })) this.#open(queue);
-      else this.#close(key, 'drain');
-    };
-    const placeAll = (): void => registry.list(DELIVERY_QUEUE_KIND).forEach(({ key }) => place(key));
-    const stops = [registry.watch(DELIVERY_QUEUE_KIND, place), watchWork(this.#services, exists, placeAll)];
-    this.#unwatch = () => stops.forEach((stop) => stop());
-    placeAll();
+    this.workers = new Supervisor<ChannelName>(services, {
+      kind: 'EventBridge delivery queue',
+      keys: () => registry.list(DELIVERY_QUEUE_KIND).map(({ key }) => key),
+      find: (key) =>
+        registry.get(DELIVERY_QUEUE_KIND, key) === undefined ? undefined : (key as ChannelName),
+      watch: (changed) => [registry.watch(DELIVERY_QUEUE_KIND, changed)],
+      placeOf: (queue) => placement.workTarget({ queue }),
+      start: (queue) => this.#start(queue),
+    });
   }
 
   /** Aborts the attempts in flight and starts new loops, because their queues may have been deleted. */
-  async clear(): Promise<void> {
-    if (this.#unwatch === undefined) return;
-    const stopped = this.stop();
-    this.work();
-    await stopped;
-  }
-
-  async drain(graceMs: number): Promise<void> {
-    this.#stopWatching();
-    const drained = Promise.all(
-      [...this.#loops.values()].map(({ loop, held }) => loop.drain().then(() => held.close())),
-    );
-    await within(this.#services.clock, graceMs, Promise.all([drained, ...this.#ending.values()]));
-  }
-
-  async stop(): Promise<void> {
-    this.#stopWatching();
-    for (const key of [...this.#loops.keys()]) this.#close(key, 'stop');
-    await Promise.all(Array.from(this.#ending, ([loop, ended]) => loop.stop().then(() => ended)));
+  clear(): Promise<void> {
+    return this.workers.restart();
   }
 
   counters(): Readonly<Record<string, number>> {
@@ -91,13 +63,7 @@ export class Deliveries implements RunningService {
     };
   }
 
-  #stopWatching(): void {
-    this.#unwatch?.();
-    this.#unwatch = undefined;
-  }
-
-  #open(channel: ChannelName): void {
-    if (this.#loops.has(channel)) return;
+  #start(channel: ChannelName): Worker<ChannelName> {
     const { broker, clock, log } = this.#services;
     const held = new HeldDeliveries(this.#services);
     const source = new ConsumerSource({
@@ -130,18 +96,11 @@ export class Deliveries implements RunningService {
       onInternalError: (error) =>
         log.error('Internal error in the delivery worker of targets', { channel, error }),
     });
-    this.#loops.set(channel, { loop, held });
     loop.start();
-  }
-
-  #close(key: string, how: 'stop' | 'drain'): void {
-    const { loop, held } = this.#loops.get(key) ?? {};
-    if (loop === undefined) return;
-    this.#loops.delete(key);
-    const ending = loop[how]()
-      .then(() => held?.close())
-      .finally(() => this.#ending.delete(loop));
-    this.#ending.set(loop, ending);
+    return {
+      drain: () => loop.drain().then(() => held.close()),
+      stop: () => loop.stop().then(() => held.close()),
+    };
   }
 
   async #deliver(

@@ -6,7 +6,7 @@ import { dropOutcome, type Outcome } from '../../kit/delivery/outcome.js';
 import type { AwsConfig } from '../config/config.js';
 import { configFor, configOfKey, keyOf, namespaceOf } from '../shared/namespaces.js';
 import { servicesOfKey } from '../shared/calls/in-process-call.js';
-import type { RunningService } from '../shared/lazy-service.js';
+import type { RunningService, Workers } from '../shared/lazy-service.js';
 import { ReplayRuns } from './archives/replay-runs.js';
 import { findBus } from './buses.js';
 import { DestinationCalls } from './destinations/destination-calls.js';
@@ -43,27 +43,21 @@ export interface ServiceEvent {
 /** EventBridge on one node: its router, its replays, and the ways in which events reach a bus without PutEvents. */
 export class EventBridge implements RunningService {
   readonly router: Router;
+  readonly replays: ReplayRuns;
+  readonly workers: Workers;
   readonly #services: QueueContext;
-  readonly #replays: ReplayRuns;
   readonly #destinations: DestinationCalls;
 
   constructor(services: QueueContext) {
     this.#services = services;
     this.router = new Router(services);
-    this.#replays = new ReplayRuns(services, this.router);
+    this.replays = new ReplayRuns(services, this.router);
+    this.workers = this.replays.workers;
     this.#destinations = new DestinationCalls(services);
   }
 
-  work(): void {
-    this.#replays.start();
-  }
-
-  drain(): Promise<void> {
-    return this.#replays.stop();
-  }
-
-  async stop(): Promise<void> {
-    await this.#replays.stop();
+  close(): void {
+    this.replays.close();
     this.router.stop();
     this.#destinations.close();
   }
@@ -205,10 +199,10 @@ export class EventBridge implements RunningService {
   /** The event is handed over and the delivery acknowledged in one journal entry, so the bus gets it exactly once. */
   async #putInPlaceOf(delivery: Delivery, arrival: Arrival): Promise<Attempt> {
     try {
-      await this.router.put([arrival], { acks: [delivery] });
+      await this.router.put([arrival], { deliveries: [delivery] });
       return { kind: 'settled' };
     } catch (error) {
-      if (isPassing(error)) throw error;
+      if (isPassing(error) || BrokerError.from(error).kind === 'lease-lost') throw error;
       return permanentFailure('ERROR_FROM_TARGET', BrokerError.from(error).message);
     }
   }

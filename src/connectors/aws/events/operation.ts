@@ -7,15 +7,16 @@ import type { Call, OperationAccess, ServiceOperation } from '../shared/calls/op
 import { pageOf, type Page } from '../shared/calls/paging.js';
 import { checked } from './constraints.js';
 import { invalid } from '../shared/events-errors.js';
+import type { AwsContext } from '../shared/context.js';
 
 const PAGE_MAX = 100;
 
 /** An operation that reads the registry and changes it with a compare-and-set. It runs again after a concurrent change. */
-export function changing(
+export function changing<C extends AwsContext = AwsContext>(
   name: string,
   access: OperationAccess,
-  run: (call: Call) => Promise<unknown>,
-): ServiceOperation {
+  run: (call: Call<C>) => Promise<unknown>,
+): ServiceOperation<C> {
   return { name, access, run: (call) => retryOnConflict(call.services.broker, () => run(call)) };
 }
 

@@ -13,8 +13,7 @@ import { partsOfRuleKey, ruleArn, ruleKey } from '../event-model/events/names.js
 import { ownedRule, ruleMandate } from '../event-model/events/owners.js';
 import { RULE_KIND, type RuleRecord, type RuleTarget } from '../event-model/events/records.js';
 import { hasNewDestination } from '../event-model/target-access.js';
-import { isWorkSpread } from '../../kit/delivery/work-placement.js';
-import type { AwsContext } from '../shared/context.js';
+import { type AwsContext, skipsRepeatedDefinitions } from '../shared/context.js';
 
 /** The most to which AWS raises its quota. */
 const RULES_PER_BUS_MAX = 2_000;
@@ -60,8 +59,7 @@ export async function updateRule(
   fields: Partial<RuleRecord>,
 ): Promise<void> {
   const updated = { ...value, ...fields };
-  // Applications repeat PutRule and PutTargets when they start, which must not need the controller.
-  if (isWorkSpread(services) && JSON.stringify(updated) === JSON.stringify(value)) return;
+  if (skipsRepeatedDefinitions(services) && JSON.stringify(updated) === JSON.stringify(value)) return;
   await services.broker.change([{ do: 'put', kind: RULE_KIND, key, value: updated, expected: version }]);
 }
 

@@ -44,7 +44,7 @@ export interface TriggerCounters {
 export interface HandlerContext {
   readonly clock: Clock;
   readonly log: Log;
-  readonly placement?: Placement | undefined;
+  readonly placement: Placement;
   readonly http: OutgoingHttp;
   readonly counters: TriggerCounters;
 }
@@ -84,7 +84,7 @@ export class Handler {
     const { placement, clock } = context;
     // The default limit protects only this node, so it is not worth a call to another.
     this.slots =
-      placement?.isPartitioned !== true || this.concurrency === CONCURRENCY_MAX
+      this.concurrency === CONCURRENCY_MAX
         ? new Slots(this.concurrency)
         : new ClusterSlots(placement, clock, limits.name ?? this.label, this.concurrency);
   }

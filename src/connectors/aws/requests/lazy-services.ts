@@ -85,9 +85,9 @@ export class LazyServices {
     await Promise.all([...used].map((name) => this.get(name)));
   }
 
-  work(): void {
+  startWorkers(): void {
     this.#isWorking = true;
-    for (const service of this.#loaded) service.work?.();
+    for (const service of this.#loaded) service.workers.start();
   }
 
   async beforeReset(): Promise<void> {
@@ -100,7 +100,7 @@ export class LazyServices {
 
   async drain(graceMs: number): Promise<void> {
     this.#isWorking = false;
-    await Promise.all(this.#loaded.map(async (service) => service.drain?.(graceMs)));
+    await Promise.all(this.#loaded.map(({ workers }) => workers.drain(graceMs)));
   }
 
   async stop(): Promise<void> {
@@ -108,7 +108,8 @@ export class LazyServices {
     this.#isStopped = true;
     for (const unwatch of this.#unwatch.splice(0)) unwatch();
     await Promise.allSettled(this.#loading.values());
-    await Promise.all(this.#loaded.map(async (service) => service.stop()));
+    await Promise.all(this.#loaded.map(({ workers }) => workers.stop()));
+    for (const service of this.#loaded) service.close?.();
   }
 
   takePublishCounts(): ReturnType<NonNullable<RunningService['takePublishCounts']>> {
@@ -125,7 +126,7 @@ export class LazyServices {
       throw new BrokerError('draining', 'The broker is shutting down');
     const service = await entry.load(this.#services());
     this.#loaded.push(service);
-    if (this.#isWorking) service.work?.();
+    if (this.#isWorking) service.workers.start();
     return service;
   }
 }

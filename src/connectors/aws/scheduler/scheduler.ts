@@ -1,5 +1,7 @@
+import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
+import type { Supervisor } from '../../kit/delivery/supervisor.js';
 import type { RunningService } from '../shared/lazy-service.js';
-import { Engines } from './firing/engines.js';
+import { type EnginePartition, superviseEngines } from './firing/engines.js';
 import { ruleSource, scheduleSource } from './firing/sources.js';
 import { SCHEDULER_OPERATIONS } from './operations/index.js';
 import { unescape } from 'node:querystring';
@@ -8,6 +10,7 @@ import { AwsError } from '../wire/error.js';
 import { parseJsonInput } from '../wire/json.js';
 import { pathOf } from '../wire/request.js';
 import type { EventsContext } from '../events/context.js';
+import type { Engine, FiringCounters } from './firing/engine.js';
 
 /** By method and path. A star stands for a name or an ARN. */
 const ROUTES: ReadonlyMap<string, keyof typeof SCHEDULER_OPERATIONS> = new Map([
@@ -62,34 +65,27 @@ export class Scheduler implements RunningService {
   readonly read = readRequest;
   /** For the admin API and the configuration file. */
   readonly operations = SCHEDULER_OPERATIONS;
-  readonly #engines: Engines;
+  readonly workers: Supervisor<EnginePartition, Engine>;
+  readonly #counters: FiringCounters = { fired: 0, late: 0, errors: 0 };
 
   constructor(services: EventsContext) {
-    this.#engines = new Engines(services, [scheduleSource(services), ruleSource(services)]);
+    this.workers = superviseEngines(
+      services,
+      [scheduleSource(services), ruleSource(services)],
+      this.#counters,
+    );
   }
 
-  work(): void {
-    this.#engines.start();
+  async beforeReset(): Promise<void> {
+    await this.workers.get(String(CONTROLLER))?.pause();
   }
 
-  beforeReset(): Promise<void> {
-    return this.#engines.main.pause();
-  }
-
-  clear(): Promise<void> {
-    return this.#engines.main.resumeFromNow();
-  }
-
-  drain(): Promise<void> {
-    return this.#engines.stop();
-  }
-
-  stop(): Promise<void> {
-    return this.#engines.stop();
+  async clear(): Promise<void> {
+    await this.workers.get(String(CONTROLLER))?.resumeFromNow();
   }
 
   counters(): Readonly<Record<string, number>> {
-    const { fired, late, errors } = this.#engines.counters;
+    const { fired, late, errors } = this.#counters;
     return { schedules_fired: fired, schedules_caught_up: late, schedule_errors: errors };
   }
 }

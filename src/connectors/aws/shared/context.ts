@@ -18,8 +18,7 @@ export interface AwsContext {
   readonly grants: Grants;
   /** Absent: the test API is off. */
   readonly faults?: Faults | undefined;
-  /** Undefined on a single node, which has all channels. */
-  readonly placement: Placement | undefined;
+  readonly placement: Placement;
   readonly events: MessageEvents;
   readonly clients: Clients;
   readonly clock: Clock;
@@ -30,4 +29,12 @@ export interface AwsContext {
   readonly config: AwsConfig;
   /** The base URL of links when no request shows which host the client used: the advertised URL, or else the certificate's host or localhost. */
   readonly origin: () => string;
+}
+
+/**
+ * Whether a request that only repeats an existing definition is answered without the controller. Many applications create their
+ * resources at every start, or before every use. Until a cluster is finalized, its controller handles these as in earlier releases.
+ */
+export function skipsRepeatedDefinitions({ placement }: AwsContext): boolean {
+  return placement.isSpread;
 }

@@ -1,3 +1,4 @@
+import type { Supervisor } from '../../kit/delivery/supervisor.js';
 import type { ErrorKind } from '../../../core/errors.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { Connector } from '../../kit/connector.js';
@@ -39,6 +40,9 @@ export interface ServiceApi {
   arnOf(config: AwsConfig, channel: string): string | undefined;
 }
 
+/** The life cycle of one kind of worker. */
+export type Workers = Pick<Supervisor<unknown>, 'start' | 'drain' | 'stop'>;
+
 /** A loaded part. Its methods are called in the order of a connector's. */
 export interface RunningService<C = AwsContext> {
   /** Reads an authenticated request. Throws AwsError. Present if the entry has an `api`. */
@@ -46,14 +50,13 @@ export interface RunningService<C = AwsContext> {
     readonly operation: ServiceOperation<C>;
     readonly input: Input;
   };
-  /** Starts the workers that run where their queue is led. */
-  work?(): void;
+  readonly workers: Workers;
   /** Called before a reset restores the registry. `clear` follows. */
   beforeReset?(): Promise<void>;
   /** Called after a reset has restored the registry and emptied the queues. */
   clear?(): void | Promise<void>;
-  drain?(graceMs: number): Promise<void>;
-  stop(): void | Promise<void>;
+  /** Called after its workers have stopped. */
+  close?(): void;
   readonly takePublishCounts?: Connector['takePublishCounts'];
   /** Running totals for the metrics, in snake_case. */
   counters?(): Readonly<Record<string, number>>;

@@ -1,13 +1,11 @@
 import type { PublishContext } from './publishing/context.js';
 import type { Authentication } from '../shared/access/authentication.js';
-import type { Replays } from './archive/replays.js';
 import type { Webhooks } from './webhooks/webhooks.js';
 import type { Functions } from '../functions/functions.js';
 
 /** Everything that an SNS operation may use. Most operations ask only for `TopicContext` or `PublishContext`. */
 export interface SnsContext extends PublishContext {
   readonly authentication: Authentication;
-  readonly replays: Replays;
   readonly webhooks: Webhooks;
   /** Undefined if the configuration has neither functions nor triggers. */
   readonly functions: Functions | undefined;

@@ -1,7 +1,8 @@
+import { move, requireStored } from '../../kit/delivery/move.js';
 import { Slice } from '../../../base/slices.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
 import { ensureDeliveryQueue, hasDeliveryQueue, pendingMessage } from './delivery-queue.js';
 import { mayDeliver } from './mandates.js';
 import { queueMessage, type LastBody } from './queue-message.js';
@@ -17,10 +18,8 @@ const TARGETS_PER_STEP = 1_000;
 
 /** What happens in the same journal entry as a hand-over, so that a crash leaves both or neither. */
 export interface HandOverOptions {
-  /** Deliveries to acknowledge. */
-  readonly acks?: readonly LeaseToken[];
-  /** Further messages to store. Their queues must exist. */
-  readonly messages?: readonly OutgoingMessage[];
+  /** Deliveries to acknowledge. If the lease of one has ended, nothing is stored, and the call rejects with `lease-lost`. */
+  readonly deliveries?: readonly LeaseToken[];
   /** Events to append to logs. */
   readonly append?: readonly OutgoingMessage[];
 }
@@ -117,33 +116,31 @@ function queued({ events }: AwsContext, one: HandOver): OutgoingMessage {
 async function store(
   services: AwsContext,
   planned: readonly Planned[],
-  { acks = [], messages = [], append = [] }: HandOverOptions,
+  { deliveries = [], append = [] }: HandOverOptions,
 ): Promise<void> {
   const { broker } = services;
-  if (planned.length + messages.length === 0) {
+  if (planned.length === 0) {
     if (append.length > 0) await broker.append(append);
-    if (acks.length > 0) await broker.settle({ tokens: acks, settlement: { kind: 'ack' }, durable: true });
+    if (deliveries.length > 0)
+      await broker.settle({ tokens: deliveries, settlement: { kind: 'ack' }, durable: true });
     return;
   }
-  const batch = [...messages, ...planned.map(({ message }) => message)];
-  const options = { acks, append, together: true, onlyAsLeader: acks.length > 0 };
-  const outcomes = await broker.send(batch, options);
+  const sends = planned.map(({ message }) => message);
+  const outcomes = await (deliveries.length === 0
+    ? broker.send(sends, { append, together: true })
+    : move(broker, { deliveries, sends, appends: append, whenFull: 'overflow', whenRefused: 'skip' }));
   if (outcomes.every(({ ok }) => ok)) return;
   // A queue that refuses its message, for example because it has just been deleted, is treated like any failing target.
   const refused: OutgoingMessage[] = [];
   for (const [i, outcome] of outcomes.entries()) {
     if (outcome.ok) continue;
-    const direct = planned[i - messages.length]?.direct;
+    const direct = planned[i]?.direct;
     if (direct === undefined || isPassing(outcome.error)) throw outcome.error;
     if (!hasDeliveryQueue(broker, direct.queue)) await ensureDeliveryQueue(broker, direct.queue);
     refused.push(queued(services, direct));
   }
-  // The acks and events are stored even if every message was refused.
-  requireStored(await broker.send(refused, { isMove: acks.length > 0 }));
-}
-
-function requireStored(outcomes: readonly SendOutcome[]): void {
-  for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
+  // The deliveries are acknowledged and the events appended even if every message was refused.
+  requireStored(await broker.send(refused, { isMove: deliveries.length > 0 }));
 }
 
 /** Whether the broker as a whole has failed, so that the same call may succeed later. */

@@ -1,4 +1,4 @@
-import { within } from '../../../base/within.js';
+import { Supervisor } from '../../kit/delivery/supervisor.js';
 import type { ConnectorContext } from '../../kit/connector.js';
 import { shownUrl, type Endpoint } from '../../kit/resources/resources.js';
 import { queueKeyOfArn, SQS_PREFIX } from '../shared/names.js';
@@ -6,26 +6,18 @@ import { recordFilter } from './filter-criteria.js';
 import type { TriggerPlan } from './batch.js';
 import { QueueTrigger } from './queue-trigger.js';
 import type { TriggerLists } from '../config/triggers-schema.js';
-import { watchWork, worksHere } from '../../kit/delivery/work-placement.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { Functions } from '../functions/functions.js';
-import type { Clock } from '../../../base/clock.js';
 import type { AwsConfig } from '../config/config.js';
 import type { SqsContext } from '../sqs/context.js';
 
 /** The triggers, which invoke functions with the messages of SQS queues. In a cluster, a trigger runs on the leader of its queue. */
 export class Triggers {
   readonly functions: Functions;
-  readonly #clock: Clock;
   readonly #plans: TriggerPlan[] = [];
-  readonly #running = new Map<TriggerPlan, QueueTrigger>();
-  /** The triggers whose queue has moved to another node, and whose invocations may still finish. */
-  readonly #leaving = new Set<QueueTrigger>();
-  #unwatch: (() => void) | undefined;
 
   /** `lists` must have passed `triggerProblems`. Throws if a filter pattern is invalid. */
   constructor(context: ConnectorContext, lists: TriggerLists, allowList: string) {
-    this.#clock = context.clock;
     this.functions = new Functions(context, lists.functions, allowList);
     const { counters } = this.functions;
     for (const [i, settings] of lists.triggers.entries()) {
@@ -48,23 +40,20 @@ export class Triggers {
     return byQueue;
   }
 
-  start(services: SqsContext): void {
-    const placeAll = (): void => this.#plans.forEach((plan) => this.#place(services, plan));
-    this.#unwatch = watchWork(services, () => true, placeAll);
-    placeAll();
-    this.functions.checkHosts();
-  }
-
-  /** Starts no more invocations, and waits up to `graceMs` for those that run. */
-  drain(graceMs: number): Promise<void> {
-    this.#unwatch?.();
-    return within(this.#clock, graceMs, Promise.all(this.#all().map((trigger) => trigger.drain())));
-  }
-
-  async stop(): Promise<void> {
-    this.#unwatch?.();
-    await Promise.all(this.#all().map((trigger) => trigger.stop()));
-    this.functions.close();
+  /** A worker's key is the position of its trigger among the enabled ones. */
+  supervise(services: SqsContext): Supervisor<TriggerPlan> {
+    const { config, placement } = services;
+    return new Supervisor<TriggerPlan>(services, {
+      kind: 'SQS trigger',
+      keys: () => Object.keys(this.#plans),
+      find: (key) => this.#plans[Number(key)],
+      watch: () => [],
+      placeOf: ({ settings: { queue } }) =>
+        placement.workTarget({
+          queue: (SQS_PREFIX + (queueKeyOfArn(config, queue) ?? queue)) as ChannelName,
+        }),
+      start: (plan) => new QueueTrigger(services, plan),
+    });
   }
 
   /** The counters, by their names in the metrics. */
@@ -78,20 +67,5 @@ export class Triggers {
       trigger_messages_failed: counters.messagesFailed,
       trigger_messages_filtered: counters.messagesFiltered,
     };
-  }
-
-  #all(): readonly QueueTrigger[] {
-    return [...this.#running.values(), ...this.#leaving];
-  }
-
-  #place(services: SqsContext, plan: TriggerPlan): void {
-    const key = queueKeyOfArn(services.config, plan.settings.queue) ?? plan.settings.queue;
-    const isHere = worksHere(services, { queue: (SQS_PREFIX + key) as ChannelName });
-    const trigger = this.#running.get(plan);
-    if (isHere && trigger === undefined) this.#running.set(plan, new QueueTrigger(services, plan));
-    if (isHere || trigger === undefined) return;
-    this.#running.delete(plan);
-    this.#leaving.add(trigger);
-    void trigger.drain().then(() => this.#leaving.delete(trigger));
   }
 }

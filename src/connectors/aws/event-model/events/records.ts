@@ -137,3 +137,7 @@ export interface DestinationRecord {
   readonly createdAt: number;
   readonly modifiedAt: number;
 }
+
+export function isActive({ state }: ReplayRecord): boolean {
+  return state === 'STARTING' || state === 'RUNNING';
+}

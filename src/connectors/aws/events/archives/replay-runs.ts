@@ -1,23 +1,20 @@
-import { realTime } from '../../../../base/clock.js';
-import { nextTurn } from '../../../../base/turn.js';
+import type { Worker } from '../../../kit/delivery/worker-kind.js';
+import type { PauseState } from '../../../kit/delivery/mandate.js';
+import { StepLoop } from '../../../kit/delivery/step-loop.js';
+import { Supervisor } from '../../../kit/delivery/supervisor.js';
+import { LeaderCall } from '../../../kit/forwarding/leader-call.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { LogEvent } from '../../../../core/log-types.js';
 import type { RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { RECOVERY_MS } from '../../../kit/delivery/delivery-loop.js';
-import { PausedMandates } from '../../../kit/delivery/mandate.js';
-import { pause } from '../../../kit/delivery/pause.js';
 import { findBus } from '../buses.js';
-import { ARCHIVE_PREFIX, archiveChannel } from '../../event-model/events/names.js';
+import { archiveChannel } from '../../event-model/events/names.js';
 import { replayMandate } from '../../event-model/events/owners.js';
-import { REPLAY_KIND, type ReplayRecord } from '../../event-model/events/records.js';
+import { REPLAY_KIND, type ReplayRecord, isActive } from '../../event-model/events/records.js';
 import { holdFields, readEvent, withId, type BusEvent } from '../routing/event.js';
 import type { Router } from '../routing/router.js';
 import { isPassing } from '../../targets/hand-over.js';
-import { isActive } from './replays.js';
-import { forgetProgress, saveProgress, serveProgress, withProgress } from './replay-progress.js';
-import { watchWork, worksHere } from '../../../kit/delivery/work-placement.js';
-import type { QueueContext } from '../../sqs/queues/queue-registry.js';
+import type { AwsContext } from '../../shared/context.js';
 
 /** The progress is stored after each page, so a crash repeats at most this many events. */
 const PAGE = { max: 100, maxBytes: 1024 * 1024 } as const;
@@ -26,88 +23,86 @@ type Replay = RegistryEntry<ReplayRecord>;
 
 /** Runs the active replays, each on its archive's leader. A replay selects by event time, so it reads the whole archive. */
 export class ReplayRuns {
-  readonly #services: QueueContext;
+  readonly workers: Supervisor<Replay>;
+  readonly #services: AwsContext;
   readonly #router: Router;
-  readonly #running = new Map<string, Promise<void>>();
-  readonly #paused: PausedMandates;
-  readonly #stopping = new AbortController();
-  #stops: readonly ((() => void) | undefined)[] = [];
+  readonly #progress: LeaderCall<Replay, Replay>;
 
-  constructor(services: QueueContext, router: Router) {
+  constructor(services: AwsContext, router: Router) {
+    const { broker, placement } = services;
     this.#services = services;
     this.#router = router;
-    this.#paused = new PausedMandates(services);
-  }
-
-  start(): void {
-    const { registry } = this.#services.broker;
-    const beginAll = (): void => registry.list(REPLAY_KIND).forEach(({ key }) => this.#begin(key));
-    const unwatch = registry.watch(REPLAY_KIND, (key) => {
-      this.#paused.get(key)?.check();
-      this.#begin(key);
+    this.#progress = new LeaderCall(placement, {
+      name: 'aws-replay-progress',
+      needsFinalizedCluster: true,
+      run: (replay) => withProgress(services, replay),
     });
-    this.#stops = [
-      unwatch,
-      serveProgress(this.#services),
-      watchWork(this.#services, (channel) => channel.startsWith(ARCHIVE_PREFIX), beginAll),
-    ];
-    beginAll();
+    this.workers = new Supervisor<Replay>(services, {
+      kind: 'EventBridge replay',
+      keys: () => broker.registry.list(REPLAY_KIND).map(({ key }) => key),
+      find: (key) => this.#findActive(key),
+      watch: (changed) => [broker.registry.watch(REPLAY_KIND, changed)],
+      placeOf: ({ value }) => placement.workTarget({ log: archiveChannel(value.archive) }),
+      ownerOf: ({ value }) => replayMandate(value),
+      isExclusive: true,
+      start: ({ key }, pause) => this.#start(key, pause),
+    });
   }
 
-  async stop(): Promise<void> {
-    for (const stop of this.#stops) stop?.();
-    this.#stopping.abort();
-    this.#paused.clear();
-    await Promise.all(this.#running.values());
+  close(): void {
+    this.#progress.stop();
   }
 
-  #active(key: string): Replay | undefined {
+  /** The replay with its latest progress, on any node. While the archive has no leader, this node's records will do. */
+  async fetchProgress(replay: Replay): Promise<Replay> {
+    if (replay.value.state !== 'RUNNING') return replay;
+    return this.#progress
+      .call({ log: archiveChannel(replay.value.archive) }, replay)
+      .catch(() => withProgress(this.#services, replay));
+  }
+
+  #findActive(key: string): Replay | undefined {
     const replay = this.#services.broker.registry.get<ReplayRecord>(REPLAY_KIND, key);
-    if (replay === undefined || !isActive(replay.value) || this.#stopping.signal.aborted) return undefined;
-    const isHere = worksHere(this.#services, { log: archiveChannel(replay.value.archive) });
-    return isHere ? withProgress(this.#services, replay) : undefined;
+    return replay !== undefined && isActive(replay.value) ? replay : undefined;
   }
 
-  #begin(key: string): void {
-    if (this.#running.has(key) || this.#active(key) === undefined) return;
-    const run = this.#run(key);
-    this.#running.set(key, run);
-    this.#services.clock.track?.(run);
-  }
-
-  async #run(key: string): Promise<void> {
+  #start(key: string, pause: PauseState): Worker<Replay> {
     const { broker, clock, log } = this.#services;
-    for (;;) {
-      await nextTurn();
-      const replay = this.#active(key);
-      if (replay === undefined || this.#isPaused(key)) break;
-      try {
-        const value = { ...replay.value, ...(await this.#step(replay)) };
-        // It may have been cancelled meanwhile.
-        if (this.#active(key)?.version === replay.version) await saveProgress(this.#services, replay, value);
-      } catch (error) {
-        if (!isPassing(error) && this.#active(key)?.version !== replay.version) continue;
+    const loop = new StepLoop({
+      clock,
+      pause,
+      holdsClockJumps: true,
+      step: (stopping) => this.#advance(key, stopping),
+      onFailure: (error) =>
         log.warn('An EventBridge replay is interrupted; retrying', {
           replay: key,
           message: BrokerError.from(error).message,
-        });
-        await pause(realTime(clock), RECOVERY_MS, this.#stopping.signal);
-      }
-    }
-    this.#running.delete(key);
-    const last = broker.registry.get<ReplayRecord>(REPLAY_KIND, key);
-    if (last !== undefined && !isActive(last.value)) await forgetProgress(this.#services, last);
+        }),
+    });
+    return {
+      update: () => loop.update(),
+      stop: async () => {
+        await loop.stop();
+        const last = broker.registry.get<ReplayRecord>(REPLAY_KIND, key);
+        if (last !== undefined && !isActive(last.value)) await forgetProgress(this.#services, last);
+      },
+    };
   }
 
-  #isPaused(key: string): boolean {
-    return this.#paused.holds(key, {
-      label: `EventBridge replay ${key}`,
-      mandate: () => {
-        const replay = this.#active(key);
-        return replay && replayMandate(replay.value);
-      },
-      onChange: () => this.#begin(key),
-    });
+  /** Replays one page and stores the progress. Returns false if the replay is over. */
+  async #advance(key: string, stopping: AbortSignal): Promise<boolean> {
+    const stored = this.#findActive(key);
+    if (stored === undefined) return false;
+    const replay = withProgress(this.#services, stored);
+    // It may be cancelled during the step.
+    const isCurrent = (): boolean => !stopping.aborted && this.#findActive(key)?.version === replay.version;
+    try {
+      const value = { ...replay.value, ...(await this.#step(replay)) };
+      if (isCurrent()) await saveProgress(this.#services, replay, value);
+    } catch (error) {
+      if (isPassing(error) || isCurrent()) throw error;
+    }
+    return true;
   }
 
   /** Replays one page, and returns what changes in the record. */
@@ -164,4 +159,34 @@ export class ReplayRuns {
 function timeOf({ fields }: BusEvent): number {
   const { time } = fields();
   return typeof time === 'string' ? Date.parse(time) : NaN;
+}
+
+/** In a cluster, the progress of a running replay is stored in its archive's partition. Only its changes of state go to the registry. */
+const PROGRESS_KIND = 'aws.replay-progress';
+
+type Progress = Pick<ReplayRecord, 'startedAt' | 'cursor' | 'lastEventTime'>;
+
+/** On the archive's leader: the replay with its latest progress. */
+function withProgress(services: AwsContext, replay: Replay): Replay {
+  const { key, value } = replay;
+  // An import puts the records of all partitions into the registry.
+  const progress = [services.placement.progressStore({ log: archiveChannel(value.archive) }), services.broker]
+    .map((one) => one?.registry.get<Progress>(PROGRESS_KIND, key)?.value)
+    .find((one) => one?.startedAt === value.startedAt && (one.cursor?.next ?? 0) > (value.cursor?.next ?? 0));
+  return { ...replay, value: { ...value, ...progress } };
+}
+
+async function saveProgress(services: AwsContext, before: Replay, value: ReplayRecord): Promise<void> {
+  const { key, version: expected } = before;
+  const { archive, state, startedAt, cursor, lastEventTime } = value;
+  const store = services.placement.progressStore({ log: archiveChannel(archive) });
+  await store?.change([{ do: 'put', kind: PROGRESS_KIND, key, value: { startedAt, cursor, lastEventTime } }]);
+  if (store === undefined || state !== before.value.state)
+    await services.broker.change([{ do: 'put', kind: REPLAY_KIND, key, value, expected }]);
+}
+
+/** Never rejects, because a record that stays is ignored. */
+async function forgetProgress(services: AwsContext, { key, value }: Replay): Promise<void> {
+  const store = services.placement.progressStore({ log: archiveChannel(value.archive) });
+  await store?.change([{ do: 'remove', kind: PROGRESS_KIND, key }]).catch(() => undefined);
 }

@@ -31,11 +31,12 @@ import {
   REPLAY_KIND,
   type ArchiveRecord,
   type ReplayRecord,
+  isActive,
 } from '../../event-model/events/records.js';
 import { ruleWithKey } from '../rules.js';
 import { ruleKeyOfArn } from '../tags.js';
-import { fetchProgress } from './replay-progress.js';
 import type { AwsContext } from '../../shared/context.js';
+import type { EventsContext } from '../context.js';
 
 const ACTIVE_REPLAYS_MAX = 10;
 /** No operation deletes a replay, so the oldest that has ended makes room beyond this number. */
@@ -43,10 +44,6 @@ const KEPT_REPLAYS_MAX = 1_000;
 const RULES_MAX = 100;
 
 type Replay = RegistryEntry<ReplayRecord>;
-
-export function isActive({ state }: ReplayRecord): boolean {
-  return state === 'STARTING' || state === 'RUNNING';
-}
 
 function namedKey({ input, services }: Call): string {
   return keyOf(
@@ -158,9 +155,9 @@ const startReplay = changing('StartReplay', TO_START_REPLAY, async (call) => {
   };
 });
 
-const cancelReplay = changing('CancelReplay', onReplay('write'), async (call) => {
+const cancelReplay = changing<EventsContext>('CancelReplay', onReplay('write'), async (call) => {
   const { broker, config, clock } = call.services;
-  const { key, value, version } = await fetchProgress(call.services, namedReplay(call));
+  const { key, value, version } = await fetchProgress(call, namedReplay(call));
   if (!isActive(value))
     throw new AwsError(
       EVENTS_ERRORS.illegalStatus,
@@ -171,12 +168,12 @@ const cancelReplay = changing('CancelReplay', onReplay('write'), async (call) =>
   return { ReplayArn: eventsArn(config, 'replay', key), State: 'CANCELLING' };
 });
 
-const describeReplay: ServiceOperation = {
+const describeReplay: ServiceOperation<EventsContext> = {
   name: 'DescribeReplay',
   access: onReplay('any'),
   async run(call) {
     const { config } = call.services;
-    const replay = await fetchProgress(call.services, namedReplay(call));
+    const replay = await fetchProgress(call, namedReplay(call));
     const { description, bus, ruleArns } = replay.value;
     return {
       ...summaryOf(call.services, replay),
@@ -187,7 +184,7 @@ const describeReplay: ServiceOperation = {
   },
 };
 
-const listReplays: ServiceOperation = {
+const listReplays: ServiceOperation<EventsContext> = {
   name: 'ListReplays',
   access: FILTERED_LIST,
   async run(call) {
@@ -201,9 +198,13 @@ const listReplays: ServiceOperation = {
         (source === undefined || archiveKeyOf(config, source) === value.archive) &&
         (state === undefined || state === value.state),
     );
-    const replays = await Promise.all(items.map((replay) => fetchProgress(call.services, replay)));
+    const replays = await Promise.all(items.map((replay) => fetchProgress(call, replay)));
     return { Replays: replays.map((replay) => summaryOf(call.services, replay)), NextToken: nextToken };
   },
 };
 
 export const REPLAY_OPERATIONS = [startReplay, cancelReplay, describeReplay, listReplays];
+
+async function fetchProgress({ services }: Call<EventsContext>, replay: Replay): Promise<Replay> {
+  return (await services.eventBridge()).replays.fetchProgress(replay);
+}

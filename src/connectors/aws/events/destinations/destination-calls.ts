@@ -1,3 +1,4 @@
+import { LeaderCall, TEXT_CODEC } from '../../../kit/forwarding/leader-call.js';
 import { realTime } from '../../../../base/clock.js';
 import { tryParseObject } from '../../../../base/json.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
@@ -13,13 +14,10 @@ import { mayDeliver } from '../../targets/mandates.js';
 import { permanentFailure, type Attempt, type Failure } from '../../event-model/target.js';
 import { connectionOf } from './api-destinations.js';
 import { deliveryRequest, tokenRequest, type HttpRequest } from './http-request.js';
-import { isWorkSpread } from '../../../kit/delivery/work-placement.js';
 import { reportCall, type Job } from '../../targets/job.js';
 import type { AwsContext } from '../../shared/context.js';
 
 const ALLOW_SETTING = 'CONNECTORS_AWS_WEBHOOK_ALLOW';
-/** Nodes ask the leader of a destination's key for their turn, so that its rate holds for the whole cluster. */
-const TURN_SERVICE = 'aws-destination-turn';
 /** AWS waits this long for a response. */
 const TIMEOUT_MS = 5_000;
 const RESPONSE_BYTES_MAX = 1024 * 1024;
@@ -41,14 +39,18 @@ export class DestinationCalls {
   readonly #tokens = new WeakMap<OAuthParameters, Promise<Token | Attempt>>();
   /** The real time before which a destination gets no request. */
   readonly #nextCallAt = new WeakMap<DestinationRecord, number>();
-  readonly #stopServing: (() => void) | undefined;
+  /** The leader of a destination's key reserves the times of its requests, so that its rate holds for the whole cluster. */
+  readonly #reservations: LeaderCall<string, number>;
 
   constructor(services: AwsContext) {
     const allow = parseAllowList(services.config.webhookAllow);
     if (allow === undefined) throw new TypeError(`${ALLOW_SETTING} is not a valid allow-list`);
     this.#services = services;
-    this.#stopServing = services.placement?.serve(TURN_SERVICE, {
-      call: async (key) => Buffer.from(String(this.#takeTurn(Buffer.from(key).toString()))),
+    this.#reservations = new LeaderCall(services.placement, {
+      name: 'aws-destination-turn',
+      needsFinalizedCluster: true,
+      request: TEXT_CODEC,
+      run: (key) => this.#reserve(key),
     });
     // The delivery loops bound the connections. A limit here would make requests wait while their time runs.
     this.#http = new OutgoingHttp({
@@ -60,7 +62,7 @@ export class DestinationCalls {
   }
 
   close(): void {
-    this.#stopServing?.();
+    this.#reservations.stop();
     this.#http.close();
   }
 
@@ -103,18 +105,14 @@ export class DestinationCalls {
 
   /** The limit protects a real server, so it is kept in real time. A jump of the test clock is not slowed by it. */
   async #throttle(key: string, closing: AbortSignal): Promise<void> {
-    const { clock, placement } = this.#services;
+    const { clock } = this.#services;
     if (clock.jumpEnd !== undefined) return;
-    const answer =
-      placement !== undefined && isWorkSpread(this.#services)
-        ? await placement.call(TURN_SERVICE, { key }, Buffer.from(key))
-        : 'here';
-    const waitMs = answer === 'here' ? this.#takeTurn(key) : Number(Buffer.from(answer).toString());
+    const waitMs = await this.#reservations.call({ key }, key);
     if (waitMs > 0) await pause(realTime(clock), waitMs, closing);
   }
 
-  /** Returns the milliseconds until the caller may make its request. */
-  #takeTurn(key: string): number {
+  /** Reserves the next time that the rate limit allows, and returns the milliseconds until then. */
+  #reserve(key: string): number {
     const destination = this.#services.broker.registry.get<DestinationRecord>(DESTINATION_KIND, key)?.value;
     if (destination === undefined) return 0;
     const now = realTime(this.#services.clock).now();

@@ -27,7 +27,6 @@ export const createEventBus = changing('CreateEventBus', onBus('manage', 'Name')
   const now = services.clock.now();
   const value = { createdAt: now, modifiedAt: now, settings: readBusSettings(input), tags };
   await services.broker.change(busChanges(services, { kind: BUS_KIND, key, version: 0, value }));
-  if (services.placement !== undefined)
-    await untilTapped(services, { kind: 'eventbridge-bus', id: key, channel: busChannel(key) });
+  await untilTapped(services, { kind: 'eventbridge-bus', id: key, channel: busChannel(key) });
   return { EventBusArn: busArn(services.config, key), ...value.settings };
 });

@@ -27,12 +27,18 @@ interface Taken extends Occurrence {
   readonly before: number;
 }
 
+export interface FiringCounters {
+  fired: number;
+  late: number;
+  errors: number;
+}
+
 /** One engine's part of a node's work. */
 interface Share {
   /** Where it stores progress. Undefined: in the registry. */
   readonly store?: PartitionStore | undefined;
   readonly includes: (queue: ChannelName) => boolean;
-  readonly counters: { fired: number; late: number; errors: number };
+  readonly counters: FiringCounters;
 }
 
 /**

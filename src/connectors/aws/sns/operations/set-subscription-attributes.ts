@@ -10,18 +10,18 @@ import { subscriptionKeyOf } from '../arn.js';
 import { checkFilterCount } from '../filters/filter-limits.js';
 import { replayChanges } from '../archive/replay-progress.js';
 import { withSubscriptionAttribute } from '../subscriptions/subscription-attributes.js';
-import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
+import { SUBSCRIPTION_KIND, type TopicContext } from '../topics/topic-registry.js';
 import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.js';
-import type { SnsContext } from '../context.js';
+import { checkReplayLimit } from '../archive/replays.js';
 
 /** SetSubscriptionAttributes: sets one attribute per call. An empty value removes it. */
-export const setSubscriptionAttributes = retriedOperation<SnsContext>({
+export const setSubscriptionAttributes = retriedOperation<TopicContext>({
   name: 'SetSubscriptionAttributes',
   access: TO_CHANGE_SUBSCRIPTION,
   input: scalars('SubscriptionArn', 'AttributeName', 'AttributeValue'),
   output: undefined,
   async run(call) {
-    const { broker, config, topics, clock, ids, replays } = call.services;
+    const { broker, config, topics, clock, ids } = call.services;
     const name = optionalText(call.input, 'AttributeName') ?? '';
     const value = optionalText(call.input, 'AttributeValue') ?? '';
     const subscription = topics.findSubscription(subscriptionKeyOf(call));
@@ -43,7 +43,7 @@ export const setSubscriptionAttributes = retriedOperation<SnsContext>({
     if (filter === undefined && attributes['FilterPolicy'] !== undefined) checkFilterCount(topics, topic);
     const begins = name === 'ReplayPolicy' && attributes[name] !== undefined;
     const ends = name === 'ReplayPolicy' && !begins && record.replay !== undefined;
-    if (begins && record.replay === undefined) replays.checkRoom();
+    if (begins && record.replay === undefined) checkReplayLimit(call.services);
     // Setting a policy restarts the replay, even if the policy is unchanged.
     const replay = begins ? ({ id: ids.uuid(), status: 'Pending' } as const) : record.replay;
     const deadLetterKey =

@@ -42,6 +42,7 @@ import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicContext, type Topic } from '..
 import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.js';
 import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 import type { SnsContext } from '../context.js';
+import { checkReplayLimit } from '../archive/replays.js';
 
 const ENDPOINT_CHARS_MAX = 2_048;
 const PENDING = 'pending confirmation';
@@ -121,7 +122,7 @@ async function subscribeOnce(
     ]);
   if (asked.attributes['FilterPolicy'] !== undefined) checkFilterCount(topics, topic.name);
   const replays = asked.attributes['ReplayPolicy'] !== undefined;
-  if (replays) call.services.replays.checkRoom();
+  if (replays) checkReplayLimit(call.services);
   const key = `${topic.name}:${ids.uuid()}`;
   const now = clock.now();
   const pendingToken = needsConfirmation(asked.protocol) ? newToken(ids) : undefined;

@@ -1,3 +1,4 @@
+import { LeaderCall } from '../../../kit/forwarding/leader-call.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { requireNeeds } from '../../../kit/access/declarations.js';
 import type { PublishRequest, PublishResult } from '../../../kit/resources/resources.js';
@@ -10,11 +11,7 @@ import { deliver } from './fan-out.js';
 import { readPublication, type Publication } from './publication.js';
 import { publishInput } from './publish-input.js';
 import type { Topic } from '../topics/topic-registry.js';
-import { workTarget } from '../../../kit/delivery/work-placement.js';
 import type { PublishContext } from './context.js';
-
-/** The name under which nodes forward batches to each other. */
-const SERVICE = 'aws-admin-publish';
 
 /** Publish parameters that are valid and authorized. Travels between nodes as JSON. */
 interface Batch {
@@ -26,26 +23,22 @@ interface Batch {
 /** Publishes the admin API's messages to SNS topics, through the same checks and fan-out as Publish. */
 export class AdminPublisher {
   readonly #services: PublishContext;
-  #stopServing: (() => void) | undefined;
+  /** The leader of its ledger decides a FIFO topic's order and detects its duplicates. */
+  readonly #atLeader: LeaderCall<Batch, readonly string[]>;
 
   constructor(services: PublishContext) {
     this.#services = services;
-  }
-
-  /** In a cluster, begins to accept the batches that other nodes forward. */
-  start(): void {
-    const { placement } = this.#services;
-    this.#stopServing ??= placement?.serve(SERVICE, {
-      call: async (body) => {
-        await placement.current();
-        return encode(await this.#deliver(decode(body) as Batch));
+    this.#atLeader = new LeaderCall(services.placement, {
+      name: 'aws-admin-publish',
+      run: async (batch) => {
+        await services.placement.current();
+        return this.#deliver(batch);
       },
     });
   }
 
   stop(): void {
-    this.#stopServing?.();
-    this.#stopServing = undefined;
+    this.#atLeader.stop();
   }
 
   async publish({ resource: { name }, client, senderId, messages }: PublishRequest): Promise<PublishResult> {
@@ -78,13 +71,9 @@ export class AdminPublisher {
     return invalid === undefined ? { ids } : { ids, error: invalid };
   }
 
-  /** The leader of its ledger decides a FIFO topic's order and detects its duplicates. */
-  async #route({ fifo }: Topic, batch: Batch): Promise<readonly string[]> {
-    const { placement } = this.#services;
-    if (!fifo || placement === undefined) return this.#deliver(batch);
-    const target = workTarget(this.#services, { queue: ledgerChannel(batch.topic) });
-    const answer = await placement.call(SERVICE, target, encode(batch));
-    return answer === 'here' ? this.#deliver(batch) : (decode(answer) as readonly string[]);
+  #route({ fifo }: Topic, batch: Batch): Promise<readonly string[]> {
+    const target = this.#services.placement.workTarget({ queue: ledgerChannel(batch.topic) });
+    return fifo ? this.#atLeader.call(target, batch) : this.#deliver(batch);
   }
 
   async #deliver({ topic: name, senderId, inputs }: Batch): Promise<readonly string[]> {
@@ -99,12 +88,4 @@ export class AdminPublisher {
     if (topic === undefined) throw new BrokerError('not-found', `SNS topic '${name}' does not exist.`);
     return topic;
   }
-}
-
-function encode(value: Batch | readonly string[]): Uint8Array {
-  return Buffer.from(JSON.stringify(value));
-}
-
-function decode(bytes: Uint8Array): unknown {
-  return JSON.parse(Buffer.from(bytes).toString('utf8'));
 }

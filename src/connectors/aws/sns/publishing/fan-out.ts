@@ -130,7 +130,7 @@ async function deliverInOrder(
     onlyAsLeader: true,
   });
   // A partition holds sends while it applies a change of the catalog. The ledger does not show their ids and numbers until then.
-  if (services.placement !== undefined && (grant.queueStats(ledger)?.lastSequence ?? 0) < next - 1)
+  if ((grant.queueStats(ledger)?.lastSequence ?? 0) < next - 1)
     heldPublishes.set(
       topic.name,
       Promise.allSettled([sending]).then(() => heldPublishes.delete(topic.name)),

@@ -1,56 +1,54 @@
+import { LeaderCall } from '../../../kit/forwarding/leader-call.js';
 // Only the leader of a FIFO topic's ledger can number its messages. Routes and targets that run elsewhere send theirs to it.
 import { BrokerError } from '../../../../core/errors.js';
 import { invalidSnsParameter } from '../../shared/errors.js';
 import { ledgerChannel } from '../../shared/names.js';
 import type { Call } from '../../shared/calls/operation.js';
 import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
-import { isWorkSpread } from '../../../kit/delivery/work-placement.js';
 import { FilterValues } from '../filters/filter-values.js';
 import type { Topic } from '../topics/topic-registry.js';
 import { deliver, type Published } from './fan-out.js';
 import type { Publication } from './publication.js';
 import type { PublishContext } from './context.js';
 
-const SERVICE = 'aws-fifo-publish';
-
 interface SentPublication extends Omit<Publication, 'values' | 'attributes'> {
   readonly attributes: readonly { name: string; dataType: string; value: string | { base64: string } }[];
 }
 
+type FifoPublish = readonly [topic: string, senderId: string, publications: readonly SentPublication[]];
+
+/** The context of background work that publishes to topics. */
+export interface ForwardingContext extends PublishContext {
+  readonly fifoPublishes: LeaderCall<FifoPublish, readonly Published[]>;
+}
+
 /** `deliver` for the broker's own publishes, on any node. */
 export async function deliverAtLeader(
-  call: Call<PublishContext>,
+  call: Call<ForwardingContext>,
   topic: Topic,
   publications: readonly Publication[],
 ): Promise<readonly Published[]> {
-  const { placement } = call.services;
-  if (!topic.fifo || placement === undefined || !isWorkSpread(call.services))
-    return deliver(call, topic, publications);
+  const { placement, fifoPublishes } = call.services;
   const ledger = { queue: ledgerChannel(topic.name) };
-  if (placement.isHere(ledger)) return deliver(call, topic, publications);
-  const body = Buffer.from(JSON.stringify([topic.name, call.senderId, publications.map(toSent)]));
-  const answer = await placement.call(SERVICE, ledger, body).catch((caught: unknown) => {
-    const { kind, message } = BrokerError.from(caught);
-    throw kind === 'invalid-argument' ? invalidSnsParameter(message) : caught;
-  });
-  if (answer === 'here') return deliver(call, topic, publications);
-  return JSON.parse(Buffer.from(answer).toString()) as Published[];
+  if (!topic.fifo || placement.isHere(ledger)) return deliver(call, topic, publications);
+  return fifoPublishes
+    .call(ledger, [topic.name, call.senderId, publications.map(toSent)])
+    .catch((caught: unknown) => {
+      const { kind, message } = BrokerError.from(caught);
+      throw kind === 'invalid-argument' ? invalidSnsParameter(message) : caught;
+    });
 }
 
-/** Returns the function that stops serving. */
-export function serveFifoPublishes(services: PublishContext): (() => void) | undefined {
-  return services.placement?.serve(SERVICE, {
-    async call(body) {
-      const [name, senderId, sent] = JSON.parse(Buffer.from(body).toString()) as [
-        string,
-        string,
-        SentPublication[],
-      ];
+export function serveFifoPublishes(services: PublishContext): ForwardingContext['fifoPublishes'] {
+  return new LeaderCall<FifoPublish, readonly Published[]>(services.placement, {
+    name: 'aws-fifo-publish',
+    needsFinalizedCluster: true,
+    async run([name, senderId, sent]) {
       const topic = services.topics.find(name);
       if (topic === undefined) throw new BrokerError('not-found', `SNS topic '${name}' does not exist.`);
       const call = inProcessCall(servicesOfKey(services, name), senderId, {});
       try {
-        return Buffer.from(JSON.stringify(await deliver(call, topic, sent.map(fromSent))));
+        return await deliver(call, topic, sent.map(fromSent));
       } catch (caught) {
         throw brokerErrorOf(caught);
       }

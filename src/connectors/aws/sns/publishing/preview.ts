@@ -70,7 +70,6 @@ function isDuplicate(
   topic: Topic,
   { dedupId, groupId = '' }: Publication,
 ): boolean {
-  if (dedupId === undefined || placement?.isHere({ queue: ledgerChannel(topic.name) }) === false)
-    return false;
+  if (dedupId === undefined || !placement.isHere({ queue: ledgerChannel(topic.name) })) return false;
   return broker.remembers(ledgerChannel(topic.name), topic.dedupPerGroup ? `${groupId} ${dedupId}` : dedupId);
 }

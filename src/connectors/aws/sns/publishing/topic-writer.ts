@@ -12,7 +12,7 @@ import { isTapName } from '../../../../core/channel-name.js';
 import { MessageEvents } from '../../../../core/ports/observer.js';
 import { queueChannel } from '../../shared/names.js';
 import { sequenceNumber } from '../../sqs/messages/sequence-number.js';
-import { deliverAtLeader } from './fifo-forwarding.js';
+import { deliverAtLeader, type ForwardingContext } from './fifo-forwarding.js';
 import type { PublishContext } from './context.js';
 
 /** The most copies that one publish to a FIFO topic stores. */
@@ -20,7 +20,7 @@ const FIFO_COPIES_MAX = 1_000;
 
 /** Makes the checks and the fan-out of Publish. */
 export async function topicWriter(
-  services: PublishContext,
+  services: ForwardingContext,
   { resource, senderId }: WriterRequest,
 ): Promise<PortableWriter> {
   if (services.config.signQueueDeliveries) await services.signing.ready();
@@ -77,7 +77,7 @@ function queueFinder(
 }
 
 /** A FIFO topic numbers its messages in its ledger's partition, so it stores them itself. Its deduplication drops a repeat. */
-function inOrder(call: Call<PublishContext>, topic: Topic): (publication: Publication) => Copies {
+function inOrder(call: Call<ForwardingContext>, topic: Topic): (publication: Publication) => Copies {
   const subscriptions = [...call.services.topics.subscriptionsOf(topic.name)].length;
   const step = Math.ceil(FIFO_COPIES_MAX / (subscriptions + 1));
   const waiting: Publication[] = [];

@@ -72,9 +72,6 @@ function endpointKey({ topic, protocol, endpoint, queueKey }: Endpoint): string 
   return `${topic} ${protocol} ${queueKey ?? queueNameOfArn(endpoint) ?? endpoint}`;
 }
 
-/** Called when a subscription is created, changed or deleted (`subscription` is then undefined). */
-export type SubscriptionListener = (key: string, subscription: Subscription | undefined) => void;
-
 /** The context of code that looks up topics, their subscriptions and the subscribed queues. */
 export interface TopicContext extends QueueContext {
   readonly topics: TopicRegistry;
@@ -95,7 +92,7 @@ export class TopicRegistry {
   /** For each topic, the distinct prefixes (partition, region, account) of its subscribed queues' ARNs. */
   readonly #arnPrefixes = new Map<string, Set<string>>();
   #unwatch: (() => void) | undefined;
-  #listener: SubscriptionListener | undefined;
+  readonly #watchers = new Set<(key: string) => void>();
 
   constructor(broker: Broker) {
     this.#broker = broker;
@@ -131,7 +128,6 @@ export class TopicRegistry {
   stop(): void {
     this.#unwatch?.();
     this.#unwatch = undefined;
-    this.#listener = undefined;
     this.#byTopic.clear();
     this.#read.clear();
     this.#arnPrefixes.clear();
@@ -140,10 +136,10 @@ export class TopicRegistry {
     this.filterCount = 0;
   }
 
-  /** Calls `listener` for every existing subscription, then for every change. Replaces any earlier one. */
-  follow(listener: SubscriptionListener): void {
-    this.#listener = listener;
-    for (const subscription of this.subscriptions()) listener(subscription.key, subscription);
+  /** Calls `changed` with the key of each subscription that is created, changed or deleted. Returns the function that stops watching. */
+  watchSubscriptions(changed: (key: string) => void): () => void {
+    this.#watchers.add(changed);
+    return () => void this.#watchers.delete(changed);
   }
 
   find(name: string): Topic | undefined {
@@ -228,7 +224,7 @@ export class TopicRegistry {
         this.#byTopic.delete(topic);
         this.#arnPrefixes.delete(topic);
       }
-      this.#listener?.(key, undefined);
+      for (const changed of this.#watchers) changed(key);
       return;
     }
     const subscription = readSubscription(key, entry.value as SubscriptionRecord, entry.version);
@@ -240,7 +236,7 @@ export class TopicRegistry {
       const prefix = endpoint.slice(0, endpoint.lastIndexOf(':'));
       this.#arnPrefixes.set(topic, (this.#arnPrefixes.get(topic) ?? new Set<string>()).add(prefix));
     }
-    this.#listener?.(key, subscription);
+    for (const changed of this.#watchers) changed(key);
   }
 }
 

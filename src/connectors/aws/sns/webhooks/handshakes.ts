@@ -11,8 +11,7 @@ import type { Confirmation } from '../publishing/notification.js';
 import { certificateUrl, linkOrigin } from '../publishing/queue-copy.js';
 import type { SubscriptionRecord } from '../subscriptions/subscription.js';
 import { postHeaders } from './headers.js';
-import { WebhookSender } from './webhook-sender.js';
-import type { SenderContext, WebhookQueue, Post } from './webhook-sender.js';
+import type { WebhookQueue, Post } from './webhook-sender.js';
 import type { PublishContext } from '../publishing/context.js';
 import type { AwsContext } from '../../shared/context.js';
 import type { TopicContext } from '../topics/topic-registry.js';
@@ -105,24 +104,14 @@ export function handshakeText(services: PublishContext, handshake: Handshake): s
   });
 }
 
-/** The sender of all confirmations. */
-export class HandshakeSender implements WebhookQueue {
+/** The queue of all confirmations. */
+export class HandshakeQueue implements WebhookQueue {
   readonly #services: PublishContext;
-  readonly #sender: WebhookSender;
   readonly name = 'confirmations';
   readonly channel: ChannelName = HANDSHAKE_CHANNEL;
 
-  constructor(services: PublishContext, context: SenderContext) {
+  constructor(services: PublishContext) {
     this.#services = services;
-    this.#sender = new WebhookSender(context, this);
-  }
-
-  drain(): Promise<void> {
-    return this.#sender.drain();
-  }
-
-  stop(): Promise<void> {
-    return this.#sender.stop();
   }
 
   prepare(): Promise<void> {

@@ -1,3 +1,4 @@
+import type { PauseState } from '../../../kit/delivery/mandate.js';
 import type { Clock } from '../../../../base/clock.js';
 import type { IdSource } from '../../../../base/ids.js';
 import type { Log } from '../../../../base/log.js';
@@ -7,10 +8,8 @@ import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { EventDetails, PlainEventKind, MessageEvents } from '../../../../core/ports/observer.js';
 import type { Delivery } from '../../../../core/queue-types.js';
-import type { Clients } from '../../../kit/access/clients.js';
 import { ConsumerSource, fixedWindow } from '../../../kit/delivery/consumer-source.js';
 import { DeliveryLoop, type LoopSignals } from '../../../kit/delivery/delivery-loop.js';
-import { MandateWatch, type Mandate } from '../../../kit/delivery/mandate.js';
 import type { Outcome, RetryDecision } from '../../../kit/delivery/outcome.js';
 import type { OutgoingHttp, PostOutcome } from '../../../../transport/outgoing/http-client.js';
 import { postDetails, waitDetails, type PostResult } from '../../../../transport/outgoing/post-events.js';
@@ -46,7 +45,6 @@ export interface WebhookCounters {
 /** What all senders share. */
 export interface SenderContext {
   readonly broker: Broker;
-  readonly clients: Clients;
   readonly events: MessageEvents;
   readonly clock: Clock;
   readonly ids: IdSource;
@@ -83,7 +81,6 @@ export interface WebhookQueue {
   /** The endpoint's name in message events. */
   readonly endpoint?: string;
   readonly target?: PostTarget | undefined;
-  mandate?(): Mandate;
   /** Creates the queue if it is missing. */
   prepare(): Promise<void>;
   policy(delivery: Delivery): DeliveryPolicy;
@@ -95,24 +92,21 @@ export interface WebhookQueue {
 
 /** Posts the messages of one durable queue by SNS's delivery policy. Each stays queued until it is accepted, dropped or dead-lettered. */
 export class WebhookSender {
-  readonly mandate: MandateWatch;
+  readonly #pause: PauseState;
+  readonly #source: ConsumerSource;
   readonly #context: SenderContext;
   readonly #queue: WebhookQueue;
   readonly #loop: DeliveryLoop<Delivery>;
   /** The Unix time in ms before which a throttled endpoint gets no request. */
   #nextPostAt = 0;
 
-  constructor(context: SenderContext, queue: WebhookQueue) {
+  constructor(context: SenderContext, queue: WebhookQueue, pauseState: PauseState) {
     const { broker, clock } = context;
     this.#context = context;
     this.#queue = queue;
-    this.mandate = new MandateWatch(context, {
-      label: `SNS subscription ${queue.name}`,
-      mandate: () => queue.mandate?.(),
-      onChange: () => source.applyWindow(),
-    });
-    const source = new ConsumerSource({
-      mandate: this.mandate,
+    this.#pause = pauseState;
+    this.#source = new ConsumerSource({
+      mandate: pauseState,
       broker,
       clock,
       window: fixedWindow(SENDER_POSTS_MAX),
@@ -130,12 +124,17 @@ export class WebhookSender {
     this.#loop = new DeliveryLoop({
       broker,
       clock,
-      source,
+      source: this.#source,
       deliver: (delivery, signals) => this.#deliver(delivery, signals),
       onInternalError: (error) =>
         this.#log('error', 'Internal error in an SNS HTTP delivery worker', { error }),
     });
     this.#loop.start();
+  }
+
+  /** Call it when the sender has been paused or resumed. */
+  update(): void {
+    this.#source.applyWindow();
   }
 
   /** Starts no more requests, and waits for those in flight. */
@@ -160,7 +159,7 @@ export class WebhookSender {
     if (target !== undefined) await target.ready(closing);
     if (!(await slots.take(closing))) return { kind: 'interrupted', isCounted: false };
     try {
-      if (this.mandate.reason !== undefined) return { kind: 'interrupted', isCounted: false };
+      if (this.#pause.reason !== undefined) return { kind: 'interrupted', isCounted: false };
       const post = this.#queue.post(delivery);
       if (post === undefined)
         return {

@@ -1,18 +1,19 @@
+import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
+import type { Worker } from '../../../kit/delivery/worker-kind.js';
+import { NEVER_PAUSED, type PauseState } from '../../../kit/delivery/mandate.js';
+import { Supervisor } from '../../../kit/delivery/supervisor.js';
 import { isIP } from 'node:net';
-import { within } from '../../../../base/within.js';
-import type { Log } from '../../../../base/log.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { Delivery } from '../../../../core/queue-types.js';
 import { parseAllowList } from '../../../../transport/outgoing/allow-list.js';
 import type { AllowList } from '../../../../transport/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../../../transport/outgoing/http-client.js';
-import type { Mandate } from '../../../kit/delivery/mandate.js';
 import { markInternal } from '../../shared/access/internal-queues.js';
-import { SNS_PREFIX, deliveryChannel, topicArn } from '../../shared/names.js';
+import { SNS_PREFIX, deliveryChannel, topicArn, HANDSHAKE_CHANNEL } from '../../shared/names.js';
 import { configFor } from '../../shared/namespaces.js';
 import { subscriptionMandate } from '../subscriptions/owner.js';
-import { HandshakeSender, mayHaveHandshakes, storeHandshake } from './handshakes.js';
+import { mayHaveHandshakes, storeHandshake, HandshakeQueue } from './handshakes.js';
 import { deliveryPolicy } from '../subscriptions/delivery-policy.js';
 import type { DeliveryPolicy } from '../subscriptions/delivery-policy.js';
 import { deliveredBytes, queueCopy, signatureFor } from '../publishing/queue-copy.js';
@@ -27,7 +28,7 @@ import { Slots } from '../../../kit/delivery/slots.js';
 import { contentOf } from './webhook-copy.js';
 import { endpointName } from '../../../../transport/outgoing/post-events.js';
 import { SNS_POINTS } from '../strict-points.js';
-import { placeOfWorkQueue, watchWork, worksHere } from '../../../kit/delivery/work-placement.js';
+import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 import type { PublishContext } from '../publishing/context.js';
 import type { Functions } from '../../functions/functions.js';
 import { lambdaTarget } from './lambda-target.js';
@@ -42,27 +43,20 @@ interface WebhookContext extends PublishContext {
 
 /** Posts notifications to the endpoints of confirmed HTTP, HTTPS and Lambda subscriptions, with one sender for each. */
 export class Webhooks {
+  readonly notifications: Supervisor<Subscription>;
+  /** Confirmations belong to changes of subscriptions, so one sender on the controller's leader posts them all. */
+  readonly confirmations: Supervisor<HandshakeQueue>;
   readonly #services: WebhookContext;
-  readonly #log: Log;
   readonly #allow: AllowList;
   readonly #http: OutgoingHttp;
   readonly #context: SenderContext;
-  readonly #senders = new Map<string, SubscriptionSender>();
-  /** The subscriptions that need a sender on some node. */
-  readonly #posted = new Map<string, Subscription>();
-  /** The senders whose queue has moved to another node, and whose requests may still finish. */
-  readonly #leaving = new Set<SubscriptionSender>();
-  /** The senders of deleted subscriptions that are still stopping. */
-  readonly #ending = new Set<Promise<void>>();
-  #handshakes: HandshakeSender | undefined;
-  #leads = false;
-  #unwatch: (() => void) | undefined;
+  /** False until a confirmation may be waiting. Its sender would create the queue, which most brokers never need. */
+  #hasConfirmations = false;
   readonly counters: WebhookCounters = { posts: 0, retries: 0, deadLettered: 0, dropped: 0 };
 
   constructor(services: WebhookContext) {
     const { broker, clock, ids, log, config } = services;
     this.#services = services;
-    this.#log = log;
     const allow = parseAllowList(config.webhookAllow);
     if (allow === undefined) throw new TypeError('CONNECTORS_AWS_WEBHOOK_ALLOW is not a valid allow-list');
     this.#allow = allow;
@@ -74,7 +68,6 @@ export class Webhooks {
     });
     this.#context = {
       broker,
-      clients: services.clients,
       events: services.events,
       clock,
       ids,
@@ -84,25 +77,34 @@ export class Webhooks {
       slots: new Slots(POSTS_MAX),
       counters: this.counters,
     };
-  }
-
-  /** Resumes the pending deliveries, and watches the subscriptions for changes. */
-  start(): void {
-    const { topics } = this.#services;
-    topics.follow((key, subscription) => this.#seen(key, subscription));
-    this.#unwatch = watchWork(
-      this.#services,
-      (channel) => channel.startsWith(SNS_PREFIX),
-      () => {
-        for (const subscription of this.#posted.values()) this.#place(subscription);
+    const { topics, placement } = services;
+    this.notifications = new Supervisor<Subscription>(services, {
+      kind: 'SNS subscription',
+      keys: () => Array.from(topics.subscriptions(), ({ key }) => key),
+      find(key) {
+        const one = topics.findSubscription(key);
+        return one?.confirmed === true && one.queueName === undefined && !one.captured ? one : undefined;
       },
-    );
+      watch: (changed) => [topics.watchSubscriptions(changed)],
+      placeOf: ({ key }) => placement.workTarget({ queue: deliveryChannel(key) }),
+      ownerOf: ({ record }) => subscriptionMandate(record),
+      start: (subscription, pause) => this.#startSender(subscription, pause),
+    });
+    const handshakes = new HandshakeQueue(services);
+    this.confirmations = new Supervisor<HandshakeQueue>(services, {
+      kind: 'SNS confirmation queue',
+      keys: () => [HANDSHAKE_CHANNEL],
+      find: () => handshakes,
+      watch: () => [],
+      placeOf: () => (this.#hasConfirmations ? ON_CONTROLLER : undefined),
+      start: (queue) => new WebhookSender(this.#context, queue, NEVER_PAUSED),
+    });
   }
 
-  /** Resumes the confirmations. They belong to changes of subscriptions, which the controller's leader makes. */
+  /** Resumes the confirmations of an earlier run. Call it on the controller's leader. */
   lead(): void {
-    this.#leads = true;
-    if (mayHaveHandshakes(this.#services)) this.#openHandshakes();
+    this.#hasConfirmations ||= mayHaveHandshakes(this.#services);
+    this.confirmations.start();
   }
 
   /**
@@ -114,7 +116,8 @@ export class Webhooks {
     about: { readonly token: string; readonly ended?: string | undefined },
   ): Promise<void> {
     await storeHandshake(this.#services, record, about);
-    this.#openHandshakes();
+    this.#hasConfirmations = true;
+    this.confirmations.review(HANDSHAKE_CHANNEL);
   }
 
   /** Why an endpoint may never be called, or undefined if it may. Host names are checked later, at each request. */
@@ -125,136 +128,62 @@ export class Webhooks {
       : undefined;
   }
 
-  #openHandshakes(): void {
-    if (this.#leads) this.#handshakes ??= new HandshakeSender(this.#services, this.#context);
+  /** After a reset, aborts the notifications in flight and starts new senders, because their queues may have been deleted. */
+  restart(): Promise<void> {
+    // This drains the sender of confirmations. One that is being posted may be for a subscription that the reset kept.
+    this.#hasConfirmations = false;
+    this.confirmations.review(HANDSHAKE_CHANNEL);
+    return this.notifications.restart();
   }
 
-  /** Starts no more requests, and waits up to `graceMs` for those in flight. */
-  async drain(graceMs: number): Promise<void> {
-    this.#unwatch?.();
-    const drained = Promise.all([...this.#all().map((sender) => sender.drain()), ...this.#ending]);
-    await within(this.#services.clock, graceMs, drained);
-  }
-
-  /**
-   * After a reset, aborts the notifications in flight and starts new senders, because their queues may have been
-   * deleted.
-   */
-  async restart(): Promise<void> {
-    // A confirmation that is being posted may be for a subscription that the reset kept.
-    const draining = Promise.resolve(this.#handshakes?.drain()).finally(() => this.#ending.delete(draining));
-    this.#ending.add(draining);
-    this.#handshakes = undefined;
-    const ended = [...this.#senders.values()].map((sender) => sender.stop());
-    this.#senders.clear();
-    this.#services.topics.follow((key, subscription) => this.#seen(key, subscription));
-    await Promise.all(ended);
-  }
-
-  /** Aborts the requests in flight. Their messages are delivered after the next start. */
-  async stop(): Promise<void> {
-    const ended = this.#all().map((sender) => sender.stop());
-    this.#senders.clear();
-    this.#handshakes = undefined;
-    this.#leads = false;
-    this.#unwatch?.();
-    await Promise.all([...ended, ...this.#ending]);
+  /** Call it after the senders have stopped. */
+  close(): void {
     this.#http.close();
   }
 
-  #all(): readonly { drain(): Promise<void>; stop(): Promise<void> }[] {
-    const senders = [...this.#senders.values(), ...this.#leaving];
-    return this.#handshakes === undefined ? senders : [...senders, this.#handshakes];
-  }
-
-  #open(subscription: Subscription): void {
+  #startSender(subscription: Subscription, pause: PauseState): Worker<Subscription> | undefined {
+    const { functions, log } = this.#services;
     const { protocol, endpoint } = subscription.record;
-    const handler = protocol === LAMBDA ? this.#services.functions?.findByArn(endpoint) : undefined;
-    const target = handler && lambdaTarget(handler);
-    if (protocol === LAMBDA && target === undefined) {
-      this.#log.warn(
+    const handler = protocol === LAMBDA ? functions?.findByArn(endpoint) : undefined;
+    if (protocol === LAMBDA && handler === undefined) {
+      log.warn(
         'The function of an SNS subscription is not configured. Its messages wait until it is in the list `functions`',
         { subscription: subscription.key, function: endpoint },
       );
-      this.#posted.delete(subscription.key);
-      return;
+      return undefined;
     }
-    this.#senders.set(
-      subscription.key,
-      new SubscriptionSender(this.#services, this.#context, subscription, target),
-    );
-  }
-
-  #place(subscription: Subscription): void {
-    const { key } = subscription;
-    const sender = this.#senders.get(key);
-    const isHere = worksHere(this.#services, { queue: deliveryChannel(key) });
-    if (isHere && sender === undefined) this.#open(subscription);
-    if (isHere || sender === undefined) return;
-    this.#senders.delete(key);
-    this.#leaving.add(sender);
-    void sender.drain().then(() => this.#leaving.delete(sender));
-  }
-
-  #seen(key: string, subscription: Subscription | undefined): void {
-    const sender = this.#senders.get(key);
-    if (subscription?.confirmed === true && subscription.queueName === undefined && !subscription.captured) {
-      this.#posted.set(key, subscription);
-      sender?.update(subscription);
-      this.#place(subscription);
-      return;
-    }
-    this.#posted.delete(key);
-    if (sender === undefined) return;
-    this.#senders.delete(key);
-    const ending = sender.stop().finally(() => this.#ending.delete(ending));
-    this.#ending.add(ending);
+    const queue = new SubscriptionQueue(this.#services, subscription, handler && lambdaTarget(handler));
+    const sender = new WebhookSender(this.#context, queue, pause);
+    return {
+      drain: () => sender.drain(),
+      stop: () => sender.stop(),
+      update(changed) {
+        queue.subscription = changed;
+        sender.update();
+      },
+    };
   }
 }
 
-/** The sender of one subscription, which consumes the queue `sns.{topic}.s.{id}`. */
-class SubscriptionSender implements WebhookQueue {
-  readonly #services: WebhookContext;
-  readonly #sender: WebhookSender;
+/** The queue `sns.{topic}.s.{id}`, which holds the notifications of one subscription. */
+class SubscriptionQueue implements WebhookQueue {
+  readonly #services: PublishContext;
   readonly channel: ChannelName;
   readonly name: string;
   readonly target: PostTarget | undefined;
   /** The current settings. A change applies from the next POST on. */
   subscription: Subscription;
 
-  constructor(
-    services: WebhookContext,
-    context: SenderContext,
-    subscription: Subscription,
-    target: PostTarget | undefined,
-  ) {
+  constructor(services: PublishContext, subscription: Subscription, target: PostTarget | undefined) {
     this.target = target;
     this.#services = services;
     this.subscription = subscription;
     this.name = subscription.key;
     this.channel = deliveryChannel(subscription.key);
-    this.#sender = new WebhookSender(context, this);
-  }
-
-  update(subscription: Subscription): void {
-    this.subscription = subscription;
-    this.#sender.mandate.check();
-  }
-
-  mandate(): Mandate {
-    return subscriptionMandate(this.subscription.record);
   }
 
   get endpoint(): string {
     return endpointName(this.subscription.record.endpoint);
-  }
-
-  drain(): Promise<void> {
-    return this.#sender.drain();
-  }
-
-  stop(): Promise<void> {
-    return this.#sender.stop();
   }
 
   async prepare(): Promise<void> {

@@ -103,7 +103,8 @@ export function mayLeavePartition(
   queue: Queue,
   tokens: readonly LeaseToken[],
 ): boolean {
-  if (placement === undefined) return false;
-  const allowed = broker.queueStats(queue.channel)?.settings.deadLetter?.maxReceiveCount;
-  return allowed !== undefined && tokens.some(({ attempt }) => attempt >= allowed);
+  const { maxReceiveCount = Infinity, target } = broker.queueStats(queue.channel)?.settings.deadLetter ?? {};
+  if (target === undefined || !tokens.some(({ attempt }) => attempt >= maxReceiveCount)) return false;
+  const partition = placement.partitionOf({ queue: queue.channel });
+  return !('channel' in target) || placement.partitionOf({ queue: target.channel }) !== partition;
 }

@@ -1,45 +1,38 @@
-import { within } from '../../../../base/within.js';
+import { type PauseState, pauseReason } from '../../../kit/delivery/mandate.js';
+import { StepLoop } from '../../../kit/delivery/step-loop.js';
 import { channelName } from '../../../../core/channel-name.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { Delivery } from '../../../../core/queue-types.js';
 import { need } from '../../../kit/access/declarations.js';
-import { MandateWatch, pauseReason } from '../../../kit/delivery/mandate.js';
 import { SQS_ERRORS } from '../../shared/errors.js';
 import { groupOfChannel, queueChannel } from '../../shared/names.js';
 import { groupPlace } from '../messages/message-group-channel.js';
-import { moveMandate } from './move-mandate.js';
-import type { MoveTask, MoveTasksOptions, MoveTaskStatus } from './move-tasks.js';
+import type { MoveTask, MoveTaskStatus, RunningMove } from './move-tasks.js';
 import { noRoomText, roomForMove } from '../../../kit/delivery/room.js';
+import type { QueueContext } from '../queues/queue-registry.js';
 
 /** Limits on the messages and body bytes moved in one step. */
 const STEP_MESSAGES_MAX = 100;
 const STEP_BYTES_MAX = 4 * 1024 * 1024;
 /** The lease on a step's messages, far longer than a step takes. */
 const LEASE_MS = 60_000;
-/** The pause between rate-limited steps, and the pause before a failed step is retried. */
+/** The pause between rate-limited steps. */
 const RATE_STEP_MS = 100;
-const RETRY_MS = 1_000;
 /** How often the count of moved messages is saved. */
 const SAVE_MS = 1_000;
 
 const NO_QUEUE = SQS_ERRORS.queueDoesNotExist.code;
 const NO_SOURCE = 'CouldNotDetermineMessageSource';
 
-interface Ending {
-  readonly status: MoveTaskStatus;
-  readonly reason?: string;
-}
-
 /** A running move task. It ends after moving as many messages as the queue held at the start, or all. */
 export class MoveRun {
   readonly id: string;
-  /** Resolves when the task has stopped. Never rejects. */
-  readonly finished: Promise<void>;
-  readonly #options: MoveTasksOptions;
+  readonly #services: QueueContext;
   readonly #source: string;
   readonly #save: (task: MoveTask) => Promise<void>;
-  readonly #mandate: MandateWatch;
+  readonly #pause: PauseState;
+  readonly #loop: StepLoop;
   #task: MoveTask;
   #moved: number;
   /** The start of this run or the end of its last pause, from which the rate limit is measured. */
@@ -49,114 +42,95 @@ export class MoveRun {
   /** Messages that a failed step received but did not move. */
   #held: readonly Delivery[] = [];
   #cancelled = false;
-  #interrupted = false;
-  #wake: (() => void) | undefined;
+  #isPaused: boolean;
 
   constructor(
-    options: MoveTasksOptions,
-    source: string,
-    task: MoveTask,
+    services: QueueContext,
+    { source, task }: RunningMove,
+    pause: PauseState,
     save: (task: MoveTask) => Promise<void>,
   ) {
-    this.#options = options;
+    this.#services = services;
     this.#source = source;
     this.#task = task;
     this.#save = save;
     this.id = task.id;
     this.#moved = task.moved;
-    this.#beganAt = options.clock.now();
+    this.#beganAt = services.clock.now();
     this.#savedAt = this.#beganAt;
-    this.#mandate = new MandateWatch(options, {
-      label: `move task of SQS queue ${source}`,
-      mandate: () => moveMandate(options.broker.registry, source, task),
-      onChange: () => this.#wake?.(),
+    this.#pause = pause;
+    this.#isPaused = pause.reason !== undefined;
+    const isCancelled = (): boolean => this.#cancelled;
+    this.#loop = new StepLoop({
+      clock: services.clock,
+      // A paused task that is cancelled takes one more step, in which it ends.
+      pause: {
+        get reason() {
+          return isCancelled() ? undefined : pause.reason;
+        },
+      },
+      step: () => this.#advance(),
+      onFailure(error) {
+        const { kind, message } = BrokerError.from(error);
+        if (kind !== 'draining')
+          services.log.warn('An SQS message move task step failed; retrying', { queue: source, message });
+      },
     });
-    this.finished = this.#run().finally(this.#mandate.close);
   }
 
   get moved(): number {
     return this.#moved;
   }
 
-  get isInterrupted(): boolean {
-    return this.#interrupted;
+  update(): void {
+    if (this.#isPaused) {
+      this.#beganAt = this.#services.clock.now();
+      this.#movedHere = 0;
+    }
+    this.#isPaused = this.#pause.reason !== undefined;
+    this.#loop.update();
   }
 
   /** Cancels the task permanently. Returns false if it had already ended. */
   async cancel(): Promise<boolean> {
     this.#cancelled = true;
-    this.#wake?.();
-    await this.finished;
+    this.#loop.update();
+    await this.#loop.finished;
     return this.#task.status === 'CANCELLED';
   }
 
-  /** Stops this run but leaves the task RUNNING in the registry, so that it can resume. */
-  async interrupt(): Promise<void> {
-    this.#interrupted = true;
-    this.#wake?.();
-    await this.finished;
+  /** Stops after the current step. The task stays RUNNING in the registry, so that it can resume. */
+  stop(): Promise<void> {
+    return this.#loop.stop();
   }
 
-  async #run(): Promise<void> {
-    const { log } = this.#options;
+  /** Runs one step. Returns whether more is left, or how long to wait for the rate limit. */
+  async #advance(): Promise<boolean | { readonly waitMs: number }> {
+    if (this.#cancelled) return this.#end('CANCELLED');
     // After a crash the count misses the moves since the last save, so as many newer messages may move too.
-    let left = this.#task.toMove - this.#moved;
-    while (!this.#interrupted) {
-      try {
-        const end = await this.#advance(left);
-        if (typeof end === 'object') {
-          await this.#end(end.status, end.reason);
-          return;
-        }
-        left -= end;
-      } catch (error) {
-        const { kind, message } = BrokerError.from(error);
-        if (kind === 'draining') return;
-        log.warn('An SQS message move task step failed; retrying', { queue: this.#source, message });
-        await this.#pause(RETRY_MS);
-      }
-    }
-  }
-
-  /** Runs one step or pause, moving at most `left` messages. Returns the count, or how the task ends. */
-  async #advance(left: number): Promise<number | Ending> {
-    if (this.#cancelled) return { status: 'CANCELLED' };
-    if (left <= 0) return { status: 'COMPLETED' };
-    // Other queues may have become origins.
-    if (this.#task.owner !== undefined) this.#mandate.check();
-    // A task whose queue was deleted goes on to fail.
-    if (this.#mandate.reason !== undefined && this.#options.queues.find(this.#source) !== undefined) {
-      await this.#pause(RETRY_MS);
-      this.#beganAt = this.#options.clock.now();
-      this.#movedHere = 0;
-      return 0;
-    }
+    const left = this.#task.toMove - this.#moved;
+    if (left <= 0) return this.#end('COMPLETED');
     const allowed = Math.min(left, this.#allowance(), STEP_MESSAGES_MAX);
-    if (allowed <= 0) {
-      await this.#pause(RATE_STEP_MS);
-      return 0;
-    }
-    const before = this.#moved;
+    if (allowed <= 0) return { waitMs: RATE_STEP_MS };
     const step = await this.#step(allowed);
     // A right that ended during the step pauses the task, as it would have before it.
-    if (typeof step === 'string' && step === this.#mandate.reason) return this.#moved - before;
-    if (typeof step === 'string') return { status: 'FAILED', reason: step };
-    if (step === 0) return { status: 'COMPLETED' };
-    await this.#saveFigure();
-    return step;
+    if (typeof step === 'string') return step === this.#pause.reason || this.#end('FAILED', step);
+    if (step === 0) return this.#end('COMPLETED');
+    await this.#saveProgress();
+    return true;
   }
 
   /** How many messages the rate limit allows now. */
   #allowance(): number {
     const { rate } = this.#task;
     if (rate === undefined) return STEP_MESSAGES_MAX;
-    const elapsedMs = this.#options.clock.now() - this.#beganAt;
+    const elapsedMs = this.#services.clock.now() - this.#beganAt;
     return Math.floor((elapsedMs * rate) / 1000) - this.#movedHere;
   }
 
   /** Moves up to `max` messages. Returns the count, or the reason why the task must fail. */
   async #step(max: number): Promise<number | string> {
-    const { broker } = this.#options;
+    const { broker } = this.#services;
     const channel = queueChannel(this.#source);
     if (broker.queueStats(channel) === undefined) return NO_QUEUE;
     // Requeue a failed step's messages, or the queue would look empty after a failover and end the task.
@@ -207,7 +181,7 @@ export class MoveRun {
 
   async #requeue(tokens: readonly Delivery[]): Promise<void> {
     if (tokens.length === 0) return;
-    await this.#options.broker.settle({
+    await this.#services.broker.settle({
       tokens,
       settlement: { kind: 'nack', to: 'origin', uncounted: true },
     });
@@ -215,13 +189,13 @@ export class MoveRun {
 
   /** The channel to move a message to. It keeps its message group in the new queue. */
   #targetOf(delivery: Delivery): ChannelName | { readonly reason: string } {
-    const { broker, clients, queues } = this.#options;
+    const { broker, clients, queues } = this.#services;
     const { destination, owner } = this.#task;
     if (destination === undefined) {
       if (delivery.reRoutedFrom === '') return { reason: NO_SOURCE };
       const source = channelName(delivery.reRoutedFrom);
       if (broker.queueStats(broker.baseOf(source)) === undefined) return { reason: NO_QUEUE };
-      // The mandate does not cover a queue that no longer names this dead-letter queue.
+      // The rights that pause the task do not cover a queue that no longer names this dead-letter queue.
       const reason = pauseReason(clients, { owner, needs: [need('write', 'queue', broker.baseOf(source))] });
       return reason === undefined ? source : { reason };
     }
@@ -232,24 +206,18 @@ export class MoveRun {
     return groupPlace(broker, base, group);
   }
 
-  async #saveFigure(): Promise<void> {
-    const now = this.#options.clock.now();
+  async #saveProgress(): Promise<void> {
+    const now = this.#services.clock.now();
     if (now - this.#savedAt < SAVE_MS) return;
     this.#savedAt = now;
     this.#task = { ...this.#task, moved: this.#moved };
     await this.#save(this.#task);
   }
 
-  async #end(status: MoveTaskStatus, failureReason?: string): Promise<void> {
+  async #end(status: MoveTaskStatus, failureReason?: string): Promise<false> {
     const task = { ...this.#task, status, moved: this.#moved, failureReason };
     await this.#save(task);
     this.#task = task;
-  }
-
-  /** Waits for `ms`, or until the task is cancelled or interrupted. */
-  async #pause(ms: number): Promise<void> {
-    if (this.#cancelled || this.#interrupted) return;
-    await within(this.#options.clock, ms, new Promise<void>((resolve) => (this.#wake = resolve)));
-    this.#wake = undefined;
+    return false;
   }
 }

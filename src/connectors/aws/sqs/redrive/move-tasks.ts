@@ -1,14 +1,10 @@
+import type { PauseState, Mandate } from '../../../kit/delivery/mandate.js';
+import { Supervisor } from '../../../kit/delivery/supervisor.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import type { Broker } from '../../../../core/broker-api.js';
-import type { Clock } from '../../../../base/clock.js';
-import type { Log } from '../../../../base/log.js';
 import type { RegistryView } from '../../../../core/registry/types.js';
-import type { Clients } from '../../../kit/access/clients.js';
-import type { Mandate } from '../../../kit/delivery/mandate.js';
 import { moveMandate } from './move-mandate.js';
 import { MoveRun } from './move-run.js';
-import type { QueueRegistry } from '../queues/queue-registry.js';
-import { progressStore, watchWork, worksHere, type WorkParts } from '../../../kit/delivery/work-placement.js';
+import { type QueueContext, QUEUE_KIND } from '../queues/queue-registry.js';
 import { queueChannel } from '../../shared/names.js';
 
 export const MOVE_TASKS_KIND = 'aws.move-tasks';
@@ -42,15 +38,13 @@ interface MoveTasksRecord {
   readonly tasks: readonly MoveTask[];
 }
 
-export interface MoveTasksOptions extends WorkParts {
-  readonly broker: Broker;
-  readonly clients: Clients;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly queues: QueueRegistry;
+/** A running task, and the key of the queue that it empties. */
+export interface RunningMove {
+  readonly source: string;
+  readonly task: MoveTask;
 }
 
-/** That of the task that is running on a queue. */
+/** The owner of the task that is running on a queue, and the rights that this user needs. */
 export function runningMoveMandate(registry: RegistryView, source: string): Mandate | undefined {
   const task = registry
     .get<MoveTasksRecord>(MOVE_TASKS_KIND, source)
@@ -60,36 +54,39 @@ export function runningMoveMandate(registry: RegistryView, source: string): Mand
 
 /** Message move tasks. They are stored in the registry, so running tasks resume after a restart. */
 export class MoveTasks {
-  readonly #options: MoveTasksOptions;
-  /** By source queue. */
-  readonly #runs = new Map<string, MoveRun>();
-  #unwatch: readonly (() => void)[] = [];
+  /** By source queue. A task that is stopped stays RUNNING in the registry. */
+  readonly workers: Supervisor<RunningMove, MoveRun>;
+  readonly #services: QueueContext;
 
-  constructor(options: MoveTasksOptions) {
-    this.#options = options;
-  }
-
-  /** Resumes tasks that a stop, a crash or another node's hand-over interrupted. */
-  start(): void {
-    const { broker, placement } = this.#options;
-    const placeAll = (): void => broker.registry.list(MOVE_TASKS_KIND).forEach(({ key }) => this.#place(key));
-    if (placement !== undefined)
-      this.#unwatch = [
-        watchWork(this.#options, () => this.#runs.size > 0, placeAll),
-        broker.registry.watch(MOVE_TASKS_KIND, (source) => this.#place(source)),
-      ];
-    placeAll();
-  }
-
-  /** Interrupts all tasks after their current batch. They stay RUNNING in the registry. */
-  async stop(): Promise<void> {
-    for (const unwatch of this.#unwatch) unwatch();
-    await Promise.all([...this.#runs.values()].map((run) => run.interrupt()));
+  constructor(services: QueueContext) {
+    const { broker, placement } = services;
+    const { registry } = broker;
+    this.#services = services;
+    this.workers = new Supervisor<RunningMove, MoveRun>(services, {
+      kind: 'move task of SQS queue',
+      keys: () => registry.list(MOVE_TASKS_KIND).map(({ key }) => key),
+      find: (source) => {
+        const task = this.#stored(source).tasks.find(({ status }) => status === 'RUNNING');
+        return task && { source, task };
+      },
+      watch: (changed) => [
+        registry.watch(MOVE_TASKS_KIND, changed),
+        // A new RedrivePolicy adds a queue that the task's owner must be allowed to write to.
+        registry.watch(QUEUE_KIND, () => {
+          for (const [source] of [...this.workers.entries()]) changed(source);
+        }),
+      ],
+      placeOf: ({ source }) => placement.workTarget({ queue: queueChannel(source) }),
+      isSame: (before, now) => before.task.id === now.task.id,
+      ownerOf: ({ source, task }) => moveMandate(registry, source, task),
+      isExclusive: true,
+      start: (move, pause) => this.#start(move, pause),
+    });
   }
 
   /** The tasks of a source queue, newest first, with up-to-date counts. */
   list(source: string): readonly MoveTask[] {
-    const run = this.#runs.get(source);
+    const run = this.workers.get(source);
     return this.#stored(source).tasks.map((task) =>
       run !== undefined && run.id === task.id && task.status === 'RUNNING'
         ? { ...task, moved: run.moved }
@@ -104,32 +101,25 @@ export class MoveTasks {
         ? undefined
         : [task, ...tasks].slice(0, MOVE_TASKS_MAX),
     );
-    if (begun) this.#place(source);
+    if (begun) await this.workers.settled(source);
     return begun;
   }
 
   /** Cancels a task after its current batch. Returns the count moved, or undefined if it is not running. */
   async cancel(source: string, id: string): Promise<number | undefined> {
-    const run = this.#runs.get(source);
+    const run = this.workers.get(source);
     if (run?.id !== id) return undefined;
     return (await run.cancel()) ? run.moved : undefined;
   }
 
-  #place(source: string): void {
-    const task = this.#stored(source).tasks.find(({ status }) => status === 'RUNNING');
-    const run = this.#runs.get(source);
-    if (!worksHere(this.#options, { queue: queueChannel(source) })) void run?.interrupt();
-    else if (task !== undefined && (run?.id !== task.id || run.isInterrupted)) this.#run(source, task);
-  }
-
-  #run(source: string, task: MoveTask): void {
-    const store = progressStore(this.#options, { queue: queueChannel(source) });
+  #start({ source, task }: RunningMove, pause: PauseState): MoveRun {
+    const store = this.#services.placement.progressStore({ queue: queueChannel(source) });
     const place = { kind: PROGRESS_KIND, key: source };
     // An import puts the records of all partitions into the registry.
-    const saved = [store, this.#options.broker]
+    const saved = [store, this.#services.broker]
       .map((one) => one?.registry.get<MoveTask>(PROGRESS_KIND, source)?.value)
       .find((one) => one?.id === task.id && one.moved > task.moved);
-    const run = new MoveRun(this.#options, source, saved ?? task, async (now) => {
+    return new MoveRun(this.#services, { source, task: saved ?? task }, pause, async (now) => {
       if (store !== undefined && now.status === 'RUNNING') {
         await store.change([{ do: 'put', ...place, value: now }]);
         return;
@@ -141,14 +131,10 @@ export class MoveTasks {
       );
       await store?.change([{ do: 'remove', ...place }]);
     });
-    this.#runs.set(source, run);
-    void run.finished.then(() => {
-      if (this.#runs.get(source) === run) this.#runs.delete(source);
-    });
   }
 
   #stored(source: string): MoveTasksRecord & { readonly version: number } {
-    const entry = this.#options.broker.registry.get<MoveTasksRecord>(MOVE_TASKS_KIND, source);
+    const entry = this.#services.broker.registry.get<MoveTasksRecord>(MOVE_TASKS_KIND, source);
     return { tasks: entry?.value.tasks ?? [], version: entry?.version ?? 0 };
   }
 
@@ -157,7 +143,7 @@ export class MoveTasks {
     source: string,
     change: (tasks: readonly MoveTask[]) => readonly MoveTask[] | undefined,
   ): Promise<boolean> {
-    const { broker } = this.#options;
+    const { broker } = this.#services;
     return retryOnConflict(broker, async () => {
       const { tasks, version } = this.#stored(source);
       const changed = change(tasks);
