@@ -145,7 +145,7 @@ export class AwsEndpoint implements CallHost {
     }
   }
 
-  /** A request asks for time again before it runs, because all requests of a turn are read before the first one runs. */
+  /** A request checks its time slice again before it runs, because all requests of one tick of the event loop are parsed before the first one runs. */
   #sliceOf(exchange: Exchange): Slice {
     return 'slice' in exchange ? exchange.slice : this.#forwardedSlice;
   }
@@ -195,9 +195,9 @@ export class AwsEndpoint implements CallHost {
 
   #refuse(exchange: Exchange, error: AwsError, service = serviceToRefuse(exchange)): void {
     const context = this.#contextOf(exchange);
-    const claim = this.#services.lazy.claimOf(exchange);
+    const addressed = this.#services.lazy.serviceFor(exchange);
     this.#countFault(exchange);
-    if (claim !== undefined) replyServiceError(exchange, claim.api, error, context.requestId);
+    if (addressed !== undefined) replyServiceError(exchange, addressed.api, error, context.requestId);
     else if (exchange.header('x-amz-target') === undefined) replyQueryError(context, error, service);
     else replyJsonError(context, error);
   }
@@ -236,15 +236,15 @@ export class AwsEndpoint implements CallHost {
 
 function requestOf(context: RequestContext): ProtocolRequest {
   const { exchange, services } = context;
-  const claim = services.lazy.claimOf(exchange);
-  if (claim !== undefined) return new LazyServiceRequest(context, claim);
+  const addressed = services.lazy.serviceFor(exchange);
+  if (addressed !== undefined) return new LazyServiceRequest(context, addressed);
   const target = exchange.header('x-amz-target');
   return target !== undefined && exchange.method === 'POST'
     ? new SqsJsonRequest(context, target)
     : new FormRequest(context);
 }
 
-/** Verifying and parsing such a body are steps of their own. Small requests pause only once, which keeps their order of arrival. */
+/** A large request may yield before it is verified and before it is parsed. Small requests yield only once, which keeps them in order. */
 function isLarge({ body }: Exchange): boolean {
   return body.length > SMALL_BODY_BYTES_MAX;
 }

@@ -35,7 +35,7 @@ import { configFor, namespaceOf } from './shared/namespaces.js';
 import { GROUP_PREFIX } from './event-model/scheduler/names.js';
 import { groupQueue, schedulerCollections } from './scheduler/resources.js';
 import { isUnderWay } from './sns/archive/replay-policy.js';
-import { ownedSubscription, subscriptionMandate } from './sns/subscriptions/owner.js';
+import { ownedSubscription, subscriptionRunAs } from './sns/subscriptions/owner.js';
 import {
   isPosted,
   readSubscription,
@@ -45,7 +45,7 @@ import {
 import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicRecord } from './sns/topics/topic-registry.js';
 import { effectiveAttributes } from './sqs/queues/queue-attributes.js';
 import { QUEUE_KIND, type QueueRecord } from './sqs/queues/queue-registry.js';
-import { runningMoveMandate } from './sqs/redrive/move-tasks.js';
+import { runningMoveRunAs } from './sqs/redrive/move-tasks.js';
 import { deadLetterQueueOf } from './sqs/redrive/redrive-policy.js';
 import { queueUrl } from './shared/urls.js';
 import { functionNameOfArn, LAMBDA } from './functions/function-arn.js';
@@ -88,7 +88,7 @@ export function awsResources(
     QUEUE_KIND,
     (name, record) => ({
       ...queue(config, name, record, running),
-      mandate: () => runningMoveMandate(registry, name),
+      mandate: () => runningMoveRunAs(registry, name),
     }),
     QUEUE_LINKS,
   );
@@ -231,7 +231,7 @@ function subscription(config: AwsConfig, key: string, record: SubscriptionRecord
     isVisibleTo: (client) =>
       client.sees('queue', topicResource(record.topic)) && isListed(client, () => ownedSubscription(record)),
     mandate: () =>
-      isPosted(record.protocol) || isUnderWay(record.replay) ? subscriptionMandate(record) : undefined,
+      isPosted(record.protocol) || isUnderWay(record.replay) ? subscriptionRunAs(record) : undefined,
     routing,
     describe() {
       const { queueName, captured } = withoutFilter(key, record);

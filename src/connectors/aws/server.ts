@@ -37,7 +37,7 @@ import { originOf } from './shared/urls.js';
 import type { OwnPlace } from './shared/urls.js';
 import { Signing } from './sns/webhooks/signing.js';
 import { Webhooks } from './sns/webhooks/webhooks.js';
-import { withAwsRouteEnds } from './declared/route-ends.js';
+import { withAwsRouteEndpoints } from './declared/route-endpoints.js';
 import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { Http1Server } from '../../transport/http1/server.js';
 import { createGrants } from '../../core/access/own-authority.js';
@@ -252,7 +252,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
       'scheduler-group': { operations: groupOperations(services) },
       'scheduler-schedule': { operations: scheduleOperations(services) },
     });
-    return withAwsRouteEnds(running, services);
+    return withAwsRouteEndpoints(running, services);
   }
 
   captures(): CaptureStore | undefined {

@@ -12,7 +12,7 @@ const attributeTable = tableOf(
       [v.string(), v.pipe(v.number(), v.finite()), v.boolean(), tableOf(v.unknown())],
       'must be text, a number, true or false, or a map',
     ),
-    v.transform(textOf),
+    v.transform(stringifyValue),
   ),
 );
 
@@ -123,6 +123,6 @@ export const declaredTopics = declarationsSetting(
     'topic may have `region` and `accountId`.',
 );
 
-function textOf(value: string | number | boolean | Readonly<Record<string, unknown>>): string {
+function stringifyValue(value: string | number | boolean | Readonly<Record<string, unknown>>): string {
   return typeof value === 'object' ? stringifyExactJson(value) : String(value);
 }

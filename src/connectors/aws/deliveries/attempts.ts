@@ -5,8 +5,7 @@ import { servicesOfKey } from '../shared/calls/in-process-call.js';
 import { readPublication } from '../sns/publishing/publication.js';
 import { TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.js';
 import { AwsError } from '../wire/error.js';
-import { isPassing } from '../targets/hand-over.js';
-import { mayDeliver } from '../targets/mandates.js';
+import { mayDeliver } from '../targets/run-as.js';
 import { deliveryCall, queueMessage } from '../targets/queue-message.js';
 import { destinationOf, permanentFailure, type Attempt } from '../event-model/target.js';
 import {
@@ -23,6 +22,7 @@ import type { Functions } from '../functions/functions.js';
 import { type Job, reportCall } from '../targets/job.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { SendOutcome } from '../../../core/queue-types.js';
+import { isTransient } from '../shared/errors.js';
 
 /** What a delivery to any kind of target uses. */
 export interface DeliveryContext extends ForwardingContext, EventsContext {
@@ -57,7 +57,7 @@ async function sendToQueue(job: Job<DeliveryContext>, key: string): Promise<Atte
   if ('kind' in message) return message;
   const [sent] = await replaceDelivery(job, message);
   if (sent?.ok !== false) return { kind: 'settled' };
-  if (isPassing(sent.error)) throw sent.error;
+  if (isTransient(sent.error)) throw sent.error;
   return permanentFailure(
     'ERROR_FROM_TARGET',
     `the queue '${key}' refuses the message: ${sent.error.message}`,
@@ -113,7 +113,7 @@ async function invokeFunction(job: Job<DeliveryContext>, name: string): Promise<
   }
 }
 
-/** The payload is stored again with the number of errors, because the receive count also has the attempts that found the function down. */
+/** Stores the payload again with its count of function errors. The receive count cannot be used: it includes attempts that did not reach the function. */
 async function retryAsLambda(job: Job<DeliveryContext>, result: PostResult): Promise<Attempt> {
   const { handOver } = job;
   const functionErrors = (handOver.functionErrors ?? 0) + 1;

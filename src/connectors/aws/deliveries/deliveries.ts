@@ -11,7 +11,7 @@ import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.js';
 import { attempt, type DeliveryContext } from './attempts.js';
 import { ensureDeliveryQueue, hasDeliveryQueue, pendingOf } from '../targets/delivery-queue.js';
 import { HeldDeliveries } from './held-deliveries.js';
-import { isAbandoned } from '../targets/mandates.js';
+import { isAbandoned } from '../targets/run-as.js';
 import { afterQuotaRefusal, decide, type TargetCounters } from './retries.js';
 import type { Failure } from '../event-model/target.js';
 
@@ -19,7 +19,7 @@ import type { Failure } from '../event-model/target.js';
 const ATTEMPTS_MAX = 128;
 const ATTEMPT_BYTES_MAX = 16 * 1024 * 1024;
 
-/** It is temporary, because the target or the right may return while the retry policy lasts. */
+/** This failure is retried, because the target or the right may be restored before the retry policy is exhausted. */
 const ABANDONED: Failure = {
   kind: 'failure',
   code: 'NO_PERMISSIONS',
@@ -122,7 +122,7 @@ export class Deliveries implements RunningService {
     const isRefused = isAbandoned(services, handOver);
     if (!isRefused && held.hold(delivery, handOver)) return { kind: 'settled' };
     this.#counters.attempts++;
-    // The dead-letter queue was chosen by the same owner.
+    // The dead-letter queue is skipped too, because the same user chose it.
     if (isRefused) handOver.target = { ...handOver.target, DeadLetterConfig: undefined };
     const job = { services, delivery, handOver, signals };
     const result = isRefused

@@ -4,7 +4,7 @@ import { PausedMandates } from '../../kit/delivery/mandate.js';
 import { requeue } from '../../kit/delivery/outcome.js';
 import { SCHEDULE_KIND } from '../event-model/scheduler/records.js';
 import { DESTINATION_KIND, RULE_KIND } from '../event-model/events/records.js';
-import { decidingMandate } from '../targets/mandates.js';
+import { decidingRunAs } from '../targets/run-as.js';
 import type { HandOver } from '../event-model/target.js';
 import type { AwsContext } from '../shared/context.js';
 
@@ -38,7 +38,7 @@ export class HeldDeliveries {
     const key = `${behalf?.key ?? ''} ${target.Arn}`;
     const isHeld = this.#paused.holds(key, {
       label: `${sender} of ${queue} to ${target.Arn}`,
-      mandate: () => decidingMandate(this.#services, { queue, target, behalf }),
+      mandate: () => decidingRunAs(this.#services, { queue, target, behalf }),
       onChange: () => {
         const released = this.#release(key);
         clock.track?.(released);

@@ -27,8 +27,8 @@ export function afterQuotaRefusal(job: Job<QueueContext>, caught: unknown): Atte
   const { errorCode, message: reason } = BrokerError.from(caught);
   if (errorCode !== 'storage-quota') throw caught;
   const failure: Failure = { kind: 'failure', code: 'THROTTLING', reason, isTemporary: true };
-  const letter = deadLetterOf(job, failure, undefined);
-  if (letter !== undefined && !('kind' in letter)) return failure;
+  const deadLetter = deadLetterOf(job, failure, undefined);
+  if (deadLetter !== undefined && !('kind' in deadLetter)) return failure;
   const ageMs = job.services.clock.now() - job.delivery.enqueuedAt;
   return {
     kind: 'interrupted',
@@ -103,7 +103,7 @@ function deadLetterOf(
 ): OutgoingMessage | Failure | undefined {
   const { target, deadLetterAttributes } = handOver;
   const key = queueKeyOfArn(services.config, target.DeadLetterConfig?.Arn ?? '');
-  // A function that has run has taken the event, whatever happens to it afterwards.
+  // As on AWS, an event counts as delivered once the function has run, so it is not dead-lettered.
   if (key === undefined || handOver.functionErrors !== undefined) return undefined;
   const texts = {
     ...deadLetterAttributes,

@@ -31,8 +31,8 @@ import type { AwsContext } from '../shared/context.js';
 import { inProcessCall, runAuthorized } from '../shared/calls/in-process-call.js';
 
 /**
- * Builds the call of an EventBridge or Scheduler operation. It gets its client's broker, which stores changes only to the resources that
- * the operation declares. The rights are checked again then, because an operation repeats itself after a concurrent change.
+ * Builds the call of an EventBridge or Scheduler operation. Its broker accepts changes only to the resources that the operation's access
+ * declaration names. The rights are checked again at each change, because an operation is retried after a concurrent change.
  */
 export function callAsDeclared<C extends AwsContext, T extends Call<C>>(
   own: C,
@@ -43,7 +43,7 @@ export function callAsDeclared<C extends AwsContext, T extends Call<C>>(
   const { client } = asked;
   if (client?.isChecked !== true) return asked;
   const broker = withMethods(client.broker, {
-    // An archive's log has the rights of its bus.
+    // Access to an archive's log has been checked on its bus.
     logStats: (channel) => own.broker.logStats(channel),
     async change(changes) {
       const wanted = changes.filter(

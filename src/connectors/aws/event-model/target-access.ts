@@ -28,7 +28,7 @@ export function targetChannels(config: AwsConfig, targets: readonly TargetDescri
   return targets.map(({ Arn }) => channelOf(destinationOf(config, Arn)));
 }
 
-/** Whether `targets` lead anywhere that those `before` did not. */
+/** Whether one of `targets` has a pair of ARN and dead-letter queue that none of those `before` had. */
 export function hasNewDestination(
   targets: readonly TargetDescription[],
   before: readonly TargetDescription[],
@@ -39,7 +39,7 @@ export function hasNewDestination(
   );
 }
 
-/** Such a target is accepted, so that a stack which has one can be deployed. */
+/** A target of a service that Polymq lacks is accepted with a warning, so that a stack which has one can be deployed. */
 export function warnIfUnsupported({ config, log }: AwsContext, { Arn }: TargetDescription): void {
   if (destinationOf(config, Arn).kind === 'other')
     log.warn(

@@ -32,10 +32,10 @@ export interface TargetDescription {
     | undefined;
 }
 
-/** What is stored beside a payload until its target has it. */
+/** The metadata that is stored with a payload until it is delivered. */
 export interface Pending {
   readonly target: TargetDescription;
-  /** Who delivers, as traces and the log name it, such as `rule orders`. */
+  /** The name of the sender in traces and in the log, such as `rule orders`. */
   readonly sender: string;
   /** The registry entry of its rule or schedule, with the owner at that time. Absent if there was none. */
   readonly behalf?: { readonly kind: string; readonly key: string; readonly owner: string } | undefined;

@@ -9,7 +9,7 @@ import { invalid, limitExceeded, notFound } from '../shared/events-errors.js';
 import { busArn, busChannel, DEFAULT_BUS, isDefaultBus, readEventsArn } from '../event-model/events/names.js';
 import { BUS_KIND, type BusRecord } from '../event-model/events/records.js';
 import { deliveryQueueCreation } from '../targets/delivery-queue.js';
-import { busTaps } from './bus-taps.js';
+import { routeRuleChanges } from './route-rules.js';
 import type { AwsContext } from '../shared/context.js';
 
 const BUSES_MAX = 10_000;
@@ -74,7 +74,7 @@ export function busChanges(services: AwsContext, { key, version, value }: Bus): 
     throw invalid(
       `Cannot create event bus ${nameOfKey(key)}: a native queue is named '${channel}'. Delete that queue first.`,
     );
-  return [put, ...creation, ...busTaps(services, key)];
+  return [put, ...creation, ...routeRuleChanges(services, key)];
 }
 
 export async function updateBus(services: AwsContext, bus: Bus, fields: Partial<BusRecord>): Promise<void> {

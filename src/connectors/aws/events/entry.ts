@@ -11,7 +11,7 @@ export const EVENTBRIDGE: ServiceEntry<EventsContext, EventBridge & RunningServi
     contentType: 'application/x-amz-json-1.1',
     errorTextField: 'message',
     errors: EVENTS_ERROR_OF_KIND,
-    claims: (request) =>
+    matches: (request) =>
       request.method === 'POST' && request.header('x-amz-target')?.startsWith(TARGET_PREFIX) === true,
     arnOf: (config, channel) =>
       channel.startsWith(BUS_PREFIX) ? busArn(config, channel.slice(BUS_PREFIX.length)) : undefined,

@@ -22,12 +22,12 @@ import {
   withId,
   type BusEvent,
 } from './routing/event.js';
-import { Router, type Arrival } from './routing/router.js';
-import { isPassing } from '../targets/hand-over.js';
+import { Router, type IncomingEvent } from './routing/router.js';
 import { destinationOf, permanentFailure, type Attempt } from '../event-model/target.js';
 import { EVENTS_POINTS } from './strict-points.js';
 import type { Job } from '../targets/job.js';
 import type { QueueContext } from '../sqs/queues/queue-registry.js';
+import { isTransient } from '../shared/errors.js';
 
 /** The buses that one event may pass. It never passes one twice. */
 const BUSES_PER_EVENT_MAX = 5;
@@ -197,12 +197,12 @@ export class EventBridge implements RunningService {
   }
 
   /** The event is handed over and the delivery acknowledged in one journal entry, so the bus gets it exactly once. */
-  async #putInPlaceOf(delivery: Delivery, arrival: Arrival): Promise<Attempt> {
+  async #putInPlaceOf(delivery: Delivery, incoming: IncomingEvent): Promise<Attempt> {
     try {
-      await this.router.put([arrival], { deliveries: [delivery] });
+      await this.router.put([incoming], { deliveries: [delivery] });
       return { kind: 'settled' };
     } catch (error) {
-      if (isPassing(error) || BrokerError.from(error).kind === 'lease-lost') throw error;
+      if (isTransient(error) || BrokerError.from(error).kind === 'lease-lost') throw error;
       return permanentFailure('ERROR_FROM_TARGET', BrokerError.from(error).message);
     }
   }

@@ -30,7 +30,7 @@ import {
   partsOfRuleKey,
   ruleArn,
 } from '../event-model/events/names.js';
-import { destinationMandate, ownedRule, ruleMandate } from '../event-model/events/owners.js';
+import { destinationRunAs, ownedRule, ruleRunAs } from '../event-model/events/owners.js';
 import {
   ARCHIVE_KIND,
   BUS_KIND,
@@ -137,7 +137,7 @@ function rule(config: AwsConfig, key: string, record: RuleRecord): Resource {
     channel: busChannel(busKey),
     isVisibleTo: (client) =>
       client.sees('queue', busChannel(busKey)) && isListed(client, () => ownedRule(config, key, record)),
-    mandate: () => ruleMandate(config, key, record),
+    mandate: () => ruleRunAs(config, key, record),
     role: 'route',
     usesLog: false,
     routing,
@@ -197,7 +197,7 @@ function destination(config: AwsConfig, key: string, record: DestinationRecord):
     type: API_DESTINATION.type,
     name: key,
     channel: destinationResource(key),
-    mandate: () => destinationMandate(key, record),
+    mandate: () => destinationRunAs(key, record),
     role: 'route',
     usesLog: false,
     routing: () => ({

@@ -10,7 +10,7 @@ import { busChanges, busWithKey, namedBusKey, type Bus } from './buses.js';
 import { checked, NAME } from './constraints.js';
 import { EVENTS_ERRORS, limitExceeded, notFound } from '../shared/events-errors.js';
 import { partsOfRuleKey, ruleArn, ruleKey } from '../event-model/events/names.js';
-import { ownedRule, ruleMandate } from '../event-model/events/owners.js';
+import { ownedRule, ruleRunAs } from '../event-model/events/owners.js';
 import { RULE_KIND, type RuleRecord, type RuleTarget } from '../event-model/events/records.js';
 import { hasNewDestination } from '../event-model/target-access.js';
 import { type AwsContext, skipsRepeatedDefinitions } from '../shared/context.js';
@@ -72,7 +72,7 @@ export function storeTargets(
   const owner =
     targets.length === 0 || hasNewDestination(targets, rule.value.targets)
       ? ownerFor(client)
-      : ownerAfterRepeat(services.clients, client, ruleMandate(services.config, rule.key, rule.value));
+      : ownerAfterRepeat(services.clients, client, ruleRunAs(services.config, rule.key, rule.value));
   return updateRule(services, rule, { targets, owner });
 }
 

@@ -46,11 +46,11 @@ const NO_OPTION = 'triggers have no such option';
 
 /** Imports a stack and the stacks inside it. `all` are the stacks of every file of the import. */
 export function importStack(root: Stack, all: readonly Stack[], plan: Plan): void {
-  const { family } = root;
+  const { tree } = root;
   plan.set('region', 'region', root.source.region);
-  for (const stack of all.filter((one) => !family.includes(one))) announce(stack, plan);
+  for (const stack of all.filter((one) => !tree.includes(one))) announce(stack, plan);
   const each = (work: (stack: Stack) => void): void => {
-    for (const stack of family) plan.within(stack.place, () => work(stack));
+    for (const stack of tree) plan.within(stack.place, () => work(stack));
   };
   each((stack) => {
     for (const [place, text] of stack.source.notes) plan.note(place, text);
@@ -64,7 +64,7 @@ export function importStack(root: Stack, all: readonly Stack[], plan: Plan): voi
   const unrelated: string[] = [];
   each((stack) => unrelated.push(...skipOthers(stack, plan)));
   if (unrelated.length > 0) plan.sumUp(otherResourcesNote(unrelated));
-  plan.missingParameters = family.flatMap((stack) => missingParameters(stack, importedParts(stack)));
+  plan.missingParameters = tree.flatMap((stack) => missingParameters(stack, importedParts(stack)));
 }
 
 function importedParts(stack: Stack): unknown[] {

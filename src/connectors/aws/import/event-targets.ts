@@ -13,8 +13,7 @@ export const CHECK_CONFIG: AwsConfig = v.parse(awsConfigSchema, {});
 export const TARGET_MEMBERS =
   /^(Id|Arn|RoleArn|Input|InputPath|InputTransformer|(Sqs|Http|EventBridge)Parameters|RetryPolicy|DeadLetterConfig)$/;
 
-/** A text that is set. */
-export function textOf(value: unknown): string | undefined {
+export function readNonEmptyText(value: unknown): string | undefined {
   return asText(value) || undefined;
 }
 
@@ -22,12 +21,12 @@ export function textOf(value: unknown): string | undefined {
 export function jsonOf(value: unknown): string | undefined {
   return typeof value === 'object' && value !== null && asText(value) === undefined
     ? stringifyExactJson(value)
-    : textOf(value);
+    : readNonEmptyText(value);
 }
 
 /** A value that is no number stays, so that the check reports it. */
 export function numberOf(value: unknown): unknown {
-  return asNumber(value) ?? textOf(value);
+  return asNumber(value) ?? readNonEmptyText(value);
 }
 
 export function textsOf(value: unknown): Table {
@@ -44,31 +43,31 @@ export function filled(table: Table): Table | undefined {
 
 /** The name in the ARN of a bus, an API destination or a connection. A plain name stays as it is. */
 export function eventsName(reference: unknown): string | undefined {
-  return textOf(reference)?.replace(/^arn:[^/]*\/([^/]*).*$/, '$1');
+  return readNonEmptyText(reference)?.replace(/^arn:[^/]*\/([^/]*).*$/, '$1');
 }
 
 /** The configuration's fields for a target of a rule or a schedule, which is given with the members of AWS's API. */
 export function targetFields(target: Table): Table {
-  const arn = textOf(target['Arn']) ?? '';
+  const arn = readNonEmptyText(target['Arn']) ?? '';
   const { kind, key } = destinationOf(CHECK_CONFIG, arn);
   const part = (member: string): Table => tableOf(target[member]);
   const { InputPathsMap, InputTemplate } = part('InputTransformer');
   const { PathParameterValues, HeaderParameters, QueryStringParameters } = part('HttpParameters');
   return {
     ...filled({
-      id: textOf(target['Id']),
+      id: readNonEmptyText(target['Id']),
       [kind === 'other' ? 'arn' : kind === 'api-destination' ? 'apiDestination' : kind]: key,
       input: jsonOf(target['Input']),
-      inputPath: textOf(target['InputPath']),
-      inputTransformer: filled({ paths: textsOf(InputPathsMap), template: textOf(InputTemplate) }),
-      messageGroupId: textOf(part('SqsParameters')['MessageGroupId']),
-      source: textOf(part('EventBridgeParameters')['Source']),
-      detailType: textOf(part('EventBridgeParameters')['DetailType']),
+      inputPath: readNonEmptyText(target['InputPath']),
+      inputTransformer: filled({ paths: textsOf(InputPathsMap), template: readNonEmptyText(InputTemplate) }),
+      messageGroupId: readNonEmptyText(part('SqsParameters')['MessageGroupId']),
+      source: readNonEmptyText(part('EventBridgeParameters')['Source']),
+      detailType: readNonEmptyText(part('EventBridgeParameters')['DetailType']),
       retry: filled({
         maximumRetryAttempts: numberOf(part('RetryPolicy')['MaximumRetryAttempts']),
         maximumEventAgeInSeconds: numberOf(part('RetryPolicy')['MaximumEventAgeInSeconds']),
       }),
-      deadLetterQueue: textOf(part('DeadLetterConfig')['Arn'])?.split(':').at(-1),
+      deadLetterQueue: readNonEmptyText(part('DeadLetterConfig')['Arn'])?.split(':').at(-1),
       http: filled({
         pathValues: listOf(PathParameterValues).map(asText),
         headers: textsOf(HeaderParameters),
@@ -89,12 +88,18 @@ export function authFields(parameters: unknown): Table | undefined {
   const client = tableOf(oauth['ClientParameters']);
   const body = listOf(tableOf(oauth['OAuthHttpParameters'])['BodyParameters']).map(tableOf);
   return filled({
-    basic: filled({ username: textOf(basic['Username']), password: textOf(basic['Password']) }),
-    apiKey: filled({ name: textOf(apiKey['ApiKeyName']), value: textOf(apiKey['ApiKeyValue']) }),
+    basic: filled({
+      username: readNonEmptyText(basic['Username']),
+      password: readNonEmptyText(basic['Password']),
+    }),
+    apiKey: filled({
+      name: readNonEmptyText(apiKey['ApiKeyName']),
+      value: readNonEmptyText(apiKey['ApiKeyValue']),
+    }),
     oauth: filled({
-      url: textOf(oauth['AuthorizationEndpoint']),
-      clientId: textOf(client['ClientID']),
-      clientSecret: textOf(client['ClientSecret']),
+      url: readNonEmptyText(oauth['AuthorizationEndpoint']),
+      clientId: readNonEmptyText(client['ClientID']),
+      clientSecret: readNonEmptyText(client['ClientSecret']),
       body: textsOf(Object.fromEntries(body.map(({ Key, Value }) => [asText(Key) ?? '', Value]))),
     }),
   });

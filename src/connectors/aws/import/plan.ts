@@ -319,8 +319,8 @@ function allows(policy: unknown, queue: string): boolean {
 }
 
 function textsOf(tags: Table): Table {
-  const textOf = (value: unknown): string => asText(value ?? '') ?? JSON.stringify(value);
-  return Object.fromEntries(Object.entries(tags).map(([key, value]) => [key, textOf(value)]));
+  const stringifyTag = (value: unknown): string => asText(value ?? '') ?? JSON.stringify(value);
+  return Object.fromEntries(Object.entries(tags).map(([key, value]) => [key, stringifyTag(value)]));
 }
 
 /** An empty `functionResponseTypes` differs from an absent one, so it stays. */

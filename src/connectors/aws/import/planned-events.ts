@@ -25,7 +25,7 @@ import {
   numberOf,
   TARGET_MEMBERS,
   targetFields,
-  textOf,
+  readNonEmptyText,
   textsOf,
 } from './event-targets.js';
 import { DEFAULT_ACCOUNT, listOf, tableOf, Unresolved, unresolved } from './intrinsics.js';
@@ -105,7 +105,7 @@ export class PlannedEvents {
     } = properties;
     this.#add(place, others, () => {
       const busName = eventsName(EventBusName) ?? DEFAULT_BUS;
-      const [pattern, schedule] = [jsonOf(EventPattern), textOf(ScheduleExpression)];
+      const [pattern, schedule] = [jsonOf(EventPattern), readNonEmptyText(ScheduleExpression)];
       if ((pattern ?? schedule) === undefined) unresolved('it has neither a pattern nor a schedule');
       if (pattern !== undefined) checkPattern(pattern);
       if (schedule !== undefined && busName !== DEFAULT_BUS)
@@ -128,7 +128,7 @@ export class PlannedEvents {
   /** One target of the rule `Rule` on the bus `EventBusName`. */
   target(place: string, { EventBusName, Rule, hasRole, ...target }: Table): void {
     this.#add(place, unknownMembers(target), () => {
-      const [bus, name] = [eventsName(EventBusName) ?? DEFAULT_BUS, textOf(Rule) ?? ''];
+      const [bus, name] = [eventsName(EventBusName) ?? DEFAULT_BUS, readNonEmptyText(Rule) ?? ''];
       const { targets } =
         this.#buses.get(bus)?.rules.get(name) ?? unresolved(`its rule '${name}' is not imported`);
       if (targets.length >= TARGETS_PER_RULE_MAX)
@@ -207,8 +207,8 @@ export class PlannedEvents {
     } = properties;
     this.#add(place, others, () => {
       const name = newName(Name, this.#destinations);
-      const url = checkEndpoint('InvocationEndpoint', textOf(InvocationEndpoint) ?? '');
-      const method = textOf(HttpMethod) ?? 'POST';
+      const url = checkEndpoint('InvocationEndpoint', readNonEmptyText(InvocationEndpoint) ?? '');
+      const method = readNonEmptyText(HttpMethod) ?? 'POST';
       if (!/^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)$/.test(method))
         unresolved(`${method} is not an HTTP method`);
       const auth =
@@ -238,12 +238,12 @@ export class PlannedEvents {
     const lost = {
       ...others,
       ...unknownMembers(tableOf(Target)),
-      ...(textOf(ActionAfterCompletion) === 'DELETE' && { ActionAfterCompletion }),
+      ...(readNonEmptyText(ActionAfterCompletion) === 'DELETE' && { ActionAfterCompletion }),
     };
     this.#add(place, lost, () => {
       const [name, group] = [
         newName(Name, new Set()),
-        newName(textOf(GroupName) ?? DEFAULT_GROUP, new Set()),
+        newName(readNonEmptyText(GroupName) ?? DEFAULT_GROUP, new Set()),
       ];
       if (this.#schedules.has(`${group}/${name}`)) unresolved(`'${name}' is already defined`);
       const { Mode, MaximumWindowInMinutes } = tableOf(FlexibleTimeWindow);
@@ -251,11 +251,12 @@ export class PlannedEvents {
       const fields = filled({
         name,
         group: group === DEFAULT_GROUP ? undefined : group,
-        expression: textOf(ScheduleExpression),
-        timezone: textOf(ScheduleExpressionTimezone),
-        start: textOf(StartDate),
-        end: textOf(EndDate),
-        flexibleWindowMinutes: textOf(Mode) === 'FLEXIBLE' ? numberOf(MaximumWindowInMinutes) : undefined,
+        expression: readNonEmptyText(ScheduleExpression),
+        timezone: readNonEmptyText(ScheduleExpressionTimezone),
+        start: readNonEmptyText(StartDate),
+        end: readNonEmptyText(EndDate),
+        flexibleWindowMinutes:
+          readNonEmptyText(Mode) === 'FLEXIBLE' ? numberOf(MaximumWindowInMinutes) : undefined,
         enabled: enabledOf(State),
         description: descriptionOf(Description),
         target,
@@ -306,7 +307,7 @@ export class PlannedEvents {
 
   #requireTarget(place: string, fields: Table, { Arn }: Table): boolean {
     const { bus, arn, deadLetterQueue } = fields;
-    const account = textOf(Arn)?.split(':')[4] ?? DEFAULT_ACCOUNT;
+    const account = readNonEmptyText(Arn)?.split(':')[4] ?? DEFAULT_ACCOUNT;
     if (typeof bus === 'string' && account !== DEFAULT_ACCOUNT)
       this.#host.note(place, `the bus '${bus}' of the account ${account} becomes the local bus of that name`);
     if (typeof bus === 'string') this.#requireBus(place, bus);
@@ -326,19 +327,19 @@ function newName(
   taken: { has(name: string): boolean },
   charsMax: number = NAME_CHARS_MAX.other,
 ): string {
-  const name = textOf(given) ?? '';
+  const name = readNonEmptyText(given) ?? '';
   if (!/^[\w.-]*[\w-]$/.test(name) || name.length > charsMax)
     unresolved(`'${name}' is not a name of 1 to ${charsMax} letters, digits, dots, hyphens or underscores`);
   return taken.has(name) ? unresolved(`'${name}' is already defined`) : name;
 }
 
 function descriptionOf(given: unknown): string | undefined {
-  return textOf(given)?.slice(0, DESCRIPTION_CHARS_MAX);
+  return readNonEmptyText(given)?.slice(0, DESCRIPTION_CHARS_MAX);
 }
 
 /** Undefined for the default, which is enabled. */
 function enabledOf(state: unknown): false | undefined {
-  const text = textOf(state) ?? 'ENABLED';
+  const text = readNonEmptyText(state) ?? 'ENABLED';
   if (text === 'DISABLED') return false;
   return text.startsWith('ENABLED') ? undefined : unresolved('its State must be ENABLED or DISABLED');
 }

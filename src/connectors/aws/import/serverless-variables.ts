@@ -98,9 +98,9 @@ export class Variables {
       const body = text.slice(found.index + found[0].length, end);
       const value = this.#variableBefore(text.slice(end + 1), () => this.#variable(body, isShallow));
       if (found.index === 0 && end === text.length - 1) return value;
-      const inserted = textOf(value);
+      const inserted = requireText(value);
       this.#budget.spendChars(inserted.length);
-      return text.slice(0, found.index) + inserted + textOf(this.#scalar(text.slice(end + 1)));
+      return text.slice(0, found.index) + inserted + requireText(this.#scalar(text.slice(end + 1)));
     } finally {
       this.#depth--;
     }
@@ -131,7 +131,7 @@ export class Variables {
       try {
         if (match[3] === undefined) return this.#scalar(written.slice(1, -1));
         const inner = this.#scalar(written, isShallow);
-        const value = written.startsWith('${') ? inner : this.#source(textOf(inner), isShallow);
+        const value = written.startsWith('${') ? inner : this.#source(requireText(inner), isShallow);
         if (value !== undefined && value !== null) return value;
       } catch (error) {
         if (!(error instanceof Unresolved)) throw error;
@@ -238,7 +238,7 @@ export class Variables {
   }
 }
 
-function textOf(value: unknown): string {
+function requireText(value: unknown): string {
   return (
     asText(value) ??
     unresolved(asText(tableOf(value)[UNRESOLVED]) ?? 'a variable inside text is a map or a list')

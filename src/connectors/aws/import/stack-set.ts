@@ -5,7 +5,7 @@ import { asText } from '../../../input/files/scalars.js';
 import type { ForeignFile, ImportOptions } from '../../kit/importer.js';
 import { nameProperty, tableOf } from './intrinsics.js';
 import { isServerless, readServerless } from './serverless.js';
-import { Stack, type Neighbours } from './stack.js';
+import { Stack, type PeerStacks } from './stack.js';
 import { readTemplate } from './template-file.js';
 
 /** Stacks of one import, nested ones included. */
@@ -25,7 +25,7 @@ export function stacksOf(files: readonly ForeignFile[], options: ImportOptions):
   return set;
 }
 
-export class StackSet implements Neighbours {
+export class StackSet implements PeerStacks {
   readonly options: ImportOptions;
   readonly nesting = { depth: 0 };
   /** A file that cannot be read has its error, which is thrown when that file's turn comes. */
@@ -46,12 +46,12 @@ export class StackSet implements Neighbours {
           : readTemplate(file, options);
         if (source !== undefined) this.#roots.set(resolve(file.path), new Stack(source, this));
       });
-    const families: (readonly Stack[])[] = [];
+    const trees: (readonly Stack[])[] = [];
     for (const [path, root] of this.#roots)
-      if (root instanceof Stack) this.#attempt(path, () => families.push(root.family));
-    // The larger family comes first, so that a template is met as a nested one before it is met as a file.
+      if (root instanceof Stack) this.#attempt(path, () => trees.push(root.tree));
+    // The larger tree comes first, so that a template is met as a nested one before it is met as a file.
     const nested = new Set<string>();
-    for (const [root, ...inner] of families.sort((a, b) => b.length - a.length)) {
+    for (const [root, ...inner] of trees.sort((a, b) => b.length - a.length)) {
       if (root === undefined || nested.has(resolve(root.source.path))) continue;
       this.#all.push(root, ...inner);
       for (const { source } of inner) nested.add(source.path);

@@ -18,7 +18,7 @@ import {
 import { readTemplate, type StackSource } from './template-file.js';
 
 /** What the stacks of one import know about each other. */
-export interface Neighbours {
+export interface PeerStacks {
   readonly options: ImportOptions;
   readonly nesting: { depth: number };
   exported(name: string): string | undefined;
@@ -34,18 +34,18 @@ export class Stack implements Deployment {
   readonly intrinsics: Intrinsics;
   /** The logical ids that lead to this stack, each followed by a slash. */
   readonly place: string;
-  readonly #neighbours: Neighbours;
+  readonly #peers: PeerStacks;
   readonly #parent: { readonly stack: Stack; readonly id: string } | undefined;
   #nested: Map<string, Stack | Unresolved> | undefined;
 
-  constructor(source: StackSource, neighbours: Neighbours, parent?: { stack: Stack; id: string }) {
-    neighbours.countStack();
+  constructor(source: StackSource, peers: PeerStacks, parent?: { stack: Stack; id: string }) {
+    peers.countStack();
     this.source = source;
-    this.#neighbours = neighbours;
+    this.#peers = peers;
     this.#parent = parent;
     this.place = parent === undefined ? '' : `${parent.stack.place}${parent.id}/`;
     const { name, region = DEFAULT_REGION, invokesByName } = source;
-    const { options, nesting } = neighbours;
+    const { options, nesting } = peers;
     const facts = { name, region, invokesByName, parameters: options.parameters, nesting };
     this.intrinsics = new Intrinsics(source.template, { ...facts, isNested: parent !== undefined }, this);
   }
@@ -72,8 +72,8 @@ export class Stack implements Deployment {
   }
 
   /** This stack and all stacks inside it. */
-  get family(): readonly Stack[] {
-    return [this, ...[...this.nested.values()].flatMap((one) => (one instanceof Stack ? one.family : []))];
+  get tree(): readonly Stack[] {
+    return [this, ...[...this.nested.values()].flatMap((one) => (one instanceof Stack ? one.tree : []))];
   }
 
   /** The value of one of the template's outputs. Throws Unresolved. */
@@ -107,7 +107,7 @@ export class Stack implements Deployment {
   }
 
   exported(name: string): string | undefined {
-    return this.#neighbours.exported(name);
+    return this.#peers.exported(name);
   }
 
   nestedOutput(id: string, name: string): string {
@@ -117,7 +117,7 @@ export class Stack implements Deployment {
   }
 
   generatedName(id: string): string {
-    return this.#neighbours.isSharedId(id) ? `${this.source.label}-${id}` : id;
+    return this.#peers.isSharedId(id) ? `${this.source.label}-${id}` : id;
   }
 
   #open(id: string, { Condition, Properties, Metadata }: Table): Stack {
@@ -135,7 +135,7 @@ export class Stack implements Deployment {
     let source: StackSource | undefined;
     try {
       const file = readForeignFile(path);
-      source = readTemplate(file, this.#neighbours.options);
+      source = readTemplate(file, this.#peers.options);
       if (source === undefined && file.syntaxError !== undefined) throw file.syntaxError;
     } catch (error) {
       throw error instanceof ContentError ? new ContentError(error.inFile(path)) : error;
@@ -145,7 +145,7 @@ export class Stack implements Deployment {
     const label = (this.place + id).replaceAll('/', '-');
     const notes = source.notes.filter(([place]) => place !== 'AWS::StackName');
     const nested = { ...source, name: `${name}-${id}`, label, region, invokesByName, notes };
-    return new Stack(nested, this.#neighbours, { stack: this, id });
+    return new Stack(nested, this.#peers, { stack: this, id });
   }
 
   #isInside(path: string): boolean {

@@ -82,8 +82,8 @@ export class OtherServices {
     }
     const service = otherServiceOf(exchange, config.advertisedHost);
     if (service === undefined) return undefined;
-    // An S3 bucket may have the name of a path that one of Polymq's services claims.
-    if (serviceOf(exchange) !== 's3' && lazy.claimOf(exchange) !== undefined) return undefined;
+    // An S3 bucket may have the same name as a path of one of Polymq's services.
+    if (serviceOf(exchange) !== 's3' && lazy.serviceFor(exchange) !== undefined) return undefined;
     const socket = exchange.handOver();
     if (socket === undefined) {
       const message = 'Polymq cannot forward a pipelined request. Send it after the previous response.';

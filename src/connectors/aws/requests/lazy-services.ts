@@ -24,8 +24,8 @@ type Entries = typeof LAZY_SERVICES;
 type Name = keyof Entries;
 type Running<N extends Name> = Awaited<ReturnType<Entries[N]['load']>>;
 
-/** A service that a request is for. */
-export interface Claim {
+/** The service that a request is addressed to. */
+export interface AddressedService {
   readonly name: Name;
   readonly api: ServiceApi;
 }
@@ -33,7 +33,7 @@ export interface Claim {
 /** Loads each service at its first request or once the store has used it, and passes the connector's life cycle on to those loaded. */
 export class LazyServices {
   readonly #entries: ReadonlyMap<Name, ServiceEntry<DeliveryContext>>;
-  readonly #claims: readonly Claim[];
+  readonly #withApi: readonly AddressedService[];
   readonly #services: () => DeliveryContext;
   readonly #loading = new Map<Name, Promise<RunningService<DeliveryContext>>>();
   readonly #loaded: RunningService<DeliveryContext>[] = [];
@@ -43,15 +43,15 @@ export class LazyServices {
 
   constructor(services: () => DeliveryContext) {
     this.#entries = new Map(Object.entries(LAZY_SERVICES) as [Name, ServiceEntry<DeliveryContext>][]);
-    this.#claims = [...this.#entries].flatMap(([name, { api }]) =>
+    this.#withApi = [...this.#entries].flatMap(([name, { api }]) =>
       api === undefined ? [] : [{ name, api }],
     );
     this.#services = services;
   }
 
   /** Undefined for a request that is for SQS, SNS or STS, or for no service of Polymq. */
-  claimOf(request: RequestLine): Claim | undefined {
-    for (const claim of this.#claims) if (claim.api.claims(request)) return claim;
+  serviceFor(request: RequestLine): AddressedService | undefined {
+    for (const addressed of this.#withApi) if (addressed.api.matches(request)) return addressed;
     return undefined;
   }
 

@@ -88,14 +88,14 @@ function entriesOf({ operation, input }: SendRequest): readonly Input[] {
 function contentOf(entry: Input): MessageContent {
   const attributes = Object.entries(fieldsOf(entry['MessageAttributes'])).map(([name, attribute]) => {
     const { StringValue, BinaryValue } = fieldsOf(attribute);
-    return [name, textOf(StringValue ?? BinaryValue) ?? ''] as const;
+    return [name, readString(StringValue ?? BinaryValue) ?? ''] as const;
   });
   return {
-    body: Buffer.from(textOf(entry['MessageBody'] ?? entry['Message']) ?? ''),
+    body: Buffer.from(readString(entry['MessageBody'] ?? entry['Message']) ?? ''),
     attributes: new Map(attributes),
     readProperties: () => ({
-      groupId: textOf(entry['MessageGroupId']),
-      MessageDeduplicationId: textOf(entry['MessageDeduplicationId']),
+      groupId: readString(entry['MessageGroupId']),
+      MessageDeduplicationId: readString(entry['MessageDeduplicationId']),
     }),
   };
 }
@@ -104,6 +104,6 @@ function fieldsOf(value: unknown): Input {
   return typeof value === 'object' && value !== null ? (value as Input) : {};
 }
 
-function textOf(value: unknown): string | undefined {
+function readString(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }

@@ -27,7 +27,7 @@ export class Signers {
       void authentication.reportFailure(exchange, originOfSocket(exchange.socket));
       refuse(error);
     };
-    checkSignatureHead(authentication, exchange, reportAndRefuse, lazy.claimOf(exchange)?.api.name);
+    checkSignatureHead(authentication, exchange, reportAndRefuse, lazy.serviceFor(exchange)?.api.name);
   }
 
   /** Whether a request's signature must be verified. A forwarded request was checked by the node that received it. */

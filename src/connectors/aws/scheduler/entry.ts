@@ -17,7 +17,7 @@ export const SCHEDULER: ServiceEntry<EventsContext, Scheduler> = {
     errorTextField: 'Message',
     errors: SCHEDULER_ERRORS,
     // A bucket or a queue may be called `schedules`, so a signature for another service decides against the path.
-    claims: (request) =>
+    matches: (request) =>
       PATH.test(request.url) &&
       (SIGNED_SERVICE.exec(request.header('authorization') ?? '')?.[1] ??
         (/[?&](Action|X-Amz-Credential)=/.test(request.url) ? '' : 'scheduler')) === 'scheduler',

@@ -27,7 +27,7 @@ import {
   partsOfScheduleKey,
   scheduleArn,
 } from '../event-model/scheduler/names.js';
-import { ownedSchedule, scheduleMandate } from '../event-model/scheduler/owners.js';
+import { ownedSchedule, scheduleRunAs } from '../event-model/scheduler/owners.js';
 import {
   findGroup,
   GROUP_KIND,
@@ -133,7 +133,7 @@ function schedule(config: AwsConfig, key: string, record: ScheduleRecord): Resou
     channel: groupChannel(group),
     isVisibleTo: (client) =>
       client.sees('queue', groupChannel(group)) && isListed(client, () => ownedSchedule(config, key, record)),
-    mandate: () => scheduleMandate(config, key, record),
+    mandate: () => scheduleRunAs(config, key, record),
     role: 'route',
     usesLog: false,
     routing,

@@ -1,5 +1,4 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { ErrorKind } from '../../../core/errors.js';
+import { BrokerError, type ErrorKind } from '../../../core/errors.js';
 import { AwsError } from '../wire/error.js';
 import type { AwsErrorKind } from '../wire/error.js';
 import { chosenError } from '../../../core/ports/faults.js';
@@ -194,4 +193,10 @@ export function invalidValue(value: string, parameter: string, reason: string): 
 /** SNS's standard error, `Invalid parameter: …`. */
 export function invalidSnsParameter(what: string): AwsError {
   return new AwsError(SNS_ERRORS.invalidParameter, `Invalid parameter: ${what}`);
+}
+
+/** Whether the broker as a whole has failed, so that the same call may succeed later. */
+export function isTransient(error: unknown): boolean {
+  const { kind } = BrokerError.from(error);
+  return kind === 'unavailable' || kind === 'draining' || kind === 'internal';
 }

@@ -8,7 +8,7 @@ import type { Input } from './calls/input.js';
 import type { AwsErrorKind } from '../wire/error.js';
 import type { AwsContext } from './context.js';
 
-/** The part of a request that tells its service. */
+/** The parts of a request that identify its service. */
 export interface RequestLine {
   readonly method: string;
   /** Path and query. */
@@ -16,7 +16,7 @@ export interface RequestLine {
   header(name: string): string | undefined;
 }
 
-/** What every process knows of a part of the AWS connector whose code is loaded on first use. */
+/** Describes a part of the AWS connector whose code is loaded on first use. The description itself is always loaded. */
 export interface ServiceEntry<C, S extends RunningService<C> = RunningService<C>> {
   /** Absent for a part that takes no requests. */
   readonly api?: ServiceApi;
@@ -35,7 +35,8 @@ export interface ServiceApi {
   readonly errorTextField: 'message' | 'Message';
   /** The service's error for each kind of core error. */
   readonly errors: Readonly<Record<ErrorKind, AwsErrorKind>>;
-  claims(request: RequestLine): boolean;
+  /** Whether the request is addressed to this service. */
+  matches(request: RequestLine): boolean;
   /** The ARN of the resource that has this name in access rules, if it is the service's. */
   arnOf(config: AwsConfig, channel: string): string | undefined;
 }
@@ -43,7 +44,7 @@ export interface ServiceApi {
 /** The life cycle of one kind of worker. */
 export type Workers = Pick<Supervisor<unknown>, 'start' | 'drain' | 'stop'>;
 
-/** A loaded part. Its methods are called in the order of a connector's. */
+/** A loaded part. The connector passes its own life cycle on to it. */
 export interface RunningService<C = AwsContext> {
   /** Reads an authenticated request. Throws AwsError. Present if the entry has an `api`. */
   read?(request: RequestLine & { readonly body: Buffer }): {

@@ -25,7 +25,7 @@ export function withNamespaces(config: AwsConfig): AwsConfig {
 /** The last result of `configFor` for each configuration. Copying one for each request would take a tenth of a send's time. */
 const lastVariants = new WeakMap<AwsConfig, AwsConfig>();
 
-/** The configuration for work in the given region and account, as far as the settings tell them apart. */
+/** The configuration for work in the given region and account, unless the settings ignore regions or accounts. */
 export function configFor(config: AwsConfig, given: GivenNamespace): AwsConfig {
   if (!config.requestRegion) return config;
   const region = changed(config.region, given.region, REGION);

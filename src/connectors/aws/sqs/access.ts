@@ -5,7 +5,7 @@ import { givenText, queueNeed, queueUsedBy, redriveTargetNeed } from '../shared/
 import { queueKeyOfArn } from '../shared/names.js';
 import { keyOf } from '../shared/namespaces.js';
 import type { Call, OperationAccess } from '../shared/calls/operation.js';
-import { moveMandate } from './redrive/move-mandate.js';
+import { moveRunAs } from './redrive/move-owner.js';
 import type { QueueContext } from './queues/queue-registry.js';
 
 /** For an operation that uses one queue. `find` must read the parameter that the operation reads, because a request may carry others. */
@@ -73,7 +73,7 @@ export const TO_START_MOVE_TASK: OperationAccess = {
     const source = queueBySourceArn(call);
     if (source === undefined) return [];
     const destination = queueKeyOfArn(services.config, givenText(input, 'DestinationArn'));
-    return moveMandate(services.broker.registry, source, { destination }).needs;
+    return moveRunAs(services.broker.registry, source, { destination }).needs;
   },
   audit: 'change',
 };

@@ -1,15 +1,15 @@
 import { move, requireStored } from '../../kit/delivery/move.js';
 import { Slice } from '../../../base/slices.js';
-import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
 import { ensureDeliveryQueue, hasDeliveryQueue, pendingMessage } from './delivery-queue.js';
-import { mayDeliver } from './mandates.js';
+import { mayDeliver } from './run-as.js';
 import { queueMessage, type LastBody } from './queue-message.js';
 import { destinationOf, type HandOver } from '../event-model/target.js';
 import type { Copies } from '../../kit/portable/writer.js';
 import type { QueueContext } from '../sqs/queues/queue-registry.js';
 import type { AwsContext } from '../shared/context.js';
+import { isTransient } from '../shared/errors.js';
 
 /** Limits on the messages in one journal entry. A larger hand-over is split, and the options apply to its last entry. */
 const ENTRY_MESSAGES_MAX = 10_000;
@@ -101,7 +101,7 @@ function plan(services: QueueContext, one: HandOver, last: LastBody): Planned | 
       ? queueMessage(services, one, key, { last })
       : undefined;
   if (message === undefined || 'kind' in message) return { message: queued(services, one) };
-  // A schedule has no sender to refuse, and must not hold up those that fire with it.
+  // A schedule has no client that a full quota could reject. Its payload waits in the delivery queue, so that other schedules still fire.
   const mustWait =
     one.scheduledAt !== undefined && services.clients.storageQuotas?.refusalOf([message]) !== undefined;
   return mustWait ? { message: queued(services, one) } : { message, direct: one };
@@ -135,16 +135,10 @@ async function store(
   for (const [i, outcome] of outcomes.entries()) {
     if (outcome.ok) continue;
     const direct = planned[i]?.direct;
-    if (direct === undefined || isPassing(outcome.error)) throw outcome.error;
+    if (direct === undefined || isTransient(outcome.error)) throw outcome.error;
     if (!hasDeliveryQueue(broker, direct.queue)) await ensureDeliveryQueue(broker, direct.queue);
     refused.push(queued(services, direct));
   }
   // The deliveries are acknowledged and the events appended even if every message was refused.
   requireStored(await broker.send(refused, { isMove: deliveries.length > 0 }));
-}
-
-/** Whether the broker as a whole has failed, so that the same call may succeed later. */
-export function isPassing(error: unknown): boolean {
-  const { kind } = BrokerError.from(error);
-  return kind === 'unavailable' || kind === 'draining' || kind === 'internal';
 }

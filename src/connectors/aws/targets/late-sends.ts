@@ -11,7 +11,7 @@ import type { HandOver } from '../event-model/target.js';
 import type { AwsContext } from '../shared/context.js';
 
 /*
- * A long jump of the test clock fires many scheduled times at one moment: those that it defers, and those after it has run out of stops.
+ * A long jump of the test clock fires some occurrences later than their scheduled time, many at once (see `scheduler/firing/jumps.ts`).
  * These functions count a message's deduplication window, delay and retention from its scheduled time instead.
  */
 
@@ -24,7 +24,7 @@ interface Window {
   readonly id: string;
 }
 
-/** The windows of the latest jump, oldest first. A jump is known by how far it leaves the clock ahead. */
+/** The windows of the latest jump, oldest first. `aheadMs`, the offset of the test clock, identifies the jump. */
 const windowsByClock = new WeakMap<
   Clock,
   { readonly aheadMs: number | undefined; readonly all: Map<string, Window> }

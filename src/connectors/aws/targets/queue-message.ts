@@ -19,7 +19,7 @@ export function deliveryCall<C extends AwsContext>(services: C, { traceHeader }:
   return { ...call, header: (name) => (name === 'x-amzn-trace-id' ? traceHeader : undefined) };
 }
 
-/** The payload that was last made into a message. An event's other queues share its bytes and its checksum. */
+/** Caches the encoding and checksum of the last payload, because an event often goes to several queues. */
 export interface LastBody {
   known?: { readonly payload: string; readonly body: Buffer; readonly md5: string };
 }

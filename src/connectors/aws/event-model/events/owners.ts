@@ -11,7 +11,7 @@ export function busNeed(right: Right, bus: string): Need {
 }
 
 /** A rule reads its bus and writes to its targets. */
-export function ruleMandate(config: AwsConfig, key: string, { owner, targets }: RuleRecord): Mandate {
+export function ruleRunAs(config: AwsConfig, key: string, { owner, targets }: RuleRecord): Mandate {
   return { owner, needs: [busNeed('read', partsOfRuleKey(key).bus), ...targetNeeds(config, targets)] };
 }
 
@@ -19,8 +19,8 @@ export function ownedRule(config: AwsConfig, key: string, { owner, targets }: Ru
   return { owner, targets: targetChannels(config, targets), parent: busChannel(partsOfRuleKey(key).bus) };
 }
 
-/** Manage is needed only to set it up. */
-export function destinationMandate(key: string, { owner, connection }: DestinationRecord): Mandate {
+/** Delivering needs some right to the destination, and Write on its connection. Only creating or changing it needs Manage. */
+export function destinationRunAs(key: string, { owner, connection }: DestinationRecord): Mandate {
   return {
     owner,
     needs: [
@@ -30,6 +30,6 @@ export function destinationMandate(key: string, { owner, connection }: Destinati
   };
 }
 
-export function replayMandate({ owner, bus }: ReplayRecord): Mandate {
+export function replayRunAs({ owner, bus }: ReplayRecord): Mandate {
   return { owner, needs: [busNeed('write', bus)] };
 }

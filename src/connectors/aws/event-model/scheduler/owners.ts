@@ -11,7 +11,7 @@ import type { ScheduleRecord } from './records.js';
 import type { ScheduleSettings } from './schedule-input.js';
 import { sendingsOf } from './targets.js';
 
-/** Everyone who creates schedules in a group manages it, so only an administrator stands above a schedule's owner. */
+/** Everyone who creates schedules in a group manages it, so only an administrator may override a schedule's owner. */
 const ADMINISTRATION = 'polymq.admin' as ChannelName;
 
 export function groupNeed(right: Right, group: string): Need {
@@ -26,12 +26,8 @@ export function scheduleTargets(
   return sendingsOf(Target, namespaceOf(config, key)).map(({ target }) => target);
 }
 
-/** Manage on the group is needed only to set it up. */
-export function scheduleMandate(
-  config: AwsConfig,
-  key: string,
-  { owner, settings }: ScheduleRecord,
-): Mandate {
+/** Firing needs some right to the group, and Write on the targets. Only creating or changing the schedule needs Manage on the group. */
+export function scheduleRunAs(config: AwsConfig, key: string, { owner, settings }: ScheduleRecord): Mandate {
   if (owner === undefined) return { owner, needs: [] };
   const onTargets = targetNeeds(config, scheduleTargets(config, key, settings));
   return { owner, needs: [groupNeed('any', partsOfScheduleKey(key).group), ...onTargets] };

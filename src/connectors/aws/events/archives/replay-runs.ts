@@ -9,12 +9,12 @@ import type { RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { findBus } from '../buses.js';
 import { archiveChannel } from '../../event-model/events/names.js';
-import { replayMandate } from '../../event-model/events/owners.js';
+import { replayRunAs } from '../../event-model/events/owners.js';
 import { REPLAY_KIND, type ReplayRecord, isActive } from '../../event-model/events/records.js';
 import { holdFields, readEvent, withId, type BusEvent } from '../routing/event.js';
 import type { Router } from '../routing/router.js';
-import { isPassing } from '../../targets/hand-over.js';
 import type { AwsContext } from '../../shared/context.js';
+import { isTransient } from '../../shared/errors.js';
 
 /** The progress is stored after each page, so a crash repeats at most this many events. */
 const PAGE = { max: 100, maxBytes: 1024 * 1024 } as const;
@@ -43,7 +43,7 @@ export class ReplayRuns {
       find: (key) => this.#findActive(key),
       watch: (changed) => [broker.registry.watch(REPLAY_KIND, changed)],
       placeOf: ({ value }) => placement.workTarget({ log: archiveChannel(value.archive) }),
-      ownerOf: ({ value }) => replayMandate(value),
+      ownerOf: ({ value }) => replayRunAs(value),
       isExclusive: true,
       start: ({ key }, pause) => this.#start(key, pause),
     });
@@ -100,7 +100,7 @@ export class ReplayRuns {
       const value = { ...replay.value, ...(await this.#step(replay)) };
       if (isCurrent()) await saveProgress(this.#services, replay, value);
     } catch (error) {
-      if (isPassing(error) || isCurrent()) throw error;
+      if (isTransient(error) || isCurrent()) throw error;
     }
     return true;
   }
@@ -131,7 +131,7 @@ export class ReplayRuns {
         events.flatMap((event) => this.#router.plan([{ bus, event, senderId, onlyRules }])),
       );
     } catch (error) {
-      if (isPassing(error)) throw error;
+      if (isTransient(error)) throw error;
       return failed(BrokerError.from(error).message);
     }
     const reached = page.at(-1)?.sequence ?? last;

@@ -25,7 +25,7 @@ import {
   readEventsArn,
 } from '../../event-model/events/names.js';
 import { changing, ownEntries, sees } from '../operation.js';
-import { replayMandate } from '../../event-model/events/owners.js';
+import { replayRunAs } from '../../event-model/events/owners.js';
 import {
   ARCHIVE_KIND,
   REPLAY_KIND,
@@ -69,7 +69,7 @@ function summaryOf({ config, clients }: AwsContext, { key, value }: Replay): obj
     ReplayName: nameOfKey(key),
     EventSourceArn: eventsArn(config, 'archive', value.archive),
     State: value.state,
-    StateReason: isActive(value) ? pauseReason(clients, replayMandate(value)) : value.stateReason,
+    StateReason: isActive(value) ? pauseReason(clients, replayRunAs(value)) : value.stateReason,
     EventStartTime: secondsOf(value.from),
     EventEndTime: secondsOf(value.to),
     EventLastReplayedTime: secondsOf(value.lastEventTime),

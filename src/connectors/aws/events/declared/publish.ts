@@ -10,17 +10,17 @@ import {
 import { eventOf } from '../bus-writer.js';
 import { servicesOfKey } from '../../shared/calls/in-process-call.js';
 import { archiveChannel } from '../../event-model/events/names.js';
-import type { Arrival } from '../routing/router.js';
+import type { IncomingEvent } from '../routing/router.js';
 import { channelOf } from '../../event-model/target-access.js';
 import { destinationOf } from '../../event-model/target.js';
 import type { AwsContext } from '../../shared/context.js';
 import type { EventsContext } from '../context.js';
 
-function arrivalOf(
+function toIncomingEvent(
   services: AwsContext,
   { resource, client, senderId }: PublishRequest,
   message: AdminMessage,
-): Arrival {
+): IncomingEvent {
   client.require('queue', 'write', resource.channel);
   if (message.moveId === undefined) {
     rejectGroups('Event buses', message);
@@ -38,9 +38,9 @@ function arrivalOf(
 export async function publish(services: EventsContext, request: PublishRequest): Promise<PublishResult> {
   const { router } = await services.eventBridge();
   return publishEach(request.messages, async (message) => {
-    const arrival = arrivalOf(services, request, message);
-    await router.put([arrival]);
-    return arrival.event.id;
+    const incoming = toIncomingEvent(services, request, message);
+    await router.put([incoming]);
+    return incoming.event.id;
   });
 }
 
@@ -52,8 +52,8 @@ export async function preview(
 ): Promise<readonly Destination[]> {
   const { router } = await services.eventBridge();
   return router
-    .plan([arrivalOf(services, request, message)])
-    .flatMap(({ arrival, ruleSet, rules, handOvers }): Destination[] => [
+    .plan([toIncomingEvent(services, request, message)])
+    .flatMap(({ incoming, ruleSet, rules, handOvers }): Destination[] => [
       ...handOvers.map(({ target, sender: via, failure }) => {
         const destination = destinationOf(services.config, target.Arn);
         const reason =
@@ -63,6 +63,9 @@ export async function preview(
       ...rules.flatMap(({ name, record }) =>
         record.archive === undefined ? [] : { channel: archiveChannel(record.archive), via: `rule ${name}` },
       ),
-      ...(ruleSet?.read(arrival.event.text) ?? []).map(({ target, reason }) => ({ channel: target, reason })),
+      ...(ruleSet?.read(incoming.event.text) ?? []).map(({ target, reason }) => ({
+        channel: target,
+        reason,
+      })),
     ]);
 }

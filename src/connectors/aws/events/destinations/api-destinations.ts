@@ -12,7 +12,7 @@ import { ARN, checked, DESCRIPTION, NAME, secondsOf } from '../constraints.js';
 import { alreadyExists, invalid, limitExceeded, notFound } from '../../shared/events-errors.js';
 import { destinationResource, eventsArn, readEventsArn } from '../../event-model/events/names.js';
 import { changing, ownEntries, sees } from '../operation.js';
-import { destinationMandate } from '../../event-model/events/owners.js';
+import { destinationRunAs } from '../../event-model/events/owners.js';
 import {
   CONNECTION_KIND,
   DESTINATION_KIND,
@@ -101,7 +101,7 @@ async function store(call: Call, before: Destination | undefined): Promise<objec
   const { id, createdAt } = before?.value ?? { id: ids.uuid(), createdAt: clock.now() };
   const isRepeat = before?.value.endpoint === given.endpoint && before.value.connection === connection;
   const owner = isRepeat
-    ? ownerAfterRepeat(services.clients, call.client, destinationMandate(key, before.value))
+    ? ownerAfterRepeat(services.clients, call.client, destinationRunAs(key, before.value))
     : ownerFor(call.client);
   const value = { ...given, owner, id, connection, connectionId, createdAt, modifiedAt: clock.now() };
   const version = before?.version ?? 0;

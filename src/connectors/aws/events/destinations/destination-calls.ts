@@ -10,7 +10,7 @@ import {
   type DestinationRecord,
   type OAuthParameters,
 } from '../../event-model/events/records.js';
-import { mayDeliver } from '../../targets/mandates.js';
+import { mayDeliver } from '../../targets/run-as.js';
 import { permanentFailure, type Attempt, type Failure } from '../../event-model/target.js';
 import { connectionOf } from './api-destinations.js';
 import { deliveryRequest, tokenRequest, type HttpRequest } from './http-request.js';

@@ -13,7 +13,7 @@ import { checked, optionalTime } from '../constraints.js';
 import { EVENTS_FAULT_ERRORS, invalid } from '../../shared/events-errors.js';
 import { busChannel, DEFAULT_BUS } from '../../event-model/events/names.js';
 import { EVENT_BYTES_MAX, newEvent, readDetail } from '../routing/event.js';
-import type { Arrival } from '../routing/router.js';
+import type { IncomingEvent } from '../routing/router.js';
 import { EVENTS_POINTS } from '../strict-points.js';
 import { chosenError } from '../../../../core/ports/faults.js';
 import type { EventsContext } from '../context.js';
@@ -53,15 +53,15 @@ async function put(call: Call<EventsContext>, entries: readonly Input[]): Promis
     throw invalid('Total size of the entries in the request is over the limit.');
   const results = entries.map((entry) => readEntry(call, entry));
   const injected = results.map((result) => ('event' in result ? injectedFailure(call, result) : undefined));
-  const arrivals = results.filter((_, i) => injected[i] === undefined).filter((result) => 'event' in result);
+  const batch = results.filter((_, i) => injected[i] === undefined).filter((result) => 'event' in result);
   const { router } = await eventBridge();
-  const routes = await runInSlices(router.planInSteps(arrivals));
+  const routes = await runInSlices(router.planInSteps(batch));
   if (faults?.isActive === true) {
-    const subjects = arrivals.map(({ bus, event }) => ({ resource: busChannel(bus), messageId: event.id }));
+    const subjects = batch.map(({ bus, event }) => ({ resource: busChannel(bus), messageId: event.id }));
     await faults.calls.run({ operation: 'send', subjects }, () => router.store(routes));
   } else await router.store(routes);
   return {
-    FailedEntryCount: results.length - arrivals.length,
+    FailedEntryCount: results.length - batch.length,
     Entries: results.map((result, i) => {
       if ('event' in result) return injected[i] ?? { EventId: result.event.id };
       reportRefused(call, entries[i] ?? {}, new BrokerError('invalid-argument', result.ErrorMessage));
@@ -70,7 +70,7 @@ async function put(call: Call<EventsContext>, entries: readonly Input[]): Promis
   };
 }
 
-function injectedFailure({ services }: Call, { bus, event }: Arrival): FailedEntry | undefined {
+function injectedFailure({ services }: Call, { bus, event }: IncomingEvent): FailedEntry | undefined {
   const fault = services.faults?.calls.failEntry('send', { resource: busChannel(bus), messageId: event.id });
   return (
     fault && {
@@ -87,7 +87,7 @@ function bytesOf(entry: Input): number {
   return textsOf(entry, 'Resources').reduce((sum, text) => sum + Buffer.byteLength(text), bytes);
 }
 
-function readEntry(call: Call, entry: Input): Arrival | FailedEntry {
+function readEntry(call: Call, entry: Input): IncomingEvent | FailedEntry {
   const { services, senderId } = call;
   const bus = busKeyOf(services.config, optionalText(entry, 'EventBusName') || DEFAULT_BUS);
   if (bus === undefined) return invalidArgument('EventBusName', 'is not the name or the ARN of an event bus');

@@ -30,7 +30,7 @@ import type { QueueContext } from '../../sqs/queues/queue-registry.js';
 const KEPT_EVENT_CHARS_MAX = 8_192;
 
 /** An event that arrives at a bus. */
-export interface Arrival {
+export interface IncomingEvent {
   /** The bus's key. The bus need not exist. */
   readonly bus: string;
   readonly event: BusEvent;
@@ -52,9 +52,9 @@ export interface Arrival {
   readonly once?: string | undefined;
 }
 
-/** What an arrival leads to. */
+/** The rules that match an incoming event, and the payloads for their targets. */
 export interface Route {
-  readonly arrival: Arrival;
+  readonly incoming: IncomingEvent;
   /** Undefined if the bus does not exist. */
   readonly ruleSet: RuleSet | undefined;
   readonly rules: readonly Rule[];
@@ -89,21 +89,21 @@ export class Router {
   }
 
   /** Plans and stores. Resolves when every target has the events, or they are durably waiting for it. */
-  put(arrivals: readonly Arrival[], options?: HandOverOptions): Promise<void> {
-    return this.store(this.plan(arrivals), options);
+  put(batch: readonly IncomingEvent[], options?: HandOverOptions): Promise<void> {
+    return this.store(this.plan(batch), options);
   }
 
   /** Decides where events go, and has no effect. Throws `invalid-argument` if that takes too many steps. */
-  plan(arrivals: readonly Arrival[]): readonly Route[] {
-    return runAtOnce(this.planInSteps(arrivals));
+  plan(batch: readonly IncomingEvent[]): readonly Route[] {
+    return runAtOnce(this.planInSteps(batch));
   }
 
-  *planInSteps(arrivals: readonly Arrival[]): Steps<readonly Route[]> {
-    const chars = arrivals.reduce((sum, { event }) => sum + event.text.length, 0);
-    const budget = filterBudget(arrivals.length, chars);
+  *planInSteps(batch: readonly IncomingEvent[]): Steps<readonly Route[]> {
+    const chars = batch.reduce((sum, { event }) => sum + event.text.length, 0);
+    const budget = filterBudget(batch.length, chars);
     try {
       const routes: Route[] = [];
-      for (const arrival of arrivals) if (routes.push(this.#route(arrival, budget)) < arrivals.length) yield;
+      for (const incoming of batch) if (routes.push(this.#route(incoming, budget)) < batch.length) yield;
       return routes;
     } catch (error) {
       if (!(error instanceof StepLimitError)) throw error;
@@ -136,17 +136,17 @@ export class Router {
       if (this.#services.events.isObserved) this.#report(route);
       this.#reportDrops(route);
       for (const { record } of route.rules)
-        if (record.archive !== undefined) append.push(...this.#archived(record.archive, route.arrival));
+        if (record.archive !== undefined) append.push(...this.#archived(record.archive, route.incoming));
     }
     return append;
   }
 
   #count(routes: readonly Route[]): void {
-    for (const { arrival, ruleSet, rules } of routes) {
+    for (const { incoming, ruleSet, rules } of routes) {
       this.counters.accepted++;
       if (rules.length === 0) this.counters.unmatched++;
       if (ruleSet !== undefined && ruleSet !== this.#noRules)
-        this.published.set(arrival.bus, (this.published.get(arrival.bus) ?? 0) + 1);
+        this.published.set(incoming.bus, (this.published.get(incoming.bus) ?? 0) + 1);
     }
   }
 
@@ -161,17 +161,17 @@ export class Router {
     return ruleSet;
   }
 
-  #route(arrival: Arrival, budget: StepBudget): Route {
-    const { bus, event, onlyRules, once } = arrival;
+  #route(incoming: IncomingEvent, budget: StepBudget): Route {
+    const { bus, event, onlyRules, once } = incoming;
     const ruleSet = this.#ruleSetOf(bus);
     const matching =
-      arrival.rule === undefined
+      incoming.rule === undefined
         ? (ruleSet?.matching(new EventFields(event.fields(), event.text, budget)) ?? [])
-        : [arrival.rule];
+        : [incoming.rule];
     const rules = onlyRules === undefined ? matching : matching.filter(({ key }) => onlyRules.has(key));
     const { config, clock } = this.#services;
     const inputs = new TargetInputs(event, budget);
-    const buses = [...(arrival.buses ?? []), bus];
+    const buses = [...(incoming.buses ?? []), bus];
     const handOvers: HandOver[] = [];
     for (const { key, name, record } of rules) {
       if (record.archive !== undefined) continue;
@@ -190,17 +190,17 @@ export class Router {
           deadLetterAttributes: { RULE_ARN: arn },
           traceHeader: event.traceHeader,
           buses,
-          note: arrival.note,
-          scheduledAt: arrival.scheduledAt,
+          note: incoming.note,
+          scheduledAt: incoming.scheduledAt,
           once: once && `${once} ${target.Id}`,
         });
       }
     }
-    return { arrival, ruleSet, rules, handOvers };
+    return { incoming, ruleSet, rules, handOvers };
   }
 
   /** Nothing if the archive's log has been deleted. */
-  #archived(archive: string, { bus, event }: Arrival): readonly OutgoingMessage[] {
+  #archived(archive: string, { bus, event }: IncomingEvent): readonly OutgoingMessage[] {
     const { broker, events } = this.#services;
     const channel = archiveChannel(archive);
     if (broker.logStats(channel) === undefined) return [];
@@ -208,12 +208,12 @@ export class Router {
     return [{ channel, id: event.id, body: Buffer.from(event.text), provenance: asSideCopy(provenance) }];
   }
 
-  #report({ arrival, ruleSet, rules }: Route): void {
+  #report({ incoming, ruleSet, rules }: Route): void {
     const { events, clock } = this.#services;
-    const { bus, event, senderId } = arrival;
+    const { bus, event, senderId } = incoming;
     const about = { at: clock.now(), resource: busChannel(bus), messageId: event.id };
     const missed =
-      arrival.rule === undefined && ruleSet !== undefined && ruleSet.size > rules.length
+      incoming.rule === undefined && ruleSet !== undefined && ruleSet.size > rules.length
         ? ruleSet
         : undefined;
     const isKept = event.text.length <= KEPT_EVENT_CHARS_MAX;
@@ -221,8 +221,8 @@ export class Router {
       event: 'published',
       ...about,
       client: senderId,
-      source: arrival.parent?.resource,
-      parentId: arrival.parent?.id,
+      source: incoming.parent?.resource,
+      parentId: incoming.parent?.id,
       traceContext: event.traceHeader,
       content: () => ({
         body: Buffer.from(event.text),
@@ -239,7 +239,7 @@ export class Router {
         events.report({ event: 'filtered', ...about, reason });
   }
 
-  #reportDrops({ arrival: { bus, event, senderId }, ruleSet, rules }: Route): void {
+  #reportDrops({ incoming: { bus, event, senderId }, ruleSet, rules }: Route): void {
     const { events, clock, clients, broker } = this.#services;
     const drop = (dropReason: DropReason, describe: () => EventDetails): void =>
       events.drop(dropReason, () => ({

@@ -4,7 +4,7 @@ import type { RequestLine } from '../../shared/lazy-service.js';
 import { OTHER_SERVICES_LIMITS } from '../limits.js';
 import type { Observed } from '../relay.js';
 import type { S3Address } from './address.js';
-import { childrenOf, rootOf, textOf } from './xml.js';
+import { childrenOf, rootOf, readChildText } from './xml.js';
 
 /** What happened to one object. */
 export interface ObjectChange {
@@ -79,7 +79,7 @@ function created(how: string, key: string, { headers }: Observed): ObjectChange 
 /** A copy and a completed upload can fail after their status 200 was sent. */
 function assembled(how: string, key: string, seen: Observed): readonly ObjectChange[] {
   const result = resultOf(seen);
-  return result.name === 'Error' ? [] : [{ ...created(how, key, seen), eTag: textOf(result, 'ETag') }];
+  return result.name === 'Error' ? [] : [{ ...created(how, key, seen), eTag: readChildText(result, 'ETag') }];
 }
 
 /** Deleting a given version is final, even if that version is a delete marker. */
@@ -99,17 +99,17 @@ function batchDeleted(seen: Observed): readonly ObjectChange[] {
   const result = resultOf(seen);
   if (result.name === 'Error') return [];
   const idOf = (entry: XmlElement): string =>
-    JSON.stringify([textOf(entry, 'Key'), textOf(entry, 'VersionId')]);
+    JSON.stringify([readChildText(entry, 'Key'), readChildText(entry, 'VersionId')]);
   const failed = new Set(childrenOf(result, 'Error').map(idOf));
   const deleted = childrenOf(result, 'Deleted');
   return (deleted.length > 0 ? deleted : childrenOf(rootOf(seen.requestStart), 'Object'))
     .filter((entry) => !failed.has(idOf(entry)))
     .map((entry) =>
       removed(
-        textOf(entry, 'Key') ?? '',
-        textOf(entry, 'VersionId'),
-        textOf(entry, 'DeleteMarkerVersionId'),
-        textOf(entry, 'DeleteMarker') === 'true',
+        readChildText(entry, 'Key') ?? '',
+        readChildText(entry, 'VersionId'),
+        readChildText(entry, 'DeleteMarkerVersionId'),
+        readChildText(entry, 'DeleteMarker') === 'true',
       ),
     );
 }

@@ -1,6 +1,14 @@
 import type { XmlElement } from '@rgrove/parse-xml';
 import { OTHER_SERVICES_LIMITS } from '../limits.js';
-import { childrenOf, elements, invalidArgument, malformedXml, rootOf, S3Error, textOf } from './xml.js';
+import {
+  childrenOf,
+  elements,
+  invalidArgument,
+  malformedXml,
+  rootOf,
+  S3Error,
+  readChildText,
+} from './xml.js';
 
 /** The registry kind of a bucket's `BucketRecord`, keyed by its name. As on AWS, all accounts and regions share the names. */
 export const BUCKET_KIND = 'aws.bucket-notifications';
@@ -57,7 +65,7 @@ function readDestination(entry: XmlElement, newId: () => string): Destination {
     (one) => entry.name === `${ARN_ELEMENTS[one]}Configuration`,
   );
   if (service === undefined) throw malformedXml(`the element ${entry.name} is not known`);
-  const arn = textOf(entry, ARN_ELEMENTS[service])?.trim() ?? '';
+  const arn = readChildText(entry, ARN_ELEMENTS[service])?.trim() ?? '';
   const parts = arn.split(':');
   if (parts[0] !== 'arn' || parts[2] !== service || (parts[5] ?? '') === '')
     throw invalidArgument('The ARN could not be parsed', ARN_ELEMENTS[service], arn);
@@ -66,7 +74,7 @@ function readDestination(entry: XmlElement, newId: () => string): Destination {
   const unknown = events.find((event) => !SENT_EVENT.test(event) && !OTHER_EVENT.test(event));
   if (unknown !== undefined)
     throw invalidArgument('The event is not supported for notifications', 'Event', unknown);
-  const id = textOf(entry, 'Id') ?? '';
+  const id = readChildText(entry, 'Id') ?? '';
   return { id: id === '' ? newId() : id, service, arn, events, filter: readFilter(entry) };
 }
 
@@ -76,7 +84,7 @@ function readFilter(entry: XmlElement): Destination['filter'] {
     .flatMap((one) => childrenOf(one, 'S3Key'))
     .flatMap((one) => childrenOf(one, 'FilterRule'));
   for (const rule of rules) {
-    const given = textOf(rule, 'Name')?.trim() ?? '';
+    const given = readChildText(rule, 'Name')?.trim() ?? '';
     const name = ['Prefix', 'Suffix'].find((one) => one.toLowerCase() === given.toLowerCase());
     if (name === undefined)
       throw invalidArgument('filter rule name must be either prefix or suffix', 'FilterRule.Name', given);
@@ -86,7 +94,7 @@ function readFilter(entry: XmlElement): Destination['filter'] {
         'FilterRule.Name',
         given,
       );
-    filter[name] = textOf(rule, 'Value') ?? '';
+    filter[name] = readChildText(rule, 'Value') ?? '';
   }
   return filter;
 }

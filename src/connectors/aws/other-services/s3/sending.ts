@@ -47,10 +47,10 @@ export function checkDestination(
 
 export function sendTestEvents(services: QueueContext, cause: Cause): Promise<void> {
   const destinations = new Map(cause.record.destinations.map((one) => [one.arn, one]));
-  const parcels = [...destinations.values()]
+  const handOvers = [...destinations.values()]
     .filter(({ service }) => service !== 'lambda')
-    .map((destination) => parcel(services, cause, destination, testMessage(cause)));
-  return handOver(servicesOf(services, cause), parcels);
+    .map((destination) => toHandOver(services, cause, destination, testMessage(cause)));
+  return handOver(servicesOf(services, cause), handOvers);
 }
 
 /** Resolves when the events are durable. */
@@ -60,12 +60,14 @@ export async function sendEvents(
   events: readonly ObjectEvent[],
 ): Promise<void> {
   const own = servicesOf(services, cause);
-  const parcels = events.flatMap((event) =>
+  const handOvers = events.flatMap((event) =>
     cause.record.destinations
       .filter((destination) => wants(destination, event.event, event.key))
-      .map((destination) => parcel(services, cause, destination, eventMessage(cause, event, destination.id))),
+      .map((destination) =>
+        toHandOver(services, cause, destination, eventMessage(cause, event, destination.id)),
+      ),
   );
-  await handOver(own, parcels);
+  await handOver(own, handOvers);
   if (!cause.record.hasEventBridge) return;
   const eventBridge = await services.eventBridge();
   await eventBridge.putServiceEvents(
@@ -78,7 +80,7 @@ function servicesOf(services: QueueContext, { record }: Cause): QueueContext {
   return { ...services, config: configFor(services.config, record) };
 }
 
-function parcel(
+function toHandOver(
   { ids }: AwsContext,
   { bucket }: Cause,
   { arn, service }: Destination,

@@ -45,7 +45,7 @@ export function childrenOf(parent: XmlElement, name?: string): readonly XmlEleme
   );
 }
 
-export function textOf(parent: XmlElement, name: string): string | undefined {
+export function readChildText(parent: XmlElement, name: string): string | undefined {
   return childrenOf(parent, name)[0]?.text;
 }
 

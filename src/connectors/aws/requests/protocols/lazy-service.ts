@@ -3,33 +3,33 @@ import { callerConfig } from '../caller-namespace.js';
 import { replyServiceError, serviceError } from '../service-errors.js';
 import type { RunningService } from '../../shared/lazy-service.js';
 import type { Invocation, ProtocolRequest, RequestContext } from './protocol-request.js';
-import type { Claim } from '../lazy-services.js';
+import type { AddressedService } from '../lazy-services.js';
 import type { EndpointContext } from '../context.js';
 
 /** A request for a service that is loaded on first use, and that reads its requests itself. */
 export class LazyServiceRequest implements ProtocolRequest {
   readonly #context: RequestContext;
-  readonly #claim: Claim;
+  readonly #addressed: AddressedService;
   readonly #config: AwsConfig;
   #service: RunningService<EndpointContext> | undefined;
   #operation = '';
 
-  constructor(context: RequestContext, claim: Claim) {
+  constructor(context: RequestContext, addressed: AddressedService) {
     this.#context = context;
-    this.#claim = claim;
+    this.#addressed = addressed;
     this.#config = callerConfig(context.services.config, { exchange: context.exchange });
   }
 
   /** Only an authenticated request loads the service. */
   async authenticate(): Promise<void> {
     const { exchange, signers, services } = this.#context;
-    await signers.verify(exchange, this.#claim.api.name);
-    this.#service = await services.lazy.get(this.#claim.name);
+    await signers.verify(exchange, this.#addressed.api.name);
+    this.#service = await services.lazy.get(this.#addressed.name);
   }
 
   read(): Invocation {
     const { exchange, calls, requestId } = this.#context;
-    const { name, api } = this.#claim;
+    const { name, api } = this.#addressed;
     if (this.#service?.read === undefined) throw new TypeError(`The service '${name}' reads no requests`);
     const { operation, input } = this.#service.read(exchange);
     this.#operation = operation.name;
@@ -44,7 +44,7 @@ export class LazyServiceRequest implements ProtocolRequest {
 
   refuse(caught: unknown): void {
     const { exchange, services, requestId } = this.#context;
-    const { api } = this.#claim;
+    const { api } = this.#addressed;
     const error = serviceError(caught, { api, operation: this.#operation, config: this.#config });
     if (error.kind.status === 500)
       services.log.error('Internal error in an AWS request', { service: api.name, error: caught });

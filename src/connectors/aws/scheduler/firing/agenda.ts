@@ -9,7 +9,7 @@ export interface Source {
   readonly kind: string;
   /** Undefined for an entry that does not fire at present. */
   timetableOf(entry: RegistryEntry): Timetable | undefined;
-  mandateOf(entry: RegistryEntry): Mandate;
+  runAsOf(entry: RegistryEntry): Mandate;
   /** Whether the engine must delete the entry. `isFinished`: it has fired for the last time. */
   isObsolete(entry: RegistryEntry, isFinished: boolean): boolean;
   /** The queue of its deliveries. Occurrences that follow each other in one queue are given to `fire` together. */

@@ -33,7 +33,7 @@ async function rig(periods: readonly number[]) {
         after: (time) => (Math.floor(Math.max(time, 0) / period) + 1) * period,
       };
     },
-    mandateOf: () => ({ owner: undefined, needs: [] }),
+    runAsOf: () => ({ owner: undefined, needs: [] }),
     isObsolete: () => false,
     queueOf: (key) => key as ChannelName,
     async fire(occurrences) {

@@ -12,7 +12,7 @@ import type { PartitionStore } from '../../../../core/ports/partition-state.js';
 import { Progress } from './progress.js';
 import type { AwsContext } from '../../shared/context.js';
 
-/** The occurrences that are handed over, and the entries that are stored or removed, before other work gets a turn. */
+/** The occurrences that are handed over, and the entries that are stored or removed, before the engine yields to other work. */
 const BATCH_MAX = 500;
 const RETRY_MS = 5_000;
 /** Timers do not count the time in which a machine sleeps, so a long wait is checked against the clock this often. */
@@ -33,7 +33,7 @@ export interface FiringCounters {
   errors: number;
 }
 
-/** One engine's part of a node's work. */
+/** The schedules and rules that one engine fires, and where it stores their progress. */
 interface Share {
   /** Where it stores progress. Undefined: in the registry. */
   readonly store?: PartitionStore | undefined;
@@ -105,7 +105,7 @@ export class Engine {
     this.rescan();
   }
 
-  /** Looks at every entry again. */
+  /** Reads every schedule and rule from the registry again. */
   rescan(): void {
     this.#mustScan = true;
     this.#arm();
@@ -263,7 +263,7 @@ export class Engine {
       label: id,
       mandate: () => {
         const entry = this.#services.broker.registry.get(source.kind, key);
-        return entry && source.mandateOf(entry);
+        return entry && source.runAsOf(entry);
       },
       onChange: () => {
         this.#refresh(source, key);
@@ -273,13 +273,13 @@ export class Engine {
   }
 
   async #fire(batch: readonly Taken[]): Promise<void> {
-    // A batch of paused entries writes nothing, and so would not end the turn.
+    // A batch of paused entries writes nothing, so the engine would never yield to the event loop.
     if (batch.length === 0) await nextTurn();
     const { clock, log } = this.#services;
     const failed = new Set<Item>();
     const isWanted = ({ item }: Taken): boolean => this.#agenda.get(item.id) === item && !failed.has(item);
-    for (const lane of lanesOf(batch)) {
-      const wanted = lane.filter(isWanted);
+    for (const run of splitByQueue(batch)) {
+      const wanted = run.filter(isWanted);
       try {
         await wanted[0]?.item.source.fire(wanted);
         this.counters.fired += wanted.length;
@@ -329,16 +329,16 @@ export class Engine {
   }
 }
 
-/** Splits a batch wherever the lane changes. */
-function lanesOf(batch: readonly Taken[]): readonly (readonly Taken[])[] {
-  const lanes: Taken[][] = [];
+/** Splits a batch into runs of consecutive occurrences that have the same source and delivery queue. */
+function splitByQueue(batch: readonly Taken[]): readonly (readonly Taken[])[] {
+  const runs: Taken[][] = [];
   let current: string | undefined;
   for (const taken of batch) {
     const { source, key } = taken.item;
-    const lane = idOf(source, source.queueOf(key));
-    if (lane !== current) lanes.push([]);
-    current = lane;
-    lanes.at(-1)?.push(taken);
+    const queue = idOf(source, source.queueOf(key));
+    if (queue !== current) runs.push([]);
+    current = queue;
+    runs.at(-1)?.push(taken);
   }
-  return lanes;
+  return runs;
 }

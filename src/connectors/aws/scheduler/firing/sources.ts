@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto';
 import { NO_TAGS } from '../../../../core/message.js';
 import { isTable } from '../../../../input/schemas/read.js';
-import { ruleMandate } from '../../event-model/events/owners.js';
+import { ruleRunAs } from '../../event-model/events/owners.js';
 import { RULE_KIND, type RuleRecord } from '../../event-model/events/records.js';
 import { handOver } from '../../targets/hand-over.js';
 import type { HandOver } from '../../event-model/target.js';
 import { configFor, namespaceOf } from '../../shared/namespaces.js';
 import { groupChannel, partsOfScheduleKey, scheduleArn } from '../../event-model/scheduler/names.js';
-import { scheduleMandate } from '../../event-model/scheduler/owners.js';
+import { scheduleRunAs } from '../../event-model/scheduler/owners.js';
 import { findGroup, SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
 import { sendingsOf } from '../../event-model/scheduler/targets.js';
 import { timetableOfRule, timetableOfSchedule } from '../../event-model/timing/timetable.js';
@@ -23,7 +23,7 @@ export function ruleSource({ eventBridge, config }: EventsContext): Source {
   return {
     kind: RULE_KIND,
     timetableOf: ({ value }) => timetableOfRule(value as RuleRecord),
-    mandateOf: ({ key, value }) => ruleMandate(config, key, value as RuleRecord),
+    runAsOf: ({ key, value }) => ruleRunAs(config, key, value as RuleRecord),
     isObsolete: () => false,
     queueOf: (key) => busChannel(partsOfRuleKey(key).bus),
     async fire(occurrences) {
@@ -41,7 +41,7 @@ export function scheduleSource(services: QueueContext): Source {
   return {
     kind: SCHEDULE_KIND,
     timetableOf: ({ value }) => timetableOfSchedule(value as ScheduleRecord),
-    mandateOf: ({ key, value }) => scheduleMandate(services.config, key, value as ScheduleRecord),
+    runAsOf: ({ key, value }) => scheduleRunAs(services.config, key, value as ScheduleRecord),
     isObsolete: ({ key, value }, isFinished) =>
       (isFinished && (value as ScheduleRecord).settings.ActionAfterCompletion === 'DELETE') ||
       findGroup(services.broker.registry, partsOfScheduleKey(key).group) === undefined,

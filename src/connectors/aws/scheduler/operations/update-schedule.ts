@@ -3,7 +3,7 @@ import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/mandate.js';
 import { hasNewDestination } from '../../event-model/target-access.js';
 import { TO_UPDATE_SCHEDULE } from '../access.js';
 import { scheduleArn } from '../../event-model/scheduler/names.js';
-import { scheduleMandate, scheduleTargets } from '../../event-model/scheduler/owners.js';
+import { scheduleRunAs, scheduleTargets } from '../../event-model/scheduler/owners.js';
 import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
 import { checkedSettings, requireSchedule } from '../store.js';
 import type { ServiceOperation } from '../../shared/calls/operation.js';
@@ -26,7 +26,7 @@ export const updateSchedule: ServiceOperation = {
         scheduleTargets(config, key, current.settings),
       )
         ? ownerFor(call.client)
-        : ownerAfterRepeat(clients, call.client, scheduleMandate(config, key, current));
+        : ownerAfterRepeat(clients, call.client, scheduleRunAs(config, key, current));
       const now = clock.now();
       const value: ScheduleRecord = {
         ...current,

@@ -5,7 +5,10 @@ import { withMethods } from '../../../kit/access/with-methods.js';
 import { topicResource, topicUsedBy, type Asked } from './requirements.js';
 import type { AwsContext } from '../context.js';
 
-/** The broker for a call that has the rights that its operation declares. Those cover the records and internal queues that an SNS operation changes. */
+/**
+ * The broker for a call that has passed its operation's access check. An SNS operation changes records and internal queues that have no
+ * access rules of their own, so its changes go through the connector's broker.
+ */
 export function brokerForCall(client: Client, asked: Asked & { readonly services: AwsContext }): Broker {
   const { service, operation, services } = asked;
   if (service !== 'sns' || operation === 'Publish' || operation === 'PublishBatch') return client.broker;

@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../../../core/channel-name.js';
 import type { AwsContext } from '../context.js';
 
-/** Guards a queue of pending deliveries that an earlier release has created without `isInternal`. */
+/** Sets `isInternal` on a delivery queue that an earlier release created without it, so that clients cannot use the queue. */
 export async function markInternal(
   { broker, clients }: Pick<AwsContext, 'broker' | 'clients'>,
   channel: ChannelName,

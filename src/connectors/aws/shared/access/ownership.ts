@@ -9,7 +9,7 @@ export interface Owned {
   readonly owner: string | undefined;
   /** Where it delivers. Undefined stands for a URL or a function, which no right covers. */
   readonly targets: readonly (ChannelName | undefined)[];
-  /** Whoever may manage this channel may do everything with it. */
+  /** Its topic, bus or group. A user with Manage on this channel has every right to the resource. */
   readonly parent: ChannelName;
 }
 
@@ -38,7 +38,7 @@ export function isolationNeeds(client: Client, owned: Owned | undefined, right: 
   return client.isIsolated && owned !== undefined ? nonOwnerNeeds(client, owned, right) : [];
 }
 
-/** Whether lists show it to a client who sees its topic, bus or group. */
+/** Whether lists show the resource to a client who sees its topic, bus or group. */
 export function isListed(client: Client | undefined, owned: () => Owned): boolean {
   return (
     client?.isIsolated !== true || nonOwnerNeeds(client, owned(), 'any').every((one) => hasRight(client, one))

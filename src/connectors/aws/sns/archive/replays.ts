@@ -10,7 +10,7 @@ import { AwsError } from '../../wire/error.js';
 import { SNS_ERRORS } from '../../shared/errors.js';
 import type { PublishContext } from '../publishing/context.js';
 import { ledgerChannel } from '../../shared/names.js';
-import { subscriptionMandate } from '../subscriptions/owner.js';
+import { subscriptionRunAs } from '../subscriptions/owner.js';
 
 /** The limit on concurrent replays. */
 const REPLAYS_MAX = 100;
@@ -52,7 +52,7 @@ export function superviseReplays(services: PublishContext): Supervisor<Subscript
     watch: (changed) => [topics.watchSubscriptions(changed), broker.registry.watch(TOPIC_KIND, wake)],
     placeOf: ({ record }) => placement.workTarget({ queue: ledgerChannel(record.topic) }),
     isSame: (before, now) => before.record.replay?.id === now.record.replay?.id,
-    ownerOf: ({ record }) => subscriptionMandate(record),
+    ownerOf: ({ record }) => subscriptionRunAs(record),
     // The runs of a subscription write their replay cursors to the same queue.
     isExclusive: true,
     start: (subscription, pause) => new ReplayRun(services, subscription, pause),

@@ -20,7 +20,7 @@ import { resourceKeyOf, topicOf } from '../arn.js';
 import { captureConfirmation, requireCapturing, checkRecipient } from '../capture/capture.js';
 import { checkFilterCount } from '../filters/filter-limits.js';
 import { replayChanges } from '../archive/replay-progress.js';
-import { newLinkToken, subscriptionMandate } from '../subscriptions/owner.js';
+import { newLinkToken, subscriptionRunAs } from '../subscriptions/owner.js';
 import {
   deadLetterArnOf,
   isCaptured,
@@ -161,7 +161,7 @@ async function subscribeOnce(
 }
 
 async function takeOver({ services, client }: Call, { key, record, version }: Subscription): Promise<void> {
-  const owner = ownerAfterRepeat(services.clients, client, subscriptionMandate(record));
+  const owner = ownerAfterRepeat(services.clients, client, subscriptionRunAs(record));
   if (owner === record.owner) return;
   await services.broker.change([
     { do: 'put', kind: SUBSCRIPTION_KIND, key, value: { ...record, owner }, expected: version },

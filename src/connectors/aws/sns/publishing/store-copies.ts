@@ -7,6 +7,7 @@ import { queueCopy } from './queue-copy.js';
 import type { PublishGrant } from '../../../../core/access/grants.js';
 import { COPIES_PER_STEP, deadLetterDraft, type Copy } from './copies.js';
 import type { PublishContext } from './context.js';
+import { isTransient } from '../../shared/errors.js';
 
 /** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */
 const ENTRY_COPIES_MAX = 10_000;
@@ -47,7 +48,7 @@ export async function handleRefused(
     const outcome = outcomes[i];
     const copy = copies[i];
     if (copy === undefined || outcome?.ok !== false) continue;
-    if (isPassing(outcome.error)) throw outcome.error;
+    if (isTransient(outcome.error)) throw outcome.error;
     const deadLetter = deadLetterDraft(services, copy.subscription, copy.content, outcome.error.message);
     if (deadLetter === undefined) countRefused(services, outcome.error);
     else deadLetters.push(queueCopy(services, deadLetter, md5Hex(deadLetter.body)));
@@ -55,7 +56,7 @@ export async function handleRefused(
   if (deadLetters.length === 0) return;
   for (const outcome of await grant.send(deadLetters)) {
     if (outcome.ok) continue;
-    if (isPassing(outcome.error)) throw outcome.error;
+    if (isTransient(outcome.error)) throw outcome.error;
     countRefused(services, outcome.error);
   }
 }
@@ -63,8 +64,4 @@ export async function handleRefused(
 function countRefused({ counters, events }: PublishContext, error: BrokerError): void {
   counters.fanOutDropped++;
   events.countRefusedCopy(error);
-}
-
-function isPassing({ kind }: BrokerError): boolean {
-  return kind === 'unavailable' || kind === 'draining' || kind === 'internal';
 }

@@ -6,7 +6,7 @@ import type { SubscriptionRecord } from './subscription.js';
 import type { AwsContext } from '../../shared/context.js';
 
 /** Applies to posts and replays. A subscribed queue gets new messages whatever happens to the subscriber's rights (ADR-0078). */
-export function subscriptionMandate(record: SubscriptionRecord): Mandate {
+export function subscriptionRunAs(record: SubscriptionRecord): Mandate {
   const needs = [topicNeed('read', record.topic), queueNeed('write', subscribedQueue(record))];
   return { owner: record.owner, needs: needs.filter((one) => one !== undefined) };
 }

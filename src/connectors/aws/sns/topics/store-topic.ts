@@ -2,7 +2,7 @@ import type { Change } from '../../../../core/registry/types.js';
 import { FIFO_SUFFIX, ledgerChannel } from '../../shared/names.js';
 import { archiveChanges } from '../archive/archive.js';
 import { TOPIC_KIND, type Topic, type TopicRecord, LEDGER_SETTINGS } from './topic-registry.js';
-import { topicTaps } from './topic-taps.js';
+import { routeSubscriptionChanges } from './route-subscriptions.js';
 import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 import type { AwsContext } from '../../shared/context.js';
 
@@ -39,6 +39,6 @@ export async function storeTopic(
     });
     changes.push(...archiveChanges(name, before?.attributes ?? {}, attributes));
   }
-  if (implied === undefined) changes.push(...topicTaps(services, name));
+  if (implied === undefined) changes.push(...routeSubscriptionChanges(services, name));
   await broker.change(changes);
 }

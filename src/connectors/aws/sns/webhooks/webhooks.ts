@@ -12,7 +12,7 @@ import { OutgoingHttp } from '../../../../transport/outgoing/http-client.js';
 import { markInternal } from '../../shared/access/internal-queues.js';
 import { SNS_PREFIX, deliveryChannel, topicArn, HANDSHAKE_CHANNEL } from '../../shared/names.js';
 import { configFor } from '../../shared/namespaces.js';
-import { subscriptionMandate } from '../subscriptions/owner.js';
+import { subscriptionRunAs } from '../subscriptions/owner.js';
 import { mayHaveHandshakes, storeHandshake, HandshakeQueue } from './handshakes.js';
 import { deliveryPolicy } from '../subscriptions/delivery-policy.js';
 import type { DeliveryPolicy } from '../subscriptions/delivery-policy.js';
@@ -87,7 +87,7 @@ export class Webhooks {
       },
       watch: (changed) => [topics.watchSubscriptions(changed)],
       placeOf: ({ key }) => placement.workTarget({ queue: deliveryChannel(key) }),
-      ownerOf: ({ record }) => subscriptionMandate(record),
+      ownerOf: ({ record }) => subscriptionRunAs(record),
       start: (subscription, pause) => this.#startSender(subscription, pause),
     });
     const handshakes = new HandshakeQueue(services);

@@ -45,7 +45,7 @@ export function sqsViewOf(message: StoredMessage): SqsView {
   if (own === undefined) return foreignView(message);
   // SNS accepts characters that SQS does not, and raw delivery passes them on unchanged.
   const unchecked = own.topicArn !== undefined && own.plainBody !== true;
-  if (unchecked && !isLegalText(textOf(message.body), message.body.length)) return foreignView(message);
+  if (unchecked && !isLegalText(decodeUtf8(message.body), message.body.length)) return foreignView(message);
   return new OwnView(own, message);
 }
 
@@ -90,7 +90,7 @@ class OwnView implements SqsView {
   }
 
   get body(): string {
-    return this.#isPlain ? asciiOf(this.#message.body) : textOf(this.#message.body);
+    return this.#isPlain ? asciiOf(this.#message.body) : decodeUtf8(this.#message.body);
   }
 
   jsonBody(): Uint8Array {
@@ -103,7 +103,7 @@ class OwnView implements SqsView {
   }
 }
 
-function textOf(bytes: Uint8Array): string {
+function decodeUtf8(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8');
 }
 
@@ -113,7 +113,7 @@ function asciiOf(bytes: Uint8Array): string {
 
 function foreignView(message: StoredMessage): SqsView {
   const { tags } = message;
-  const text = isUtf8(message.body) ? textOf(message.body) : undefined;
+  const text = isUtf8(message.body) ? decodeUtf8(message.body) : undefined;
   const legal = text !== undefined && isLegalText(text);
   const body = legal ? text : Buffer.from(message.body).toString('base64');
   const attributes = foreignAttributes(message, !legal);

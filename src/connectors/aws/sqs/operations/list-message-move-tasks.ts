@@ -5,7 +5,7 @@ import { queueArn } from '../../shared/names.js';
 import { operation } from '../../shared/calls/operation.js';
 import { flatList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onQueue, queueBySourceArn } from '../access.js';
-import { moveMandate } from '../redrive/move-mandate.js';
+import { moveRunAs } from '../redrive/move-owner.js';
 import { moveTaskHandle, queueOfArn } from '../redrive/move-task-handle.js';
 import { MOVE_TASKS_MAX } from '../redrive/move-tasks.js';
 import type { SqsContext } from '../context.js';
@@ -54,7 +54,7 @@ export const listMessageMoveTasks = operation<SqsContext>({
         ApproximateNumberOfMessagesToMove: task.toMove,
         FailureReason:
           task.status === 'RUNNING'
-            ? pauseReason(clients, moveMandate(broker.registry, source.name, task))
+            ? pauseReason(clients, moveRunAs(broker.registry, source.name, task))
             : task.failureReason,
         StartedTimestamp: task.startedAt,
       })),

@@ -2,7 +2,7 @@ import type { PauseState, Mandate } from '../../../kit/delivery/mandate.js';
 import { Supervisor } from '../../../kit/delivery/supervisor.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import type { RegistryView } from '../../../../core/registry/types.js';
-import { moveMandate } from './move-mandate.js';
+import { moveRunAs } from './move-owner.js';
 import { MoveRun } from './move-run.js';
 import { type QueueContext, QUEUE_KIND } from '../queues/queue-registry.js';
 import { queueChannel } from '../../shared/names.js';
@@ -45,11 +45,11 @@ export interface RunningMove {
 }
 
 /** The owner of the task that is running on a queue, and the rights that this user needs. */
-export function runningMoveMandate(registry: RegistryView, source: string): Mandate | undefined {
+export function runningMoveRunAs(registry: RegistryView, source: string): Mandate | undefined {
   const task = registry
     .get<MoveTasksRecord>(MOVE_TASKS_KIND, source)
     ?.value.tasks.find(({ status }) => status === 'RUNNING');
-  return task && moveMandate(registry, source, task);
+  return task && moveRunAs(registry, source, task);
 }
 
 /** Message move tasks. They are stored in the registry, so running tasks resume after a restart. */
@@ -78,7 +78,7 @@ export class MoveTasks {
       ],
       placeOf: ({ source }) => placement.workTarget({ queue: queueChannel(source) }),
       isSame: (before, now) => before.task.id === now.task.id,
-      ownerOf: ({ source, task }) => moveMandate(registry, source, task),
+      ownerOf: ({ source, task }) => moveRunAs(registry, source, task),
       isExclusive: true,
       start: (move, pause) => this.#start(move, pause),
     });

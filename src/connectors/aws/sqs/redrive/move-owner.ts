@@ -5,7 +5,7 @@ import { deadLetterSources } from './dead-letter-sources.js';
 import type { MoveTask } from './move-tasks.js';
 
 /** Without a destination, each message returns to the queue it came from. */
-export function moveMandate(
+export function moveRunAs(
   registry: RegistryView,
   source: string,
   { owner, destination }: Pick<MoveTask, 'owner' | 'destination'>,

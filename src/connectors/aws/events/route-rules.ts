@@ -1,7 +1,7 @@
 import type { Change } from '../../../core/registry/types.js';
 import { attachTaps } from '../../kit/resources/attach-taps.js';
 import { queueArn } from '../shared/names.js';
-import { tapQueueCreation, tapQueueOf } from '../sqs/queues/tap-queue.js';
+import { routeQueueCreation, routeQueueOf } from '../sqs/queues/route-queue.js';
 import { busChannel, ruleKey } from '../event-model/events/names.js';
 import { RULE_KIND, type RuleRecord } from '../event-model/events/records.js';
 import type { AwsContext } from '../shared/context.js';
@@ -9,14 +9,14 @@ import type { AwsContext } from '../shared/context.js';
 export const EVERY_EVENT = { source: [{ exists: true }] };
 
 /** Gives a rule to each route that waits for a new bus. */
-export function busTaps(services: AwsContext, bus: string): readonly Change[] {
+export function routeRuleChanges(services: AwsContext, bus: string): readonly Change[] {
   return attachTaps(services, { kind: 'eventbridge-bus', id: bus, channel: busChannel(bus) }, (name) => {
-    const tapQueue = tapQueueOf(bus, name, false);
-    const { queue, changes } = tapQueueCreation(services.clock, tapQueue);
+    const routeQueue = routeQueueOf(bus, name, false);
+    const { queue, changes } = routeQueueCreation(services.clock, routeQueue);
     const value: RuleRecord = {
       pattern: JSON.stringify(EVERY_EVENT),
       state: 'ENABLED',
-      targets: [{ Id: 'route', Arn: queueArn(services.config, tapQueue.key) }],
+      targets: [{ Id: 'route', Arn: queueArn(services.config, routeQueue.key) }],
       tags: {},
     };
     return { queue, changes: [...changes, { do: 'put', kind: RULE_KIND, key: ruleKey(bus, name), value }] };

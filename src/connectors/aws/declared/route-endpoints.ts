@@ -6,11 +6,11 @@ import { FIFO_SUFFIX } from '../shared/names.js';
 import { configOfKey, keyOf, namespaceOf } from '../shared/namespaces.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../sns/topics/topic-registry.js';
 import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import { EVERY_EVENT } from '../events/bus-taps.js';
+import { EVERY_EVENT } from '../events/route-rules.js';
 import { BUS_PREFIX, DEFAULT_BUS } from '../event-model/events/names.js';
-import { TAP_ATTRIBUTES } from '../sns/topics/topic-taps.js';
+import { ROUTE_SUBSCRIPTION_ATTRIBUTES } from '../sns/topics/route-subscriptions.js';
 import { QUEUE_KIND } from '../sqs/queues/queue-registry.js';
-import { tapQueueOf, type TapQueue } from '../sqs/queues/tap-queue.js';
+import { routeQueueOf, type RouteQueue } from '../sqs/queues/route-queue.js';
 import type { AwsContext } from '../shared/context.js';
 import type { EventsContext } from '../events/context.js';
 import type { ForwardingContext } from '../sns/publishing/fifo-forwarding.js';
@@ -18,11 +18,11 @@ import type { ForwardingContext } from '../sns/publishing/fifo-forwarding.js';
 const reader = async () => (await import('../messages/portable/read.js')).readPortable;
 
 /** A route reads a topic through a raw subscription, and a bus through a rule. Each has an SQS queue in the source's namespace. */
-export function withAwsRouteEnds(
+export function withAwsRouteEndpoints(
   resources: ConnectorResources,
   services: ForwardingContext & EventsContext,
 ): ConnectorResources {
-  const queueFor = (source: string, { name, attributes }: TapQueue) => ({
+  const queueFor = (source: string, { name, attributes }: RouteQueue) => ({
     kind: 'sqs-queue',
     definition: { name, ...(prefixOfKey(source) !== '' && namespaceOf(services.config, source)), attributes },
   });
@@ -41,12 +41,12 @@ export function withAwsRouteEnds(
       tap: {
         joinKind: SUBSCRIPTION_KIND,
         partsOf({ source: topic, name }) {
-          const queue = tapQueueOf(topic, name, topic.endsWith(FIFO_SUFFIX));
+          const queue = routeQueueOf(topic, name, topic.endsWith(FIFO_SUFFIX));
           return {
             queue: queueFor(topic, queue),
             join: {
               kind: 'sns-subscription',
-              definition: { topic, queue: queue.name, attributes: TAP_ATTRIBUTES },
+              definition: { topic, queue: queue.name, attributes: ROUTE_SUBSCRIPTION_ATTRIBUTES },
             },
           };
         },
@@ -60,7 +60,7 @@ export function withAwsRouteEnds(
         joinKind: RULE_KIND,
         storeBuiltIn: (channel) => storeDefaultBus(services, channel),
         partsOf: ({ source: bus, name }) => ({
-          queue: queueFor(bus, tapQueueOf(bus, name, false)),
+          queue: queueFor(bus, routeQueueOf(bus, name, false)),
           join: {
             kind: 'eventbridge-rule',
             definition: { bus, name, pattern: EVERY_EVENT, targets: [{ id: 'route', queue: name }] },

@@ -2,9 +2,9 @@ import type { RegistryEntry } from '../../../core/registry/types.js';
 import { need } from '../../kit/access/declarations.js';
 import { pauseReason, type Mandate } from '../../kit/delivery/mandate.js';
 import type { AwsConfig } from '../config/config.js';
-import { scheduleMandate, scheduleTargets } from '../event-model/scheduler/owners.js';
+import { scheduleRunAs, scheduleTargets } from '../event-model/scheduler/owners.js';
 import type { ScheduleRecord } from '../event-model/scheduler/records.js';
-import { destinationMandate, ruleMandate } from '../event-model/events/owners.js';
+import { destinationRunAs, ruleRunAs } from '../event-model/events/owners.js';
 import {
   DESTINATION_KIND,
   RULE_KIND,
@@ -19,49 +19,49 @@ import type { AwsContext } from '../shared/context.js';
 export type Addressed = Pick<HandOver, 'queue' | 'target' | 'behalf'>;
 
 interface Sender {
-  readonly mandate: Mandate;
+  readonly runAs: Mandate;
   readonly targets: readonly TargetDescription[];
 }
 
-/** By the record of a rule or schedule, because every event asks. */
+/** Cached by the record of a rule or schedule, because it is needed for every event. */
 const SENDERS = new WeakMap<object, Sender>();
 
 function readSender(config: AwsConfig, { kind, key, value }: RegistryEntry): Sender {
   if (kind === RULE_KIND) {
     const rule = value as RuleRecord;
-    return { mandate: ruleMandate(config, key, rule), targets: rule.targets };
+    return { runAs: ruleRunAs(config, key, rule), targets: rule.targets };
   }
   const schedule = value as ScheduleRecord;
   return {
-    mandate: scheduleMandate(config, key, schedule),
+    runAs: scheduleRunAs(config, key, schedule),
     targets: scheduleTargets(config, key, schedule.settings),
   };
 }
 
-/** That of the rule or schedule as it is now, so that a new owner gets the backlog. Undefined once it has lost this target. */
-function senderMandate({ broker, config }: AwsContext, { behalf, target }: Addressed): Mandate | undefined {
+/** The current run-as user of the rule or schedule, so that a new owner gets the backlog. Undefined if it no longer has this target. */
+function senderRunAs({ broker, config }: AwsContext, { behalf, target }: Addressed): Mandate | undefined {
   const entry = behalf && broker.registry.get<object>(behalf.kind, behalf.key);
   if (entry === undefined) return undefined;
   const sender = SENDERS.get(entry.value) ?? readSender(config, entry);
   SENDERS.set(entry.value, sender);
-  return sender.targets.some(({ Arn }) => Arn === target.Arn) ? sender.mandate : undefined;
+  return sender.targets.some(({ Arn }) => Arn === target.Arn) ? sender.runAs : undefined;
 }
 
-/** The mandate that decides whether a payload waits. An API destination has one of its own, beside that of the rule. */
-export function decidingMandate(services: AwsContext, one: Addressed): Mandate | undefined {
+/** The run-as user whose rights decide whether a payload waits. An API destination has its own, in addition to the rule's. */
+export function decidingRunAs(services: AwsContext, one: Addressed): Mandate | undefined {
   const { broker, clients, config } = services;
-  const mandate = senderMandate(services, one);
-  if (pauseReason(clients, mandate) !== undefined) return mandate;
+  const runAs = senderRunAs(services, one);
+  if (pauseReason(clients, runAs) !== undefined) return runAs;
   const { kind, key } = destinationOf(config, one.target.Arn);
   const destination =
     kind === 'api-destination' ? broker.registry.get<DestinationRecord>(DESTINATION_KIND, key) : undefined;
-  return destination === undefined ? mandate : destinationMandate(key, destination.value);
+  return destination === undefined ? runAs : destinationRunAs(key, destination.value);
 }
 
-/** A removed target still gets the payloads that wait for it, but only with the rights of the owner at their time. */
+/** Whether a payload must be given up: its target was removed, and the user who owned the sender when it was stored lacks a right. */
 export function isAbandoned(services: AwsContext, one: Addressed): boolean {
   const { behalf, queue, target } = one;
-  if (behalf === undefined || senderMandate(services, one) !== undefined) return false;
+  if (behalf === undefined || senderRunAs(services, one) !== undefined) return false;
   const needs = [
     need(behalf.kind === RULE_KIND ? 'read' : 'any', 'queue', queue),
     ...targetNeeds(services.config, [target]),
@@ -73,6 +73,6 @@ export function mayDeliver(services: AwsContext, one: Addressed): boolean {
   const { clients } = services;
   return (
     !clients.hasRules ||
-    (pauseReason(clients, decidingMandate(services, one)) === undefined && !isAbandoned(services, one))
+    (pauseReason(clients, decidingRunAs(services, one)) === undefined && !isAbandoned(services, one))
   );
 }

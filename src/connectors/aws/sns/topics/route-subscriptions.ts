@@ -2,28 +2,28 @@ import type { ChannelName } from '../../../../core/channel-name.js';
 import type { Change } from '../../../../core/registry/types.js';
 import { attachTaps } from '../../../kit/resources/attach-taps.js';
 import { FIFO_SUFFIX, queueArn, SNS_PREFIX } from '../../shared/names.js';
-import { tapQueueCreation, tapQueueOf } from '../../sqs/queues/tap-queue.js';
+import { routeQueueCreation, routeQueueOf } from '../../sqs/queues/route-queue.js';
 import { newLinkToken } from '../subscriptions/owner.js';
 import { storedQueueKey, type SubscriptionRecord } from '../subscriptions/subscription.js';
 import { SUBSCRIPTION_KIND } from './topic-registry.js';
 import type { AwsContext } from '../../shared/context.js';
 
-export const TAP_ATTRIBUTES = { RawMessageDelivery: 'true' };
+export const ROUTE_SUBSCRIPTION_ATTRIBUTES = { RawMessageDelivery: 'true' };
 
 /** Subscribes the routes that wait for a new topic. */
-export function topicTaps(services: AwsContext, topic: string): readonly Change[] {
+export function routeSubscriptionChanges(services: AwsContext, topic: string): readonly Change[] {
   const { clock, config, ids } = services;
   const channel = (SNS_PREFIX + topic) as ChannelName;
   return attachTaps(services, { kind: 'sns-topic', id: topic, channel }, (name) => {
-    const tapQueue = tapQueueOf(topic, name, topic.endsWith(FIFO_SUFFIX));
-    const { queue, changes } = tapQueueCreation(clock, tapQueue);
-    const endpoint = queueArn(config, tapQueue.key);
+    const routeQueue = routeQueueOf(topic, name, topic.endsWith(FIFO_SUFFIX));
+    const { queue, changes } = routeQueueCreation(clock, routeQueue);
+    const endpoint = queueArn(config, routeQueue.key);
     const value: SubscriptionRecord = {
       topic,
       createdAt: Math.floor(clock.now() / 1000),
       protocol: 'sqs',
       endpoint,
-      attributes: TAP_ATTRIBUTES,
+      attributes: ROUTE_SUBSCRIPTION_ATTRIBUTES,
       subscriber: 'route',
       linkToken: newLinkToken(services),
       queueKey: storedQueueKey(config, endpoint),

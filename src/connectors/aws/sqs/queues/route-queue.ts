@@ -11,18 +11,18 @@ const RETENTION = { MessageRetentionPeriod: '1209600' };
 const FIFO = { FifoQueue: 'true', DeduplicationScope: 'messageGroup' };
 
 /** The queue through which a route reads a topic or a bus. It is in the source's namespace. */
-export interface TapQueue {
+export interface RouteQueue {
   readonly name: string;
   readonly key: string;
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-export function tapQueueOf(source: string, tap: string, isFifo: boolean): TapQueue {
-  const name = isFifo ? tap + FIFO_SUFFIX : tap;
+export function routeQueueOf(source: string, baseName: string, isFifo: boolean): RouteQueue {
+  const name = isFifo ? baseName + FIFO_SUFFIX : baseName;
   return { name, key: prefixOfKey(source) + name, attributes: { ...RETENTION, ...(isFifo && FIFO) } };
 }
 
-export function tapQueueCreation(clock: Clock, { key, attributes }: TapQueue): TapCreation {
+export function routeQueueCreation(clock: Clock, { key, attributes }: RouteQueue): TapCreation {
   const queue = queueChannel(key);
   const now = Math.floor(clock.now() / 1000);
   const value: QueueRecord = { createdAt: now, modifiedAt: now, attributes, tags: {} };
