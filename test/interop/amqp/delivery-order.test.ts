@@ -21,7 +21,7 @@ async function start() {
     for (const body of bodies) channel.sendToQueue(queue, Buffer.from(body), { persistent: true });
     return channel.waitForConfirms();
   };
-  return { connection, channel, send };
+  return { server, connection, channel, send };
 }
 
 async function listen(channel: ConfirmChannel, queue: string, options: Options.Consume = {}) {
@@ -120,6 +120,20 @@ it.each([
 });
 
 describe('a shared prefetch', () => {
+  it('that is lowered lets a full queue refuse what its consumer can no longer take', async () => {
+    const { server, channel } = await start();
+    await channel.assertQueue('orders', { arguments: { 'x-max-length': 1, 'x-overflow': 'reject-publish' } });
+    await channel.prefetch(3, true);
+    await listen(channel, 'orders');
+    await channel.prefetch(1, true);
+    // A commit makes one batch of them, however the packets arrive.
+    const publisher = await RawAmqp.open(server.port);
+    onTestFinished(() => publisher.close());
+    await publisher.call(1, 'tx.select', {});
+    for (const body of numbers(3)) publisher.publish('orders', body);
+    expect(await publisher.call(1, 'tx.commit', {})).toMatch(/^CH 406 /);
+  });
+
   it("keeps each queue's order", async () => {
     const { channel, send } = await start();
     const queues = ['a', 'b', 'c', 'd'];

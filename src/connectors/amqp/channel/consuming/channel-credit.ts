@@ -47,8 +47,12 @@ export class ChannelCredit implements ConsumerChannel {
 
   setSharedPrefetch(count: number): void {
     this.sharedPrefetch = count;
-    if (this.#sharedRoom <= 0) this.#pauseAll();
-    else this.#resumeAll();
+    if (this.#sharedRoom <= 0) {
+      this.#pauseAll();
+      return;
+    }
+    for (const consumer of this.#channel.consumers.values()) consumer.limitCredit(this.#sharedRoom);
+    this.#resumeAll();
   }
 
   setFlow(active: boolean): void {

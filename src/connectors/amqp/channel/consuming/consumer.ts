@@ -140,6 +140,15 @@ export class Consumer {
     this.#brokerConsumer?.grant(-credit);
   }
 
+  /** Takes back the credit above `max`, which is positive. A queue with a length limit counts on its consumers' credit. */
+  limitCredit(max: number): void {
+    const { noAck, queue } = this.options;
+    if (this.#credit <= max || noAck || queue.type === 'stream') return;
+    const surplus = this.#credit - max;
+    this.#credit = max;
+    this.#brokerConsumer?.grant(-surplus);
+  }
+
   stop(): void {
     this.#brokerConsumer?.cancel();
     this.#brokerConsumer = undefined;
