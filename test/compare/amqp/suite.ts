@@ -1,6 +1,6 @@
 import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../interop/amqp/rabbitmq.js';
 import type { Suite } from '../suite.js';
-import { CLUSTER_DIFFERENCES, SCRIPT_DIFFERENCES } from './differences.js';
+import { CLUSTER_DIFFERENCES, SCRIPT_DIFFERENCES } from './differences/index.js';
 import { generate } from './generate.js';
 import { AmqpSession } from './session.js';
 import { simpler, type Step } from './steps.js';

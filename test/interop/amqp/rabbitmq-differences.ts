@@ -2,7 +2,7 @@ import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
 
 /*
  * Where Polymq answers a probe differently from RabbitMQ 4.2, and why. docs/protocols/amqp.md has the same list for users.
- * The differences that only generated scripts reach are in test/compare/amqp/differences.ts.
+ * The differences that only generated scripts reach are in test/compare/amqp/differences.
  */
 
 /** Turns RabbitMQ's answers into Polymq's. */

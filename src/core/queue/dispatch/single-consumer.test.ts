@@ -5,7 +5,7 @@ import { MemoryJournal } from '../../../journal/memory/index.js';
 import type { OpenBroker } from '../../broker.js';
 import { openBroker } from '../../broker.js';
 import type { ChannelName } from '../../channel-name.js';
-import type { Consumer, ConsumeRequest } from '../../queue-types.js';
+import type { Consumer, ConsumeRequest, Delivery } from '../../queue-types.js';
 
 const QUEUE = 'q' as ChannelName;
 
@@ -65,6 +65,18 @@ describe('single active consumers', () => {
     high.cancel();
     await send(one.broker, '2');
     expect(one.seen).toEqual(['high:1', 'high too:2']);
+  });
+
+  it('one that is being replaced goes on once it has settled its messages, if its successor has left', async () => {
+    const one = await rig();
+    const held: Delivery[] = [];
+    consume(one, 'a', { onDeliveries: (deliveries) => held.push(...deliveries) });
+    await send(one.broker, '1');
+    consume(one, 'high', { priority: 5, takesOver: true }).cancel();
+    await send(one.broker, '2');
+    expect(held).toHaveLength(1);
+    await one.broker.settle({ tokens: [...held], settlement: { kind: 'ack' } });
+    await expect.poll(() => held.length).toBe(2);
   });
 
   it('ordinary consumers are served beside them, and all are notified when the queue is deleted', async () => {

@@ -1,8 +1,8 @@
-/* What the entries of `differences.ts` ask about a script and its views. */
-import type { Outcome } from '../suite.js';
-import { differingObservers } from '../views.js';
-import type { Situation } from './client-channel.js';
-import { stepsOf, type Step, type Table } from './steps.js';
+/* What the entries in this folder ask about a script and its views. */
+import type { Outcome } from '../../suite.js';
+import { differingObservers } from '../../views.js';
+import type { Situation } from '../client-channel.js';
+import { SHORT_TTL_MS, stepsOf, type Step, type Table } from '../steps.js';
 
 export type Seen = Outcome<Step>;
 
@@ -70,4 +70,21 @@ export function isUnimplemented({ reference, polymq }: Seen): boolean {
       ([name, lines]) => name.startsWith('connection') && lines.includes('closed with 540'),
     );
   return closes(reference) && !closes(polymq);
+}
+
+export const isLimited = (seen: Seen, queue: string): boolean =>
+  has(seen, queue, 'max-length') || has(seen, queue, 'max-length-bytes');
+
+/** Whether every differing queue is one that passes the test, or the other of its pair. */
+export function isConfinedTo(seen: Seen, test: (queue: string) => boolean): boolean {
+  const queues = differingQueues(seen);
+  return queues.length > 0 && queues.every((queue) => pairOf(queue).some(test));
+}
+
+export const isShort = (ttl: unknown): boolean => ttl === 0 || ttl === SHORT_TTL_MS;
+
+export function hasSameVolumes(seen: Seen): boolean {
+  return differingQueues(seen).every(
+    (queue) => volumeOf(seen.reference, queue) === volumeOf(seen.polymq, queue),
+  );
 }

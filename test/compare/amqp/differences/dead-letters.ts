@@ -1,0 +1,139 @@
+import { withoutCc } from '../../../interop/amqp/rabbitmq-differences.js';
+import type { Difference } from '../../suite.js';
+import { mapLines } from '../../views.js';
+import { SHORT_TTL_MS, stepsOf, type Step } from '../steps.js';
+import {
+  differingQueues,
+  has,
+  hasSameVolumes,
+  isConfinedTo,
+  isLimited,
+  isQuorum,
+  pairOf,
+  queuesOf,
+  volumeOf,
+} from './situation.js';
+
+export const DEAD_LETTER_DIFFERENCES: readonly Difference<Step>[] = [
+  {
+    name: 'a dead-letter routing key removes CC',
+    reason: 'A program that republishes the dead letter would send it to the CC queues again.',
+    documented: '`x-dead-letter-routing-key` removes the `CC` header',
+    rewrite: (seen) =>
+      mapLines(seen.reference, (line) => {
+        const sources = [...line.matchAll(/ queue:S"(@\w+)"/g)].map(([, queue]) => queue!);
+        // A dead letter outlasts its queue, and then its own routing key shows which declaration applied.
+        const hadKey = stepsOf(seen.steps, 'queue').some(({ name, args }) => {
+          const key = args?.['x-dead-letter-routing-key'];
+          return (
+            sources.includes(name) &&
+            typeof key === 'string' &&
+            line.replace(/ redelivered$/, '').endsWith(`/${key}`)
+          );
+        });
+        return hadKey || sources.some((queue) => has(seen, queue, 'dead-letter-routing-key'))
+          ? withoutCc([line])[0]!
+          : line;
+      }),
+  },
+  {
+    name: 'a requeued message that has expired dies of that',
+    reason:
+      'RabbitMQ applies the length limit first, and gives `maxlen` as the reason of some. The dead letters and their order are the same.',
+    documented:
+      'A requeued message whose time to live has ended has the reason `expired`, also in a full queue',
+    rewrite(seen) {
+      const hasRequeued = seen.steps.some(
+        (step) =>
+          /close|disconnect|recover/.test(step.do) ||
+          (step.do === 'settle' && step.settlements.some(({ how, requeue }) => how !== 'ack' && requeue)),
+      );
+      return mapLines(seen.reference, (line, observer) => {
+        const [, queue = ''] = / queue:S"(@\w+)", reason:S"maxlen"/.exec(line) ?? [];
+        const expired = line.replaceAll('reason:S"maxlen"', 'reason:S"expired"');
+        const mayExpire = hasRequeued && has(seen, queue, 'message-ttl', SHORT_TTL_MS);
+        return mayExpire && seen.polymq[observer]?.includes(expired) ? expired : line;
+      });
+    },
+  },
+  {
+    name: 'a dead letter starts a new delivery count',
+    reason:
+      'RabbitMQ marks the first delivery of a dead letter from a quorum queue as redelivered if it had failed in its previous queue.',
+    documented: 'A dead letter starts with a new delivery count',
+    rewrite(seen) {
+      const ours = new Set(Object.values(seen.polymq).flat());
+      return mapLines(seen.reference, (line, observer) => {
+        const fresh = line.replace(/x-delivery-count:l\d+, /, '').replace(/ redelivered$/, '');
+        const isDeadLetter = line.includes('x-death') && isQuorum(seen, observer.slice(-3));
+        return isDeadLetter && !ours.has(line) && ours.has(fresh) ? fresh : line;
+      });
+    },
+  },
+  {
+    name: "an auto-delete queue takes its last consumer's messages back",
+    reason:
+      'RabbitMQ deletes them with the queue. Here a length limit or a time to live can still dead-letter them first.',
+    documented: "An auto-delete queue takes back its last channel's unacknowledged messages",
+    explains(seen) {
+      const isGone = (queue: string): boolean =>
+        stepsOf(seen.steps, 'queue').some(({ name, autoDelete }) => name === queue && autoDelete) &&
+        seen.polymq[`queue ${queue}`]?.length === 0;
+      return (
+        isConfinedTo(seen, isGone) &&
+        differingQueues(seen).every((queue) => volumeOf(seen.polymq, queue) > volumeOf(seen.reference, queue))
+      );
+    },
+  },
+  {
+    name: 'a waiting consumer gets a dead letter that its queue has no room for',
+    reason: 'RabbitMQ drops it although it would never wait in the queue.',
+    documented: 'A waiting consumer gets a dead letter even if its queue has a limit of 0',
+    explains(seen) {
+      const hasNoRoom = (queue: string): boolean =>
+        (queue.startsWith('@d') || seen.steps.at(-1)?.do === 'settle') &&
+        (has(seen, queue, 'max-length', 0) || has(seen, queue, 'max-length-bytes', 0));
+      return differingQueues(seen).some(
+        (queue) => hasNoRoom(queue) && volumeOf(seen.polymq, queue) > volumeOf(seen.reference, queue),
+      );
+    },
+  },
+  {
+    name: "a publish's copy and its own dead letter reach one queue",
+    reason: 'They come from two sources, whose order the protocol leaves open.',
+    documented: 'A dead letter may overtake a copy of the same publish',
+    explains(seen) {
+      const hasExtraKeys = stepsOf(seen.steps, 'publish').some(({ messages }) =>
+        messages.some(({ headers }) => headers?.['CC'] ?? headers?.['BCC']),
+      );
+      const usesOwnKeys = (queue: string): boolean =>
+        has(seen, queue, 'dead-letter-exchange', '') &&
+        !has(seen, queue, 'dead-letter-routing-key') &&
+        isLimited(seen, queue);
+      return (
+        hasExtraKeys &&
+        queuesOf(seen).some(usesOwnKeys) &&
+        differingQueues(seen).length > 0 &&
+        hasSameVolumes(seen)
+      );
+    },
+  },
+  {
+    name: "a closing channel's messages return to a queue and to its dead-letter queue",
+    reason: 'The two queues take them back independently, in an order that the protocol leaves open.',
+    documented:
+      'A dead letter may also overtake messages that return to its queue when the same channel closes',
+    explains: (seen) =>
+      /close|disconnect/.test(seen.steps.at(-1)!.do) &&
+      differingQueues(seen).length > 0 &&
+      hasSameVolumes(seen) &&
+      differingQueues(seen).every(
+        (queue) =>
+          queue.startsWith('@d') &&
+          isLimited(seen, pairOf(queue)[0]!) &&
+          Object.values(seen.polymq).some((lines) =>
+            lines.some((line) => line.endsWith(`/${queue} redelivered`)),
+          ),
+      ),
+  },
+];

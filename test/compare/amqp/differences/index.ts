@@ -1,0 +1,19 @@
+/* Where a script may differ from RabbitMQ 4.2, or a cluster from one node, and why. */
+import type { Difference } from '../../suite.js';
+import type { Step } from '../steps.js';
+import { CONSUMER_DIFFERENCES, SHARED_PREFETCH } from './consumers.js';
+import { DEAD_LETTER_DIFFERENCES } from './dead-letters.js';
+import { QUEUE_DIFFERENCES } from './queues.js';
+import { ROUTING_DIFFERENCES } from './routing.js';
+import { TRANSACTION_DIFFERENCES } from './transactions.js';
+
+/** Rewrites apply in this order. The order of deliveries is compared only after their headers have been rewritten. */
+export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
+  ...DEAD_LETTER_DIFFERENCES,
+  ...QUEUE_DIFFERENCES,
+  ...CONSUMER_DIFFERENCES,
+  ...ROUTING_DIFFERENCES,
+  ...TRANSACTION_DIFFERENCES,
+];
+
+export const CLUSTER_DIFFERENCES: readonly Difference<Step>[] = [SHARED_PREFETCH];

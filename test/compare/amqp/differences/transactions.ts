@@ -1,0 +1,50 @@
+import type { Difference } from '../../suite.js';
+import { stepsOf, type Step } from '../steps.js';
+import { hasMet, isConfinedTo } from './situation.js';
+
+export const TRANSACTION_DIFFERENCES: readonly Difference<Step>[] = [
+  {
+    name: "the order of a commit's parts",
+    reason:
+      'The protocol leaves it open. RabbitMQ delivers between them, and a quorum queue may take the settlements before the publishes.',
+    documented: "The order in which a commit's publishes and settlements take effect is not defined",
+    explains: (seen) => isConfinedTo(seen, (queue) => hasMet(seen, queue, 'mixed commit')),
+  },
+  {
+    name: "a transaction outlasts a queue's deletion",
+    reason:
+      'RabbitMQ closes the channel or the connection if the queue was classic, although it stores the other messages. For a quorum queue it does what Polymq does.',
+    documented: 'A commit succeeds if one of its queues has been deleted since the publish',
+    explains({ steps, reference, polymq }) {
+      const last = steps.at(-1)!;
+      if (last.do !== 'commit') return false;
+      const isOwn = (step: Step): boolean => step.do !== 'policy' && step.channel === last.channel;
+      const begin = steps
+        .slice(0, -1)
+        .findLastIndex((step) => isOwn(step) && /commit|rollback|close/.test(step.do));
+      const first = steps.findIndex((step, at) => at > begin && isOwn(step) && step.do === 'publish');
+      const [theirs, ours] = [reference, polymq].map((view) => view[`channel ${last.channel}`]?.[0]);
+      const hasFailed =
+        theirs === 'closed with 406 [90.20]' || Object.values(reference).flat().includes('closed with 506');
+      const mayBeDeleted =
+        stepsOf(steps.slice(first), 'delete').length > 0 ||
+        stepsOf(steps, 'queue').some(({ autoDelete, exclusive }) => autoDelete ?? exclusive);
+      return hasFailed && ours === 'tx.commit-ok' && first >= 0 && mayBeDeleted;
+    },
+  },
+  {
+    name: 'a failed commit stores nothing',
+    reason:
+      'RabbitMQ keeps what other queues have accepted, so repeating the transaction would repeat those messages.',
+    documented: 'A failed commit stores nothing',
+    explains({ steps, reference, polymq }) {
+      const last = steps.at(-1)!;
+      return (
+        last.do === 'commit' &&
+        [reference, polymq].every((view) =>
+          view[`channel ${last.channel}`]?.[0]?.startsWith('closed with 406'),
+        )
+      );
+    },
+  },
+];
