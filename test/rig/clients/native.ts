@@ -1,5 +1,6 @@
 /* The native API on grpc-js, from its contract. The published client cannot wait for a settlement, and reconnects by itself. */
 import { randomUUID } from 'node:crypto';
+import { status } from '@grpc/grpc-js';
 import { NativeClient } from '../../support/clients/native-client.js';
 import {
   Downstream,
@@ -8,14 +9,13 @@ import {
 } from '../../support/clients/native-shapes.js';
 import type { Client, Consumer, Delivery, Endpoint, Message, Protocol } from './client.js';
 import { credentialsOf, isRetryableInGrpc } from './grpc.js';
+import { statusOfText } from './native-codes.js';
 import { addressOf, defined, Inbox, Lifetime, mapValues, toBuffer, toSeconds } from './parts.js';
 
 const START_AT_SEQUENCE = 4;
 const TAKE_MAX = 1000;
-const TRANSIENT =
-  /no longer the leader|does not lead|cannot reach|at the moment|leadership is moving|the other node|link to another node|waiting for another node|nearly full|cannot keep up|is overloaded|not responding|(NATS|JetStream) request failed|server is shutting down|after ending it|shutdown mode|closed|ended|(connected|connection) to NATS|between nodes|(left|member of) the cluster|did not reply|opening a stream|newer leader|the journal|loading the store|being loaded|does not provide service|is not served|try again|unavailable|space/i;
-/** A transaction ends when its partition's leader or the link to it fails. Its messages are then redelivered. */
-const ENDED_TRANSACTION = /invalid ack sequence/;
+/** A failover ends transactions and streams between nodes. Their next use is refused, though not as an outage. */
+const ENDED = /invalid ack sequence|stream between nodes after ending it/;
 
 interface NativeApiClient extends Client {
   readonly native: NativeClient;
@@ -115,7 +115,7 @@ export const native: Protocol<NativeApiClient> = {
   channelOf: (name) => name,
   isRetryable: (error) =>
     error instanceof Refusal
-      ? TRANSIENT.test(error.message) || ENDED_TRANSACTION.test(error.message)
+      ? ENDED.test(error.message) || isRetryableInGrpc({ code: statusOfText(error.message) })
       : isRetryableInGrpc(error),
   async connect(endpoint, signal) {
     const lifetime = new Lifetime(signal);
@@ -199,7 +199,11 @@ export const eventsStore: Protocol<NativeApiClient> = {
           untaken: inbox.untaken,
           ack: () => Promise.resolve(),
           release: () =>
-            Promise.reject(new Refusal('An event cannot be released. Consume from its position instead.')),
+            Promise.reject(
+              Object.assign(new Error('An event cannot be released. Consume from its position instead.'), {
+                code: status.UNIMPLEMENTED,
+              }),
+            ),
           stop: async () => subscription.cancel(),
         };
       },
