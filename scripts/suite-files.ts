@@ -41,7 +41,7 @@ export const HEAVY = files([
   'system/clients/kafka/schema-registry/java-parsers',
   'system/clients/service-bus/*',
   'system/clients/stomp/clients',
-  'system/cluster/amqp-{failover,transfer}',
+  'system/cluster/amqp-transfer',
   'system/deploy/secured',
   'system/kits/{dotnet,spring-boot}',
 ]);
