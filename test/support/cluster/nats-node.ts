@@ -5,12 +5,12 @@ import type { Log, LogFields } from '../../../src/base/log.js';
 import { watchedLog } from '../harness/internal-errors.js';
 
 export type NatsSettings = NonNullable<ConfigOverrides['nats']>;
+type KafkaSettings = NonNullable<NonNullable<ConfigOverrides['connectors']>['kafka']>;
 
 /** Starts a node, by default with one partition, one replica and no connector. It is stopped when the test ends. */
 export async function startNatsNode(
   nats: NatsSettings,
-  options: Pick<StartOptions, 'log' | 'limits' | 'clock'> = {},
-  connectors: ConfigOverrides['connectors'] = {},
+  { config, ...options }: StartOptions = {},
 ): Promise<RunningBroker> {
   const node = await startPolymq({
     config: {
@@ -18,14 +18,26 @@ export async function startNatsNode(
       api: { port: 0 },
       grpc: { enable: false },
       rest: { enable: false },
-      connectors,
       store: { engine: 'nats' },
       nats: { replicas: 1, partitions: 1, ...nats },
+      ...config,
     },
     ...options,
   });
   onTestFinished(() => node.stop(0));
   return node;
+}
+
+/** A node with Kafka as its only protocol, and a long lease, so that a slow machine does not move a partition. */
+export function startKafkaNode(nats: NatsSettings, settings: KafkaSettings = {}): Promise<RunningBroker> {
+  const kafka = {
+    enable: true,
+    port: 0,
+    advertisedHost: '127.0.0.1',
+    groupInitialRebalanceDelayMs: 0,
+    ...settings,
+  };
+  return startNatsNode({ partitions: 4, leaseMs: 10_000, ...nats }, { config: { connectors: { kafka } } });
 }
 
 /** A log that collects its warnings and errors, each as its message followed by its fields in JSON. */

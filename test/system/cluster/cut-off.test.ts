@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { ServiceBusClient } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startPolymq } from '../../../src/app/index.js';
 import { HeldCalls } from '../../../src/cluster/held-calls.js';
 import { emulatorConnectionString } from '../../support/clients/service-bus.js';
 import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { startNatsNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { freePort } from '../../support/harness/free-port.js';
@@ -24,18 +24,8 @@ describe.skipIf(natsMissing !== undefined)('a node that has lost NATS', { timeou
   it('answers a waiting Service Bus send before it closes the connection', async () => {
     const nats = await startNats();
     onTestFinished(() => nats.stop());
-    const node = await startPolymq({
-      config: {
-        host: '127.0.0.1',
-        api: { port: 0 },
-        grpc: { enable: false },
-        rest: { enable: false },
-        store: { engine: 'nats' },
-        nats: { url: nats.url, replicas: 1, partitions: 2 },
-        connectors: { serviceBus: { enable: true, port: 0, queues: [{ name: 'jobs' }] } },
-      },
-    });
-    onTestFinished(() => node.stop(0));
+    const connectors = { serviceBus: { enable: true, port: 0, queues: [{ name: 'jobs' }] } };
+    const node = await startNatsNode({ url: nats.url, partitions: 2 }, { config: { connectors } });
     const client = new ServiceBusClient(emulatorConnectionString(node.address('service-bus').port), {
       retryOptions: { maxRetries: 0 },
     });

@@ -17,9 +17,9 @@ import {
 } from '../../interop/kafka/kafka-server.js';
 import { metricsOf } from '../../support/broker/server.js';
 import type { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import { startKafkaNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { balanced, partitionsOf } from '../../support/cluster/test-cluster.js';
-import { startKafkaNode } from '../../support/kafka/nodes.js';
 import { expectToCarryOn, fillStore, newWriter, stateOf } from '../../support/kafka/stored-state.js';
 import { SCALE } from '../../support/harness/switches.js';
 

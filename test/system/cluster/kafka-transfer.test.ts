@@ -9,10 +9,10 @@ import { runCli } from '../../support/broker/cli.js';
 import { spawnBroker } from '../../support/broker/process.js';
 import { startServer } from '../../support/broker/server.js';
 import { runStoreCommand } from '../../support/broker/store-command.js';
+import { startKafkaNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { balanced } from '../../support/cluster/test-cluster.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { startKafkaNode } from '../../support/kafka/nodes.js';
 import { expectToCarryOn, fillStore, stateOf } from '../../support/kafka/stored-state.js';
 
 const SUCCESS = { code: 0, error: '' };

@@ -18,10 +18,9 @@ import {
 import { spawnBroker } from '../../support/broker/process.js';
 import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
 import { startLoadBalancer } from '../../support/cluster/load-balancer.js';
-import type { NatsSettings } from '../../support/cluster/nats-node.js';
+import { startKafkaNode, type NatsSettings } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { balanced } from '../../support/cluster/test-cluster.js';
-import { startKafkaNode } from '../../support/kafka/nodes.js';
 
 const PATIENTLY = { timeout: 60_000 };
 const PARTITIONS = [0, 1, 2, 3, 4, 5];

@@ -35,7 +35,7 @@ async function setUp() {
   };
   const start = async (connectors: ConfigOverrides['connectors'] = {}) => {
     const log = warningLog();
-    const node = await startNatsNode({ url: nats.url, partitions: 3 }, { log }, connectors);
+    const node = await startNatsNode({ url: nats.url, partitions: 3 }, { log, config: { connectors } });
     const partitionOf = async (name: string) => {
       const response = await fetch(
         `http://127.0.0.1:${node.address('api').port}/api/v1/cluster?channel=${name}`,
