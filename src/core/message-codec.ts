@@ -196,7 +196,7 @@ const NO_PARTS: Parts = {
   origin: undefined,
 };
 
-/** A message over its stored bytes; parts are decoded at the first look. Small, because one is made for each delivery. */
+/** A message over its stored bytes; parts are decoded on first use. Small, because one is made for each delivery. */
 export class MessageView implements StoredMessage {
   readonly payload: Uint8Array;
   readonly #translators: Translators;

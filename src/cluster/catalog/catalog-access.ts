@@ -88,9 +88,9 @@ export class CatalogAccess {
     return this.isCurrent && (this.isController || this.#follower.controller !== undefined);
   }
 
-  /** This node's part in the standing leases, for its heartbeat. */
+  /** This node's part in the term-scoped leases, for its heartbeat. */
   about(): MemberAbout {
-    return { ...this.#follower.standing.about(), ...this.#controller?.catalogLeader.about() };
+    return { ...this.#follower.termScoped.about(), ...this.#controller?.catalogLeader.about() };
   }
 
   /** Runs the call when the catalog is current: immediately, or after the calls that are already waiting. */

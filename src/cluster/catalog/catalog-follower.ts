@@ -11,7 +11,7 @@ import type { Catalog, Replacement } from './catalog.js';
 import { flatten } from './differences.js';
 import type { Fact } from './facts.js';
 import { CATALOG_SERVICE, Frame, frame, jsonOf, RESUME_SERVICE } from './frames.js';
-import { StandingLease } from './standing-lease.js';
+import { TermScopedLease } from './term-scoped-lease.js';
 
 /** The share of a catalog lease that is left unused, to allow for clock drift. */
 const SAFETY_SHARE = 0.1;
@@ -50,10 +50,10 @@ interface Connection {
 /**
  * The catalog follower. Its catalog is *current* while it holds a catalog lease, during which no leader confirms a change that this
  * follower has not applied. A timed lease (a grant) never outlasts the leader's node lease, and counts from before the request, on this
- * node's own clocks. It is renewed only while the node has no standing lease.
+ * node's own clocks. It is renewed only while the node has no term-scoped lease.
  */
 export class CatalogFollower {
-  readonly standing: StandingLease;
+  readonly termScoped: TermScopedLease;
   readonly #parts: CatalogFollowerParts;
   #connection: Connection | undefined;
   #until = { monotonicMs: -Infinity, wallMs: -Infinity };
@@ -68,11 +68,11 @@ export class CatalogFollower {
 
   constructor(parts: CatalogFollowerParts) {
     this.#parts = parts;
-    this.standing = new StandingLease(parts.coordinator);
+    this.termScoped = new TermScopedLease(parts.coordinator);
   }
 
   get isCurrent(): boolean {
-    return this.standing.isGranted ? this.standing.holds : this.#hasTimedLease();
+    return this.termScoped.isGranted ? this.termScoped.holds : this.#hasTimedLease();
   }
 
   #hasTimedLease(): boolean {
@@ -128,7 +128,7 @@ export class CatalogFollower {
     this.#isStopped = true;
     for (const unwatch of this.#unwatch) unwatch?.();
     this.#timer?.cancel();
-    this.standing.giveUp();
+    this.termScoped.giveUp();
     this.#leave();
     this.#wake();
     for (const done of this.#unasked.splice(0)) done();
@@ -160,7 +160,7 @@ export class CatalogFollower {
       for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
         if (this.#connection !== connection) break;
         if (chunk[0] === Frame.grant) this.#granted(connection.asks, jsonOf(chunk, 1) as number);
-        else if (chunk[0] === Frame.standing) this.#grantedStanding(jsonOf(chunk, 1) as number);
+        else if (chunk[0] === Frame.termScoped) this.#grantedTermScoped(jsonOf(chunk, 1) as number);
         else parts.push(jsonOf(chunk, 1) as Fact[]);
         if (chunk[0] !== Frame.lastFacts) continue;
         catalog.apply(parts.splice(0).flat());
@@ -204,39 +204,39 @@ export class CatalogFollower {
   }
 
   #obeyRevocation(member: Member): void {
-    if (!this.standing.obeyRevocation(member)) return;
+    if (!this.termScoped.obeyRevocation(member)) return;
     this.#parts.log.warn(
       "This node has missed a change of definitions, and serves again when it reaches the controller's leader",
     );
     this.#renewLater();
   }
 
-  /** The timer stops once the node has a standing lease and no caller waits to catch up. */
+  /** The timer stops once the node has a term-scoped lease and no caller waits to catch up. */
   #renewLater(): void {
     this.#timer ??= this.#parts.clock.after(this.#parts.askMs, () => {
       this.#timer = undefined;
       const connection = this.#connection;
-      if (connection === undefined || (this.standing.isGranted && this.#unasked.length === 0)) return;
+      if (connection === undefined || (this.termScoped.isGranted && this.#unasked.length === 0)) return;
       this.#renewLater();
       // An unanswered request is not repeated: the stream either delivers the answer or breaks.
       if (connection.asks.length > 0) return;
       this.#ask();
-      if (!this.standing.isGranted) this.#claim(connection);
+      if (!this.termScoped.isGranted) this.#claim(connection);
     });
   }
 
   #claim(connection: Connection): void {
     if (!isFinalized(this.#parts.catalog.registry)) return;
-    const claim = this.standing.claim();
+    const claim = this.termScoped.claim();
     if (claim === undefined) return;
     connection.hasClaimed = true;
     this.#send(Frame.claim, JSON.stringify(claim));
   }
 
-  #grantedStanding(serial: number): void {
-    this.standing.granted(serial);
+  #grantedTermScoped(serial: number): void {
+    this.termScoped.granted(serial);
     // Nothing watches the clocks for the timed lease from now on.
-    if (this.standing.isGranted) this.#until.monotonicMs = -Infinity;
+    if (this.termScoped.isGranted) this.#until.monotonicMs = -Infinity;
     this.#parts.granted();
   }
 
@@ -264,7 +264,7 @@ export class CatalogFollower {
       return;
     }
     const usedMs = ms * (1 - SAFETY_SHARE);
-    if (!this.standing.isGranted)
+    if (!this.termScoped.isGranted)
       this.#until = { monotonicMs: ask.monotonicMs + usedMs, wallMs: ask.wallMs + usedMs };
     ask.answered?.();
     this.#parts.granted();

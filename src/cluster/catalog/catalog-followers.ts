@@ -9,7 +9,7 @@ import type { Catalog } from './catalog.js';
 import type { Fact } from './facts.js';
 import { CATALOG_SERVICE, factFrames, Frame, frame, jsonOf, RESUME_SERVICE } from './frames.js';
 import { LeaseHolders, type LeaseHoldersParts } from './lease-holders.js';
-import type { Claim } from './standing-lease.js';
+import type { Claim } from './term-scoped-lease.js';
 import { bucketOf, type Digests } from './version.js';
 
 /** The most unapplied batches that a follower may have. Beyond that, it must reconnect and reload. */
@@ -139,7 +139,7 @@ class FollowerConnection {
       this.#writing = this.#writing.then(() => this.#copy(version)).catch(() => stream.abort());
       for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
         if (chunk[0] === Frame.ask) this.#grant();
-        else if (chunk[0] === Frame.claim) this.#grantStanding(jsonOf(chunk, 1) as Claim);
+        else if (chunk[0] === Frame.claim) this.#grantTermScoped(jsonOf(chunk, 1) as Claim);
         else this.#applied();
       }
       this.#grantedUntilMs = -Infinity;
@@ -202,7 +202,7 @@ class FollowerConnection {
   async end(): Promise<void> {
     this.#isEnding = true;
     this.#writing = this.#writing.then(() => this.#stream.end());
-    // The holder of a standing lease gets time to acknowledge the last changes.
+    // The holder of a term-scoped lease gets time to acknowledge the last changes.
     if (this.#unapplied.length > 0 && !this.isLoading)
       this.#grantedUntilMs = Math.max(this.#grantedUntilMs, this.#parts.monotonicMs() + LAST_ACKS_MS);
     const cancel = this.#whenGrantIsOver(() => {
@@ -221,11 +221,12 @@ class FollowerConnection {
   }
 
   /** After a failure, such as a full journal, the follower keeps its timed lease and claims again. */
-  #grantStanding(claim: Claim): void {
+  #grantTermScoped(claim: Claim): void {
     if (this.#isEnding) return;
     this.#holders.enrol(claim).then(
-      () => this.#write(frame(Frame.standing, String(claim.serial))),
-      (error: unknown) => this.#parts.log.debug('Failed to store a standing lease', { error: String(error) }),
+      () => this.#write(frame(Frame.termScoped, String(claim.serial))),
+      (error: unknown) =>
+        this.#parts.log.debug('Failed to store a term-scoped lease', { error: String(error) }),
     );
   }
 

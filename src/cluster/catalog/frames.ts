@@ -22,10 +22,10 @@ export const Frame = {
   version: 6,
   /** From the leader: the buckets that differ (JSON). */
   buckets: 7,
-  /** From the follower, once the catalog has `INDEPENDENT_PARTITIONS`: the `Claim` of a standing lease (JSON). It may go unanswered. */
+  /** From the follower, once the catalog has `INDEPENDENT_PARTITIONS`: the `Claim` of a term-scoped lease (JSON). It may go unanswered. */
   claim: 8,
-  /** From the leader: the serial of the standing lease that it grants (JSON). */
-  standing: 9,
+  /** From the leader: the serial of the term-scoped lease that it grants (JSON). */
+  termScoped: 9,
 } as const;
 
 export function frame(kind: (typeof Frame)[keyof typeof Frame], json = ''): Uint8Array {

@@ -4,7 +4,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { Change, RegistryView } from '../../core/registry/types.js';
 import type { Coordinator, MemberAbout } from '../contract.js';
 import { FIRST_CHANNEL_ID } from './records.js';
-import { aboutRevoked, leaseName, leaseReportOf, type Claim } from './standing-lease.js';
+import { aboutRevoked, leaseName, leaseReportOf, type Claim } from './term-scoped-lease.js';
 
 /** Every release leaves this kind out of an export. */
 const { kind } = FIRST_CHANNEL_ID;
@@ -40,7 +40,7 @@ interface Waiter {
 }
 
 /**
- * The catalog leader's list of the nodes that may hold a standing lease. A change waits for each of them until it has applied the
+ * The catalog leader's list of the nodes that may hold a term-scoped lease. A change waits for each of them until it has applied the
  * change, has given its lease up, or its term has ended. The passing of time alone never confirms a change.
  */
 export class LeaseHolders {

@@ -19,8 +19,9 @@ export async function commitInPartition(
   // A queue that does not exist is left to the partition, which refuses the commit as a single node would.
   const partitionOf = ({ channel }: typeof first): number | undefined =>
     catalog.find('queue', channel)?.partition;
-  const home = partitionOf(first);
-  const apart = home === undefined ? undefined : own.find((one) => (partitionOf(one) ?? home) !== home);
+  const partition = partitionOf(first);
+  const apart =
+    partition === undefined ? undefined : own.find((one) => (partitionOf(one) ?? partition) !== partition);
   if (apart !== undefined)
     throw new BrokerError(
       'precondition',

@@ -5,9 +5,9 @@ import { OwnedRegistry } from '../../core/registry/owned-registry.js';
 import { fromAnotherNode } from '../catalog/catalog-access.js';
 import type { Opened } from '../partitions/replica.js';
 import { keySpaceOf } from './keys.js';
-import { StateKeeper, type StateKeeperParts } from './state-keeper.js';
+import { StateHost, type StateHostParts } from './state-host.js';
 
-interface PartitionStoresParts extends StateKeeperParts {
+interface PartitionStoresParts extends StateHostParts {
   readonly own: { get(partition: number): Opened | undefined };
   /** See `Placement.watch`. */
   readonly watch: (seen: () => void) => () => void;
@@ -37,12 +37,12 @@ export class PartitionStores implements PartitionRecords {
   }
 
   keep(state: KeyedState): () => void {
-    const keeper = new StateKeeper(this.#parts, this, state);
-    const unwatch = this.#parts.watch(() => keeper.update());
-    keeper.update();
+    const host = new StateHost(this.#parts, this, state);
+    const unwatch = this.#parts.watch(() => host.update());
+    host.update();
     return () => {
       unwatch();
-      keeper.stop();
+      host.stop();
     };
   }
 

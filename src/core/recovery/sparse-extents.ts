@@ -6,7 +6,7 @@ const LOOKS_MAX = 8;
 /** Messages start at least this many bytes apart, because each has a header. */
 const GRAIN_BYTES = 8;
 
-interface Look {
+interface Survey {
   readonly begins: Uint8Array;
   bytes: number;
 }
@@ -38,7 +38,7 @@ export class SparseExtents {
       else if (live.isShared(extent)) doubtful.push(extent);
     }
     if (doubtful.length > 0) {
-      for (const [extent, { bytes }] of this.#lookInto(this.#next(doubtful))) {
+      for (const [extent, { bytes }] of this.#survey(this.#next(doubtful))) {
         if (bytes < below) candidates.push({ extent, bytes });
         else if (bytes === live.of(extent)) live.unshare(extent);
       }
@@ -62,31 +62,31 @@ export class SparseExtents {
   }
 
   /** Measures the live bytes of these extents, counting each body once. */
-  #lookInto(extents: readonly number[]): Map<number, Look> {
+  #survey(extents: readonly number[]): Map<number, Survey> {
     const { journal, queues } = this.#state.core;
     const { extentBytes } = journal;
     const { table } = queues;
     const bits = Math.ceil(extentBytes / GRAIN_BYTES);
-    const looks = new Map<number, Look>();
+    const surveys = new Map<number, Survey>();
     for (const extent of extents)
-      looks.set(extent, { begins: new Uint8Array(Math.ceil(bits / 8)), bytes: 0 });
+      surveys.set(extent, { begins: new Uint8Array(Math.ceil(bits / 8)), bytes: 0 });
     // Cache the lookup, because consecutive messages are usually in the same extent.
     let extent = -1;
-    let look: Look | undefined;
+    let survey: Survey | undefined;
     const see = (position: number, length: number): void => {
       const at = Math.floor(position / extentBytes);
-      if (at !== extent) look = looks.get((extent = at));
-      if (look === undefined) return;
+      if (at !== extent) survey = surveys.get((extent = at));
+      if (survey === undefined) return;
       const bit = Math.floor((position - at * extentBytes) / GRAIN_BYTES);
       const mask = 1 << (bit & 7);
-      const byte = look.begins[bit >>> 3] as number;
+      const byte = survey.begins[bit >>> 3] as number;
       if ((byte & mask) !== 0) return;
-      look.begins[bit >>> 3] = byte | mask;
-      look.bytes += length;
+      survey.begins[bit >>> 3] = byte | mask;
+      survey.bytes += length;
     };
     // Pages are not read for this, so a body that a page shares with queues counts twice.
     const seePaged = (at: number, bytes: number): void => {
-      const found = looks.get(at);
+      const found = surveys.get(at);
       if (found !== undefined) found.bytes += bytes;
     };
     for (let slot = 0; slot < table.end; slot++) {
@@ -96,6 +96,6 @@ export class SparseExtents {
       for (let s = index.first; s < index.end; s++) see(index.position(s), index.length(s));
       for (const page of pages) page.eachExtent(extentBytes, seePaged);
     }
-    return looks;
+    return surveys;
   }
 }

@@ -263,7 +263,7 @@ export function matches({ name, id, channel }: Resource, hasText: (text: string)
   return hasText(name) || hasText(channel) || hasText(id);
 }
 
-/** The queues and logs that its figures come from. */
+/** The queues and logs that its stats come from. */
 function channelsOf(resource: Resource): readonly ChannelName[] {
   if (resource.progress !== undefined) return resource.progress().offsets.map(({ log }) => log);
   return (

@@ -4,7 +4,7 @@ import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
 import { CatalogFollowers } from '../../../src/cluster/catalog/catalog-followers.js';
 import { Catalog } from '../../../src/cluster/catalog/catalog.js';
 import { LeaseHolders } from '../../../src/cluster/catalog/lease-holders.js';
-import { StandingLease } from '../../../src/cluster/catalog/standing-lease.js';
+import { TermScopedLease } from '../../../src/cluster/catalog/term-scoped-lease.js';
 import { CatalogVersion } from '../../../src/cluster/catalog/version.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { Routes, type Call } from '../../../src/cluster/facade/route.js';
@@ -71,8 +71,8 @@ export const BUGS = {
   'a change is confirmed before the catalog followers have it': () =>
     patch(CatalogFollowers, 'confirmed', () => () => undefined),
 
-  'a standing lease holds while the node lease is in doubt': () => {
-    const bug = vi.spyOn(StandingLease.prototype, 'holds', 'get').mockReturnValue(true);
+  'a term-scoped lease holds while the node lease is in doubt': () => {
+    const bug = vi.spyOn(TermScopedLease.prototype, 'holds', 'get').mockReturnValue(true);
     return () => bug.mockRestore();
   },
 
@@ -173,19 +173,19 @@ export const BUGS = {
 /** Bugs that `Outage` must find, each with the violation that it causes. */
 export const OUTAGE_BUGS: readonly (readonly [string, RegExp, () => Undo])[] = [
   [
-    'no node gets a standing lease',
+    'no node gets a term-scoped lease',
     /do not flow/,
-    () => patch(StandingLease, 'granted', () => () => undefined),
+    () => patch(TermScopedLease, 'granted', () => () => undefined),
   ],
   [
-    'a new leader forgets the standing leases',
+    'a new leader forgets the term-scoped leases',
     /is current with version/,
     () => patch(LeaseHolders, 'inherit', () => () => undefined),
   ],
   [
     'a node ignores the revocation of its lease',
     /does not answer/,
-    () => patch(StandingLease, 'obeyRevocation', () => () => false),
+    () => patch(TermScopedLease, 'obeyRevocation', () => () => false),
   ],
   [
     'the plan ignores the present leaders',

@@ -67,8 +67,8 @@ function formatTopology({ nodes, edges }: v.InferOutput<typeof topology>): strin
         ...edges
           .filter(({ from }) => from === id)
           .map(({ to, relation, label, rate = 0, backlog }) => {
-            const figures = backlog === undefined ? '' : ` (${rate}/s, backlog ${backlog})`;
-            return `  -> ${labels.get(to) ?? to} [${relation}${label === undefined ? '' : ` ${label}`}]${figures}`;
+            const traffic = backlog === undefined ? '' : ` (${rate}/s, backlog ${backlog})`;
+            return `  -> ${labels.get(to) ?? to} [${relation}${label === undefined ? '' : ` ${label}`}]${traffic}`;
           }),
         ...found.map(({ message }) => `  ! ${message}`),
       ];

@@ -9,7 +9,7 @@ import type { CandidateCounts, FirstFetch } from '../tracing/group-starts.js';
 import type { TransactionOperations } from '../transactions/operations.js';
 import type { OtherPartitions, TransactionName } from '../transactions/other-partitions.js';
 import type { Transaction, TransactionSummary } from '../transactions/transaction.js';
-import type { Counts } from './census.js';
+import type { Counts } from './cluster-counts.js';
 import type { PackedGroup } from './packed-groups.js';
 
 /** How long a caller waits for a partition that it can do without. */

@@ -9,13 +9,13 @@ import { USED_KIND } from '../../kit/hosting/protocol-use.js';
 import type { ReaderQuery } from '../../kit/resources/partitions.js';
 import type { GroupOperations } from '../groups/operations.js';
 import { forwardCalls } from '../network/forwarded-calls.js';
-import type { GroupFigures } from '../resources/group-figures.js';
+import type { GroupStats } from '../resources/group-stats.js';
 import { TOPIC_KIND } from '../topics/names.js';
 import type { ProgressSources } from '../tracing/group-progress.js';
 import type { FirstFetch } from '../tracing/group-starts.js';
 import type { TransactionOperations } from '../transactions/operations.js';
 import { PartitionCalls, type PartitionCall } from './calls.js';
-import { Census } from './census.js';
+import { ClusterCounts } from './cluster-counts.js';
 import { LedPartition, type LedPartitionParts } from './led-partition.js';
 import { unpackGroup } from './packed-groups.js';
 import { pendingRecordsIn } from './pending-offsets.js';
@@ -27,7 +27,7 @@ const SERVICE = 'kafka.coordinators';
 /** How long a call waits for its partition to copy the records from the catalog. */
 const OPEN_WAIT_MS = 3_000;
 
-interface Parts extends Omit<LedPartitionParts, 'calls' | 'census'> {
+interface Parts extends Omit<LedPartitionParts, 'calls' | 'clusterCounts'> {
   /** Stops the coordinators that work on the catalog's records. */
   readonly stopOnController: () => Promise<void>;
 }
@@ -50,8 +50,11 @@ export class PartitionedCoordinators {
       this.#run(call, signal),
     );
     const calls = new PartitionCalls(placement, service.call, context.clock);
-    const census = new Census(() => calls.reachable('counts', undefined), realTime(context.clock));
-    this.#parts = { ...parts, calls, census };
+    const clusterCounts = new ClusterCounts(
+      () => calls.reachable('counts', undefined),
+      realTime(context.clock),
+    );
+    this.#parts = { ...parts, calls, clusterCounts };
     this.calls = calls;
     this.groups = routedGroups(calls);
     this.transactions = routedTransactions(calls);
@@ -82,7 +85,7 @@ export class PartitionedCoordinators {
     return identifyGroups(this.calls, fetch, signal);
   }
 
-  async storedGroups(query: ReaderQuery): Promise<GroupFigures[]> {
+  async storedGroups(query: ReaderQuery): Promise<GroupStats[]> {
     const { registry } = this.#parts.context.ownBroker;
     // Until Kafka is used, there are no groups, and the other nodes have not loaded the code that would say so.
     if (registry.get(USED_KIND, NAME) === undefined && registry.count(TOPIC_KIND) === 0) return [];

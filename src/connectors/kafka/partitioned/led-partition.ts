@@ -18,7 +18,7 @@ import {
   TRANSACTION_LIMITS,
 } from '../transactions/transaction.js';
 import type { PartitionCalls, PartitionOperations } from './calls.js';
-import type { Census, Counts } from './census.js';
+import type { ClusterCounts, Counts } from './cluster-counts.js';
 import { packGroups } from './packed-groups.js';
 import { PendingOffsets } from './pending-offsets.js';
 import { joinedRegistry } from './records.js';
@@ -28,7 +28,7 @@ export interface LedPartitionParts {
   readonly context: Pick<ServerContext, 'ownBroker' | 'clock' | 'ids' | 'log' | 'faults'>;
   readonly placement: Placement;
   readonly calls: PartitionCalls;
-  readonly census: Census;
+  readonly clusterCounts: ClusterCounts;
   /** Connects new coordinators to the traces. */
   readonly observe: (
     groups: GroupCoordinator,
@@ -49,7 +49,7 @@ export class LedPartition {
   readonly #starts: GroupStarts;
 
   constructor(store: PartitionStore, parts: LedPartitionParts) {
-    const { config, context, placement, calls, census } = parts;
+    const { config, context, placement, calls, clusterCounts } = parts;
     const broker = context.ownBroker;
     const registry = joinedRegistry(store.registry, broker.registry);
     this.store = store;
@@ -59,7 +59,7 @@ export class LedPartition {
       ...context,
       ownBroker: { registry, change: (changes) => store.change(changes) },
       cluster: {
-        otherGroups: () => census.outside(store.partition, 'groups'),
+        otherGroups: () => clusterCounts.outside(store.partition, 'groups'),
         caughtUp: () => placement.state.caughtUp(),
       },
     });
@@ -87,7 +87,7 @@ export class LedPartition {
   }
 
   #otherPartitions(): OtherPartitions {
-    const { placement, calls, census } = this.#parts;
+    const { placement, calls, clusterCounts } = this.#parts;
     const { partition } = this.store;
     return {
       announceOffsets: (request) => calls.byKey(request.groupId, 'announceOffsets', request),
@@ -99,7 +99,7 @@ export class LedPartition {
         await calls.byKey(transactionalId, 'abortIfLate', records);
         return true;
       },
-      idCount: () => census.outside(partition, 'ids'),
+      idCount: () => clusterCounts.outside(partition, 'ids'),
     };
   }
 
@@ -112,7 +112,7 @@ export class LedPartition {
       ...transactions,
       init: async (request) => {
         if (findTransaction(registry, request.transactionalId) === undefined)
-          await this.#parts.census.update(this.#counts(), 'ids', TRANSACTION_LIMITS.idsMax);
+          await this.#parts.clusterCounts.update(this.#counts(), 'ids', TRANSACTION_LIMITS.idsMax);
         return transactions.init(request);
       },
       announceOffsets: this.#counted((request) => this.#pending.announce(request)),
@@ -150,10 +150,10 @@ export class LedPartition {
   #counted<Request extends { readonly groupId: string }, Result>(
     operation: (request: Request, signal?: AbortSignal) => Promise<Result>,
   ): (request: Request, signal?: AbortSignal) => Promise<Result> {
-    const { census, config } = this.#parts;
+    const { clusterCounts, config } = this.#parts;
     return async (request, signal) => {
       if (this.#groups.find(request.groupId) === undefined)
-        await census.update(this.#counts(), 'groups', config.maxGroups);
+        await clusterCounts.update(this.#counts(), 'groups', config.maxGroups);
       return operation(request, signal);
     };
   }

@@ -3,11 +3,11 @@ import { inSlices } from '../../../base/slices.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 import type { ReaderQuery } from '../../kit/resources/partitions.js';
 import { storedGroupIds } from '../groups/stored-groups.js';
-import { figuresOf, isStored, type GroupFigures } from '../resources/group-figures.js';
+import { readGroupStats, isStored, type GroupStats } from '../resources/group-stats.js';
 
 const NUMBERS_PER_OFFSET = 3;
 
-export interface PackedGroup extends Omit<GroupFigures, 'offsets'> {
+export interface PackedGroup extends Omit<GroupStats, 'offsets'> {
   /** By topic: the partition, offset and time of each commit. */
   readonly offsets: ReadonlyMap<string, readonly number[]>;
 }
@@ -17,24 +17,24 @@ export async function packGroups(registry: RegistryView, query: ReaderQuery): Pr
   const groups: PackedGroup[] = [];
   await inSlices(query.id === undefined ? storedGroupIds(registry) : [query.id], (id) => {
     if (!isStored(registry, id)) return;
-    const figures = figuresOf(registry, id);
+    const stats = readGroupStats(registry, id);
     const offsets = new Map<string, number[]>();
-    for (const { topic, partition, offset, committedAt } of isForCount ? [] : figures.offsets) {
+    for (const { topic, partition, offset, committedAt } of isForCount ? [] : stats.offsets) {
       if (!offsets.has(topic)) offsets.set(topic, []);
       offsets.get(topic)?.push(partition, offset, committedAt);
     }
-    const { record, memberCount, assignedTopics } = figures;
+    const { record, memberCount, assignedTopics } = stats;
     if (source === undefined || offsets.has(source) || assignedTopics.includes(source))
       groups.push({ id, record, memberCount, assignedTopics, offsets });
   });
   return groups;
 }
 
-export function unpackGroup({ offsets: packed, ...rest }: PackedGroup): GroupFigures {
+export function unpackGroup({ offsets: packed, ...rest }: PackedGroup): GroupStats {
   return {
     ...rest,
     get offsets() {
-      const offsets: GroupFigures['offsets'][number][] = [];
+      const offsets: GroupStats['offsets'][number][] = [];
       for (const [topic, numbers] of packed)
         for (let at = 0; at < numbers.length; at += NUMBERS_PER_OFFSET) {
           const [partition = 0, offset = 0, committedAt = 0] = numbers.slice(at, at + NUMBERS_PER_OFFSET);

@@ -9,7 +9,7 @@ import type { Shared } from '../shared.js';
 import { groupChannelOf, requireRight } from '../session/rights.js';
 import { channelOf } from '../topics/names.js';
 import { findTopic } from '../topics/topics.js';
-import { figuresOf, isStored, type GroupFigures } from './group-figures.js';
+import { readGroupStats, isStored, type GroupStats } from './group-stats.js';
 import { brokerErrorOf } from './errors.js';
 import { KAFKA_RIGHTS } from '../session/declarations.js';
 
@@ -24,7 +24,7 @@ export function groupCollection(registry: RegistryView): ResourceCollection {
     ...reading(
       registry,
       () => storedGroupIds(registry),
-      (id) => (isStored(registry, id) ? figuresOf(registry, id) : undefined),
+      (id) => (isStored(registry, id) ? readGroupStats(registry, id) : undefined),
     ),
   };
 }
@@ -32,7 +32,7 @@ export function groupCollection(registry: RegistryView): ResourceCollection {
 function reading(
   registry: RegistryView,
   sortedIds: () => readonly string[],
-  find: (id: string) => GroupFigures | undefined,
+  find: (id: string) => GroupStats | undefined,
 ): Pick<ResourceCollection, 'list' | 'get'> {
   const get = (id: string): Resource | undefined => {
     // The group with the empty id cannot be named in a path.
@@ -48,7 +48,7 @@ function reading(
   };
 }
 
-function resourceOf(registry: RegistryView, group: GroupFigures): Resource {
+function resourceOf(registry: RegistryView, group: GroupStats): Resource {
   const { id } = group;
   const channel = groupChannelOf(id);
   return {

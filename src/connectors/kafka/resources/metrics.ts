@@ -39,7 +39,7 @@ async function readSamples({ ownBroker: broker, placement, coordinated }: Source
       for (const { topic, partition } of offsetsOfGroup(registry, group))
         read.add(channelOf(topic, partition));
     });
-    // While a partition has no leader, its last known figures are better than a failed scrape.
+    // While a partition has no leader, its last known stats are better than a failed scrape.
     await Promise.resolve(broker.refresh([...read])).catch((error: unknown) => {
       if (!(error instanceof BrokerError)) throw error;
     });

@@ -141,7 +141,7 @@ export class QueueLink {
       const settling = broker.settle({ tokens, settlement }).then(
         () => undefined,
         (caught: unknown) => {
-          // These leases never expire, so a settlement that has failed must give them back.
+          // These leases never expire, so a settlement that has failed must release them.
           requeueUnsettled(service, tokens);
           endReceiver(this.#peer, this.#link, caught);
         },

@@ -16,7 +16,7 @@ export interface Peer {
   readonly sessions: Map<string, SessionLock>;
   /** The queue of each open receiver. */
   readonly receivers: Map<object, string>;
-  /** Whether the broker is stopping, so that no more messages are handed out. */
+  /** Whether the broker is stopping, so that no more messages are dispatched. */
   readonly isStopping: boolean;
   /** What the client is told of an error. An injected fault that calls for it ends the connection instead. `path` is the entity in use. */
   refusalOf(caught: unknown, path?: string): ErrorInfo & { readonly status: number };

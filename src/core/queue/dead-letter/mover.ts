@@ -377,7 +377,7 @@ export function applyTransfer(
 ): void {
   const { table } = core.queues;
   const { enqueued } = t;
-  core.queues.rehome(t.queue, t.slot, t.target, enqueued.sequence);
+  core.queues.moveToQueue(t.queue, t.slot, t.target, enqueued.sequence);
   const c = table.chunk(t.slot);
   const i = table.index(t.slot);
   c.enqueuedAt[i] = enqueued.enqueuedAt;

@@ -157,7 +157,7 @@ export class Enqueuer {
     const slots = all.filter((one) => !early.includes(one)).map(({ slot }) => slot);
     const patient =
       synced && mayBePatient(all, early)
-        ? new PatientSend(operation, all, () => this.#force(operation, slots, () => patient?.commit()))
+        ? new PatientSend(operation, all, () => this.#sync(operation, slots, () => patient?.commit()))
         : undefined;
     let base = -1;
     pipeline.appendKept(pipeline.main, {
@@ -187,7 +187,7 @@ export class Enqueuer {
   }
 
   /** Appends an empty entry to sync everything before it. `slots` are enqueued when it commits. */
-  #force(operation: SendOperation, slots: readonly number[], durable: () => void): void {
+  #sync(operation: SendOperation, slots: readonly number[], durable: () => void): void {
     const { pipeline } = this.#core;
     try {
       pipeline.main.begin(0);

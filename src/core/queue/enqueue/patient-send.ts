@@ -26,16 +26,16 @@ export function mayBePatient(all: readonly Acceptance[], early: readonly Accepta
 export class PatientSend implements EarlySender {
   readonly #operation: SendOperation;
   readonly #messages: readonly Acceptance[];
-  readonly #force: () => void;
+  readonly #sync: () => void;
   #unacknowledged: number;
   #synced = false;
   #committed = false;
 
-  /** `force` must arrange for `commit` to be called once everything written so far is durable. */
-  constructor(operation: SendOperation, messages: readonly Acceptance[], force: () => void) {
+  /** `sync` must arrange for `commit` to be called once everything written so far is durable. */
+  constructor(operation: SendOperation, messages: readonly Acceptance[], sync: () => void) {
     this.#operation = operation;
     this.#messages = messages;
-    this.#force = force;
+    this.#sync = sync;
     this.#unacknowledged = messages.length;
   }
 
@@ -55,7 +55,7 @@ export class PatientSend implements EarlySender {
   awaited(): void {
     if (this.#synced) return;
     this.#synced = true;
-    this.#force();
+    this.#sync();
   }
 
   written(): void {

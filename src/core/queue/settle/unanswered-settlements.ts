@@ -17,7 +17,7 @@ export class UnansweredSettlements {
   readonly #parts: Parts;
   /** The latest settlement for each slot, so the number of leases limits its size. */
   readonly #decided = new Map<number, { readonly token: LeaseToken; readonly settlement: Settlement }>();
-  #looksAgain = false;
+  #isRetryScheduled = false;
 
   constructor(core: CoreContext, parts: Parts) {
     this.#core = core;
@@ -32,17 +32,17 @@ export class UnansweredSettlements {
       if (slot >= 0 && this.#core.queues.deadlines.of(slot) === undefined)
         this.#decided.set(slot, { token, settlement });
     }
-    this.#lookAgain();
+    this.#scheduleRetry();
   }
 
-  #lookAgain(): void {
-    if (this.#looksAgain || this.#decided.size === 0) return;
-    this.#looksAgain = true;
+  #scheduleRetry(): void {
+    if (this.#isRetryScheduled || this.#decided.size === 0) return;
+    this.#isRetryScheduled = true;
     const { timeouts, clock, scheduler } = this.#core;
     timeouts.set(clock.now() + NOT_HELD_RETRY_MS, () => {
-      this.#looksAgain = false;
+      this.#isRetryScheduled = false;
       if (this.#core.leadership.held) this.settleAll();
-      else this.#lookAgain();
+      else this.#scheduleRetry();
     });
     scheduler.poke();
   }

@@ -505,7 +505,7 @@ export class QueueStore {
   }
 
   /** Makes a picked slot a new pending message of `to`. Its stored bytes do not move. */
-  rehome(from: Queue, slot: number, to: Queue, sequence: number): void {
+  moveToQueue(from: Queue, slot: number, to: Queue, sequence: number): void {
     const table = this.table;
     const c = table.chunk(slot);
     const i = table.index(slot);

@@ -47,51 +47,53 @@ export class ClassicGroup implements Group {
   }
 
   get summary(): GroupSummary {
-    const { state, record, roster } = this.#machine;
+    const { state, record, memberList } = this.#machine;
     return {
       groupId: this.#id,
       type: 'classic',
       state,
       protocolType: record.protocolType,
-      memberCount: roster.size,
+      memberCount: memberList.size,
     };
   }
 
   get isUnused(): boolean {
-    return this.#machine.state === 'Empty' && !this.#machine.roster.hasPromises;
+    return this.#machine.state === 'Empty' && !this.#machine.memberList.hasPromises;
   }
 
   describe(): GroupDescription {
     const { protocolType, protocol, generation } = this.record;
-    const members = this.#machine.roster.all.map((member) => describeMember(member, protocolType, protocol));
+    const members = this.#machine.memberList.all.map((member) =>
+      describeMember(member, protocolType, protocol),
+    );
     return { ...this.summary, protocol, generation, members };
   }
 
   /** Resolves when the next generation begins. */
   async join(request: JoinRequest, connection?: AbortSignal): Promise<JoinResult> {
     const machine = this.#machine;
-    const { roster } = machine;
+    const { memberList } = machine;
     const profile = profileOf(request);
-    if (!roster.hasRoomFor(request)) throw groupIsFull(this.#id);
+    if (!memberList.hasRoomFor(request)) throw groupIsFull(this.#id);
     this.#requireCommonProtocol(request);
     const isNew = request.memberId === '';
     const id = isNew
       ? `${profile.instanceId ?? profile.clientId}-${this.#context.ids.uuid()}`
       : request.memberId;
     if (isNew && profile.instanceId === null && request.version >= MEMBER_ID_REQUIRED_FROM) {
-      roster.promise(id, profile.sessionTimeoutMs);
+      memberList.promise(id, profile.sessionTimeoutMs);
       return { errorCode: ErrorCode.MEMBER_ID_REQUIRED, memberId: id };
     }
-    const restarted = isNew ? roster.withInstanceId(profile.instanceId) : undefined;
+    const restarted = isNew ? memberList.withInstanceId(profile.instanceId) : undefined;
     if (restarted !== undefined)
       return this.#replace(Object.assign(restarted, { profile, connection }), id, request.version);
-    if (isNew || (profile.instanceId === null && roster.takePromise(id))) {
+    if (isNew || (profile.instanceId === null && memberList.takePromise(id))) {
       const member: Member = { id, profile, assignment: NO_BYTES, connection };
       machine.record = { ...machine.record, protocolType: request.protocolType };
-      roster.add(member);
+      memberList.add(member);
       return this.#awaitGeneration(member);
     }
-    const member = roster.require(request);
+    const member = memberList.require(request);
     const isUnchanged = hasSameProtocols(member.profile, profile);
     member.profile = { ...profile, instanceId: member.profile.instanceId };
     this.#heardFrom(member, connection);
@@ -126,13 +128,13 @@ export class ClassicGroup implements Group {
   }
 
   async leave(leavers: readonly Leaver[]): Promise<number[]> {
-    const { roster } = this.#machine;
+    const { memberList } = this.#machine;
     const leaving = new Set<Member>();
     const codes = leavers.map(({ memberId, instanceId }) => {
-      if (roster.takePromise(memberId)) return ErrorCode.NONE;
-      const id = memberId === '' ? (roster.withInstanceId(instanceId)?.id ?? '') : memberId;
+      if (memberList.takePromise(memberId)) return ErrorCode.NONE;
+      const id = memberId === '' ? (memberList.withInstanceId(instanceId)?.id ?? '') : memberId;
       try {
-        leaving.add(roster.require({ groupId: this.#id, memberId: id, instanceId }));
+        leaving.add(memberList.require({ groupId: this.#id, memberId: id, instanceId }));
         return ErrorCode.NONE;
       } catch (caught) {
         return (caught as KafkaError).code;
@@ -147,7 +149,7 @@ export class ClassicGroup implements Group {
   }
 
   validateCommit(request: Membership, isTransactional: boolean): void {
-    const { state, roster } = this.#machine;
+    const { state, memberList } = this.#machine;
     if (request.generation < 0 && state === 'Empty') return;
     if (request.generation < 0 && request.memberId === '' && request.instanceId === null) {
       // Producers before Kafka 2.5 do not say for which member they commit.
@@ -157,7 +159,7 @@ export class ClassicGroup implements Group {
     const member = this.#requireCurrent(request);
     if (isTransactional) return;
     if (state === 'CompletingRebalance') throw rebalanceInProgress();
-    roster.renewSession(member);
+    memberList.renewSession(member);
   }
 
   rebalance(): void {
@@ -166,8 +168,8 @@ export class ClassicGroup implements Group {
 
   dropMembers(isGone: (connection: AbortSignal | undefined) => boolean): void {
     const machine = this.#machine;
-    machine.roster.dropPromises();
-    machine.remove(machine.roster.all.filter(({ connection }) => isGone(connection)));
+    machine.memberList.dropPromises();
+    machine.remove(machine.memberList.all.filter(({ connection }) => isGone(connection)));
     if (machine.state === 'Stable') void machine.save();
   }
 
@@ -186,7 +188,7 @@ export class ClassicGroup implements Group {
     const machine = this.#machine;
     const formerLeader = this.record.leaderId;
     machine.rename(member, id, fencedInstance({ groupId: this.#id }));
-    if (machine.state !== 'Stable' || machine.roster.electProtocol() !== this.record.protocol)
+    if (machine.state !== 'Stable' || machine.memberList.electProtocol() !== this.record.protocol)
       return this.#awaitGeneration(member);
     const result = machine.joinResultOf(member);
     await machine.save();
@@ -198,11 +200,11 @@ export class ClassicGroup implements Group {
 
   #heardFrom(member: Member, connection: AbortSignal | undefined): void {
     member.connection = connection;
-    this.#machine.roster.renewSession(member);
+    this.#machine.memberList.renewSession(member);
   }
 
   #requireCurrent(request: Membership): Member {
-    const member = this.#machine.roster.require(request);
+    const member = this.#machine.memberList.require(request);
     if (request.generation === this.record.generation) return member;
     throw new KafkaError(
       ErrorCode.ILLEGAL_GENERATION,
@@ -211,9 +213,10 @@ export class ClassicGroup implements Group {
   }
 
   #requireCommonProtocol({ protocolType, protocols }: JoinRequest): void {
-    const { roster } = this.#machine;
-    const isSameType = roster.size === 0 ? protocolType !== '' : protocolType === this.record.protocolType;
-    if (!isSameType || !protocols.some(({ name }) => roster.isSupportedByAll(name)))
+    const { memberList } = this.#machine;
+    const isSameType =
+      memberList.size === 0 ? protocolType !== '' : protocolType === this.record.protocolType;
+    if (!isSameType || !protocols.some(({ name }) => memberList.isSupportedByAll(name)))
       throw this.#inconsistentProtocol();
   }
 

@@ -14,7 +14,7 @@ import {
   type SyncRequest,
   type SyncResult,
 } from './member.js';
-import { Roster } from './roster.js';
+import { MemberList } from './member-list.js';
 
 export function rebalanceInProgress(): KafkaError {
   return new KafkaError(ErrorCode.REBALANCE_IN_PROGRESS, 'The group is rebalancing. Join it again.');
@@ -25,7 +25,7 @@ export function rebalanceInProgress(): KafkaError {
  * leader's assignment (CompletingRebalance), and stores that before any member learns of it (Stable).
  */
 export class Rebalancer {
-  readonly roster: Roster;
+  readonly memberList: MemberList;
   state: 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable';
   record: GroupRecord;
   /** The latest write of the group. */
@@ -44,10 +44,10 @@ export class Rebalancer {
     this.#context = context;
     this.record = record;
     this.state = members.length === 0 ? 'Empty' : 'Stable';
-    this.roster = new Roster(realTime(context.clock), (member) =>
+    this.memberList = new MemberList(realTime(context.clock), (member) =>
       this.remove(member === undefined ? [] : [member]),
     );
-    for (const member of members) this.roster.add(memberOf(member));
+    for (const member of members) this.memberList.add(memberOf(member));
   }
 
   /** Begins a rebalance, or completes the running one if all members have joined. */
@@ -55,37 +55,38 @@ export class Rebalancer {
     if (this.state !== 'PreparingRebalance') {
       const isFirst = this.state === 'Empty';
       // The members gave up their assignments for a generation that will not get any.
-      if (this.state === 'CompletingRebalance') for (const one of this.roster.all) one.assignment = NO_BYTES;
+      if (this.state === 'CompletingRebalance')
+        for (const one of this.memberList.all) one.assignment = NO_BYTES;
       this.#endSyncs(rebalanceInProgress());
       this.state = 'PreparingRebalance';
       if (isFirst) {
-        this.#delay(this.#context.config.groupInitialRebalanceDelayMs, this.roster.rebalanceTimeoutMs);
+        this.#delay(this.#context.config.groupInitialRebalanceDelayMs, this.memberList.rebalanceTimeoutMs);
         return;
       }
-      this.#setDeadline(this.roster.rebalanceTimeoutMs, () => this.#completeJoin());
+      this.#setDeadline(this.memberList.rebalanceTimeoutMs, () => this.#completeJoin());
     }
-    const { all, hasPromises } = this.roster;
+    const { all, hasPromises } = this.memberList;
     if (!this.#isDelayed && !hasPromises && all.every(({ joining }) => joining !== undefined))
       this.#completeJoin();
   }
 
   /** Without members, it only checks whether the rebalance still has somebody to wait for. */
   remove(members: readonly Member[]): void {
-    for (const member of members) this.roster.remove(member, unknownMember({ groupId: this.#groupId }));
+    for (const member of members) this.memberList.remove(member, unknownMember({ groupId: this.#groupId }));
     if (members.length > 0 || this.state === 'PreparingRebalance') this.rebalance();
   }
 
   /** Gives a static member that has restarted a new id, and fences the old one with `error`. */
   rename(member: Member, id: string, error: Error): void {
-    this.roster.remove(member, error);
+    this.memberList.remove(member, error);
     if (this.record.leaderId === member.id) this.record = { ...this.record, leaderId: id };
     member.id = id;
-    this.roster.add(member);
+    this.memberList.add(member);
   }
 
   joinResultOf(member: Member): JoinResult {
     const { generation, protocolType, protocol, leaderId } = this.record;
-    const members = (member.id === leaderId ? this.roster.all : []).map((one) => ({
+    const members = (member.id === leaderId ? this.memberList.all : []).map((one) => ({
       memberId: one.id,
       groupInstanceId: one.profile.instanceId,
       metadata: metadataOf(one, protocol) ?? NO_BYTES,
@@ -120,7 +121,7 @@ export class Rebalancer {
       return;
     }
     const byMember = new Map(assignments.map(({ memberId, assignment }) => [memberId, assignment]));
-    for (const member of this.roster.all)
+    for (const member of this.memberList.all)
       member.assignment = new Uint8Array(byMember.get(member.id) ?? NO_BYTES);
     const { generation } = this.record;
     const isCurrent = (): boolean =>
@@ -141,13 +142,13 @@ export class Rebalancer {
   }
 
   save(): Promise<void> {
-    const members = this.roster.all.map(storedMemberOf);
+    const members = this.memberList.all.map(storedMemberOf);
     return (this.saved = this.#context.save(this.#groupId, { record: this.record, members }));
   }
 
   close(): void {
     this.#deadline?.cancel();
-    this.roster.close();
+    this.memberList.close();
     this.state = 'Empty';
   }
 
@@ -163,23 +164,23 @@ export class Rebalancer {
       this.#completeJoin();
       return;
     }
-    const known = new Set(this.roster.all);
+    const known = new Set(this.memberList.all);
     this.#isDelayed = true;
     this.#setDeadline(waitMs, () =>
-      this.#delay(this.roster.all.every((member) => known.has(member)) ? 0 : delayMs, leftMs - waitMs),
+      this.#delay(this.memberList.all.every((member) => known.has(member)) ? 0 : delayMs, leftMs - waitMs),
     );
   }
 
   /** Begins the next generation. Members that have not joined are removed, except static ones, which keep their session. */
   #completeJoin(): void {
-    const { roster } = this;
+    const { memberList } = this;
     this.#isDelayed = false;
     this.#deadline?.cancel();
-    for (const member of roster.all)
+    for (const member of memberList.all)
       if (member.joining === undefined && member.profile.instanceId === null)
-        roster.remove(member, unknownMember({ groupId: this.#groupId }));
+        memberList.remove(member, unknownMember({ groupId: this.#groupId }));
     const generation = this.record.generation + 1;
-    if (roster.size === 0) {
+    if (memberList.size === 0) {
       this.state = 'Empty';
       this.record = {
         ...this.record,
@@ -191,34 +192,34 @@ export class Rebalancer {
       void this.save();
       return;
     }
-    const joined = roster.all.filter(({ joining }) => joining !== undefined);
+    const joined = memberList.all.filter(({ joining }) => joining !== undefined);
     const leader = joined.find(({ id }) => id === this.record.leaderId) ?? joined[0];
     // A rebalance time-out may be 0, which would leave no time for a request.
-    const waitMs = Math.max(roster.rebalanceTimeoutMs, this.#context.config.groupMinSessionTimeoutMs);
+    const waitMs = Math.max(memberList.rebalanceTimeoutMs, this.#context.config.groupMinSessionTimeoutMs);
     // Only absent static members are left. The next join or the end of their sessions moves the group on.
     if (leader === undefined) {
       this.#setDeadline(waitMs, () => this.#completeJoin());
       return;
     }
     this.state = 'CompletingRebalance';
-    this.record = { ...this.record, generation, protocol: roster.electProtocol(), leaderId: leader.id };
+    this.record = { ...this.record, generation, protocol: memberList.electProtocol(), leaderId: leader.id };
     this.#isStoringAssignment = false;
-    this.#unsynced = new Set(roster.all);
+    this.#unsynced = new Set(memberList.all);
     this.#setDeadline(waitMs, () => this.remove([...this.#unsynced]));
     for (const member of joined) {
       member.joining?.resolve(this.joinResultOf(member));
       member.joining = undefined;
-      roster.renewSession(member);
+      memberList.renewSession(member);
     }
   }
 
   #endSyncs(error: Error | undefined): void {
-    for (const member of this.roster.all) {
+    for (const member of this.memberList.all) {
       if (member.syncing === undefined) continue;
       if (error === undefined) member.syncing.resolve(this.syncResultOf(member));
       else member.syncing.reject(error);
       member.syncing = undefined;
-      this.roster.renewSession(member);
+      this.memberList.renewSession(member);
     }
   }
 }

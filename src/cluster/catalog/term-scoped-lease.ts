@@ -1,7 +1,7 @@
-// A standing lease is a catalog lease that needs no renewal and outlasts the leader that granted it. See docs/adr/0083.
+// A term-scoped lease is a catalog lease that needs no renewal and outlasts the leader that granted it. See docs/adr/0083.
 import type { Coordinator, LeaseTerm, Member, MemberAbout } from '../contract.js';
 
-/** Names a standing lease. A node raises `serial` whenever it gives one up. */
+/** Names a term-scoped lease. A node raises `serial` whenever it gives one up. */
 export interface Claim {
   readonly serial: number;
   readonly term: LeaseTerm;
@@ -30,8 +30,8 @@ function revokedBy({ about }: Member): readonly string[] {
   return String(about?.['revokedLeases'] ?? '').split(' ');
 }
 
-/** This node's standing lease. It lasts until the term of the node lease ends, or until this node gives it up. */
-export class StandingLease {
+/** This node's term-scoped lease. It lasts until the term of the node lease ends, or until this node gives it up. */
+export class TermScopedLease {
   readonly #coordinator: Coordinator;
   #serial = 0;
   #claim: Claim | undefined;

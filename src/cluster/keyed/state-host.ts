@@ -24,7 +24,7 @@ const SLICE_PART = 1 / 2;
 /** The changes of `release` in one write. Each may be as large as a record can be. */
 const RELEASE_CHANGES_MAX = 16;
 
-export interface StateKeeperParts {
+export interface StateHostParts {
   readonly access: CatalogAccess;
   readonly clock: Clock;
   readonly ids: IdSource;
@@ -44,14 +44,14 @@ interface Task {
  * 2. A partition's leader copies its share from its own copy of the catalog, and says so in the partition.
  * 3. It serves the records, and removes them from the catalog.
  */
-export class StateKeeper {
-  readonly #parts: StateKeeperParts;
+export class StateHost {
+  readonly #parts: StateHostParts;
   readonly #partitions: PartitionRecords;
   readonly #state: KeyedState;
   readonly #catalog: RegistryView;
   readonly #tasks = new Map<number, Task>();
 
-  constructor(parts: StateKeeperParts, partitions: PartitionRecords, state: KeyedState) {
+  constructor(parts: StateHostParts, partitions: PartitionRecords, state: KeyedState) {
     this.#parts = parts;
     this.#partitions = partitions;
     this.#state = state;

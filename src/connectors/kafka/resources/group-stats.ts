@@ -5,7 +5,7 @@ import { GROUP_KIND, storedGroup, type GroupRecord, type StoredGroup } from '../
 import { decodeAssignment } from '../wire/consumer-protocol.js';
 
 /** What the admin API shows of a stored group. */
-export interface GroupFigures {
+export interface GroupStats {
   readonly id: string;
   readonly record: GroupRecord;
   readonly memberCount: number;
@@ -19,7 +19,7 @@ export function isStored(registry: RegistryView, id: string): boolean {
 }
 
 /** Each figure is read when it is used. */
-export function figuresOf(registry: RegistryView, id: string): GroupFigures {
+export function readGroupStats(registry: RegistryView, id: string): GroupStats {
   return {
     id,
     get record() {

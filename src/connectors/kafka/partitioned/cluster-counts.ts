@@ -13,7 +13,7 @@ export interface Counts {
 type Counted = 'groups' | 'ids';
 
 /** The last known counts of all partitions, for the limits that apply to the whole cluster. */
-export class Census {
+export class ClusterCounts {
   readonly #fetch: () => Promise<readonly Counts[]>;
   readonly #realTime: Clock;
   readonly #counts = new Map<number, Counts>();

@@ -4,7 +4,7 @@ import { GROUP_LIMITS } from '../limits.js';
 import { metadataBytesOf, metadataOf, refuseWaiting, type JoinRequest, type Member } from './member.js';
 
 /** The members of a classic group, with their sessions. */
-export class Roster {
+export class MemberList {
   readonly #members = new Map<string, Member>();
   /** The ids that MEMBER_ID_REQUIRED has given out, and with which nobody has joined yet. */
   readonly #promised = new Map<string, Timer>();

@@ -5,14 +5,14 @@ import type { Coordinator } from '../contract.js';
 import { withFeatures } from '../features.js';
 import { NotHere } from '../partitions/partition.js';
 import { Links } from '../remote/links.js';
-import { StandingLease } from './standing-lease.js';
+import { TermScopedLease } from './term-scoped-lease.js';
 
 const PATIENTLY = { timeout: 20_000 };
 const PUT = [{ do: 'put', kind: 'k', key: 'x', value: 1 }] as const;
 
-it('a standing lease returns with a node lease that was in doubt, but not in a later term', () => {
+it('a term-scoped lease returns with a node lease that was in doubt, but not in a later term', () => {
   const coordinator = { hasLease: true, leaseTerm: { id: 'a', term: 1, revision: 1 }, announce: vi.fn() };
-  const lease = new StandingLease(coordinator as unknown as Coordinator);
+  const lease = new TermScopedLease(coordinator as unknown as Coordinator);
   const { serial } = lease.claim()!;
   lease.granted(serial);
   coordinator.hasLease = false;

@@ -1,9 +1,10 @@
 import { SQS } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
-import { StandingLease } from '../../../src/cluster/catalog/standing-lease.js';
+import type { RunningBroker } from '../../../src/app/index.js';
+import { TermScopedLease } from '../../../src/cluster/catalog/term-scoped-lease.js';
 import { PartitionReplica, type Service } from '../../../src/cluster/partitions/replica.js';
 import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
+import { startNatsNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { balanced, partitionsOf } from '../../support/cluster/test-cluster.js';
 import { ADMIN, ask, call } from '../../upgrade/http.js';
@@ -12,22 +13,13 @@ const PATIENTLY = { timeout: 60_000 };
 /** One in each partition except the controller. */
 const QUEUES = ['a', 'b'];
 
-async function startNode(url: string, gateway = false): Promise<RunningBroker> {
-  const node = await startPolymq({
-    config: {
-      host: '127.0.0.1',
-      api: { port: 0 },
-      grpc: { enable: false },
-      rest: { enable: false },
-      authentication: { enable: true, users: [ADMIN] },
-      connectors: { aws: { enable: true, port: 0 } },
-      store: { engine: 'nats' },
-      // A long lease, so that a slow machine does not move a partition.
-      nats: { url, gateway, replicas: 1, partitions: 3, leaseMs: 10_000 },
-    },
-  });
-  onTestFinished(() => node.stop(0));
-  return node;
+function startNode(url: string, gateway = false): Promise<RunningBroker> {
+  const config = {
+    authentication: { enable: true, users: [ADMIN] },
+    connectors: { aws: { enable: true, port: 0 } },
+  };
+  // A long lease, so that a slow machine does not move a partition.
+  return startNatsNode({ url, gateway, partitions: 3, leaseMs: 10_000 }, { config });
 }
 
 const portsOf = (node: RunningBroker) => (listener: string) => node.address(listener).port;
@@ -76,7 +68,7 @@ describe.skipIf(natsMissing !== undefined)(
     it('stays ready, logs clients in, passes messages, and keeps what was confirmed', async () => {
       const nats = await startNats();
       onTestFinished(() => nats.stop());
-      const granted = vi.spyOn(StandingLease.prototype, 'granted');
+      const granted = vi.spyOn(TermScopedLease.prototype, 'granted');
       onTestFinished(() => granted.mockRestore());
       const first = await startNode(nats.url);
       const second = await startNode(nats.url);
