@@ -1,10 +1,14 @@
 import { describe, expect, it } from 'vitest';
+import { allowInternalErrors } from '../support/harness/internal-errors.js';
 import { BUGS } from './bugs.js';
 import { withoutStacks } from './stacks.js';
 import { World } from './world.js';
 
 /** A planted bug must show within this many seeds. The rarest shows in one of 200. */
 const SEEDS_OF_A_BUG = 2000;
+
+// A planted bug may cause any of them.
+allowInternalErrors(/./);
 
 describe('the simulation of a cluster', () => {
   it('has the same history for the same seed', async () => {

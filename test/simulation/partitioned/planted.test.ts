@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { allowInternalErrors } from '../../support/harness/internal-errors.js';
 import { BUGS } from './bugs.js';
 import { PartitionedWorld } from './world.js';
 
@@ -24,6 +25,9 @@ async function storyOf(seed: number): Promise<readonly string[]> {
   const end = await world.run().then(({ ledger }) => ledger.history.toString(), String);
   return [...lines, `${world.time.now} ${end}`];
 }
+
+// A planted bug may cause any of them.
+allowInternalErrors(/./);
 
 describe('the simulation of a cluster with several partitions', { timeout: 120_000 }, () => {
   it('replays a seed that fails, step by step', async () => {
