@@ -10,7 +10,7 @@ import { parseCounts, report, type Counts } from './counts.js';
 import { buildForTests, runVitest } from './vitest.js';
 
 /** How a test takes its size from POLYMQ_TEST_SCALE, itself or through a helper. */
-const SCALES = /\b(scaled|simulationOfSeeds)\(|\/budget\.js'/;
+const SCALES = /\b(scaled|sampled|simulationOfSeeds)\(|\/budget\.js'/;
 
 function randomizedFiles(): string[] {
   return ['src', 'test']

@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { natsMissing } from '../support/cluster/nats-server.js';
 import { formatScript } from '../support/harness/scripts.js';
-import { scaled, seedOr } from '../support/harness/switches.js';
+import { sampled, scaled, seedOr } from '../support/harness/switches.js';
 import { nativeClient } from './clients/native.js';
 import { Explorer, formatFailure } from './explorer.js';
 import type { Message, Script } from './script.js';
@@ -17,16 +17,16 @@ function useExplorer(isCluster: boolean): Explorer {
 }
 
 function testSeeds(explorer: Explorer, first: number, count: number): void {
-  it.each(seeds(seedOr(first), scaled(count)))('keeps every message of seed %i', async (seed) => {
+  it.each(seeds(seedOr(first), count))('keeps every message of seed %i', async (seed) => {
     const failure = await explorer.run(explorer.generate(seed));
     if (failure) expect.fail(formatFailure(failure));
   });
 }
 
-describe('one node', () => testSeeds(useExplorer(false), 0, 240));
+describe('one node', () => testSeeds(useExplorer(false), 0, sampled(240)));
 
 // Seeds from 24 on have the MQTT bridge, and those before have AMQP's queues spread.
-describe.skipIf(natsMissing)('a cluster', () => testSeeds(useExplorer(true), 22, 15));
+describe.skipIf(natsMissing)('a cluster', () => testSeeds(useExplorer(true), 22, scaled(15)));
 
 describe('the explorer', () => {
   const explorer = useExplorer(false);

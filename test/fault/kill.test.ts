@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { runKills } from './kills.js';
-import { scaled, scaledTimeout, seedOr } from '../support/harness/switches.js';
+import { sampled, scaledTimeout, seedOr } from '../support/harness/switches.js';
 
-const KILLS = scaled(25);
+const KILLS = sampled(25);
 /** The seed changes daily. A failure in CI can be repeated on the same day, and more seeds are covered over time. */
 const SEED = seedOr(Math.floor(Date.now() / 86_400_000));
 

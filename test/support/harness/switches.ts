@@ -23,6 +23,11 @@ export function scaled(full: number): number {
   return Math.max(1, Math.round(full * SCALE));
 }
 
+/** The same for the costliest runs, of which a scale below 1 makes half as many. */
+export function sampled(full: number): number {
+  return scaled(SCALE < 1 ? full / 2 : full);
+}
+
 /** A time limit that grows with a scale above 1. */
 export function scaledTimeout(ms: number): number {
   return ms * Math.max(1, SCALE);
