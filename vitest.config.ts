@@ -50,6 +50,7 @@ const WITH_EXAMPLE = [
 const SERVERS = [
   'test/system/{browser,cluster,deploy,examples,nats,shells,store}/*.test.ts',
   'test/process/{cli,store}/*.test.ts',
+  'test/fault/{*,ledgers/*}.test.ts',
 ];
 const CLUSTER_FAULTS = 'test/fault/cluster/**/*.test.ts';
 
@@ -118,6 +119,7 @@ export default defineConfig({
         ...quick,
         include: ['test/simulation/**/*.test.ts'],
         execArgv: LARGE_YOUNG_GENERATION,
+        isolate: false,
       },
       {
         name: 'system:conformance',
