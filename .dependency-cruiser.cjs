@@ -23,7 +23,7 @@ const inCore = (parts) => parts.map((part) => `^src/core/${part}`);
 /** The layers of the AMQP connector, from the bottom up, as src/connectors/README.md lists them. */
 const AMQP_ORDER = [
   'wire/',
-  '(config|definition-schemas|errors|rabbitmq-versions|strict-points)\\.ts$',
+  '(config|errors|rabbitmq-versions|schema|strict-points)\\.ts$',
   'model/',
   'mapping/',
   'topology/',

@@ -1,10 +1,5 @@
 import * as v from 'valibot';
-import {
-  declaredBindings,
-  declaredExchanges,
-  declaredQueues,
-  inlineDefinitions,
-} from './definition-schemas.js';
+import { declaredBindings, declaredExchanges, declaredQueues, inlineDefinitions } from './schema.js';
 import { allowListSetting } from '../../transport/outgoing/allow-list-setting.js';
 import {
   choiceSetting,

@@ -16,7 +16,7 @@ import { InvalidShovel, planOf } from '../shovels/plan.js';
 import { SHOVEL_COMPONENT } from '../model/shovels.js';
 import { EXCHANGE_TYPES } from '../model/types.js';
 import { ReplyError } from '../wire/reply.js';
-import { bindingDefinition, exchangeDefinition, queueDefinition } from '../definition-schemas.js';
+import { bindingDefinition, exchangeDefinition, queueDefinition } from '../schema.js';
 
 /** The sections that have no setting of their own and go into `inlineDefinitions`, with the fields that their entries need. */
 const INLINE: Readonly<Record<string, readonly string[]>> = {

@@ -31,7 +31,7 @@ import type { FieldTable } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
 import { previewPublish } from './preview.js';
 import { hasOwnProperties, propertyListOf, restoreToQueue } from './restore.js';
-import { bindingDefinition, exchangeDefinition, queueDefinition } from '../definition-schemas.js';
+import { bindingDefinition, exchangeDefinition, queueDefinition } from '../schema.js';
 import { withAmqpRouteEndpoints } from './route-endpoints.js';
 import type { AdminContext } from '../shovels/running.js';
 

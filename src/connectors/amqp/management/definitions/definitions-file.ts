@@ -6,12 +6,7 @@ import { PLAIN_NAME, type Form, type MapForm } from '../../../../input/files/for
 import { parseJson } from '../../../../input/files/json.js';
 import { otherFormatOf } from '../../../../input/files/other-formats.js';
 import { ContentError, textOfPath, type Problem } from '../../../../input/files/problem.js';
-import {
-  BINDING_ARGUMENTS,
-  EXCHANGE_ARGUMENTS,
-  EXCHANGE_TYPE,
-  QUEUE_ARGUMENTS,
-} from '../../definition-schemas.js';
+import { BINDING_ARGUMENTS, EXCHANGE_ARGUMENTS, EXCHANGE_TYPE, QUEUE_ARGUMENTS } from '../../schema.js';
 import { badRequest, type HttpError } from '../http-error.js';
 
 /** Problems that one answer or one log line lists. */
