@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/connectors/aws/shared/calls/operation.js';
+import type { SnsContext } from '../../../src/connectors/aws/sns/context.js';
 import { TopicRegistry } from '../../../src/connectors/aws/sns/topics/topic-registry.js';
 import { requireNeeds } from '../../../src/connectors/kit/access/declarations.js';
 import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';
@@ -50,7 +51,7 @@ describe('SNS', () => {
         requireNeeds(client, SNS_OPERATIONS.get(operation)!.access.needs, {
           services,
           input,
-        } as unknown as Call),
+        } as unknown as Call<SnsContext>),
       ).toThrow(/sns\.forbidden$/);
     },
   );
