@@ -111,7 +111,7 @@ function createServices(context: ServerContext, config: GcpConfig, hasNamespaces
     extensions: noExtensions(),
     subscriptions,
     growth: new GrowthGate(TRANSFORM_LIMITS.totalGrowthBytesMax, (bytes) => context.bodies.charge(bytes)),
-    messageIds: !placement.isPartitioned ? new MessageIds(clock, ids) : new MessageIdBlocks(broker, clock),
+    messageIds: placement.isPartitioned ? new MessageIdBlocks(broker, clock) : new MessageIds(clock, ids),
     counters: { calls: 0, errors: 0, published: 0, delivered: 0, acknowledged: 0 },
     stats: new AllOperationStats(),
   };

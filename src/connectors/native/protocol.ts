@@ -132,7 +132,7 @@ class NativeServer implements ProtocolServer<Endpoints> {
           tls,
           identity,
         },
-        { peers: this.#context.nodes?.peers, self: placement.node },
+        this.#context.nodes?.peers,
       ),
     );
   }

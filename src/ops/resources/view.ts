@@ -136,7 +136,6 @@ export class ResourceView {
 
   /** In a cluster, fetches the counts of these resources for `statsOf`. */
   async refresh(resources: readonly Resource[]): Promise<void> {
-    if (!this.parts.placement.isPartitioned) return;
     await Promise.all(resources.flatMap(({ flow }) => flow?.refresh?.() ?? []));
     await this.parts.broker.refresh([...new Set(resources.flatMap(channelsOf))]);
   }

@@ -7,15 +7,15 @@ import type { RouteParts } from './parts.js';
 import { ROUTE, ROUTE_KIND, ROUTES_SERVICE, TAP_KIND, type RouteRecord } from './records.js';
 import type { RunningRoutes, Tally } from './running-routes.js';
 import type { BodyBudget } from '../../base/body-budget.js';
-import type { Peers } from '../peers.js';
+import { NO_PEERS, type Peers } from '../peers.js';
 import type { RouteQuestion } from './route-peers.js';
 import { deferred } from '../../base/deferred.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
+import { LeaderCall } from '../../connectors/kit/forwarding/leader-call.js';
 
 const DECLARED_SERVICE = 'routes-declared';
 /** Each waits three seconds for the controller's leader to start. */
 const DECLARED_ASKS_MAX = 10;
-const NOTHING = new Uint8Array(0);
 
 interface HostParts extends Omit<RouteParts, 'manager' | 'compilePattern' | 'batchMemory'> {
   /** The memory for requests, from which batches take theirs. */
@@ -30,8 +30,8 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
   running: RunningRoutes | undefined;
   readonly #declared: readonly RouteDefinition[];
   readonly #tallies = new Map<string, Tally>();
-  readonly #hasDeclared = deferred<Uint8Array>();
-  #peers: Peers | undefined;
+  readonly #hasDeclared = deferred<undefined>();
+  #peers: Peers = NO_PEERS;
   #unwatch: readonly (() => void)[] = [];
   /** Resolves when the routes of earlier parts have stopped. */
   #stopped: Promise<unknown> = Promise.resolve();
@@ -54,7 +54,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     void this.stop();
     this.#loading = undefined;
     this.#parts = parts;
-    if (parts.leads) return this.declare().finally(() => this.#hasDeclared.resolve(NOTHING));
+    if (parts.leads) return this.declare().finally(() => this.#hasDeclared.resolve(undefined));
     const { broker, log } = parts;
     const loadIfUsed = (): void => {
       if (this.#loading !== undefined || !parts.placement.isSpread || broker.registry.count(ROUTE_KIND) === 0)
@@ -71,19 +71,12 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
    * For the connectors that start on every node of a cluster: resolves when the controller's leader has stored the declared routes, or has not
    * answered for half a minute. A message that came earlier would miss its route.
    */
-  untilDeclared(parts: Pick<RouteParts, 'placement'>): Promise<unknown> | undefined {
-    const { promise } = this.#hasDeclared;
-    parts.placement.serve(DECLARED_SERVICE, { call: () => promise });
-    if (this.#declared.length === 0 || !parts.placement.isSpread) return undefined;
-    return this.#askLeader(parts);
-  }
-
-  async #askLeader({ placement }: Pick<RouteParts, 'placement'>): Promise<void> {
-    for (let asks = 0; asks < DECLARED_ASKS_MAX; asks++) {
-      const answer = await placement.call(DECLARED_SERVICE, ON_CONTROLLER, NOTHING).catch(() => undefined);
-      if (answer === 'here') await this.#hasDeclared.promise;
-      if (answer !== undefined) return;
-    }
+  untilDeclared({ placement }: Pick<RouteParts, 'placement'>): Promise<unknown> | undefined {
+    const declared = new LeaderCall(placement, {
+      name: DECLARED_SERVICE,
+      run: () => this.#hasDeclared.promise,
+    });
+    return this.#declared.length > 0 && placement.isSpread ? askUntilAnswered(declared) : undefined;
   }
 
   /** Stores the routes of the configuration, and runs all routes. */
@@ -163,12 +156,18 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     const compilePattern = await manager.patterns?.();
     const batchMemory = new BatchMemory(parts.bodies);
     const all = { ...parts, manager, compilePattern, batchMemory };
-    const peers = this.#peers;
     return (this.running = new RunningRoutes(
       all,
       this.#tallies,
-      shared && peers && ((own) => new shared.RouteSharing(all, peers, own)),
+      shared && ((own) => new shared.RouteSharing(all, this.#peers, own)),
     ));
+  }
+}
+
+async function askUntilAnswered(declared: LeaderCall<unknown, undefined>): Promise<void> {
+  for (let asks = 0; asks < DECLARED_ASKS_MAX; asks++) {
+    const [answer] = await Promise.allSettled([declared.call(ON_CONTROLLER, undefined)]);
+    if (answer.status === 'fulfilled') return;
   }
 }
 

@@ -33,17 +33,14 @@ async function readSamples({ ownBroker: broker, placement, coordinated }: Source
   const groups = (coordinated ?? [broker.registry]).flatMap((registry) =>
     storedGroupIds(registry).map((group) => ({ group, registry })),
   );
-  if (placement.isPartitioned) {
-    const read = new Set<ChannelName>(topics.flatMap(({ logs }) => logs));
-    await inSlices(topics.length > 0 ? [] : groups, ({ group, registry }) => {
-      for (const { topic, partition } of offsetsOfGroup(registry, group))
-        read.add(channelOf(topic, partition));
-    });
-    // While a partition has no leader, its last known stats are better than a failed scrape.
-    await Promise.resolve(broker.refresh([...read])).catch((error: unknown) => {
-      if (!(error instanceof BrokerError)) throw error;
-    });
-  }
+  const read = new Set<ChannelName>(topics.flatMap(({ logs }) => logs));
+  await inSlices(topics.length > 0 ? [] : groups, ({ group, registry }) => {
+    for (const { topic, partition } of offsetsOfGroup(registry, group)) read.add(channelOf(topic, partition));
+  });
+  // While a partition has no leader, its last known stats are better than a failed scrape.
+  await Promise.resolve(broker.refresh([...read])).catch((error: unknown) => {
+    if (!(error instanceof BrokerError)) throw error;
+  });
   const samples: Samples = { records: [], bytes: [], partitionLag: [], groupLag: [], members: [] };
   await inSlices(topics, ({ topic, logs }) => {
     const stats = logs.map((log) => broker.logStats(log));

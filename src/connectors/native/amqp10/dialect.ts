@@ -33,10 +33,10 @@ const LIMITS = { linksMax: 10_000, unsettledBytesMax: 16 * 1024 * 1024, nameChar
 
 export async function sessionOpener(
   parts: Omit<Server, 'nodes' | 'durables' | 'others'>,
-  { peers, self = '' }: { readonly peers: ConnectorPeers | undefined; readonly self: string | undefined },
+  peers: ConnectorPeers | undefined,
 ): Promise<(context: SessionContext) => Session> {
   const own = { nodes: new DynamicNodes(parts.service), durables: new Set<string>() };
-  const others = peers && new (await import('./other-nodes.js')).OtherNodes(peers, self, own);
+  const others = peers && new (await import('./other-nodes.js')).OtherNodes(peers, own);
   const server: Server = { ...parts, ...own, others };
   const { maxFrameSize, idleTimeoutSeconds } = parts.config;
   // The transport drops a client after twice the interval that it asks for.

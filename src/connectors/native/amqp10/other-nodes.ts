@@ -10,14 +10,12 @@ const ANSWER_MS = 3_000;
 /** In a cluster: reaches the dynamic nodes and durable subscriptions of the clients of other nodes. */
 export class OtherNodes {
   readonly #peers: ConnectorPeers;
-  readonly #self: string;
   /** The last delivery to each dynamic node, which the next one must not overtake. */
   readonly #deliveries = new Map<string, Promise<unknown>>();
 
-  constructor(peers: ConnectorPeers, self: string, { nodes, durables }: Pick<Server, 'nodes' | 'durables'>) {
+  constructor(peers: ConnectorPeers, { nodes, durables }: Pick<Server, 'nodes' | 'durables'>) {
     this.#peers = peers;
-    this.#self = self;
-    nodes.suffix = `@${self}`;
+    nodes.suffix = `@${peers.self}`;
     peers.serve(DURABLES, async (key) => Uint8Array.of(Number(durables.has(Buffer.from(key).toString()))));
     peers.serve(DYNAMIC_NODES, async (body) => {
       const reader = new ByteReader(body);
@@ -64,6 +62,6 @@ export class OtherNodes {
   }
 
   #others(): readonly string[] {
-    return this.#peers.members().filter((id) => id !== this.#self);
+    return this.#peers.members().filter((id) => id !== this.#peers.self);
   }
 }

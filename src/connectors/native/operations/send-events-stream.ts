@@ -115,7 +115,7 @@ class EventStream {
       const events = this.#gathered;
       this.#gathered = [];
       this.#gatheredBytes = 0;
-      const storing = !this.#service.placement.isPartitioned ? this.#store(events) : this.#storeApart(events);
+      const storing = this.#service.placement.isPartitioned ? this.#storeApart(events) : this.#store(events);
       for (const result of await storing) this.#writer.write(result);
       // Reading resumes only after the client has read its results. If it has left, what it sent is still stored.
       if (await this.#writer.ready()) this.#resume();
