@@ -45,11 +45,11 @@ function isWellFormed(text: string): boolean {
   return !/[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/.test(text);
 }
 
-/** Begins the names of the queues and subscriptions that hold a route's copies, which are called its taps. */
-export const TAP_PREFIX = 'polymq-route-';
-const TAP_NAME = new RegExp(`${TAP_PREFIX}[\\da-f]{16}`);
+/** Begins the names of the queues and subscriptions that hold a route's copies, which are called its internal subscriptions. */
+export const INTERNAL_SUBSCRIPTION_PREFIX = 'polymq-route-';
+const INTERNAL_SUBSCRIPTION_NAME = new RegExp(`${INTERNAL_SUBSCRIPTION_PREFIX}[\\da-f]{16}`);
 
-/** Whether a name, key or channel is that of a tap's queue, to which no policy or limit of a user applies. */
-export function isTapName(name: string): boolean {
-  return TAP_NAME.test(name);
+/** Whether a name, key or channel is that of an internal subscription's queue, to which no policy or limit of a user applies. */
+export function isInternalSubscriptionName(name: string): boolean {
+  return INTERNAL_SUBSCRIPTION_NAME.test(name);
 }

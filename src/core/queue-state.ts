@@ -1,7 +1,7 @@
 // Whether a queue is empty, when it was last used and whether it has room. Callers ask here instead of adding up counts, which misses
 // states and other protocols. In a cluster, refresh the queue's stats first. See docs/adr/0076.
 import type { BrokerView } from './broker-api.js';
-import { isTapName, type ChannelName } from './channel-name.js';
+import { isInternalSubscriptionName, type ChannelName } from './channel-name.js';
 import type { QueueLoad, QueueStats } from './queue-stats-types.js';
 import { isLimited } from './queue/state/bounds.js';
 import { Room } from './queue/state/room.js';
@@ -46,7 +46,7 @@ export function isInUse(broker: BrokerView, queue: ChannelName): boolean {
 export function hasRoute(broker: BrokerView, queue: ChannelName): boolean {
   const stats = broker.queueStats(queue);
   if (stats === undefined) return false;
-  if (isTapName(stats.channel)) return true;
+  if (isInternalSubscriptionName(stats.channel)) return true;
   // A source of another kind only shares the queue's name.
   return routesFrom(broker, stats.channel).some(({ resolved }) => resolved?.source?.isQueue !== false);
 }

@@ -2,7 +2,7 @@ import { SystemClock, type Timer } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import { wildcardExpression } from '../connectors/kit/access/right-patterns.js';
 import type { ChannelPrefix, QueueFeeds } from '../connectors/kit/channel-prefixes.js';
-import type { TapRecord } from '../connectors/kit/resources/route-records.js';
+import type { InternalSubscriptionRecord } from '../connectors/kit/resources/route-records.js';
 import { compilePattern } from '../core/access/policy.js';
 import type { BrokerView } from '../core/broker-api.js';
 import type { ChannelName } from '../core/channel-name.js';
@@ -10,7 +10,12 @@ import type { RegistryEntry } from '../core/registry/types.js';
 import { StorageQuotas, type TallyReport } from '../core/storage-quotas/storage-quotas.js';
 import type { QuotasConfig } from './config/quotas.js';
 import type { Peers } from './peers.js';
-import { deadLetterQueueOf, ROUTE_KIND, TAP_KIND, type RouteRecord } from './routes/records.js';
+import {
+  deadLetterQueueOf,
+  ROUTE_KIND,
+  INTERNAL_SUBSCRIPTION_KIND,
+  type RouteRecord,
+} from './routes/records.js';
 
 const SERVICE = 'storage-quotas';
 /** How often a node asks each other one for its tallies. */
@@ -20,10 +25,10 @@ const LOG_INTERVAL_MS = 60_000;
 const LOGGED_CHANNELS_MAX = 50;
 
 /** The copies that wait for a route count for its source. */
-const TAP_FEEDS: QueueFeeds = {
-  registryKind: TAP_KIND,
+const INTERNAL_SUBSCRIPTION_FEEDS: QueueFeeds = {
+  registryKind: INTERNAL_SUBSCRIPTION_KIND,
   read({ value }, registry) {
-    const { queue, route } = value as TapRecord;
+    const { queue, route } = value as InternalSubscriptionRecord;
     const record = registry.list<RouteRecord>(ROUTE_KIND).find((one) => one.value.id === route);
     return queue && record && { queue, topics: [record.value.definition.from] };
   },
@@ -99,7 +104,11 @@ export class StorageQuotaHost {
 
   follow(broker: BrokerView): void {
     this.#broker = broker;
-    for (const feeds of [TAP_FEEDS, DEAD_LETTER_FEEDS, ...this.#prefixes.flatMap((one) => one.feeds ?? [])])
+    for (const feeds of [
+      INTERNAL_SUBSCRIPTION_FEEDS,
+      DEAD_LETTER_FEEDS,
+      ...this.#prefixes.flatMap((one) => one.feeds ?? []),
+    ])
       this.#followFeeds(broker, feeds);
   }
 

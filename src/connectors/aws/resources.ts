@@ -88,7 +88,7 @@ export function awsResources(
     QUEUE_KIND,
     (name, record) => ({
       ...queue(config, name, record, running),
-      mandate: () => runningMoveRunAs(registry, name),
+      runAsUser: () => runningMoveRunAs(registry, name),
     }),
     QUEUE_LINKS,
   );
@@ -230,7 +230,7 @@ function subscription(config: AwsConfig, key: string, record: SubscriptionRecord
     usesLog: false,
     isVisibleTo: (client) =>
       client.sees('queue', topicResource(record.topic)) && isListed(client, () => ownedSubscription(record)),
-    mandate: () =>
+    runAsUser: () =>
       isPosted(record.protocol) || isUnderWay(record.replay) ? subscriptionRunAs(record) : undefined,
     routing,
     describe() {

@@ -13,7 +13,7 @@ import {
 import { PUBSUB_SUBSCRIPTION, PUBSUB_TOPIC } from './declared/kinds.js';
 import { pubsubFormat } from './messages/message-format.js';
 import type { Projects } from './names/projects.js';
-import { pushMandate } from './push/push-owner.js';
+import { pushRunAsUser } from './push/push-owner.js';
 import {
   SUBSCRIPTION_KIND,
   TOPIC_KIND,
@@ -107,7 +107,7 @@ function subscription(projects: Projects, id: string, record: SubscriptionRecord
     role: 'queue',
     usesLog: false,
     queueDeletion: 'Delete it with DeleteSubscription from a Pub/Sub client.',
-    mandate: () => pushMandate(id, record),
+    runAsUser: () => pushRunAsUser(id, record),
     routing,
     describe: () => ({ definition, links: routing().links }),
   };

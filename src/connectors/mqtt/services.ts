@@ -6,7 +6,7 @@ import { KubeMqMapping } from './kubemq/mapping.js';
 import { unpack } from './messages/packed.js';
 import type { Parts } from './parts.js';
 import { Publisher } from './publishing/publisher.js';
-import { Taps } from './publishing/taps.js';
+import { InternalSubscriptions } from './publishing/internal-subscriptions.js';
 import { WILL_KEY, Wills, type Will } from './publishing/wills.js';
 import type { Session, SessionRecord } from './sessions/session.js';
 import { Sessions } from './sessions/sessions.js';
@@ -27,13 +27,13 @@ export class Services {
   readonly shares: Shares;
   readonly subscriptions: Subscriptions;
   readonly sessions: Sessions;
-  readonly taps: Taps;
+  readonly internalSubscriptions: InternalSubscriptions;
   readonly replays: RetainedReplays;
   readonly systemTopics: SystemTopics;
   readonly #inbox: Inbox;
   /** What `restore` has found, and only the leader may act on. */
   #restored: { sessions: Session[]; wills: Will[]; staleKeys: string[] } | undefined;
-  #stopTaps: (() => void) | undefined;
+  #stopInternalSubscriptions: (() => void) | undefined;
   #stopWatchingUsers: (() => void) | undefined;
 
   constructor(parts: Parts) {
@@ -46,14 +46,14 @@ export class Services {
     this.sessions = new Sessions(parts, this.subscriptions, this.wills);
     this.replays = new RetainedReplays(parts, this.publisher);
     this.systemTopics = new SystemTopics(parts, this.sessions, this.shares);
-    this.taps = new Taps(parts);
+    this.internalSubscriptions = new InternalSubscriptions(parts);
     this.#inbox = new Inbox(parts, this.publisher);
   }
 
   async restore(): Promise<void> {
     const { state, retained, context } = this.parts;
     const values = await state.load();
-    this.#stopTaps = this.taps.start();
+    this.#stopInternalSubscriptions = this.internalSubscriptions.start();
     const restored = { sessions: this.#loadSessions(), wills: [] as Will[], staleKeys: [] as string[] };
     const byIncarnation = new Map(restored.sessions.map((one) => [one.incarnation, one]));
     for (const [key, value] of values) {
@@ -117,7 +117,7 @@ export class Services {
   async stop(): Promise<void> {
     const { writer, queues, state, retained } = this.parts;
     await this.#inbox.stop();
-    this.#stopTaps?.();
+    this.#stopInternalSubscriptions?.();
     this.systemTopics.stop();
     this.#stopWatchingUsers?.();
     for (const session of this.sessions.list()) session.link?.fail(undefined);

@@ -1,4 +1,4 @@
-import { isTapName, type ChannelName } from '../channel-name.js';
+import { isInternalSubscriptionName, type ChannelName } from '../channel-name.js';
 import { levelOf } from '../queue/state/priority-levels.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
@@ -74,7 +74,7 @@ export class FanOut {
         append.refusable &&
         base !== undefined &&
         isLimited(base.groupedQueue.settings) &&
-        !isTapName(base.name);
+        !isInternalSubscriptionName(base.name);
       for (let s = run.first; s < run.end; s++) {
         const index = run.at + s - run.first;
         const queue =

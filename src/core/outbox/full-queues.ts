@@ -1,10 +1,10 @@
-import { isTapName } from '../channel-name.js';
+import { isInternalSubscriptionName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
 import { exceeds } from '../queue/state/bounds.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { Envelope } from './outbox-messages.js';
 
-/** Whether a queue refuses further messages. A tap takes all that was confirmed. */
+/** Whether a queue refuses further messages. An internal subscription takes all that was confirmed. */
 export function isFull(
   { groupedQueue: { settings, base } }: Queue,
   bodyBytes: number,
@@ -14,7 +14,7 @@ export function isFull(
     settings.overflow !== 'drop-head' &&
     (exceeds(settings.maxLength, base.ready + base.arriving + messages) ||
       exceeds(settings.maxLengthBytes, base.readyBytes + base.arrivingBytes + bodyBytes)) &&
-    !isTapName(base.name)
+    !isInternalSubscriptionName(base.name)
   );
 }
 

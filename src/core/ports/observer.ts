@@ -1,6 +1,6 @@
 import type { BrokerError } from '../errors.js';
 import { DROP_REASONS, refusedCopyReason, type DropReason } from '../drop-reasons.js';
-import { isInternal, isTapName, type ChannelName } from '../channel-name.js';
+import { isInternal, isInternalSubscriptionName, type ChannelName } from '../channel-name.js';
 import type { StoredMessage, Tags } from '../message.js';
 import type { StateQueueTest } from '../queue-stats-types.js';
 import type { LogReaders } from './log-readers.js';
@@ -247,7 +247,7 @@ export interface EventPlace {
   readonly resourceKind: 'log' | undefined;
   readonly view: ProtocolView;
   /** It holds the copies of a route. */
-  readonly isTap: boolean;
+  readonly isInternalSubscription: boolean;
 }
 
 /** Runs inside the broker's tick, so it must be fast and must not call the broker. */
@@ -360,7 +360,9 @@ export class MessageEvents {
   placeNamed(name: ChannelName, resourceKind?: 'log'): EventPlace | undefined {
     const view = this.viewOf(name);
     const resource = view.resourceOf(name);
-    return resource === undefined ? undefined : { resource, resourceKind, view, isTap: isTapName(resource) };
+    return resource === undefined
+      ? undefined
+      : { resource, resourceKind, view, isInternalSubscription: isInternalSubscriptionName(resource) };
   }
 
   viewOf(name: ChannelName): ProtocolView {

@@ -33,12 +33,12 @@ export async function moveConverter(
   request: WriterRequest,
 ): Promise<MoveConverter> {
   const { kind } = request.resource;
-  const read = source && (await manager.collection(source.kind).routeEnd?.reader?.());
+  const read = source && (await manager.collection(source.kind).routeEndpoint?.reader?.());
   const target: TargetRules =
     (read &&
       (await manager
         .collection(kind)
-        .routeEnd?.writer?.(request)
+        .routeEndpoint?.writer?.(request)
         .catch((caught: unknown) => {
           throw manager.brokerErrorOf(kind, caught);
         }))) ??

@@ -1,7 +1,7 @@
 import { percentDecode } from '../../base/percent.js';
 import { isVisible } from '../../connectors/kit/resources/resource-manager.js';
 import type { Endpoint, Resource, ResourceLink } from '../../connectors/kit/resources/resources.js';
-import { TAP_PREFIX, type ChannelName } from '../../core/channel-name.js';
+import { INTERNAL_SUBSCRIPTION_PREFIX, type ChannelName } from '../../core/channel-name.js';
 import { ALIAS } from './aliases.js';
 import type { ResourceKey } from './types.js';
 import { routingOf, type ResourceView } from './view.js';
@@ -42,8 +42,8 @@ export function nodeIdOf({ kind, id }: ResourceKey): string {
 }
 
 /** Whether a route has created the resource to read its source. The map shows only the route. */
-export function isTap({ name }: Resource): boolean {
-  return name.includes(TAP_PREFIX);
+export function isInternalSubscription({ name }: Resource): boolean {
+  return name.includes(INTERNAL_SUBSCRIPTION_PREFIX);
 }
 
 /** How the resources that a caller may see are connected. Only resources with an edge are stored. */
@@ -60,7 +60,7 @@ export class Graph {
     const graph = new Graph(view);
     const kinds = view.manager.kinds.filter((kind) => view.descriptionOf(kind).linksTo.length > 0);
     for await (const batch of view.batches(kinds))
-      for (const resource of batch) if (!isTap(resource)) graph.#add(resource);
+      for (const resource of batch) if (!isInternalSubscription(resource)) graph.#add(resource);
     return graph;
   }
 

@@ -3,7 +3,7 @@ import { inSlices } from '../../base/slices.js';
 import { showsChannel } from '../../connectors/kit/resources/resource-manager.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Json } from '../api/responses/json.js';
-import { Graph, isTap, nodeIdOf, type Edge, type GraphNode } from './graph.js';
+import { Graph, isInternalSubscription, nodeIdOf, type Edge, type GraphNode } from './graph.js';
 import { Problems } from './problems.js';
 import { Ranking } from './ranking.js';
 import type { TopologyQuery } from './types.js';
@@ -111,7 +111,7 @@ async function mostImportant(
     const found = batch.filter(
       (one) =>
         matches(one, hasText) &&
-        !isTap(one) &&
+        !isInternalSubscription(one) &&
         (graph.nodeOf(one).edges.length > 0 || routingOf(one).isBuiltIn !== true),
     );
     for (const one of found) unlisted.delete(nodeIdOf(one));

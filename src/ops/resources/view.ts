@@ -1,6 +1,6 @@
 import { inSlices } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
-import { pauseReason } from '../../connectors/kit/delivery/mandate.js';
+import { pauseReason } from '../../connectors/kit/delivery/run-as-user.js';
 import { NATIVE_KINDS, type KindDescription } from '../../connectors/kit/resources/resource-kinds.js';
 import { lagOf, type ReaderOffset } from '../../connectors/kit/resources/partitions.js';
 import {
@@ -212,9 +212,9 @@ export class ResourceView {
   }
 
   /** Why a resource that moves or delivers messages does not. */
-  whyWaiting({ mandate, flow }: Resource): string | undefined {
+  whyWaiting({ runAsUser, flow }: Resource): string | undefined {
     const { gate } = this.parts;
-    return (gate.enabled ? pauseReason(gate, mandate?.()) : undefined) ?? flow?.problem();
+    return (gate.enabled ? pauseReason(gate, runAsUser?.()) : undefined) ?? flow?.problem();
   }
 
   /** What lists and details have in common. */

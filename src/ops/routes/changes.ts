@@ -14,20 +14,20 @@ import {
 import type { RouteDefinition } from './definition.js';
 import { secondRoute } from './local-source.js';
 import {
-  findEnd,
+  findEndpoint,
   isReadDirectly,
-  isSameEnd,
+  isSameEndpoint,
   nameOf,
   requirementOf,
   sourceName,
   targetName,
-  type EndName,
+  type EndpointName,
 } from './names.js';
 import type { RouteParts } from './parts.js';
 import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord } from './records.js';
 import type { RunningRoutes } from './running-routes.js';
-import { tapOf } from './taps.js';
-import { TAP_PREFIX } from '../../core/channel-name.js';
+import { internalSubscriptionOf } from './internal-subscriptions.js';
+import { INTERNAL_SUBSCRIPTION_PREFIX } from '../../core/channel-name.js';
 import { compileFilter } from './filter.js';
 import { usesKey } from './key-template.js';
 import { findPredecessor, moveDeadLetters, undeclaredRoutes } from './renames.js';
@@ -37,19 +37,19 @@ import { keepsSource, keptBy, leaveSource } from './edits.js';
 
 const ROUTES_MAX = 1_000;
 
-/** Creates or replaces a route. `client` is undefined for the configuration. Resolves when the route runs and its tap is open. */
+/** Creates or replaces a route. `client` is undefined for the configuration. Resolves when the route runs and its internal subscription is open. */
 export async function putRoute(
   running: RunningRoutes,
   client: Client | undefined,
   given: RouteDefinition,
 ): Promise<void> {
   await storeRoute(running.parts, client, given);
-  // A topic whose creation began before the route was stored has no tap, so the route must see it.
+  // A topic whose creation began before the route was stored has no internal subscription, so the route must see it.
   await running.parts.broker.change([]);
   await running.sync();
 }
 
-/** Deletes a route with its dead-letter queue. Resolves when its tap is closed. */
+/** Deletes a route with its dead-letter queue. Resolves when its internal subscription is closed. */
 export async function deleteRoute(
   running: RunningRoutes,
   client: Client | undefined,
@@ -125,7 +125,7 @@ async function storeRoute(
     isPausedByClient: isPausedByClient || undefined,
     ...(before && keptBy(parts, before, definition)),
   };
-  // The taps of a former source say nothing about the kind of the new one.
+  // The internal subscriptions of a former source say nothing about the kind of the new one.
   const checked = isSameSource ? record : { ...record, id: '' };
   if (client !== undefined) {
     requireAccess(parts, client, checked);
@@ -136,7 +136,7 @@ async function storeRoute(
   const { site, ...ends } = before?.resolved ?? {};
   if (isDeepStrictEqual(value, site === undefined ? before : { ...before, resolved: ends })) return;
   if (before === undefined) requireRoomFor(parts, name);
-  checkEnds(parts, checked, (other) => other === formerName || later?.has(other) === true);
+  checkEndpoints(parts, checked, (other) => other === formerName || later?.has(other) === true);
   compileFilter(definition.filter, parts.compilePattern);
   if (needsFeature(definition)) await broker.change([useStoreFeature(ROUTE_OPTIONS)]);
   if (definition.decode === true) await broker.change([useStoreFeature(ROUTE_DECODING)]);
@@ -174,9 +174,9 @@ function requireControl(parts: RouteParts, client: Client, record: RouteRecord):
 }
 
 /** A missing end may become a queue or a log, so either right will do. The running route checks again when the end exists. */
-function requirementAt(parts: RouteParts, client: Client, end: EndName): Requirement {
+function requirementAt(parts: RouteParts, client: Client, end: EndpointName): Requirement {
   const { access, channel } = end;
-  const resource = findEnd(parts, end);
+  const resource = findEndpoint(parts, end);
   if (resource !== undefined) return requirementOf(resource, access);
   return { kind: client.may({ kind: 'log', access, channel }) ? 'log' : 'queue', access, channel };
 }
@@ -193,16 +193,16 @@ function requireRoomFor({ broker }: RouteParts, name: string): void {
 }
 
 /** Refuses a name that its protocol does not allow on this side, unless a resource of another kind has it. */
-function checkName(parts: RouteParts, end: EndName): void {
+function checkName(parts: RouteParts, end: EndpointName): void {
   const side = end.access === 'read' ? 'source' : 'target';
   const refuse = (problem: string): never => {
     throw new BrokerError('invalid-argument', `The route's ${side} '${end.channel}' ${problem}.`);
   };
-  if (end.channel.includes(TAP_PREFIX) || isReserved(parts.manager.prefixes, end.channel))
+  if (end.channel.includes(INTERNAL_SUBSCRIPTION_PREFIX) || isReserved(parts.manager.prefixes, end.channel))
     refuse('is internal to the broker');
-  const kind = findEnd(parts, end)?.kind ?? end.kind;
+  const kind = findEndpoint(parts, end)?.kind ?? end.kind;
   for (const one of kind === undefined ? parts.manager.kinds : [kind]) {
-    const problem = parts.manager.collection(one).routeEnd?.nameProblem?.(end.channel, side);
+    const problem = parts.manager.collection(one).routeEndpoint?.nameProblem?.(end.channel, side);
     if (problem !== undefined) refuse(problem);
   }
 }
@@ -211,15 +211,19 @@ function checkName(parts: RouteParts, end: EndName): void {
 function isLoop(parts: RouteParts, record: RouteRecord): boolean {
   const { from, to, fromKind, toKind, key = '' } = record.definition;
   const [source, target] = [
-    findEnd(parts, sourceName(parts, record)),
-    findEnd(parts, targetName(parts, record)),
+    findEndpoint(parts, sourceName(parts, record)),
+    findEndpoint(parts, targetName(parts, record)),
   ];
   if (source === undefined || target === undefined) return from === to && fromKind === toKind && key === '';
-  return isSameEnd(parts, source, target) && (source.role === 'queue' || key === '');
+  return isSameEndpoint(parts, source, target) && (source.role === 'queue' || key === '');
 }
 
 /** Refuses what can never work. An end that does not exist yet is no error. A route that `isReplaced` is about to change. */
-function checkEnds(parts: RouteParts, record: RouteRecord, isReplaced: (route: string) => boolean): void {
+function checkEndpoints(
+  parts: RouteParts,
+  record: RouteRecord,
+  isReplaced: (route: string) => boolean,
+): void {
   const { manager, broker } = parts;
   const { definition } = record;
   const invalid = (text: string): BrokerError => new BrokerError('invalid-argument', text);
@@ -232,19 +236,19 @@ function checkEnds(parts: RouteParts, record: RouteRecord, isReplaced: (route: s
     throw invalid(
       `The route would take the messages of '${definition.from}' back to its source. Choose another target, or set fromKind or toKind if two resources have this name.`,
     );
-  const target = findEnd(parts, targetName(parts, record));
+  const target = findEndpoint(parts, targetName(parts, record));
   if (
     target !== undefined &&
     manager.isRunning(target.kind) &&
     manager.collection(target.kind).publish === undefined
   )
     throw invalid(`Cannot route to ${labelOf(target)}: it takes no messages. Route to its topic instead.`);
-  const source = findEnd(parts, sourceName(parts, record));
+  const source = findEndpoint(parts, sourceName(parts, record));
   if (source === undefined) return;
   if (
     manager.isRunning(source.kind) &&
     !isReadDirectly(parts, source) &&
-    tapOf(parts, source.kind) === undefined
+    internalSubscriptionOf(parts, source.kind) === undefined
   )
     throw invalid(`Cannot route from ${labelOf(source)}: its messages cannot be read or copied.`);
   const { start = 'new' } = definition;
@@ -254,7 +258,7 @@ function checkEnds(parts: RouteParts, record: RouteRecord, isReplaced: (route: s
   if (source.role !== 'queue') return;
   for (const rival of routesFrom<RouteRecord>(broker, broker.resolve(source.channel))) {
     const { name } = rival.definition;
-    const other = isReplaced(name) ? undefined : findEnd(parts, sourceName(parts, rival));
-    if (other !== undefined && isSameEnd(parts, source, other)) throw secondRoute(source, name);
+    const other = isReplaced(name) ? undefined : findEndpoint(parts, sourceName(parts, rival));
+    if (other !== undefined && isSameEndpoint(parts, source, other)) throw secondRoute(source, name);
   }
 }

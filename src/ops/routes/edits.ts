@@ -1,10 +1,10 @@
 // What a stored route keeps when it gets a new definition.
 import type { Change } from '../../core/registry/types.js';
 import type { RouteDefinition } from './definition.js';
-import { findEnd, isReadDirectly, sourceName } from './names.js';
+import { findEndpoint, isReadDirectly, sourceName } from './names.js';
 import type { RouteParts } from './parts.js';
 import { startTimeOf, type RouteRecord } from './records.js';
-import { endTaps } from './taps.js';
+import { endInternalSubscriptions } from './internal-subscriptions.js';
 
 /** Naming the kind that the source has already, as an export does, changes nothing. */
 export function keepsSource(
@@ -34,11 +34,11 @@ export function keptBy(
 
 /** The changes for a route that gets another source. */
 export function leaveSource(parts: RouteParts, before: RouteRecord, name: string): readonly Change[] {
-  const old = findEnd(parts, sourceName(parts, before));
+  const old = findEndpoint(parts, sourceName(parts, before));
   if (old !== undefined && isReadDirectly(parts, old))
     parts.log.warn('A route has a new source. What it had not read stays in the former one', {
       route: name,
       formerSource: old.channel,
     });
-  return endTaps(parts, before.id);
+  return endInternalSubscriptions(parts, before.id);
 }

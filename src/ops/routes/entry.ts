@@ -3,7 +3,7 @@ import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import type { SendOutcome } from '../../core/queue-types.js';
-import type { RouteBatch } from './ends.js';
+import type { RouteBatch } from './endpoints.js';
 import type { Step } from './planner.js';
 import { move, requireStored } from '../../connectors/kit/delivery/move.js';
 

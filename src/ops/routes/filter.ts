@@ -7,7 +7,7 @@ import {
   type Attribute,
   type PortableMessage,
 } from '../../connectors/kit/portable/message.js';
-import type { FilterVerdict, PatternCompiler } from '../../connectors/kit/resources/route-ends.js';
+import type { FilterVerdict, PatternCompiler } from '../../connectors/kit/resources/route-endpoints.js';
 import { BrokerError } from '../../core/errors.js';
 
 /** The characters of a message's value that a reason quotes. */

@@ -9,7 +9,7 @@ import {
 import type { PortableWriter } from '../../connectors/kit/portable/writer.js';
 import type { RouteDefinition } from './definition.js';
 import { encodeRefused } from './encoding.js';
-import type { Taken } from './ends.js';
+import type { Taken } from './endpoints.js';
 import { replaceKey } from './key-template.js';
 import { writeNote } from './note.js';
 

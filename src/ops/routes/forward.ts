@@ -1,7 +1,7 @@
 import { BrokerError } from '../../core/errors.js';
 import { Admission } from './admission.js';
 import type { Growth } from './batch-memory.js';
-import type { Result, RouteBatch } from './ends.js';
+import type { Result, RouteBatch } from './endpoints.js';
 import { Entry, type Tolerance } from './entry.js';
 import type { OpenTarget } from './local-target.js';
 import type { RouteParts } from './parts.js';

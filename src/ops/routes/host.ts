@@ -4,7 +4,13 @@ import { BrokerError } from '../../core/errors.js';
 import type { WaitingRoute } from '../trace/route-waits.js';
 import type { RouteDefinition } from './definition.js';
 import type { RouteParts } from './parts.js';
-import { ROUTE, ROUTE_KIND, ROUTES_SERVICE, TAP_KIND, type RouteRecord } from './records.js';
+import {
+  ROUTE,
+  ROUTE_KIND,
+  ROUTES_SERVICE,
+  INTERNAL_SUBSCRIPTION_KIND,
+  type RouteRecord,
+} from './records.js';
 import type { RunningRoutes, Tally } from './running-routes.js';
 import type { BodyBudget } from '../../base/body-budget.js';
 import { NO_PEERS, type Peers } from '../peers.js';
@@ -81,7 +87,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
 
   /** Stores the routes of the configuration, and runs all routes. */
   async declare(): Promise<void> {
-    const isStored = [ROUTE_KIND, TAP_KIND].some(
+    const isStored = [ROUTE_KIND, INTERNAL_SUBSCRIPTION_KIND].some(
       (kind) => (this.#parts?.broker.registry.count(kind) ?? 0) > 0,
     );
     if (this.#declared.length === 0 && !isStored) return;

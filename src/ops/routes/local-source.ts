@@ -3,30 +3,36 @@ import { nameOf } from '../../core/access/principal.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { RouteBatch, RouteSource, Taken } from './ends.js';
+import type { RouteBatch, RouteSource, Taken } from './endpoints.js';
 import { LogReader } from './log-reader.js';
 import type { Reading } from './message.js';
-import { clientOf, isReadDirectly, requireEnd, requirementOf } from './names.js';
+import { clientOf, isReadDirectly, requireEndpoint, requirementOf } from './names.js';
 import type { RouteParts } from './parts.js';
 import { QueueReader } from './queue-reader.js';
 import { routeLabel, type RouteRecord } from './records.js';
-import { followTaps, storeBuiltIn, tapNames, tapOf, type Tapped } from './taps.js';
+import {
+  followInternalSubscriptions,
+  storeBuiltIn,
+  internalSubscriptionNames,
+  internalSubscriptionOf,
+  type Subscribed,
+} from './internal-subscriptions.js';
 import { readPlain } from '../../connectors/kit/portable/message.js';
-import type { Tap } from '../../connectors/kit/resources/route-ends.js';
+import type { InternalSubscription } from '../../connectors/kit/resources/route-endpoints.js';
 import { realTime, type Timer } from '../../base/clock.js';
 import type { NameWatch } from './name-watch.js';
 import type { Readers } from './readers.js';
-import type { ResolvedEnds } from './resolved-ends.js';
-import { chooseSite } from './site.js';
+import type { ResolvedEndpoints } from './resolved-endpoints.js';
+import { choosePlace } from './place.js';
 
-/** The wait before a route tries a failed change again, or repairs a tap whose deletion may be the first step of its source's. */
+/** The wait before a route tries a failed change again, or repairs an internal subscription whose deletion may be the first step of its source's. */
 export const RETRY_MS = 500;
 
 /** What a route reads at the moment. */
 interface Plan extends Omit<Reading, 'parts'> {
   /** One queue, or the logs. */
   readonly channels: readonly ChannelName[];
-  readonly tap: Tap | undefined;
+  readonly internalSubscription: InternalSubscription | undefined;
 }
 
 /** A source in this broker. The resource may come, go and gain partitions while the route runs. */
@@ -37,14 +43,14 @@ export class LocalSource implements RouteSource {
   onFollowed: (() => void) | undefined;
   readonly record: RouteRecord;
   readonly #parts: RouteParts;
-  readonly #ends: ResolvedEnds;
+  readonly #ends: ResolvedEndpoints;
   readonly #watch: NameWatch;
   readonly #readers: Readers;
   #problem: BrokerError | undefined;
   #retry: Timer | undefined;
-  #readsFormerTap = false;
+  #readsFormerInternalSubscription = false;
   #plan: Plan | undefined;
-  /** The queue of its tap, which also fills while the route may not read it. */
+  /** The queue of its internal subscription, which also fills while the route may not read it. */
   #copies: ChannelName | undefined;
   #reader: { readonly plan: Plan; readonly source: RouteSource } | undefined;
   /** Ends the running `take`. It is set from the start of a `take` until its batch is released. */
@@ -53,7 +59,7 @@ export class LocalSource implements RouteSource {
   #isFollowQueued = false;
   #isClosed = false;
 
-  constructor(parts: RouteParts, ends: ResolvedEnds, watch: NameWatch, readers: Readers) {
+  constructor(parts: RouteParts, ends: ResolvedEndpoints, watch: NameWatch, readers: Readers) {
     this.#parts = parts;
     this.record = ends.record;
     this.#ends = ends;
@@ -80,7 +86,7 @@ export class LocalSource implements RouteSource {
     return this.#plan?.resource.usesLog === true;
   }
 
-  /** Looks the ends up again, and opens or closes the taps. Never rejects. */
+  /** Looks the ends up again, and opens or closes the internal subscriptions. Never rejects. */
   follow(): Promise<void> {
     if (this.#isFollowQueued) return this.#following;
     this.#isFollowQueued = true;
@@ -90,7 +96,7 @@ export class LocalSource implements RouteSource {
       try {
         await this.#follow();
         await this.#ends.followTarget(() => this.hasBacklog());
-        this.#ends.moveTo(chooseSite(this.#parts, this.#ends.record, this));
+        this.#ends.moveTo(choosePlace(this.#parts, this.#ends.record, this));
       } catch (error) {
         this.#problem = BrokerError.from(error);
         this.#followLater();
@@ -102,13 +108,15 @@ export class LocalSource implements RouteSource {
   }
 
   async take(signal: AbortSignal, max: number): Promise<RouteBatch | undefined> {
-    // A former tap can be seen to be empty only while no batch is out.
-    if (this.#readsFormerTap) await this.follow();
+    // A former internal subscription can be seen to be empty only while no batch is out.
+    if (this.#readsFormerInternalSubscription) await this.follow();
     const taking = (this.#taking = new AbortController());
     const abort = (): void => taking.abort();
     signal.addEventListener('abort', abort);
     // Its last messages may expire instead of arriving.
-    const timer = this.#readsFormerTap ? realTime(this.#parts.clock).after(RETRY_MS, abort) : undefined;
+    const timer = this.#readsFormerInternalSubscription
+      ? realTime(this.#parts.clock).after(RETRY_MS, abort)
+      : undefined;
     let batch: RouteBatch | undefined;
     try {
       await this.#applyPlan();
@@ -163,18 +171,18 @@ export class LocalSource implements RouteSource {
   #forbiddenAmong(messages: readonly Taken[]): ReadonlySet<Taken> {
     const client = clientOf(this.#parts, this.record);
     if (this.resource !== undefined && !client.may(requirementOf(this.resource, 'read')))
-      requireEnd(this.#parts, this.record, this.#ends.source);
-    const tap = this.#reader?.plan.tap;
+      requireEndpoint(this.#parts, this.record, this.#ends.source);
+    const internalSubscription = this.#reader?.plan.internalSubscription;
     return new Set(
       messages.filter(({ stored }) => {
-        const channel = tap?.topicOf?.(stored.message);
+        const channel = internalSubscription?.topicOf?.(stored.message);
         return channel !== undefined && !client.may({ kind: 'queue', access: 'read', channel });
       }),
     );
   }
 
-  #problemWithTopics({ tap, resource }: Plan): BrokerError | undefined {
-    if (tap?.skipsAll?.(resource.channel) !== true) return undefined;
+  #problemWithTopics({ internalSubscription, resource }: Plan): BrokerError | undefined {
+    if (internalSubscription?.skipsAll?.(resource.channel) !== true) return undefined;
     return new BrokerError(
       'forbidden',
       `Its owner ${nameOf(this.record.owner ?? '')} may read its filter, but not the topics that match it, so their messages are skipped.`,
@@ -190,17 +198,18 @@ export class LocalSource implements RouteSource {
     this.resource = source;
     this.#watch.listen(this.#followNow, names);
     this.#readers.set(this, source);
-    const tapped = await followTaps(parts, record, source);
-    this.#watch.listen(this.#followLater, tapNames(parts, record.id));
+    const subscribed = await followInternalSubscriptions(parts, record, source);
+    this.#watch.listen(this.#followLater, internalSubscriptionNames(parts, record.id));
     const problem = this.#problemWith(source);
     const direct = source && isReadDirectly(parts, source) ? source : undefined;
-    // The copies that a deleted source has left in its tap are still delivered.
-    const resource = source === undefined || problem === undefined ? (tapped?.queue ?? direct) : undefined;
-    const plan = resource && (await this.#planOf(resource, tapped));
-    this.#copies = tapped?.queue.channel;
+    // The copies that a deleted source has left in its internal subscription are still delivered.
+    const resource =
+      source === undefined || problem === undefined ? (subscribed?.queue ?? direct) : undefined;
+    const plan = resource && (await this.#planOf(resource, subscribed));
+    this.#copies = subscribed?.queue.channel;
     this.#problem = problem;
-    if (tapped?.isFormer === true && !this.#readsFormerTap) this.#taking?.abort();
-    this.#readsFormerTap = tapped?.isFormer === true;
+    if (subscribed?.isFormer === true && !this.#readsFormerInternalSubscription) this.#taking?.abort();
+    this.#readsFormerInternalSubscription = subscribed?.isFormer === true;
     if (plan?.channels.join() === this.#plan?.channels.join() && resource?.kind === this.#plan?.resource.kind)
       return;
     this.#plan = plan;
@@ -208,15 +217,15 @@ export class LocalSource implements RouteSource {
     else this.#taking.abort();
   }
 
-  async #planOf(resource: Resource, tapped: Tapped | undefined): Promise<Plan> {
-    const collection = this.#parts.manager.collection(tapped?.kind ?? resource.kind);
-    const source = tapped === undefined ? resource : collection.get(tapped.source);
+  async #planOf(resource: Resource, subscribed: Subscribed | undefined): Promise<Plan> {
+    const collection = this.#parts.manager.collection(subscribed?.kind ?? resource.kind);
+    const source = subscribed === undefined ? resource : collection.get(subscribed.source);
     return {
       resource,
-      read: (await collection.routeEnd?.reader?.()) ?? readPlain,
+      read: (await collection.routeEndpoint?.reader?.()) ?? readPlain,
       topic: source?.role === 'queue' ? undefined : source,
-      tap: tapped && collection.routeEnd?.tap,
-      endedAt: tapped?.endedAt,
+      internalSubscription: subscribed && collection.routeEndpoint?.internalSubscription,
+      endedAt: subscribed?.endedAt,
       channels: channelsOf(resource),
     };
   }
@@ -225,7 +234,7 @@ export class LocalSource implements RouteSource {
     const parts = this.#parts;
     const { record } = this;
     try {
-      requireEnd(parts, record, this.#ends.source);
+      requireEndpoint(parts, record, this.#ends.source);
     } catch (error) {
       const problem = BrokerError.from(error);
       // No change announces the end of a doubt about the leadership.
@@ -233,7 +242,7 @@ export class LocalSource implements RouteSource {
       return problem;
     }
     if (source === undefined) return undefined;
-    if (tapOf(parts, source.kind) !== undefined) return undefined;
+    if (internalSubscriptionOf(parts, source.kind) !== undefined) return undefined;
     const isRunning = parts.manager.isRunning(source.kind);
     if (
       !isReadDirectly(parts, source) ||

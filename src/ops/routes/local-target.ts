@@ -4,10 +4,10 @@ import { BrokerError } from '../../core/errors.js';
 import { routingOf } from '../resources/view.js';
 import type { Fitting } from './fit.js';
 import { fillKey, usesKey } from './key-template.js';
-import { clientOf, isReadDirectly, requireEnd, requirementOf } from './names.js';
+import { clientOf, isReadDirectly, requireEndpoint, requirementOf } from './names.js';
 import type { RouteParts } from './parts.js';
 import { routeLabel } from './records.js';
-import type { ResolvedEnds } from './resolved-ends.js';
+import type { ResolvedEndpoints } from './resolved-endpoints.js';
 
 /** A target during one batch. */
 export interface OpenTarget extends Fitting {
@@ -19,11 +19,11 @@ export interface OpenTarget extends Fitting {
 /** A route's target. The resource may come and go while the route runs. */
 export class LocalTarget {
   readonly #parts: RouteParts;
-  readonly ends: ResolvedEnds;
+  readonly ends: ResolvedEndpoints;
   readonly #isSource: (resource: Resource) => boolean;
 
   /** `isSource` says whether any route reads a resource. */
-  constructor(parts: RouteParts, ends: ResolvedEnds, isSource: (resource: Resource) => boolean) {
+  constructor(parts: RouteParts, ends: ResolvedEndpoints, isSource: (resource: Resource) => boolean) {
     this.#parts = parts;
     this.ends = ends;
     this.#isSource = isSource;
@@ -32,7 +32,7 @@ export class LocalTarget {
   /** Throws a BrokerError that says why the target takes nothing now. */
   require(): Resource {
     const parts = this.#parts;
-    const resource = requireEnd(parts, this.ends.record, this.ends.target);
+    const resource = requireEndpoint(parts, this.ends.record, this.ends.target);
     parts.manager.publisherOf(clientOf(parts, this.ends.record), resource);
     return resource;
   }
@@ -44,7 +44,7 @@ export class LocalTarget {
     const client = clientOf(this.#parts, record);
     const request = { client, senderId: routeLabel(record).replace(' ', ':'), resource };
     const collection = manager.collection(resource.kind);
-    const writer = await collection.routeEnd?.writer?.(request).catch((caught: unknown) => {
+    const writer = await collection.routeEndpoint?.writer?.(request).catch((caught: unknown) => {
       throw manager.brokerErrorOf(resource.kind, caught);
     });
     const isTemplate = resource.isImplicit === true && usesKey(resource.id);

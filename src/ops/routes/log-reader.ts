@@ -10,7 +10,7 @@ import {
   type Store,
   type Stored,
   type Taken,
-} from './ends.js';
+} from './endpoints.js';
 import { readTaken, tracedAs, type Reading } from './message.js';
 import { positionName, routeLabel, type RouteRecord } from './records.js';
 import type { SendOutcome } from '../../core/queue-types.js';

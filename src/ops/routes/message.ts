@@ -8,11 +8,11 @@ import {
   type PortableMessage,
 } from '../../connectors/kit/portable/message.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { PortableReader } from '../../connectors/kit/resources/route-ends.js';
+import type { PortableReader } from '../../connectors/kit/resources/route-endpoints.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Tags } from '../../core/message.js';
 import { decodeRefused } from './encoding.js';
-import { HOPS_MAX, type Stored, type Taken } from './ends.js';
+import { HOPS_MAX, type Stored, type Taken } from './endpoints.js';
 import { whyHeadIsTooLarge } from './head-size.js';
 import { readNote, type Note } from './note.js';
 import type { RouteParts } from './parts.js';
@@ -31,7 +31,7 @@ type Topic = Pick<Resource, 'kind' | 'id' | 'partition' | 'isImplicit'>;
 /** Where a route reads. */
 export interface Reading {
   readonly parts: RouteParts;
-  /** The queue or log, which is a tap's own queue if the source has one. */
+  /** The queue or log, which is an internal subscription's own queue if the source has one. */
   readonly resource: Resource;
   readonly read: PortableReader;
   /** The source, if the route copies its messages and does not move them. */

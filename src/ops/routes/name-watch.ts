@@ -16,9 +16,10 @@ export class NameWatch {
     this.#unwatch = [registry.watch(CHANNEL_NAMES, changed)];
     for (const kind of manager.kinds) {
       const collection = manager.collection(kind);
-      const { registryKind, tap, watch } = collection.routeEnd ?? {};
+      const { registryKind, internalSubscription, watch } = collection.routeEndpoint ?? {};
       if (watch !== undefined) this.#unwatch.push(watch(changed));
-      if (tap?.joinKind !== undefined) this.#unwatch.push(registry.watch(tap.joinKind, changed));
+      if (internalSubscription?.joinKind !== undefined)
+        this.#unwatch.push(registry.watch(internalSubscription.joinKind, changed));
       if (registryKind === undefined) continue;
       const unwatch = registry.watch(registryKind, (id, entry) => {
         if (entry === undefined) changed(id);

@@ -18,13 +18,13 @@ const END_CHARS_MAX = 56;
 export type Lookup = Pick<RouteParts, 'broker' | 'manager'>;
 
 /** One end of a route, with the kind that its definition names or that it was resolved to. */
-export interface EndName {
+export interface EndpointName {
   readonly channel: ChannelName;
   readonly kind: string | undefined;
   readonly access: Access;
 }
 
-export function sourceName({ broker }: Lookup, record: RouteRecord): EndName {
+export function sourceName({ broker }: Lookup, record: RouteRecord): EndpointName {
   return {
     channel: record.definition.from as ChannelName,
     kind: sourceKindOf(broker, record),
@@ -35,7 +35,7 @@ export function sourceName({ broker }: Lookup, record: RouteRecord): EndName {
 export function targetName(
   { broker }: Lookup,
   { definition: { to, toKind }, resolved }: RouteRecord,
-): EndName {
+): EndpointName {
   return {
     channel: to as ChannelName,
     kind: toKind ?? resolvedKind(broker, to, resolved?.target),
@@ -62,11 +62,14 @@ export function nameOf({
 }
 
 /** The resource behind an end. Without a kind, a queue wins over a log or an exchange of the same name. */
-export function findEnd({ broker, manager }: Lookup, { channel, kind }: EndName): Resource | undefined {
+export function findEndpoint(
+  { broker, manager }: Lookup,
+  { channel, kind }: EndpointName,
+): Resource | undefined {
   const fits = (found: Resource | undefined): boolean =>
     found !== undefined && found.role !== 'internal' && (kind ?? found.kind) === found.kind;
   const real = broker.resolve(channel);
-  const findOwn = (one: string) => () => manager.collection(one).routeEnd?.find?.(channel);
+  const findOwn = (one: string) => () => manager.collection(one).routeEndpoint?.find?.(channel);
   const finders = [
     ...manager.kinds.filter((one) => one === kind).map(findOwn),
     () => manager.find(channel),
@@ -82,12 +85,16 @@ export function findEnd({ broker, manager }: Lookup, { channel, kind }: EndName)
 }
 
 /** The link to an end, which need not exist. */
-export function linkToEnd(lookup: Lookup, relation: ResourceLink['relation'], end: EndName): ResourceLink {
-  const found = findEnd(lookup, end);
+export function linkToEnd(
+  lookup: Lookup,
+  relation: ResourceLink['relation'],
+  end: EndpointName,
+): ResourceLink {
+  const found = findEndpoint(lookup, end);
   if (found !== undefined) return { relation, kind: found.kind, id: found.id };
   const { prefixes, kinds } = lookup.manager;
   for (const one of kinds) {
-    const id = lookup.manager.collection(one).routeEnd?.idOf?.(end.channel);
+    const id = lookup.manager.collection(one).routeEndpoint?.idOf?.(end.channel);
     if (id !== undefined) return { relation, kind: one, id, missingName: id };
   }
   const { prefix = '', kind = NATIVE_KINDS.queue } =
@@ -107,11 +114,11 @@ export function clientOf({ gate, broker }: RouteParts, { owner }: RouteRecord): 
 }
 
 /** Throws a BrokerError that says why a running route cannot use an end. */
-export function requireEnd(parts: RouteParts, record: RouteRecord, end: EndName): Resource {
-  const resource = findEnd(parts, end);
+export function requireEndpoint(parts: RouteParts, record: RouteRecord, end: EndpointName): Resource {
+  const resource = findEndpoint(parts, end);
   const side = end.access === 'read' ? 'source' : 'target';
   if (resource === undefined) {
-    const other = end.kind === undefined ? undefined : findEnd(parts, { ...end, kind: undefined });
+    const other = end.kind === undefined ? undefined : findEndpoint(parts, { ...end, kind: undefined });
     const hint =
       other === undefined ? '' : ` The route uses the ${end.kind ?? ''} of that name, not the ${other.kind}.`;
     throw new BrokerError('not-found', `Its ${side} '${end.channel}' does not exist.${hint}`);
@@ -128,11 +135,11 @@ export function storageKey({ broker }: Lookup, { role, usesLog, channel }: Resou
   return `${role} ${usesLog ? 'log' : 'queue'} ${broker.resolve(channel)}`;
 }
 
-export function isSameEnd(lookup: Lookup, a: Resource, b: Resource): boolean {
+export function isSameEndpoint(lookup: Lookup, a: Resource, b: Resource): boolean {
   return storageKey(lookup, a) === storageKey(lookup, b);
 }
 
-/** Whether a route can read the resource without a tap. A topic that stores its messages only for its subscriptions needs one. */
+/** Whether a route can read the resource without an internal subscription. A topic that stores its messages only for its subscriptions needs one. */
 export function isReadDirectly({ events }: RouteParts, { role, usesLog, channel }: Resource): boolean {
   return role === 'queue' || (usesLog && !events.viewOf(channel).hasTopics);
 }

@@ -5,7 +5,7 @@ import type { ResourceManager } from '../../connectors/kit/resources/resource-ma
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
-import type { PatternCompiler } from '../../connectors/kit/resources/route-ends.js';
+import type { PatternCompiler } from '../../connectors/kit/resources/route-endpoints.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Placement } from '../../core/ports/placement.js';
 

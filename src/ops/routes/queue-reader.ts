@@ -1,6 +1,6 @@
 import type { Delivery, ReceiveRequest, SendOutcome, Ack } from '../../core/queue-types.js';
 import { requeue } from '../../connectors/kit/delivery/outcome.js';
-import { BATCH, type Result, type RouteBatch, type RouteSource, type Store } from './ends.js';
+import { BATCH, type Result, type RouteBatch, type RouteSource, type Store } from './endpoints.js';
 import { readTaken, type Reading } from './message.js';
 import { estimateBatch, measureBatch, type Reservation } from './batch-memory.js';
 

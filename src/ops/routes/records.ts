@@ -7,7 +7,7 @@ import type { RegistryIndex, RegistryView } from '../../core/registry/types.js';
 /** The kind of a route in the admin API. */
 export const ROUTE = 'route';
 export { ROUTE_KIND };
-export { TAP_KIND } from '../../connectors/kit/resources/route-records.js';
+export { INTERNAL_SUBSCRIPTION_KIND } from '../../connectors/kit/resources/route-records.js';
 
 export const ROUTE_LABEL_PREFIX = 'route ';
 
@@ -15,11 +15,11 @@ export const ROUTE_LABEL_PREFIX = 'route ';
 export const ROUTES_SERVICE = 'routes';
 
 /** The channel whose leader runs a route. */
-export type RouteSite = { readonly queue: ChannelName } | { readonly log: ChannelName };
+export type RoutePlace = { readonly queue: ChannelName } | { readonly log: ChannelName };
 
 export interface RouteRecord extends StoredRoute {
   /** Without a `site`, it runs on the controller's leader. An edit removes the site. */
-  readonly resolved?: (NonNullable<StoredRoute['resolved']> & { readonly site?: RouteSite }) | undefined;
+  readonly resolved?: (NonNullable<StoredRoute['resolved']> & { readonly site?: RoutePlace }) | undefined;
   readonly definition: RouteDefinition & { readonly name: string };
   /** It copies the events that its source's logs have stored since this time. A change of its source sets it again. */
   readonly createdAt: number;

@@ -1,8 +1,8 @@
 // A declared route without a `name` is named after its ends, so editing one of those renames it.
 import type { Broker } from '../../core/broker-api.js';
 import type { RouteDefinition } from './definition.js';
-import { BATCH } from './ends.js';
-import { findEnd, nameOf, sourceName } from './names.js';
+import { BATCH } from './endpoints.js';
+import { findEndpoint, nameOf, sourceName } from './names.js';
 import type { RouteParts } from './parts.js';
 import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord } from './records.js';
 import { isEmpty } from '../../core/queue-state.js';
@@ -27,7 +27,7 @@ export function findPredecessor(
   const sameSource = gone.filter((one) => hasSameSource(one.definition, definition));
   // A queue has only one route, whatever its name.
   const [first] = sameSource;
-  if (first !== undefined && findEnd(parts, sourceName(parts, first))?.role === 'queue') return first;
+  if (first !== undefined && findEndpoint(parts, sourceName(parts, first))?.role === 'queue') return first;
   const sameTarget = gone.filter(
     ({ definition: old }) =>
       old.to === definition.to && !all.some((one) => hasSameSource(one, old) && isNew(one)),

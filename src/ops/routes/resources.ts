@@ -19,7 +19,7 @@ import { BrokerError } from '../../core/errors.js';
 import { routeChanges } from './definition.js';
 import { filterText } from './filter.js';
 import type { RouteHost } from './host.js';
-import { linkToEnd, nameOf, sourceName, targetName, type EndName, type Lookup } from './names.js';
+import { linkToEnd, nameOf, sourceName, targetName, type EndpointName, type Lookup } from './names.js';
 import { deadLetterQueueOf, ROUTE, ROUTE_KIND, type RouteRecord } from './records.js';
 import { retryOnConflict } from '../../core/registry/conflicts.js';
 import { BY_SOURCE } from '../../core/queue-state.js';
@@ -172,11 +172,11 @@ function routesAt({ broker }: Lookup, end: Resource): readonly RegistryEntry<Rou
 }
 
 /** Whether an exported definition must name the kind, because the name alone does not lead to it. */
-function needsKind(lookup: Lookup, end: EndName): boolean {
+function needsKind(lookup: Lookup, end: EndpointName): boolean {
   return end.kind !== undefined && end.kind !== linkToEnd(lookup, 'source', { ...end, kind: undefined }).kind;
 }
 
-function sees(client: Client, { channel }: EndName): boolean {
+function sees(client: Client, { channel }: EndpointName): boolean {
   return client.sees('queue', channel) || client.sees('log', channel);
 }
 

@@ -1,12 +1,12 @@
 import type { Peers } from '../peers.js';
 import type { NameWatch } from './name-watch.js';
-import { findEnd, sourceName } from './names.js';
+import { findEndpoint, sourceName } from './names.js';
 import type { RouteParts } from './parts.js';
 import type { Readers } from './readers.js';
 import { findRoute, type RouteRecord } from './records.js';
 import { RoutePeers, type RouteQuestion, type RouteStatus } from './route-peers.js';
 import type { RunningRoute } from './running-routes.js';
-import { placeOf } from './site.js';
+import { placeOf } from './place.js';
 
 /** The routes of this node. */
 export interface OwnRoutes {
@@ -110,7 +110,7 @@ export class RouteSharing {
     const changed = (): void => queueMicrotask(resolve);
     const resolve = (): void => {
       const end = sourceName(this.#parts, record);
-      const source = isStopped ? undefined : findEnd(this.#parts, end);
+      const source = isStopped ? undefined : findEndpoint(this.#parts, end);
       readers.set(reader, source);
       watch.listen(
         changed,

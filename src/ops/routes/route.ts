@@ -4,7 +4,7 @@ import { DeliveryLoop, type Intake } from '../../connectors/kit/delivery/deliver
 import { pause } from '../../connectors/kit/delivery/pause.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import { BrokerError } from '../../core/errors.js';
-import { BATCH, type RouteBatch } from './ends.js';
+import { BATCH, type RouteBatch } from './endpoints.js';
 import type { LocalSource } from './local-source.js';
 import { Forwarder, type RouteCounts } from './forward.js';
 import type { LocalTarget } from './local-target.js';

@@ -3,25 +3,25 @@ import { BrokerError } from '../../core/errors.js';
 import { LocalSource, RETRY_MS } from './local-source.js';
 import { LocalTarget } from './local-target.js';
 import type { RouteParts } from './parts.js';
-import { findRoute, ROUTE_KIND, TAP_KIND, type RouteRecord } from './records.js';
+import { findRoute, ROUTE_KIND, INTERNAL_SUBSCRIPTION_KIND, type RouteRecord } from './records.js';
 import { Route } from './route.js';
-import { closeTaps } from './taps.js';
+import { closeInternalSubscriptions } from './internal-subscriptions.js';
 import type { RouteCounts } from './forward.js';
-import type { TapRecord } from '../../connectors/kit/resources/route-records.js';
+import type { InternalSubscriptionRecord } from '../../connectors/kit/resources/route-records.js';
 import { NameWatch } from './name-watch.js';
 import { Readers } from './readers.js';
-import { isSameRoute, ResolvedEnds } from './resolved-ends.js';
+import { isSameRoute, ResolvedEndpoints } from './resolved-endpoints.js';
 import type { OwnRoutes, RouteSharing } from './route-sharing.js';
 import type { RoutePeers } from './route-peers.js';
 import { Supervisor } from '../../connectors/kit/delivery/supervisor.js';
 import type { Worker } from '../../connectors/kit/delivery/worker-kind.js';
-import { placeOf } from './site.js';
+import { placeOf } from './place.js';
 
 export interface RunningRoute extends Worker<RouteRecord> {
   readonly record: RouteRecord;
   readonly source: LocalSource;
   readonly route: Route;
-  /** Resolves when its tap is open and it takes messages. */
+  /** Resolves when its internal subscription is open and it takes messages. */
   readonly started: Promise<void>;
 }
 
@@ -33,7 +33,7 @@ export interface Tally {
   sampled: number;
 }
 
-/** Runs the routes that belong on this node, and closes the taps of deleted ones. */
+/** Runs the routes that belong on this node, and closes the internal subscriptions of deleted ones. */
 export class RunningRoutes {
   readonly parts: RouteParts;
   /** By the id of the route. */
@@ -44,9 +44,9 @@ export class RunningRoutes {
   readonly #supervisor: Supervisor<RouteRecord, RunningRoute>;
   /** The routes that were running at the last `pause`. */
   readonly #paused = new Set<RunningRoute>();
-  /** What the next `sync` waits for: the ids of changed routes, and of those whose taps may be left over. */
+  /** What the next `sync` waits for: the ids of changed routes, and of those whose internal subscriptions may be left over. */
   readonly #changed = new Set<string>();
-  readonly #tapOwners = new Set<string>();
+  readonly #internalSubscriptionOwners = new Set<string>();
   /** The first look-ups of the routes that are starting. */
   readonly #lookups = new Set<Promise<void>>();
   readonly #watch: NameWatch;
@@ -88,11 +88,11 @@ export class RunningRoutes {
     );
     this.#unwatch = [
       registry.watch(ROUTE_KIND, () => void this.sync()),
-      // A topic that is created while its route is deleted may still get a tap.
-      registry.watch(TAP_KIND, (_name, entry) => {
-        const tap = entry?.value as TapRecord | undefined;
-        if (tap === undefined || this.#exists(tap.route)) return;
-        this.#tapOwners.add(tap.route);
+      // A topic that is created while its route is deleted may still get an internal subscription.
+      registry.watch(INTERNAL_SUBSCRIPTION_KIND, (_name, entry) => {
+        const internalSubscription = entry?.value as InternalSubscriptionRecord | undefined;
+        if (internalSubscription === undefined || this.#exists(internalSubscription.route)) return;
+        this.#internalSubscriptionOwners.add(internalSubscription.route);
         void this.sync();
       }),
       parts.gate.watch?.(() => {
@@ -115,7 +115,7 @@ export class RunningRoutes {
     return record && this.#supervisor.get(record.id);
   }
 
-  /** Resolves when the running routes and their taps match the registry. Never rejects: what fails is tried again later. */
+  /** Resolves when the running routes and their internal subscriptions match the registry. Never rejects: what fails is tried again later. */
   sync(): Promise<void> {
     if (this.#isSyncQueued) return this.#last;
     this.#isSyncQueued = true;
@@ -208,11 +208,11 @@ export class RunningRoutes {
       supervisor.review(id);
     }
     await Promise.all(changed.map((id) => supervisor.settled(id).then(() => supervisor.get(id)?.started)));
-    for (const id of changed) if (!this.#exists(id)) this.#tapOwners.add(id);
+    for (const id of changed) if (!this.#exists(id)) this.#internalSubscriptionOwners.add(id);
     for (const id of this.tallies.keys()) if (!this.#exists(id)) this.tallies.delete(id);
-    for (const id of [...this.#tapOwners]) {
-      if (this.parts.leads && !this.#exists(id)) await closeTaps(this.parts, id);
-      this.#tapOwners.delete(id);
+    for (const id of [...this.#internalSubscriptionOwners]) {
+      if (this.parts.leads && !this.#exists(id)) await closeInternalSubscriptions(this.parts, id);
+      this.#internalSubscriptionOwners.delete(id);
     }
   }
 
@@ -223,14 +223,16 @@ export class RunningRoutes {
     }
     this.#paused.clear();
     for (const id of this.#storedIds()) this.#changed.add(id);
-    for (const { value } of this.parts.broker.registry.list<TapRecord>(TAP_KIND))
-      this.#tapOwners.add(value.route);
+    for (const { value } of this.parts.broker.registry.list<InternalSubscriptionRecord>(
+      INTERNAL_SUBSCRIPTION_KIND,
+    ))
+      this.#internalSubscriptionOwners.add(value.route);
     this.#supervisor.start();
   }
 
   #start(record: RouteRecord): RunningRoute {
     const { parts } = this;
-    const ends = new ResolvedEnds(parts, record);
+    const ends = new ResolvedEndpoints(parts, record);
     const source = new LocalSource(parts, ends, this.#watch, this.#readers);
     const target = new LocalTarget(parts, ends, (resource) => this.#readers.has(resource));
     const results = { moved: 0, filtered: 0, 'dead-lettered': 0, dropped: 0 };

@@ -2,7 +2,7 @@ import { closestName } from '../../input/files/suggest.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { Broker } from '../../core/broker-api.js';
-import { isInternal, isTapName, type ChannelName } from '../../core/channel-name.js';
+import { isInternal, isInternalSubscriptionName, type ChannelName } from '../../core/channel-name.js';
 import type { MessageEventKind } from '../../core/ports/observer.js';
 import { routingOf } from '../resources/view.js';
 import type { Tracer } from '../trace/tracer.js';
@@ -58,7 +58,7 @@ export class ChannelMap {
     const map = new ChannelMap(sources);
     const aliases = broker.aliases();
     for (const name of [...broker.queues(''), ...broker.logs(''), ...aliases.map(({ alias }) => alias)])
-      if (!isInternal(name) && !isTapName(name)) map.#names.add(name);
+      if (!isInternal(name) && !isInternalSubscriptionName(name)) map.#names.add(name);
     // Through an alias, another protocol can send to any queue, and read any log.
     for (const { channel } of aliases)
       if (broker.logStats(channel) !== undefined) map.#allow(channel, LOG_EVENTS);

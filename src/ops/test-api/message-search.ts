@@ -8,7 +8,7 @@ import { ContentConditions, type Verdict } from './differences.js';
 import { viewOf, type MessageView } from './message-view.js';
 import type { MessageQuery } from './requests.js';
 import { ARRIVAL_EVENTS, Arrivals, type Arrival } from '../trace/arrivals.js';
-import { isTapName } from '../../core/channel-name.js';
+import { isInternalSubscriptionName } from '../../core/channel-name.js';
 import { RecentIds } from '../trace/recent-ids.js';
 
 /** Events that are read in one step, unless one of them needs its content compared. */
@@ -101,7 +101,9 @@ export class MessageSearch {
   isAt({ event, resource, source, target, sequence }: TracedEvent): boolean {
     const otherEnd = target ?? (event === 'filtered' ? source : undefined);
     const place =
-      isTapName(resource) && resource !== this.pattern.text ? this.#tappedTopicAt(sequence) : resource;
+      isInternalSubscriptionName(resource) && resource !== this.pattern.text
+        ? this.#tappedTopicAt(sequence)
+        : resource;
     return (
       (place !== undefined && this.isChannel(place)) || (otherEnd !== undefined && this.isChannel(otherEnd))
     );

@@ -87,7 +87,7 @@ export class TestApi {
       warnings.push(...(await finishHeldMessages(this.#parts, this.#waits.returned)));
       if (!keepResources) warnings.push(...((await this.#restorePoints?.update()) ?? []));
       const before = [...broker.queues(''), ...broker.logs('')];
-      // A route would otherwise deliver what it has already read, and repair the taps that are being restored.
+      // A route would otherwise deliver what it has already read, and repair the internal subscriptions that are being restored.
       await routes.running?.pause();
       try {
         // Before the broker is emptied, so that no message of a running producer keeps a time in the future.

@@ -71,7 +71,7 @@ export class Waits {
     this.#open = new OpenMessages(parts.broker, parts.tracer);
     this.#naming = namingOf(parts.broker, parts.tracer);
     parts.tracer.store.keepAliasViews((resource) => aliasViewsOf(resource, this.#naming));
-    parts.tracer.tap((event) => {
+    parts.tracer.internalSubscription((event) => {
       this.#backlog.observe(event);
       this.#open.observe(event);
       this.returned.observe(event);

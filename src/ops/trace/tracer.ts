@@ -83,7 +83,7 @@ export class Tracer {
   }
 
   /** Sets an observer that gets every event while tracing is on, also those that the rule does not select. */
-  tap(observer: MessageObserver): void {
+  internalSubscription(observer: MessageObserver): void {
     this.#observer = observer;
   }
 

@@ -9,7 +9,7 @@ import { Sends } from './sends.js';
 
 const KEYS = ['a', 'b', 'c'];
 
-/** A source of each sort: a queue, a topic that needs a tap, and a log with partitions. */
+/** A source of each sort: a queue, a topic that needs an internal subscription, and a log with partitions. */
 const ROUTES = [
   {
     protocol: sqsFifo,

@@ -6,7 +6,7 @@ import { channelName } from '../../../src/core/channel-name.js';
 import { clientsAt } from '../../interop/eventbridge/rig.js';
 import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { TAPPED, tapsAtCreation } from '../../support/broker/late-topics.js';
+import { TAPPED, internalSubscriptionsAtCreation } from '../../support/broker/late-topics.js';
 
 const broker = useBroker({ TEST_API_ENABLE: 'true', NAMESPACES_ENABLE: 'true' });
 const api = (): AdminApi => new AdminApi(broker());
@@ -16,7 +16,7 @@ const publish = (kind: string, id: string, of = api()) =>
   of.call('POST', `${pathOf(kind, id)}/publish`, { body: '{}' });
 const problemOf = async (of = api()) =>
   ((await of.get('route', 'r'))['problems'] as { message: string }[])[0]?.message;
-const tapCount = () => broker().broker.registry.count('polymq.route-tap');
+const internalSubscriptionCount = () => broker().broker.registry.count('polymq.route-tap');
 
 async function openChannel(vhost = '') {
   const connection = await connect(`amqp://127.0.0.1:${broker().address('amqp').port}/${vhost}`);
@@ -53,18 +53,18 @@ describe('a route that exists before its source', () => {
     { ...TAPPED[1], from: 'eventbridge.@111122223333/eu-west-1/t', definition: elsewhere },
     { ...TAPPED[2], from: 'gcp.@other/top', definition: { name: 'top', project: 'other' } },
   ])(
-    'has its tap in the change that creates $from, each time',
+    'has its internal subscription in the change that creates $from, each time',
     async ({ kind, from, definition, registryKind, message }) => {
       await api().create('route', { name: 'r', from, to: 'out' });
-      const counts = tapsAtCreation(broker(), registryKind);
+      const counts = internalSubscriptionsAtCreation(broker(), registryKind);
       for (const round of [1, 2]) {
         const { id } = await api().create(kind, definition);
         await api().call('POST', `${pathOf(kind, id)}/publish`, message);
         await poll(() => ready('out')).toBe(round);
-        // The route has not replaced the tap with one of its own.
+        // The route has not replaced the internal subscription with one of its own.
         expect(broker().broker.registry.list('polymq.route-tap')).toMatchObject([{ version: 1 }]);
         await api().call('DELETE', pathOf(kind, id));
-        await poll(tapCount).toBe(0);
+        await poll(internalSubscriptionCount).toBe(0);
       }
       expect(counts).toEqual([1, 1]);
       expect(broker().broker.queues('').join()).not.toContain('polymq-route-');
@@ -87,7 +87,7 @@ describe('a route that exists before its source', () => {
         await channels[0]!.deleteExchange('x');
       }
       await api().call('PATCH', pathOf('route', 'r'), { paused: false });
-      await poll(tapCount).toBe(0);
+      await poll(internalSubscriptionCount).toBe(0);
       expect(ready('out')).toBe(6);
     },
   );
@@ -104,7 +104,7 @@ describe('a route that exists before its source', () => {
     onTestFinished(() => clients.close());
     await clients.put('default');
     await poll(() => ready('out')).toBe(1);
-    expect(tapCount()).toBe(1);
+    expect(internalSubscriptionCount()).toBe(1);
   });
 
   it('notices a queue and a log that their first message creates', async () => {
@@ -115,7 +115,7 @@ describe('a route that exists before its source', () => {
     await poll(() => ready('out')).toBe(2);
   });
 
-  it("asks no right to the tap of the topic's creator", async () => {
+  it("asks no right to the internal subscription of the topic's creator", async () => {
     const rights = { Queues: true, EventsStore: true, Read: true, Write: true };
     const running = await startBroker({
       AUTHORIZATION_ENABLE: 'true',

@@ -38,7 +38,7 @@ const bodies = async (channel: string) => (await shown(channel)).map(({ body }) 
 const poll = <T>(read: () => T) => expect.poll(read, { interval: 5 });
 const problemOf = async (name: string, of = api()) =>
   ((await of.get('route', name))['problems'] as { message: string }[])[0]?.message;
-const taps = (running: RunningBroker = broker()) =>
+const internalSubscriptions = (running: RunningBroker = broker()) =>
   running.broker.queues('').filter((name) => name.includes('polymq-route-'));
 
 beforeEach(() => broker().testApi!.reset({}));
@@ -266,16 +266,16 @@ describe('a route', () => {
     ]);
   });
 
-  it('delivers what a deleted source has left, removes its tap, and follows a new source', async () => {
+  it('delivers what a deleted source has left, removes its internal subscription, and follows a new source', async () => {
     await create(['pubsub-topic', { name: 'top' }], ['route', { name: 'r', from: 'gcp.top', to: 'sqs.q' }]);
     expect((await api().topology()).nodes.filter(({ id }) => id.includes('polymq-route'))).toEqual([]);
     await publish('gcp.top', 'old');
     await api().call('DELETE', pathOf('pubsub-topic', 'top'));
     await create(['sqs-queue', { name: 'q' }]);
     await poll(() => bodies('sqs.q')).toEqual(['old']);
-    await poll(taps).toEqual([]);
+    await poll(internalSubscriptions).toEqual([]);
     await create(['pubsub-topic', { name: 'top' }]);
-    await poll(taps).toHaveLength(1);
+    await poll(internalSubscriptions).toHaveLength(1);
     await publish('gcp.top', 'new');
     await poll(() => bodies('sqs.q')).toEqual(['old', 'new']);
   });
@@ -354,7 +354,7 @@ describe('a route', () => {
     expect(await api().names('kind=route')).toEqual(['declared']);
   });
 
-  it('is kept by a reset if it is declared, and removed with its tap otherwise', async () => {
+  it('is kept by a reset if it is declared, and removed with its internal subscription otherwise', async () => {
     for (const body of ['first', 'second']) {
       await create(['sns-topic', { name: 'declared' }], ['sqs-queue', { name: 'declared' }]);
       await create(['route', { from: 'sns.declared', to: 'missing' }]);
@@ -362,7 +362,7 @@ describe('a route', () => {
       await poll(() => bodies('sqs.declared')).toEqual([body]);
       await broker().testApi!.reset({});
       expect(await api().names('kind=route')).toEqual(['declared']);
-      expect(taps()).toEqual([]);
+      expect(internalSubscriptions()).toEqual([]);
     }
   });
 });
@@ -415,6 +415,6 @@ describe('routes', () => {
     await ann.call('PATCH', pathOf('route', 'r'), { to: 'kafka.later' });
     await admin.create('kafka-topic', { name: 'later' });
     await poll(() => problemOf('r', ann)).toContain('Its owner ann may not write its target');
-    expect(taps(running)).toHaveLength(1);
+    expect(internalSubscriptions(running)).toHaveLength(1);
   });
 });

@@ -3,7 +3,7 @@ import type { RunningBroker } from '../../../src/app/index.js';
 
 const plain = { definition: { name: 't' }, message: { body: '{}' } };
 
-/** Each kind of source that a route reads through a tap, with an admin publish that it takes. */
+/** Each kind of source that a route reads through an internal subscription, with an admin publish that it takes. */
 export const TAPPED = [
   { ...plain, kind: 'sns-topic', from: 'sns.t', registryKind: 'aws.topic' },
   { ...plain, kind: 'eventbridge-bus', from: 'eventbridge.t', registryKind: 'aws.event-bus' },
@@ -25,8 +25,8 @@ export const TAPPED = [
   },
 ] as const;
 
-/** Collects how many taps a node knows at each moment at which it first sees a topic. */
-export function tapsAtCreation(
+/** Collects how many internal subscriptions a node knows at each moment at which it first sees a topic. */
+export function internalSubscriptionsAtCreation(
   { broker: { registry } }: RunningBroker,
   registryKind: string,
 ): readonly number[] {

@@ -2,7 +2,7 @@ import { startBroker } from '../../conformance/support/brokers.js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.js';
 import { clientsAt } from '../../interop/eventbridge/rig.js';
-import { TAPPED, tapsAtCreation } from '../../support/broker/late-topics.js';
+import { TAPPED, internalSubscriptionsAtCreation } from '../../support/broker/late-topics.js';
 import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 
@@ -38,7 +38,7 @@ describe.skipIf(natsMissing !== undefined)("routes' ends in a cluster", () => {
     const isSpread = async () => (await controller.broker.refresh(logs)?.then(() => true)) ?? false;
     await expect.poll(isSpread, PATIENT).toBe(true);
     for (const [i, { kind, definition, registryKind, message }] of TAPPED.entries()) {
-      const counts = tapsAtCreation(other, registryKind);
+      const counts = internalSubscriptionsAtCreation(other, registryKind);
       const { id } = await api.create(kind, definition);
       await api.call('POST', `${pathOf(kind, id)}/publish`, message);
       expect(counts, kind).toEqual([i + 1]);

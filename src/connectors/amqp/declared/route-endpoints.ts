@@ -1,7 +1,7 @@
 import { percentDecode } from '../../../base/percent.js';
-import { withRouteEnds } from '../../kit/resources/resource-tap.js';
+import { withRouteEndpoints } from '../../kit/resources/resource-subscription.js';
 import type { ConnectorResources } from '../../kit/resources/resources.js';
-import type { RouteEnd } from '../../kit/resources/route-ends.js';
+import type { RouteEndpoint } from '../../kit/resources/route-endpoints.js';
 import { EVERY_MESSAGE } from '../topology/binding-table.js';
 import type { Topology } from '../topology/topology.js';
 
@@ -9,11 +9,11 @@ import type { Topology } from '../topology/topology.js';
 export function withAmqpRouteEndpoints(
   resources: ConnectorResources,
   topology: Topology,
-  writer: NonNullable<RouteEnd['writer']>,
+  writer: NonNullable<RouteEndpoint['writer']>,
 ): ConnectorResources {
   const exchanges = resources.collections.find(({ kind }) => kind === 'amqp-exchange');
   const reader = async () => (await import('../portable/read.js')).readPortable;
-  return withRouteEnds(resources, {
+  return withRouteEndpoints(resources, {
     'amqp-queue': { reader, writer },
     'amqp-exchange': {
       // This reports the queues too.
@@ -30,7 +30,7 @@ export function withAmqpRouteEndpoints(
       },
       reader,
       writer,
-      tap: {
+      internalSubscription: {
         partsOf({ source: id, name }) {
           const [vhost, source] = id.split('/').map((part) => percentDecode(part));
           return {

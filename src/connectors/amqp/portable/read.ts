@@ -1,6 +1,6 @@
 import { ADDED, ADDED_PREFIX } from '../../kit/portable/additions.js';
 import { encodeKey, numberTypeOf, type Attribute, type AttributeType } from '../../kit/portable/message.js';
-import type { PortableReader } from '../../kit/resources/route-ends.js';
+import type { PortableReader } from '../../kit/resources/route-endpoints.js';
 import { readable } from '../mapping/edited-properties.js';
 import { foreignParts } from '../mapping/foreign-message.js';
 import { formatField } from '../mapping/json-headers.js';

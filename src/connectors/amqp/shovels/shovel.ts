@@ -16,7 +16,7 @@ import { reasonOf, type Session } from './session.js';
 import { Transfer } from './transfer.js';
 import type { ShovelUri } from './uri.js';
 import type { Worker } from '../../kit/delivery/worker-kind.js';
-import type { Mandate, PauseState } from '../../kit/delivery/mandate.js';
+import type { RunAsUser, PauseState } from '../../kit/delivery/run-as-user.js';
 import { ACCESSES } from '../../../core/access/resource.js';
 import { need, type Need } from '../../kit/access/declarations.js';
 import type { ImportedUsers } from '../access/imported-users.js';
@@ -394,7 +394,7 @@ async function ensureQueue(
 export function runAsUserOf(
   { importedUsers, topology }: ShovelContext,
   { owner, value }: ShovelRecord,
-): Mandate {
+): RunAsUser {
   if (owner === undefined || importedUsers.isAdministrator(owner)) return { owner, needs: [] };
   const { source, destination } = planOf(value);
   // With several URIs, the shovel goes on to the next one by itself.

@@ -2,8 +2,8 @@ import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change } from '../../../core/registry/types.js';
-import { attachTaps, untilTapped } from '../../kit/resources/attach-taps.js';
-import { TAP_KIND } from '../../kit/resources/route-records.js';
+import { attachInternalSubscriptions, untilSubscribed } from '../../kit/resources/attach-subscriptions.js';
+import { INTERNAL_SUBSCRIPTION_KIND } from '../../kit/resources/route-records.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.js';
 import { EVERY_MESSAGE } from './binding-table.js';
@@ -41,7 +41,7 @@ export class InternalSubscriptions {
   attachTransient(vhost: Vhost, exchange: ExchangeDefinition): Promise<unknown> | undefined {
     const { changes, bindings } = this.#plan(vhost, exchange);
     if (changes.length === 0) return undefined;
-    const unwatch = this.#broker.registry.watch(TAP_KIND, (key) => {
+    const unwatch = this.#broker.registry.watch(INTERNAL_SUBSCRIPTION_KIND, (key) => {
       if (key !== bindings[0]?.destination.name) return;
       unwatch();
       vhost.putExchange(exchange);
@@ -63,10 +63,10 @@ export class InternalSubscriptions {
   }
 
   untilSubscribed(vhost: Vhost, exchange: string, clock: Clock): Promise<void> {
-    return untilTapped({ broker: this.#broker, clock }, this.#sourceOf(vhost, exchange));
+    return untilSubscribed({ broker: this.#broker, clock }, this.#sourceOf(vhost, exchange));
   }
 
-  #sourceOf(vhost: Vhost, name: string): Parameters<typeof attachTaps>[1] {
+  #sourceOf(vhost: Vhost, name: string): Parameters<typeof attachInternalSubscriptions>[1] {
     return {
       kind: 'amqp-exchange',
       id: resourceKey(vhost.name, name),
@@ -83,7 +83,7 @@ export class InternalSubscriptions {
     const { sharing } = this.#topology;
     const bindings: Binding[] = [];
     const exchange = this.#sourceOf(vhost, source);
-    const changes = attachTaps({ broker, ids: this.#ids }, exchange, (name) => {
+    const changes = attachInternalSubscriptions({ broker, ids: this.#ids }, exchange, (name) => {
       const channel = this.#topology.mapping.ruleChannel(vhost.name, name);
       const queue: QueueDefinition = {
         name,

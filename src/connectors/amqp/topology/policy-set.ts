@@ -4,7 +4,7 @@ import { StepBudget } from '../../../base/step-budget.js';
 import { appliesToType, mergedDefinition } from '../mapping/policy-definition.js';
 import { StoredPattern } from '../mapping/stored-pattern.js';
 import type { AppliedPolicies, PolicyDefinition, QueueType } from '../model/types.js';
-import { isTapName } from '../../../core/channel-name.js';
+import { isInternalSubscriptionName } from '../../../core/channel-name.js';
 
 export const APPLY_TO = ['all', 'queues', 'exchanges', 'classic_queues', 'quorum_queues', 'streams'] as const;
 /** The kinds of resources that a policy applies to. */
@@ -83,7 +83,7 @@ export class PolicySet {
   }
 
   ofQueue(name: string, type: QueueType): AppliedPolicies {
-    if (isTapName(name)) return NONE;
+    if (isInternalSubscriptionName(name)) return NONE;
     return this.#applied(
       name,
       ({ applyTo, definition }) =>

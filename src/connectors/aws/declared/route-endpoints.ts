@@ -1,5 +1,5 @@
 import { prefixOfKey } from '../../kit/access/namespaces.js';
-import { withRouteEnds } from '../../kit/resources/resource-tap.js';
+import { withRouteEndpoints } from '../../kit/resources/resource-subscription.js';
 import type { ConnectorResources } from '../../kit/resources/resources.js';
 import { BUS_KIND, RULE_KIND } from '../event-model/events/records.js';
 import { FIFO_SUFFIX } from '../shared/names.js';
@@ -26,7 +26,7 @@ export function withAwsRouteEndpoints(
     kind: 'sqs-queue',
     definition: { name, ...(prefixOfKey(source) !== '' && namespaceOf(services.config, source)), attributes },
   });
-  return withRouteEnds(resources, {
+  return withRouteEndpoints(resources, {
     'sqs-queue': {
       registryKind: QUEUE_KIND,
       reader,
@@ -38,7 +38,7 @@ export function withAwsRouteEndpoints(
       reader,
       writer: async (request) =>
         (await import('../sns/publishing/topic-writer.js')).topicWriter(services, request),
-      tap: {
+      internalSubscription: {
         joinKind: SUBSCRIPTION_KIND,
         partsOf({ source: topic, name }) {
           const queue = routeQueueOf(topic, name, topic.endsWith(FIFO_SUFFIX));
@@ -56,7 +56,7 @@ export function withAwsRouteEndpoints(
       registryKind: BUS_KIND,
       reader: async () => (await import('../messages/portable/read.js')).readEvent,
       writer: async (request) => (await import('../events/bus-writer.js')).busWriter(services, request),
-      tap: {
+      internalSubscription: {
         joinKind: RULE_KIND,
         storeBuiltIn: (channel) => storeDefaultBus(services, channel),
         partsOf: ({ source: bus, name }) => ({

@@ -1,6 +1,6 @@
 import { nextTurn } from '../../../base/turn.js';
 import type { ConsumerProfile, LeaseToken } from '../../../core/queue-types.js';
-import { PausedMandates } from '../../kit/delivery/mandate.js';
+import { PausedRunAsUsers } from '../../kit/delivery/run-as-user.js';
 import { requeue } from '../../kit/delivery/outcome.js';
 import { SCHEDULE_KIND } from '../event-model/scheduler/records.js';
 import { DESTINATION_KIND, RULE_KIND } from '../event-model/events/records.js';
@@ -22,13 +22,13 @@ interface HeldTarget {
  */
 export class HeldDeliveries {
   readonly #services: AwsContext;
-  readonly #paused: PausedMandates;
+  readonly #paused: PausedRunAsUsers;
   readonly #targets = new Map<string, HeldTarget>();
   #unwatch: readonly (() => void)[] | undefined;
 
   constructor(services: AwsContext) {
     this.#services = services;
-    this.#paused = new PausedMandates(services);
+    this.#paused = new PausedRunAsUsers(services);
   }
 
   /** False if the payload need not wait. */
@@ -38,7 +38,7 @@ export class HeldDeliveries {
     const key = `${behalf?.key ?? ''} ${target.Arn}`;
     const isHeld = this.#paused.holds(key, {
       label: `${sender} of ${queue} to ${target.Arn}`,
-      mandate: () => decidingRunAs(this.#services, { queue, target, behalf }),
+      runAsUser: () => decidingRunAs(this.#services, { queue, target, behalf }),
       onChange: () => {
         const released = this.#release(key);
         clock.track?.(released);

@@ -137,7 +137,7 @@ function rule(config: AwsConfig, key: string, record: RuleRecord): Resource {
     channel: busChannel(busKey),
     isVisibleTo: (client) =>
       client.sees('queue', busChannel(busKey)) && isListed(client, () => ownedRule(config, key, record)),
-    mandate: () => ruleRunAs(config, key, record),
+    runAsUser: () => ruleRunAs(config, key, record),
     role: 'route',
     usesLog: false,
     routing,
@@ -197,7 +197,7 @@ function destination(config: AwsConfig, key: string, record: DestinationRecord):
     type: API_DESTINATION.type,
     name: key,
     channel: destinationResource(key),
-    mandate: () => destinationRunAs(key, record),
+    runAsUser: () => destinationRunAs(key, record),
     role: 'route',
     usesLog: false,
     routing: () => ({

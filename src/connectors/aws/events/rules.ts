@@ -1,6 +1,6 @@
 import type { Change, RegistryEntry } from '../../../core/registry/types.js';
 import { nameOfKey } from '../../kit/access/namespaces.js';
-import { ownerAfterRepeat, ownerFor } from '../../kit/delivery/mandate.js';
+import { ownerAfterRepeat, ownerFor } from '../../kit/delivery/run-as-user.js';
 import type { Listing } from '../../kit/resources/listing.js';
 import { isListed } from '../shared/access/ownership.js';
 import type { AwsConfig } from '../config/config.js';

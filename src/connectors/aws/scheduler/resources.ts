@@ -133,7 +133,7 @@ function schedule(config: AwsConfig, key: string, record: ScheduleRecord): Resou
     channel: groupChannel(group),
     isVisibleTo: (client) =>
       client.sees('queue', groupChannel(group)) && isListed(client, () => ownedSchedule(config, key, record)),
-    mandate: () => scheduleRunAs(config, key, record),
+    runAsUser: () => scheduleRunAs(config, key, record),
     role: 'route',
     usesLog: false,
     routing,

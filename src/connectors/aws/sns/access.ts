@@ -2,7 +2,7 @@ import { timingSafeEqual } from 'node:crypto';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { Audit, Need, Right } from '../../kit/access/declarations.js';
 import { digestOf } from '../../kit/access/secrets.js';
-import { hasRight } from '../../kit/delivery/mandate.js';
+import { hasRight } from '../../kit/delivery/run-as-user.js';
 import { isolationNeeds, isOwner, nonOwnerNeeds } from '../shared/access/ownership.js';
 import {
   givenText,

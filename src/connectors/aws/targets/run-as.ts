@@ -1,6 +1,6 @@
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import { need } from '../../kit/access/declarations.js';
-import { pauseReason, type Mandate } from '../../kit/delivery/mandate.js';
+import { pauseReason, type RunAsUser } from '../../kit/delivery/run-as-user.js';
 import type { AwsConfig } from '../config/config.js';
 import { scheduleRunAs, scheduleTargets } from '../event-model/scheduler/owners.js';
 import type { ScheduleRecord } from '../event-model/scheduler/records.js';
@@ -19,7 +19,7 @@ import type { AwsContext } from '../shared/context.js';
 export type Addressed = Pick<HandOver, 'queue' | 'target' | 'behalf'>;
 
 interface Sender {
-  readonly runAs: Mandate;
+  readonly runAs: RunAsUser;
   readonly targets: readonly TargetDescription[];
 }
 
@@ -39,7 +39,7 @@ function readSender(config: AwsConfig, { kind, key, value }: RegistryEntry): Sen
 }
 
 /** The current run-as user of the rule or schedule, so that a new owner gets the backlog. Undefined if it no longer has this target. */
-function senderRunAs({ broker, config }: AwsContext, { behalf, target }: Addressed): Mandate | undefined {
+function senderRunAs({ broker, config }: AwsContext, { behalf, target }: Addressed): RunAsUser | undefined {
   const entry = behalf && broker.registry.get<object>(behalf.kind, behalf.key);
   if (entry === undefined) return undefined;
   const sender = SENDERS.get(entry.value) ?? readSender(config, entry);
@@ -48,7 +48,7 @@ function senderRunAs({ broker, config }: AwsContext, { behalf, target }: Address
 }
 
 /** The run-as user whose rights decide whether a payload waits. An API destination has its own, in addition to the rule's. */
-export function decidingRunAs(services: AwsContext, one: Addressed): Mandate | undefined {
+export function decidingRunAs(services: AwsContext, one: Addressed): RunAsUser | undefined {
   const { broker, clients, config } = services;
   const runAs = senderRunAs(services, one);
   if (pauseReason(clients, runAs) !== undefined) return runAs;

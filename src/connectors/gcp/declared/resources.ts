@@ -33,7 +33,7 @@ import type { GcpServices } from '../services.js';
 import { SUBSCRIBER_OPERATIONS } from '../subscriber/operations/index.js';
 import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { subscriptionDefinition, topicDefinition } from './schema.js';
-import { withRouteEnds } from '../../kit/resources/resource-tap.js';
+import { withRouteEndpoints } from '../../kit/resources/resource-subscription.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../registry/records.js';
 
 type Declared = Readonly<Record<string, JsonValue>> & { readonly name: string; readonly project?: string };
@@ -88,13 +88,13 @@ export function runningResources(servicesOf: ServicesOf): ConnectorResources {
   });
   const { defaultProject } = servicesOf(undefined).config;
   const reader = async () => readPortable;
-  return withRouteEnds(running, {
+  return withRouteEndpoints(running, {
     'pubsub-subscription': { registryKind: SUBSCRIPTION_KIND, reader },
     'pubsub-topic': {
       registryKind: TOPIC_KIND,
       reader,
       writer: async (request) => portableWriter(servicesOf(request.client), request),
-      tap: {
+      internalSubscription: {
         joinKind: SUBSCRIPTION_KIND,
         partsOf({ source, name }) {
           const topic = catalog.projects.reachableName(defaultProject, 'topics', source);

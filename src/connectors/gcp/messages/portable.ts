@@ -6,7 +6,7 @@ import {
   type PortableMessage,
 } from '../../kit/portable/message.js';
 import { groupOfKey, type PortableWriter, type WriterRequest } from '../../kit/portable/writer.js';
-import type { PortableReader } from '../../kit/resources/route-ends.js';
+import type { PortableReader } from '../../kit/resources/route-endpoints.js';
 import { GCP_LIMITS } from '../config.js';
 import { topicChannel } from '../names/resource-names.js';
 import { checkRequest, hasPublishSteps, isValidAttribute } from '../publisher/publish-checks.js';

@@ -1,5 +1,5 @@
 import { need } from '../../kit/access/declarations.js';
-import { hasRight, ownerAfterRepeat, ownerFor, type Mandate } from '../../kit/delivery/mandate.js';
+import { hasRight, ownerAfterRepeat, ownerFor, type RunAsUser } from '../../kit/delivery/run-as-user.js';
 import { subscriptionChannel, topicChannel } from '../names/resource-names.js';
 import type { SubscriptionInfo, SubscriptionRecord } from '../registry/records.js';
 import type { GcpServices } from '../services.js';
@@ -7,7 +7,10 @@ import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
 type PushOwner = Pick<SubscriptionRecord, 'owner' | 'ownerReadsTopic'>;
 
-export function pushMandate(id: string, { owner, ownerReadsTopic, topicId }: SubscriptionRecord): Mandate {
+export function pushRunAsUser(
+  id: string,
+  { owner, ownerReadsTopic, topicId }: SubscriptionRecord,
+): RunAsUser {
   const needs = [need('read', 'queue', subscriptionChannel(id))];
   if (ownerReadsTopic === true && topicId !== '') needs.push(need('read', 'log', topicChannel(topicId)));
   return { owner, needs };
@@ -23,7 +26,7 @@ export function pushOwnerOf(
   const endpoint = pushConfig?.pushEndpoint ?? '';
   if (client === undefined || endpoint === '') return { owner: undefined, ownerReadsTopic: undefined };
   if (endpoint === before?.resource.pushConfig?.pushEndpoint)
-    return { owner: ownerAfterRepeat(clients, client, pushMandate(before.id, before.record)) };
+    return { owner: ownerAfterRepeat(clients, client, pushRunAsUser(before.id, before.record)) };
   const ownerReadsTopic = topicId !== '' && hasRight(client, need('read', 'log', topicChannel(topicId)));
   return { owner: ownerFor(client), ownerReadsTopic };
 }

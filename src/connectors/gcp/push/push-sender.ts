@@ -1,4 +1,4 @@
-import type { PauseState } from '../../kit/delivery/mandate.js';
+import type { PauseState } from '../../kit/delivery/run-as-user.js';
 import { GrowthGate } from '../transforms/growth-gate.js';
 import { TRANSFORM_LIMITS } from '../transforms/limits.js';
 import type { Log } from '../../../base/log.js';
@@ -60,7 +60,7 @@ export class PushSender {
     this.#info = info;
     this.#pause = pause;
     this.#source = new ConsumerSource({
-      mandate: pause,
+      pause,
       broker,
       clock,
       window: { room: () => this.#window.room(clock.now()), pausedUntil: () => this.#window.pausedUntil },

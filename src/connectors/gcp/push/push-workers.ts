@@ -8,7 +8,7 @@ import { isPush } from './push-endpoint.js';
 import { PushSender, type PushContext } from './push-sender.js';
 import { PUSH_LIMITS } from './limits.js';
 import { Supervisor } from '../../kit/delivery/supervisor.js';
-import { pushMandate } from './push-owner.js';
+import { pushRunAsUser } from './push-owner.js';
 
 /** Runs a sender for each push subscription whose partition this node leads. */
 export function pushWorkers(context: PushContext): Supervisor<SubscriptionInfo, PushSender> {
@@ -22,7 +22,7 @@ export function pushWorkers(context: PushContext): Supervisor<SubscriptionInfo, 
     placeOf: (info) =>
       isPush(info.resource) && !isHeldByTransforms(config, info) ? subscriptionTarget(info.id) : undefined,
     isSame: (before, now) => before.record.createdAt === now.record.createdAt,
-    ownerOf: ({ id, record }) => pushMandate(id, record),
+    ownerOf: ({ id, record }) => pushRunAsUser(id, record),
     start: (info, pause) =>
       placement.isHere(subscriptionTarget(info.id)) ? new PushSender(context, info, pause) : undefined,
   });

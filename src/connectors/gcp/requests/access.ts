@@ -1,6 +1,6 @@
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { requireNeeds, type Right } from '../../kit/access/declarations.js';
-import { hasRight } from '../../kit/delivery/mandate.js';
+import { hasRight } from '../../kit/delivery/run-as-user.js';
 import type { Projects } from '../names/projects.js';
 import { needOn, PUBSUB_ACCESS, type Asked } from './declarations.js';
 

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import { attributeTags, NO_BODY, type Attribute, type PortableMessage } from '../../kit/portable/message.js';
 import type { PortableWriter, WriterRequest } from '../../kit/portable/writer.js';
-import type { PortableReader } from '../../kit/resources/route-ends.js';
+import type { PortableReader } from '../../kit/resources/route-endpoints.js';
 import { requireTopic } from '../session/rights.js';
 import type { Shared } from '../shared.js';
 import { timestampRangeOf, topicRulesOf } from '../topics/topic-config.js';

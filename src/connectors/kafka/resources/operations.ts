@@ -68,7 +68,7 @@ export function runningResources(
     'kafka-topic': {
       operations,
       ...publishing(shared, clock),
-      routeEnd: {
+      routeEndpoint: {
         reader: async () => readPortable,
         writer: async (request) => portableWriter(shared, { clock, ids }, request, turn++),
       },

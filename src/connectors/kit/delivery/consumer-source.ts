@@ -3,7 +3,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Consumer, ConsumeRequest, ConsumerProfile, Delivery } from '../../../core/queue-types.js';
 import { RECOVERY_MS, type Intake, type Source } from './delivery-loop.js';
-import type { PauseState } from './mandate.js';
+import type { PauseState } from './run-as-user.js';
 import { requeue } from './outcome.js';
 
 /** Limits the number of attempts that run at once. */
@@ -25,7 +25,7 @@ export interface ConsumerSourceOptions {
   /** The limit on the bodies of all running attempts. One larger message still passes. Absent: no limit. */
   readonly bytesMax?: number;
   /** While it has a reason, no messages are taken. Call `applyWindow` when that changes. */
-  readonly mandate?: PauseState & { close?(): void };
+  readonly pause?: PauseState;
   readonly heldFor?: ConsumerProfile['heldFor'];
   /** Says what to consume. It is called for each new consumer, so it can follow changed settings. */
   request(): Pick<ConsumeRequest, 'channel' | 'dispatchMode' | 'consumer' | 'perSubChannelMax'>;
@@ -62,7 +62,7 @@ export class ConsumerSource implements Source<Delivery> {
       },
       heldFor: options.heldFor,
       pause: () => {
-        const reason = this.#intake && options.mandate?.reason;
+        const reason = this.#intake && options.pause?.reason;
         if (reason !== undefined) return { reason };
         const until = window.pausedUntil?.() ?? 0;
         const isPaused = this.#intake !== undefined && until > clock.now();
@@ -76,7 +76,6 @@ export class ConsumerSource implements Source<Delivery> {
     this.#intake = intake;
     intake.closing.addEventListener('abort', () => {
       this.#intake = undefined;
-      this.#options.mandate?.close?.();
       this.#timer?.cancel();
       this.#cancelConsumer();
     });
@@ -113,7 +112,7 @@ export class ConsumerSource implements Source<Delivery> {
   applyWindow(): void {
     const { clock, window } = this.#options;
     if (this.#intake === undefined || this.#needsPreparing) return;
-    if (this.#options.mandate?.reason !== undefined) {
+    if (this.#options.pause?.reason !== undefined) {
       // A consumer without credit stays, so that the queue can say why its messages wait.
       if (this.#credit > 0) this.#cancelConsumer();
       if (this.#consumer === undefined) this.#consume(this.#intake);

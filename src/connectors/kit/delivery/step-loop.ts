@@ -1,7 +1,7 @@
 import { realTime, type Clock } from '../../../base/clock.js';
 import { nextTurn } from '../../../base/turn.js';
 import { RECOVERY_MS } from './delivery-loop.js';
-import type { PauseState } from './mandate.js';
+import type { PauseState } from './run-as-user.js';
 import { pause } from './pause.js';
 
 export interface StepLoopOptions {

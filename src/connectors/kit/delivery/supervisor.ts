@@ -4,7 +4,7 @@ import { within } from '../../../base/within.js';
 import type { BrokerView } from '../../../core/broker-api.js';
 import type { Placement, RoutingTarget } from '../../../core/ports/placement.js';
 import { RECOVERY_MS } from './delivery-loop.js';
-import { MandateWatch, NEVER_PAUSED, type RightsSource } from './mandate.js';
+import { RunAsUserWatch, NEVER_PAUSED, type RightsSource } from './run-as-user.js';
 import { PlaceWatch } from './place-watch.js';
 import type { Worker, WorkerKind } from './worker-kind.js';
 
@@ -19,7 +19,7 @@ export interface SupervisorParts {
 interface Entry<Definition, Running> {
   definition: Definition;
   readonly worker: Running;
-  readonly mandate: MandateWatch | undefined;
+  readonly runAsUser: RunAsUserWatch | undefined;
 }
 
 /**
@@ -142,7 +142,7 @@ export class Supervisor<Definition, Running extends Worker<Definition> = Worker<
       this.#end(key, goesOn ? 'drain' : 'stop');
     } else if (entry !== undefined && goesOn) {
       entry.definition = definition;
-      entry.mandate?.check();
+      entry.runAsUser?.check();
       entry.worker.update?.(definition);
     } else {
       this.#end(key, 'stop');
@@ -182,41 +182,41 @@ export class Supervisor<Definition, Running extends Worker<Definition> = Worker<
   #begin(key: string, definition: Definition): void {
     const kind = this.#kind;
     let entry: Entry<Definition, Running> | undefined = undefined;
-    const mandate =
+    const runAsUser =
       kind.ownerOf &&
-      new MandateWatch(this.#parts, {
+      new RunAsUserWatch(this.#parts, {
         label: `${kind.kind} ${key}`,
-        mandate: () => kind.ownerOf?.(entry?.definition ?? definition),
+        runAsUser: () => kind.ownerOf?.(entry?.definition ?? definition),
         onChange: () => entry?.worker.update?.(entry.definition),
       });
     let worker: Running | undefined;
     try {
-      worker = kind.start(definition, mandate ?? NEVER_PAUSED);
+      worker = kind.start(definition, runAsUser ?? NEVER_PAUSED);
     } catch (error) {
       this.#retryLater(key, error);
     }
     if (worker === undefined) {
-      mandate?.close();
+      runAsUser?.close();
       return;
     }
-    entry = { definition, worker, mandate };
+    entry = { definition, worker, runAsUser };
     this.#running.set(key, entry);
     void worker.finished?.then(() => {
       if (this.get(key) !== worker) return;
       this.#running.delete(key);
-      mandate?.close();
+      runAsUser?.close();
     });
   }
 
   #end(key: string, how: 'drain' | 'stop'): void {
     const entry = this.#running.get(key);
     if (entry === undefined) return;
-    const { worker, mandate } = entry;
+    const { worker, runAsUser } = entry;
     this.#running.delete(key);
     const ending = (how === 'drain' ? (worker.drain?.() ?? worker.stop()) : worker.stop())
       .catch((error: unknown) => this.#logFailure('Internal error while stopping a worker', key, error))
       .finally(() => {
-        mandate?.close();
+        runAsUser?.close();
         this.#ending.delete(worker);
       });
     this.#ending.set(worker, ending);

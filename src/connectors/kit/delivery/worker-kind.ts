@@ -1,5 +1,5 @@
 import type { RoutingTarget } from '../../../core/ports/placement.js';
-import type { Mandate, PauseState } from './mandate.js';
+import type { RunAsUser, PauseState } from './run-as-user.js';
 
 /** Background work for one definition, such as the sender of a push subscription. Its methods are idempotent and never reject. */
 export interface Worker<Definition> {
@@ -28,7 +28,7 @@ export interface WorkerKind<Definition, Running extends Worker<Definition> = Wor
   /** Whether a worker can go on with the new definition. If not, it is stopped and replaced. Default: true. */
   isSame?(before: Definition, now: Definition): boolean;
   /** The worker is paused while this user lacks a right. It must then deliver nothing. */
-  ownerOf?(definition: Definition): Mandate | undefined;
+  ownerOf?(definition: Definition): RunAsUser | undefined;
   /** A worker starts only when its predecessor on this node has ended. Default: they may overlap. */
   readonly isExclusive?: boolean;
   /** Runs before each start, for example to load the worker's code. If it rejects, it is tried again after a pause. */

@@ -5,7 +5,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Tags } from '../../../core/message.js';
 import type { BodyDecoder } from '../decoding/body-decoder.js';
 import type { SchemaCatalog } from '../decoding/schema-catalog.js';
-import type { Mandate } from '../delivery/mandate.js';
+import type { RunAsUser } from '../delivery/run-as-user.js';
 import type { PortableMessage } from '../portable/message.js';
 import type { MessageFormat } from './message-format.js';
 import type { ReaderOperations, ReaderProgress, RecordFormat } from './partitions.js';
@@ -13,7 +13,7 @@ import type { RegistryEntry, RegistryIndex, RegistryView } from '../../../core/r
 import { readPage } from './listing.js';
 import { nameOfKey } from '../access/namespaces.js';
 import type { KindDescription } from './resource-kinds.js';
-import type { PatternCompiler, RouteEnd } from './route-ends.js';
+import type { PatternCompiler, RouteEndpoint } from './route-endpoints.js';
 import type { AddressReader } from './addresses.js';
 import type { MigrationSteps } from '../migration.js';
 
@@ -79,7 +79,7 @@ export interface ResourceCollection {
   /** Of a kind with the role `reader`. Absent while the connector is not running on this node. */
   readonly readers?: ReaderOperations | undefined;
   /** Absent: a route reads and writes its queue or log as a native one. */
-  readonly routeEnd?: RouteEnd | undefined;
+  readonly routeEndpoint?: RouteEndpoint | undefined;
 }
 
 export interface Resource {
@@ -120,7 +120,7 @@ export interface Resource {
     readonly isPaused?: boolean;
   };
   /** Of a resource that delivers on a user's behalf. */
-  readonly mandate?: () => Mandate | undefined;
+  readonly runAsUser?: () => RunAsUser | undefined;
   /** Of a route or a shovel, which checks its owner's rights itself: that principal. */
   readonly owner?: string | undefined;
   /** Of a resource that sends by itself at set times: the next few after `now`, in Unix ms. */
@@ -371,7 +371,7 @@ export function withOperations(
       string,
       Pick<
         ResourceCollection,
-        'operations' | 'publish' | 'publishesHere' | 'preview' | 'takesDelay' | 'readers' | 'routeEnd'
+        'operations' | 'publish' | 'publishesHere' | 'preview' | 'takesDelay' | 'readers' | 'routeEndpoint'
       >
     >
   >,

@@ -1,15 +1,15 @@
-// What every node knows of routes and their taps, from the registry alone.
+// What every node knows of routes and their internal subscriptions, from the registry alone.
 import type { IdSource } from '../../../base/ids.js';
 import type { BrokerView } from '../../../core/broker-api.js';
-import { TAP_PREFIX, type ChannelName } from '../../../core/channel-name.js';
+import { INTERNAL_SUBSCRIPTION_PREFIX, type ChannelName } from '../../../core/channel-name.js';
 import type { RegistryIndex } from '../../../core/registry/types.js';
-import type { TapKey } from './route-ends.js';
+import type { InternalSubscriptionKey } from './route-endpoints.js';
 
-/** The registry kind that remembers each tap until it has been closed. */
-export const TAP_KIND = 'polymq.route-tap';
+/** The registry kind that remembers each internal subscription until it has been closed. */
+export const INTERNAL_SUBSCRIPTION_KIND = 'polymq.route-tap';
 
 /** What the name of an end meant when a resource first had it. */
-export interface ResolvedEnd {
+export interface ResolvedEndpoint {
   readonly kind: string;
   readonly isQueue?: boolean | undefined;
   /** Of a target: it is a new topic, whose first subscriber the backlog waits for. */
@@ -25,55 +25,64 @@ export interface StoredRoute {
   /** The user whose access rules apply to it. Absent: none do. */
   readonly owner?: string | undefined;
   /** It is outside the definition, where an earlier release would take it for an edit. */
-  readonly resolved?: Partial<Record<'source' | 'target', ResolvedEnd | undefined>> | undefined;
+  readonly resolved?: Partial<Record<'source' | 'target', ResolvedEndpoint | undefined>> | undefined;
 }
 
-export interface TapRecord extends TapKey {
+export interface InternalSubscriptionRecord extends InternalSubscriptionKey {
   /** The id of its route. */
   readonly route: string;
   /** The kind of its source. */
   readonly kind: string;
   /** Absent until it has been opened. */
   readonly queue?: ChannelName | undefined;
-  /** Rises with each tap of the route. A source that is created again gets a new tap, while the old one may still hold messages. */
+  /** Rises with each internal subscription of the route. A source that is created again gets a new internal subscription, while the old one may still hold messages. */
   readonly generation: number;
   /** When its route got another source. Only the messages that it had by then are delivered. */
   readonly endedAt?: number | undefined;
 }
 
-const BY_ROUTE: RegistryIndex = { kind: TAP_KIND, groupOf: ({ value }) => (value as TapRecord).route };
+const BY_ROUTE: RegistryIndex = {
+  kind: INTERNAL_SUBSCRIPTION_KIND,
+  groupOf: ({ value }) => (value as InternalSubscriptionRecord).route,
+};
 
 /** Oldest first. */
-export function tapsOfRoute({ registry }: BrokerView, route: string): readonly TapRecord[] {
-  const taps = Array.from(registry.scanGroup<TapRecord>(BY_ROUTE, route), ({ value }) => value);
-  return taps.sort((a, b) => a.generation - b.generation);
+export function internalSubscriptionsOfRoute(
+  { registry }: BrokerView,
+  route: string,
+): readonly InternalSubscriptionRecord[] {
+  const internalSubscriptions = Array.from(
+    registry.scanGroup<InternalSubscriptionRecord>(BY_ROUTE, route),
+    ({ value }) => value,
+  );
+  return internalSubscriptions.sort((a, b) => a.generation - b.generation);
 }
 
 export function resolvedKind(
   broker: BrokerView,
   name: string,
-  end: ResolvedEnd | undefined,
+  end: ResolvedEndpoint | undefined,
 ): string | undefined {
   return end?.via === undefined || end.via === broker.resolve(name as ChannelName) ? end?.kind : undefined;
 }
 
-/** Undefined until the source has existed. A tap shows the kind before the route has stored it. */
+/** Undefined until the source has existed. An internal subscription shows the kind before the route has stored it. */
 export function sourceKindOf(
   broker: BrokerView,
   { id, definition, resolved }: StoredRoute,
 ): string | undefined {
   if (definition.fromKind !== undefined) return definition.fromKind;
   if (resolved?.source !== undefined) return resolvedKind(broker, definition.from, resolved.source);
-  return tapsOfRoute(broker, id).findLast(({ endedAt }) => endedAt === undefined)?.kind;
+  return internalSubscriptionsOfRoute(broker, id).findLast(({ endedAt }) => endedAt === undefined)?.kind;
 }
 
 /** Nobody can guess its name, so nobody can create the queue beforehand. */
-export function newTap(
+export function newInternalSubscription(
   { broker, ids }: { readonly broker: BrokerView; readonly ids: IdSource },
   { id: route, owner }: StoredRoute,
   { kind, id: source }: { readonly kind: string; readonly id: string },
-): TapRecord {
-  const name = TAP_PREFIX + ids.uuid().replaceAll('-', '').slice(-16);
-  const generation = (tapsOfRoute(broker, route).at(-1)?.generation ?? 0) + 1;
+): InternalSubscriptionRecord {
+  const name = INTERNAL_SUBSCRIPTION_PREFIX + ids.uuid().replaceAll('-', '').slice(-16);
+  const generation = (internalSubscriptionsOfRoute(broker, route).at(-1)?.generation ?? 0) + 1;
   return { route, kind, source, owner, name, generation };
 }

@@ -8,7 +8,7 @@ import {
   textAttributes,
   type PortableMessage,
 } from '../../kit/portable/message.js';
-import type { PortableReader } from '../../kit/resources/route-ends.js';
+import type { PortableReader } from '../../kit/resources/route-endpoints.js';
 import { textProblem, topicProblem } from '../topics/filters.js';
 import { FIELD_BYTES_MAX, withValidCharacters } from '../wire/fields.js';
 import { encodeProperties, readForwarded } from '../wire/properties.js';

@@ -4,7 +4,7 @@ import type { Link } from '../sessions/link.js';
 import type { FilterTree } from '../topics/filter-tree.js';
 import type { Qos } from '../wire/packets.js';
 
-/** What gets copies of messages: a session, a shared subscription, or a route's tap. */
+/** What gets copies of messages: a session, a shared subscription, or a route's internal subscription. */
 export interface Subscriber {
   /** Its name in traces, and that of its queue. */
   readonly channel: ChannelName;

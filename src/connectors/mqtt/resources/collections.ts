@@ -35,7 +35,7 @@ import {
   SHARE_PREFIX,
   shareChannel,
   STATE_CHANNEL,
-  TAP_PREFIX,
+  INTERNAL_SUBSCRIPTION_PREFIX,
   topicChannel,
   topicOfChannel,
 } from '../topics/names.js';
@@ -141,9 +141,9 @@ function shareResource({ group: name, filter }: ShareRecord): Resource {
   };
 }
 
-const TAP_TEXTS = { type: 'MQTT route queue', queueDeletion: 'Delete the route instead.' };
+const INTERNAL_SUBSCRIPTION_TEXTS = { type: 'MQTT route queue', queueDeletion: 'Delete the route instead.' };
 /** The connector's queues that exist once. */
-const SINGLE_QUEUES: ReadonlyMap<ChannelName, typeof TAP_TEXTS> = new Map([
+const SINGLE_QUEUES: ReadonlyMap<ChannelName, typeof INTERNAL_SUBSCRIPTION_TEXTS> = new Map([
   [
     STATE_CHANNEL,
     {
@@ -161,10 +161,12 @@ const SINGLE_QUEUES: ReadonlyMap<ChannelName, typeof TAP_TEXTS> = new Map([
 ]);
 
 function internalResource(channel: ChannelName): Resource {
-  const id = channel.startsWith(TAP_PREFIX) ? channel.slice(TAP_PREFIX.length) : keyOf(channel);
+  const id = channel.startsWith(INTERNAL_SUBSCRIPTION_PREFIX)
+    ? channel.slice(INTERNAL_SUBSCRIPTION_PREFIX.length)
+    : keyOf(channel);
   return {
     ...basicsOf(SHARE, id, channel),
-    ...(SINGLE_QUEUES.get(channel) ?? TAP_TEXTS),
+    ...(SINGLE_QUEUES.get(channel) ?? INTERNAL_SUBSCRIPTION_TEXTS),
     role: 'internal',
     describe: () => ({ definition: { name: id }, links: [] }),
   };
@@ -239,11 +241,11 @@ export function readResources(broker: Broker, isEnabled: boolean, services?: Ser
       {
         ...topics,
         named: (name) => (isInUse(name) ? [topicResource(name, services)] : []),
-        routeEnd: isEnabled ? { nameProblem } : {},
+        routeEndpoint: isEnabled ? { nameProblem } : {},
       },
       collection(RETAINED, retainedTopics, (id) => services?.parts.retained.get(id), retainedResource),
-      { ...sessions, routeEnd: { idOf: sessionIdOf, reader } },
-      { ...shares, routeEnd: { idOf: sharedSubscriptionIdOf, reader } },
+      { ...sessions, routeEndpoint: { idOf: sessionIdOf, reader } },
+      { ...shares, routeEndpoint: { idOf: sharedSubscriptionIdOf, reader } },
     ],
     ...(isEnabled && { readAddress }),
     find(channel) {
@@ -251,7 +253,7 @@ export function readResources(broker: Broker, isEnabled: boolean, services?: Ser
       if (topic !== undefined) return isEnabled && !isNative(channel) ? topics.get(topic) : undefined;
       const isOurs =
         SINGLE_QUEUES.has(channel) ||
-        [SESSION_PREFIX, SHARE_PREFIX, TAP_PREFIX].some((one) => channel.startsWith(one));
+        [SESSION_PREFIX, SHARE_PREFIX, INTERNAL_SUBSCRIPTION_PREFIX].some((one) => channel.startsWith(one));
       const record = isOurs ? recordAt(channel) : undefined;
       if (record === undefined) return undefined;
       if (channel.startsWith(SESSION_PREFIX)) return sessionResource(record as SessionRecord);

@@ -46,7 +46,7 @@ export function runningResources(services: Services): ConnectorResources {
     [TOPIC]: {
       publish: publisherOf(services),
       preview: previewOf(services),
-      routeEnd: {
+      routeEndpoint: {
         // A native queue or log of the same name hides the topic from other look-ups.
         find(channel) {
           const topic = topicOfChannel(channel);
@@ -54,7 +54,7 @@ export function runningResources(services: Services): ConnectorResources {
             ? undefined
             : stored.collections.find(({ kind }) => kind === TOPIC)?.get(topic);
         },
-        tap: services.taps,
+        internalSubscription: services.internalSubscriptions,
         nameProblem,
         reader: async () => readPortable,
         writer: async (request) => portableWriter(services, request),

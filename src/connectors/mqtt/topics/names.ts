@@ -10,7 +10,7 @@ export const QUEUE_KIND = 'mqtt.queue';
 /** No topic's name begins like these, because a topic's leading `~` is encoded. */
 export const SESSION_PREFIX = 'mqtt.~session.';
 export const SHARE_PREFIX = 'mqtt.~share.';
-export const TAP_PREFIX = 'mqtt.~route.';
+export const INTERNAL_SUBSCRIPTION_PREFIX = 'mqtt.~route.';
 export const STATE_CHANNEL = 'mqtt.~state' as ChannelName;
 /** Holds the messages of the bridged exchange until they are published to their topics. */
 export const INBOX_CHANNEL = 'mqtt.~exchange' as ChannelName;
@@ -58,8 +58,8 @@ export function shareChannel(group: string, filter: string): ChannelName {
   return shortened(`${SHARE_PREFIX}${encoded(group).replaceAll('~', '%7E')}~${encoded(filter)}`);
 }
 
-export function tapChannel(name: string): ChannelName {
-  return (TAP_PREFIX + name) as ChannelName;
+export function internalSubscriptionChannel(name: string): ChannelName {
+  return (INTERNAL_SUBSCRIPTION_PREFIX + name) as ChannelName;
 }
 
 /** The key of a queue's registry entry. */

@@ -28,10 +28,10 @@ import {
 } from './entity.js';
 import { channelOf, ENTITY_KIND } from './names.js';
 import { DEAD_LETTER_QUEUE_SETTINGS, queueSettingsOf } from './queue-settings.js';
-import { topicTaps } from './topic-taps.js';
+import { topicInternalSubscriptions } from './internal-subscriptions.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { ENTITY_CHANGE } from '../access/rights.js';
-import { untilTapped } from '../../kit/resources/attach-taps.js';
+import { untilSubscribed } from '../../kit/resources/attach-subscriptions.js';
 
 const SUBSCRIPTIONS_PER_TOPIC_MAX = 2_000;
 /** How many subscriptions of a topic are deleted in one change. */
@@ -104,10 +104,10 @@ export class Entities {
       };
       const entity = entityOf({ key: path.toLowerCase(), value: record, version: 1 });
       this.#check(client, entity);
-      const taps = kind === 'topic' ? topicTaps(this.#context, entity) : [];
-      await ownBroker.change([...creationOf(entity, record, topic), ...taps]);
+      const internalSubscriptions = kind === 'topic' ? topicInternalSubscriptions(this.#context, entity) : [];
+      await ownBroker.change([...creationOf(entity, record, topic), ...internalSubscriptions]);
       if (kind === 'topic' && this.#context.placement.isPartitioned)
-        await untilTapped(
+        await untilSubscribed(
           { broker: ownBroker, clock },
           { kind: 'servicebus-topic', id: entity.key, channel: entity.channel },
         );

@@ -6,7 +6,7 @@ import { deadLetteredFor } from '../messages/dead-letters.js';
 import type { ServiceBusMessage } from '../messages/message.js';
 import { matchRules, type RuleMiss } from '../rules/match.js';
 import { channelFor, deadLetterTo, outgoingTo, type Sending } from './outgoing.js';
-import { isTapName } from '../../../core/channel-name.js';
+import { isInternalSubscriptionName } from '../../../core/channel-name.js';
 
 /** How many of a subscription's rules a reason names. */
 const EXPLAINED_RULES_MAX = 5;
@@ -48,7 +48,7 @@ export function* fanOut(given: ServiceBusMessage, request: FanOutRequest): Steps
       copies.miss(subscription, 'inactive-subscriber', `the subscription's status is ${status}`);
       continue;
     }
-    if (isCapped && isTapName(subscription.channel)) {
+    if (isCapped && isInternalSubscriptionName(subscription.channel)) {
       copies.add(subscription, given);
       continue;
     }

@@ -25,7 +25,7 @@ import { keyOfId, ruleId, storedResources } from './collections.js';
 import { QUEUE, RULE, SUBSCRIPTION, TOPIC } from './kinds.js';
 import { previewing, publishing } from './publish.js';
 import { ruleOf } from './rule-definitions.js';
-import { withServiceBusRouteEnds } from './route-ends.js';
+import { withServiceBusRouteEnds } from './route-endpoints.js';
 import { portableWriter } from './portable.js';
 
 interface EntityDefinition extends Definition {

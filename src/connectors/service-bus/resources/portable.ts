@@ -16,7 +16,7 @@ import {
 import { groupOfKey, type PortableWriter, type WriterRequest } from '../../kit/portable/writer.js';
 import { changesOf } from '../../kit/resources/message-format.js';
 import type { AdminMessage } from '../../kit/resources/resources.js';
-import type { PortableReader } from '../../kit/resources/route-ends.js';
+import type { PortableReader } from '../../kit/resources/route-endpoints.js';
 import { requireEntity, subscriptionsOf } from '../entities/entity.js';
 import { ServiceBusError } from '../errors.js';
 import { mintId, ServiceBusMessage } from '../messages/message.js';

@@ -1,5 +1,5 @@
 import { countDrops } from '../reports/drops.js';
-import { isTapName } from '../../channel-name.js';
+import { isInternalSubscriptionName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError, NOT_ADMITTED } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
@@ -286,7 +286,7 @@ export class Enqueuer {
         refused = BrokerError.from(caught);
         if (isTransfer && (refused.kind === 'limit' || refused.errorCode === 'no-room')) throw refused;
         // A topic goes on without a subscriber's full queue. For a route's, it must refuse the publish, as it does during an alarm.
-        if (refused.kind === 'limit' && isTapName(message.channel))
+        if (refused.kind === 'limit' && isInternalSubscriptionName(message.channel))
           throw new BrokerError(
             'unavailable',
             `A route's backlog has reached its limit: ${refused.message}`,

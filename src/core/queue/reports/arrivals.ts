@@ -80,8 +80,8 @@ export function reportEnqueued(core: CoreContext, arrival: Arrival, queue: Queue
   const delayedTo = table.extras.size > 0 ? (table.extras.get(slot)?.delayedTo ?? 0) : 0;
   event.reason = arrival.reason;
   event.queueSlot = slot;
-  const { isTap, view, resource } = arrival.place;
-  event.transit = isTap ? 'internal' : view.transitOf?.(resource);
+  const { isInternalSubscription, view, resource } = arrival.place;
+  event.transit = isInternalSubscription ? 'internal' : view.transitOf?.(resource);
   if (delayedTo > 0) event.delayMs = delayedTo - table.enqueuedAt(slot);
   core.events.emit(event);
 }

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { pauseReason } from '../../../connectors/kit/delivery/mandate.js';
+import { pauseReason } from '../../../connectors/kit/delivery/run-as-user.js';
 import { isVisible, type ResourceManager } from '../../../connectors/kit/resources/resource-manager.js';
 import type { Resource } from '../../../connectors/kit/resources/resources.js';
 import { groupsOf, nameOf } from '../../../core/access/principal.js';
@@ -30,15 +30,15 @@ export async function findDeliveries(
 }
 
 function describeIfOwned(resource: Resource, gate: Gate, user: string): Delivery | undefined {
-  const mandate = resource.mandate?.();
-  const owner = mandate?.owner ?? resource.owner;
+  const runAsUser = resource.runAsUser?.();
+  const owner = runAsUser?.owner ?? resource.owner;
   if (owner === undefined) return undefined;
   if (nameOf(owner) !== user && !groupsOf(owner).includes(user)) return undefined;
   // A route or a shovel cannot run for an owner who may not even see it.
   const paused =
-    mandate === undefined
+    runAsUser === undefined
       ? !isVisible(resource, gate.clientOf(owner))
-      : pauseReason(gate, mandate) !== undefined;
+      : pauseReason(gate, runAsUser) !== undefined;
   return { kind: resource.kind, id: resource.id, paused };
 }
 

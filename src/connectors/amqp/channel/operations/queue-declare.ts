@@ -13,7 +13,7 @@ import { isReplyName } from '../../topology/direct-replies.js';
 import { cleanName, locked, queueName, readyCount, usableQueue, noteChange } from '../checks.js';
 import { recount } from '../remote-queue.js';
 import { checkReplyName } from '../consuming/reply-consumer.js';
-import { isTapName } from '../../../../core/channel-name.js';
+import { isInternalSubscriptionName } from '../../../../core/channel-name.js';
 import { AMQP_POINTS } from '../../strict-points.js';
 import type { ChannelHost } from '../host.js';
 import { AMQP_RIGHTS } from '../rights.js';
@@ -81,7 +81,8 @@ async function declare(channel: AmqpChannel, asked: Args): Promise<Queue> {
   const exclusiveTo = args.exclusive ? host.connectionId : undefined;
   const queue = await topology.createQueue(vhost, { name, exclusiveTo }, (queues) => {
     // A client on the network cannot avoid the limit by its choice of a name.
-    if (host.connectionId !== 0 || !isTapName(name)) host.limits.requireQueue(vhost.name, queues, name);
+    if (host.connectionId !== 0 || !isInternalSubscriptionName(name))
+      host.limits.requireQueue(vhost.name, queues, name);
     return definitionOf(channel, name, args);
   });
   // Another connection may have created the queue first.

@@ -3,7 +3,11 @@ import { inSlices } from '../../../../base/slices.js';
 import { ROUTE_KIND } from '../../../../core/queue-state.js';
 import type { RegistryView } from '../../../../core/registry/types.js';
 import { pause } from '../../../kit/delivery/pause.js';
-import { TAP_KIND, type StoredRoute, type TapRecord } from '../../../kit/resources/route-records.js';
+import {
+  INTERNAL_SUBSCRIPTION_KIND,
+  type StoredRoute,
+  type InternalSubscriptionRecord,
+} from '../../../kit/resources/route-records.js';
 import type { ConnectionContext } from '../../connection/context.js';
 import { tableToJson } from '../../mapping/json-headers.js';
 import { EVERY_MESSAGE } from '../../topology/binding-table.js';
@@ -63,8 +67,11 @@ export class Subscribers {
   #ofQueue(vhost: Vhost, queue: Queue, routeNames: ReadonlyMap<string, string>): Subscriber {
     const { name } = queue;
     const place = { vhost: vhost.name, name };
-    const tap = this.#registry.get<TapRecord>(TAP_KIND, name)?.value;
-    const route = tap && routeNames.get(tap.route);
+    const internalSubscription = this.#registry.get<InternalSubscriptionRecord>(
+      INTERNAL_SUBSCRIPTION_KIND,
+      name,
+    )?.value;
+    const route = internalSubscription && routeNames.get(internalSubscription.route);
     for (const binding of vhost.bindingsTo({ kind: 'queue', name }))
       if (!this.#reported.has(binding)) this.#reported.set(binding, this.#polls);
     return {

@@ -1,5 +1,5 @@
 import { need, type Need, type Right } from '../../../kit/access/declarations.js';
-import type { Mandate } from '../../../kit/delivery/mandate.js';
+import type { RunAsUser } from '../../../kit/delivery/run-as-user.js';
 import type { Owned } from '../../shared/access/ownership.js';
 import type { AwsConfig } from '../../config/config.js';
 import { busChannel, connectionResource, destinationResource, partsOfRuleKey } from './names.js';
@@ -11,7 +11,7 @@ export function busNeed(right: Right, bus: string): Need {
 }
 
 /** A rule reads its bus and writes to its targets. */
-export function ruleRunAs(config: AwsConfig, key: string, { owner, targets }: RuleRecord): Mandate {
+export function ruleRunAs(config: AwsConfig, key: string, { owner, targets }: RuleRecord): RunAsUser {
   return { owner, needs: [busNeed('read', partsOfRuleKey(key).bus), ...targetNeeds(config, targets)] };
 }
 
@@ -20,7 +20,7 @@ export function ownedRule(config: AwsConfig, key: string, { owner, targets }: Ru
 }
 
 /** Delivering needs some right to the destination, and Write on its connection. Only creating or changing it needs Manage. */
-export function destinationRunAs(key: string, { owner, connection }: DestinationRecord): Mandate {
+export function destinationRunAs(key: string, { owner, connection }: DestinationRecord): RunAsUser {
   return {
     owner,
     needs: [
@@ -30,6 +30,6 @@ export function destinationRunAs(key: string, { owner, connection }: Destination
   };
 }
 
-export function replayRunAs({ owner, bus }: ReplayRecord): Mandate {
+export function replayRunAs({ owner, bus }: ReplayRecord): RunAsUser {
   return { owner, needs: [busNeed('write', bus)] };
 }

@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { need, type Need, type Right } from '../../../kit/access/declarations.js';
-import type { Mandate } from '../../../kit/delivery/mandate.js';
+import type { RunAsUser } from '../../../kit/delivery/run-as-user.js';
 import type { Owned } from '../../shared/access/ownership.js';
 import type { AwsConfig } from '../../config/config.js';
 import { targetChannels, targetNeeds } from '../target-access.js';
@@ -27,7 +27,11 @@ export function scheduleTargets(
 }
 
 /** Firing needs some right to the group, and Write on the targets. Only creating or changing the schedule needs Manage on the group. */
-export function scheduleRunAs(config: AwsConfig, key: string, { owner, settings }: ScheduleRecord): Mandate {
+export function scheduleRunAs(
+  config: AwsConfig,
+  key: string,
+  { owner, settings }: ScheduleRecord,
+): RunAsUser {
   if (owner === undefined) return { owner, needs: [] };
   const onTargets = targetNeeds(config, scheduleTargets(config, key, settings));
   return { owner, needs: [groupNeed('any', partsOfScheduleKey(key).group), ...onTargets] };

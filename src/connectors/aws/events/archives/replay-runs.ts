@@ -1,5 +1,5 @@
 import type { Worker } from '../../../kit/delivery/worker-kind.js';
-import type { PauseState } from '../../../kit/delivery/mandate.js';
+import type { PauseState } from '../../../kit/delivery/run-as-user.js';
 import { StepLoop } from '../../../kit/delivery/step-loop.js';
 import { Supervisor } from '../../../kit/delivery/supervisor.js';
 import { LeaderCall } from '../../../kit/forwarding/leader-call.js';

@@ -1,6 +1,6 @@
 import type { Change, RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { ownerFor, pauseReason } from '../../../kit/delivery/mandate.js';
+import { ownerFor, pauseReason } from '../../../kit/delivery/run-as-user.js';
 import { FILTERED_LIST } from '../../shared/access/requirements.js';
 import type { AwsConfig } from '../../config/config.js';
 import { keyOf } from '../../shared/namespaces.js';

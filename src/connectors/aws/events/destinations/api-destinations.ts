@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import type { RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { parseAllowList } from '../../../../transport/outgoing/allow-list.js';
-import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/mandate.js';
+import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/run-as-user.js';
 import { FILTERED_LIST } from '../../shared/access/requirements.js';
 import { keyOf } from '../../shared/namespaces.js';
 import type { Call, ServiceOperation } from '../../shared/calls/operation.js';

@@ -8,7 +8,7 @@ import { changing } from '../operation.js';
 import { BUS_KIND } from '../../event-model/events/records.js';
 import { readTags } from '../tags.js';
 import { checkNewBusStrictly, checkTagsStrictly } from '../strict-checks.js';
-import { untilTapped } from '../../../kit/resources/attach-taps.js';
+import { untilSubscribed } from '../../../kit/resources/attach-subscriptions.js';
 
 /** CreateEventBus: creates the bus with the queue of its pending deliveries. */
 export const createEventBus = changing('CreateEventBus', onBus('manage', 'Name'), async (call) => {
@@ -27,6 +27,6 @@ export const createEventBus = changing('CreateEventBus', onBus('manage', 'Name')
   const now = services.clock.now();
   const value = { createdAt: now, modifiedAt: now, settings: readBusSettings(input), tags };
   await services.broker.change(busChanges(services, { kind: BUS_KIND, key, version: 0, value }));
-  await untilTapped(services, { kind: 'eventbridge-bus', id: key, channel: busChannel(key) });
+  await untilSubscribed(services, { kind: 'eventbridge-bus', id: key, channel: busChannel(key) });
   return { EventBusArn: busArn(services.config, key), ...value.settings };
 });

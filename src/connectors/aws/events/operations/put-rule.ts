@@ -1,4 +1,4 @@
-import { ownerFor } from '../../../kit/delivery/mandate.js';
+import { ownerFor } from '../../../kit/delivery/run-as-user.js';
 import { creatorRegion } from '../../shared/namespaces.js';
 import { optionalText } from '../../shared/calls/input.js';
 import { isRuleSchedule } from '../../event-model/timing/expression.js';

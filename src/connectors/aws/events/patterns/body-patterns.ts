@@ -4,7 +4,7 @@ import { bufferOf } from '../../../../base/bytes.js';
 import { readFilteredBody } from '../../../kit/decoding/filtered-body.js';
 import { StepLimitError } from '../../../../base/step-budget.js';
 import { BrokerError } from '../../../../core/errors.js';
-import type { PatternCompiler } from '../../../kit/resources/route-ends.js';
+import type { PatternCompiler } from '../../../kit/resources/route-endpoints.js';
 import { filterBudget } from '../../sns/filters/filter-values.js';
 import { compilePattern, type EventPattern } from './compile-pattern.js';
 import { EventFields } from './event-fields.js';

@@ -6,7 +6,7 @@ import {
   textAttributes,
   type Attribute,
 } from '../../../kit/portable/message.js';
-import type { PortableReader } from '../../../kit/resources/route-ends.js';
+import type { PortableReader } from '../../../kit/resources/route-endpoints.js';
 import { isTable } from '../../../../input/schemas/read.js';
 import { groupOfChannel } from '../../shared/names.js';
 import { sqsViewOf } from '../../sqs/messages/sqs-view.js';

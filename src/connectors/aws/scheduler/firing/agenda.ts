@@ -1,6 +1,6 @@
 import { DeadlineHeap } from '../../../../base/deadline-heap.js';
 import type { RegistryEntry } from '../../../../core/registry/types.js';
-import type { Mandate } from '../../../kit/delivery/mandate.js';
+import type { RunAsUser } from '../../../kit/delivery/run-as-user.js';
 import type { Timetable } from '../../event-model/timing/timetable.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 
@@ -9,7 +9,7 @@ export interface Source {
   readonly kind: string;
   /** Undefined for an entry that does not fire at present. */
   timetableOf(entry: RegistryEntry): Timetable | undefined;
-  runAsOf(entry: RegistryEntry): Mandate;
+  runAsOf(entry: RegistryEntry): RunAsUser;
   /** Whether the engine must delete the entry. `isFinished`: it has fired for the last time. */
   isObsolete(entry: RegistryEntry, isFinished: boolean): boolean;
   /** The queue of its deliveries. Occurrences that follow each other in one queue are given to `fire` together. */

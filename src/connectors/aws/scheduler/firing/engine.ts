@@ -2,7 +2,7 @@ import { afterJump, realTime, type Timer } from '../../../../base/clock.js';
 import { inSlices } from '../../../../base/slices.js';
 import { nextTurn } from '../../../../base/turn.js';
 import { BrokerError } from '../../../../core/errors.js';
-import { PausedMandates } from '../../../kit/delivery/mandate.js';
+import { PausedRunAsUsers } from '../../../kit/delivery/run-as-user.js';
 import { firingTimeOf, lastTimeUpTo, type Timetable } from '../../event-model/timing/timetable.js';
 import { Agenda, idOf, type Item, type Occurrence, type Source } from './agenda.js';
 import { Jumps } from './jumps.js';
@@ -55,7 +55,7 @@ export class Engine {
   readonly #sources: readonly Source[];
   readonly #agenda = new Agenda();
   readonly #jumps: Jumps;
-  readonly #paused: PausedMandates;
+  readonly #paused: PausedRunAsUsers;
   /** The entries whose progress must be stored or removed, or that must be deleted, by id. */
   readonly #unsaved = new Map<string, readonly [Source, string]>();
   readonly #unwatch: (() => void)[] = [];
@@ -76,7 +76,7 @@ export class Engine {
     this.#progress = new Progress(services.broker, this.#agenda, share.store);
     this.#services = services;
     this.#sources = sources;
-    this.#paused = new PausedMandates(services);
+    this.#paused = new PausedRunAsUsers(services);
     this.#jumps = new Jumps(
       services.clock,
       services.log,
@@ -261,7 +261,7 @@ export class Engine {
   #isPaused({ id, source, key }: Item): boolean {
     return this.#paused.holds(id, {
       label: id,
-      mandate: () => {
+      runAsUser: () => {
         const entry = this.#services.broker.registry.get(source.kind, key);
         return entry && source.runAsOf(entry);
       },

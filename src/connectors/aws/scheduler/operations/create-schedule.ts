@@ -1,6 +1,6 @@
 import { BrokerError } from '../../../../core/errors.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { ownerFor } from '../../../kit/delivery/mandate.js';
+import { ownerFor } from '../../../kit/delivery/run-as-user.js';
 import { deliveryQueueCreation, hasDeliveryQueue } from '../../targets/delivery-queue.js';
 import { creatorRegion } from '../../shared/namespaces.js';
 import { TO_CREATE_SCHEDULE } from '../access.js';

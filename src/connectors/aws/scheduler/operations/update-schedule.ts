@@ -1,5 +1,5 @@
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/mandate.js';
+import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/run-as-user.js';
 import { hasNewDestination } from '../../event-model/target-access.js';
 import { TO_UPDATE_SCHEDULE } from '../access.js';
 import { scheduleArn } from '../../event-model/scheduler/names.js';

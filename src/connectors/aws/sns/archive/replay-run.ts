@@ -1,4 +1,4 @@
-import type { PauseState } from '../../../kit/delivery/mandate.js';
+import type { PauseState } from '../../../kit/delivery/run-as-user.js';
 import { StepLoop } from '../../../kit/delivery/step-loop.js';
 import { Slice } from '../../../../base/slices.js';
 import { StepBudget } from '../../../../base/step-budget.js';

@@ -1,4 +1,4 @@
-import { ownerFor } from '../../../kit/delivery/mandate.js';
+import { ownerFor } from '../../../kit/delivery/run-as-user.js';
 import { invalidSnsParameter } from '../../shared/errors.js';
 import { optionalText, textMapOf } from '../../shared/calls/input.js';
 import type { Input } from '../../shared/calls/input.js';

@@ -1,4 +1,4 @@
-import { ownerFor } from '../../../kit/delivery/mandate.js';
+import { ownerFor } from '../../../kit/delivery/run-as-user.js';
 import { SNS_ERRORS } from '../../shared/errors.js';
 import { optionalText } from '../../shared/calls/input.js';
 import { TO_CHANGE_SUBSCRIPTION } from '../access.js';

@@ -1,5 +1,5 @@
 import type { Change } from '../../../../core/registry/types.js';
-import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/mandate.js';
+import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/run-as-user.js';
 import { invalidSnsParameter } from '../../shared/errors.js';
 import { optionalText, textMapOf } from '../../shared/calls/input.js';
 import {

@@ -24,7 +24,7 @@ import { deliveredBytes, queueCopy, signatureFor } from './queue-copy.js';
 import type { QueueDraft } from './queue-copy.js';
 import type { Subscription } from '../subscriptions/subscription.js';
 import type { Topic } from '../topics/topic-registry.js';
-import { isTapName } from '../../../../core/channel-name.js';
+import { isInternalSubscriptionName } from '../../../../core/channel-name.js';
 import { topicResource } from '../../shared/access/requirements.js';
 import { SNS_POINTS } from '../strict-points.js';
 import { senderRefusal } from '../../sqs/queues/sender-policy.js';
@@ -218,12 +218,12 @@ function draftFor(
     return { dropReason: 'target-missing', reason: `the subscribed queue '${queueName}' does not exist` };
   const refusal = senderRefusal(services, queue, topicArn(services.config, record.topic));
   if (refusal !== undefined) return { dropReason: 'undeliverable', reason: refusal };
-  if (raw && content.attributes.length > ATTRIBUTES_MAX && !isTapName(queueName))
+  if (raw && content.attributes.length > ATTRIBUTES_MAX && !isInternalSubscriptionName(queueName))
     return {
       dropReason: 'undeliverable',
       reason: `a raw delivery may have ${ATTRIBUTES_MAX} attributes, and the message has ${content.attributes.length}`,
     };
-  if (raw && !isLegalForSqs(content) && !isTapName(queueName)) {
+  if (raw && !isLegalForSqs(content) && !isInternalSubscriptionName(queueName)) {
     const reason = `a raw message has characters that the queue '${queueName}' does not allow`;
     const problem = `AWS would not deliver a message of the topic '${record.topic}': ${reason}.`;
     const point = SNS_POINTS['sns-raw-characters'];

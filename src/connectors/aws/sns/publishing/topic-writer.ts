@@ -8,7 +8,7 @@ import { isSubject, readPublication, type Publication } from './publication.js';
 import type { Topic } from '../topics/topic-registry.js';
 import { attributesInput, decodeBody, groupIdOf, requireBody, RULES } from '../../messages/portable/input.js';
 import { hasLengthLimit } from '../../../../core/queue-state.js';
-import { isTapName } from '../../../../core/channel-name.js';
+import { isInternalSubscriptionName } from '../../../../core/channel-name.js';
 import { MessageEvents } from '../../../../core/ports/observer.js';
 import { queueChannel } from '../../shared/names.js';
 import { sequenceNumber } from '../../sqs/messages/sequence-number.js';
@@ -63,7 +63,7 @@ function queueFinder(
   const hasLimit = [...services.topics.subscriptionsOf(topic.name)].some(
     ({ queueName }) =>
       queueName !== undefined &&
-      !isTapName(queueName) &&
+      !isInternalSubscriptionName(queueName) &&
       hasLengthLimit(services.broker, queueChannel(queueName)),
   );
   if (!hasLimit) return () => [];

@@ -1,4 +1,4 @@
-import type { Mandate } from '../../../kit/delivery/mandate.js';
+import type { RunAsUser } from '../../../kit/delivery/run-as-user.js';
 import type { Owned } from '../../shared/access/ownership.js';
 import { queueNeed, topicNeed, topicResource } from '../../shared/access/requirements.js';
 import { queueNameOfArn } from '../../shared/names.js';
@@ -6,7 +6,7 @@ import type { SubscriptionRecord } from './subscription.js';
 import type { AwsContext } from '../../shared/context.js';
 
 /** Applies to posts and replays. A subscribed queue gets new messages whatever happens to the subscriber's rights (ADR-0078). */
-export function subscriptionRunAs(record: SubscriptionRecord): Mandate {
+export function subscriptionRunAs(record: SubscriptionRecord): RunAsUser {
   const needs = [topicNeed('read', record.topic), queueNeed('write', subscribedQueue(record))];
   return { owner: record.owner, needs: needs.filter((one) => one !== undefined) };
 }

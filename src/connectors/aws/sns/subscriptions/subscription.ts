@@ -26,7 +26,7 @@ export interface SubscriptionRecord {
   readonly origin?: string | undefined;
   /** The access key that subscribed. Absent in subscriptions of older releases. */
   readonly subscriber?: string | undefined;
-  /** See `Mandate.owner`. */
+  /** See `RunAsUser.owner`. */
   readonly owner?: string | undefined;
   /** The secret in its UnsubscribeURL. Absent if it was created without access rules, or by an earlier release. */
   readonly linkToken?: string | undefined;

@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../../core/channel-name.js';
 import type { Change } from '../../../../core/registry/types.js';
-import { attachTaps } from '../../../kit/resources/attach-taps.js';
+import { attachInternalSubscriptions } from '../../../kit/resources/attach-subscriptions.js';
 import { FIFO_SUFFIX, queueArn, SNS_PREFIX } from '../../shared/names.js';
 import { routeQueueCreation, routeQueueOf } from '../../sqs/queues/route-queue.js';
 import { newLinkToken } from '../subscriptions/owner.js';
@@ -14,7 +14,7 @@ export const ROUTE_SUBSCRIPTION_ATTRIBUTES = { RawMessageDelivery: 'true' };
 export function routeSubscriptionChanges(services: AwsContext, topic: string): readonly Change[] {
   const { clock, config, ids } = services;
   const channel = (SNS_PREFIX + topic) as ChannelName;
-  return attachTaps(services, { kind: 'sns-topic', id: topic, channel }, (name) => {
+  return attachInternalSubscriptions(services, { kind: 'sns-topic', id: topic, channel }, (name) => {
     const routeQueue = routeQueueOf(topic, name, topic.endsWith(FIFO_SUFFIX));
     const { queue, changes } = routeQueueCreation(clock, routeQueue);
     const endpoint = queueArn(config, routeQueue.key);

@@ -1,4 +1,4 @@
-import type { PauseState } from '../../../kit/delivery/mandate.js';
+import type { PauseState } from '../../../kit/delivery/run-as-user.js';
 import type { Clock } from '../../../../base/clock.js';
 import type { IdSource } from '../../../../base/ids.js';
 import type { Log } from '../../../../base/log.js';
@@ -106,7 +106,7 @@ export class WebhookSender {
     this.#queue = queue;
     this.#pause = pauseState;
     this.#source = new ConsumerSource({
-      mandate: pauseState,
+      pause: pauseState,
       broker,
       clock,
       window: fixedWindow(SENDER_POSTS_MAX),

@@ -1,6 +1,6 @@
 import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import type { Worker } from '../../../kit/delivery/worker-kind.js';
-import { NEVER_PAUSED, type PauseState } from '../../../kit/delivery/mandate.js';
+import { NEVER_PAUSED, type PauseState } from '../../../kit/delivery/run-as-user.js';
 import { Supervisor } from '../../../kit/delivery/supervisor.js';
 import { isIP } from 'node:net';
 import type { ChannelName } from '../../../../core/channel-name.js';

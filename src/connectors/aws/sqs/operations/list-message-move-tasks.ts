@@ -1,4 +1,4 @@
-import { pauseReason } from '../../../kit/delivery/mandate.js';
+import { pauseReason } from '../../../kit/delivery/run-as-user.js';
 import { invalidValue, missingParameter } from '../../shared/errors.js';
 import { optionalInteger, optionalText } from '../../shared/calls/input.js';
 import { queueArn } from '../../shared/names.js';

@@ -1,4 +1,4 @@
-import { ownerFor } from '../../../kit/delivery/mandate.js';
+import { ownerFor } from '../../../kit/delivery/run-as-user.js';
 import { invalidParameterValue, invalidValue, missingParameter } from '../../shared/errors.js';
 import { optionalInteger, optionalText } from '../../shared/calls/input.js';
 import { queueArn } from '../../shared/names.js';

@@ -1,5 +1,5 @@
 import type { Broker } from '../../../../core/broker-api.js';
-import { isTapName, type ChannelName } from '../../../../core/channel-name.js';
+import { isInternalSubscriptionName, type ChannelName } from '../../../../core/channel-name.js';
 import { missingParameter, queueDoesNotExist } from '../../shared/errors.js';
 import { optionalText } from '../../shared/calls/input.js';
 import { queueChannel } from '../../shared/names.js';
@@ -108,7 +108,9 @@ function readOut(name: string, record: QueueRecord, version: number): Queue {
     fifo,
     contentBasedDedup: attributes['ContentBasedDeduplication'] === 'true',
     dedupPerGroup: effectiveAttribute(attributes, 'DeduplicationScope', fifo) === 'messageGroup',
-    messageBytesMax: isTapName(name) ? Infinity : numericAttribute(attributes, 'MaximumMessageSize', fifo),
+    messageBytesMax: isInternalSubscriptionName(name)
+      ? Infinity
+      : numericAttribute(attributes, 'MaximumMessageSize', fifo),
     delayMs: numericAttribute(attributes, 'DelaySeconds', fifo) * 1000,
     visibilityTimeoutMs: numericAttribute(attributes, 'VisibilityTimeout', fifo) * 1000,
     receiveWaitMs: numericAttribute(attributes, 'ReceiveMessageWaitTimeSeconds', fifo) * 1000,

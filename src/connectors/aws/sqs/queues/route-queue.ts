@@ -1,6 +1,6 @@
 import type { Clock } from '../../../../base/clock.js';
 import { prefixOfKey } from '../../../kit/access/namespaces.js';
-import type { TapCreation } from '../../../kit/resources/attach-taps.js';
+import type { InternalSubscriptionCreation } from '../../../kit/resources/attach-subscriptions.js';
 import { FIFO_SUFFIX, queueChannel } from '../../shared/names.js';
 import { settingsOf } from './queue-attributes.js';
 import { QUEUE_KIND, type QueueRecord } from './queue-registry.js';
@@ -22,7 +22,10 @@ export function routeQueueOf(source: string, baseName: string, isFifo: boolean):
   return { name, key: prefixOfKey(source) + name, attributes: { ...RETENTION, ...(isFifo && FIFO) } };
 }
 
-export function routeQueueCreation(clock: Clock, { key, attributes }: RouteQueue): TapCreation {
+export function routeQueueCreation(
+  clock: Clock,
+  { key, attributes }: RouteQueue,
+): InternalSubscriptionCreation {
   const queue = queueChannel(key);
   const now = Math.floor(clock.now() / 1000);
   const value: QueueRecord = { createdAt: now, modifiedAt: now, attributes, tags: {} };

@@ -1,5 +1,5 @@
 import { tryParseObject } from '../../../../base/json.js';
-import { isTapName } from '../../../../core/channel-name.js';
+import { isInternalSubscriptionName } from '../../../../core/channel-name.js';
 import { allowsSender } from '../../shared/access/policy-evaluation.js';
 import { queueArn } from '../../shared/names.js';
 import { SQS_POINTS } from '../strict-points.js';
@@ -26,7 +26,7 @@ export function senderRefusal(services: Services, queue: Queue, sourceArn: strin
 }
 
 function checkSender({ config, strict }: Services, queue: Queue, sourceArn: string): string | undefined {
-  if (isTapName(queue.name)) return undefined;
+  if (isInternalSubscriptionName(queue.name)) return undefined;
   const policy = tryParseObject(queue.record.attributes['Policy'] ?? '');
   if (allowsSender(policy, sourceArn, queueArn(config, queue.name))) return undefined;
   const point = SQS_POINTS['sqs-sender-policy'];

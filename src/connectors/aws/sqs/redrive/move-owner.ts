@@ -1,5 +1,5 @@
 import type { RegistryView } from '../../../../core/registry/types.js';
-import type { Mandate } from '../../../kit/delivery/mandate.js';
+import type { RunAsUser } from '../../../kit/delivery/run-as-user.js';
 import { queueNeed } from '../../shared/access/requirements.js';
 import { deadLetterSources } from './dead-letter-sources.js';
 import type { MoveTask } from './move-tasks.js';
@@ -9,7 +9,7 @@ export function moveRunAs(
   registry: RegistryView,
   source: string,
   { owner, destination }: Pick<MoveTask, 'owner' | 'destination'>,
-): Mandate {
+): RunAsUser {
   const targets =
     destination === undefined
       ? Array.from(deadLetterSources(registry, source), ({ key }) => key)

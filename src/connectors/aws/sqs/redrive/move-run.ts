@@ -1,4 +1,4 @@
-import { type PauseState, pauseReason } from '../../../kit/delivery/mandate.js';
+import { type PauseState, pauseReason } from '../../../kit/delivery/run-as-user.js';
 import { StepLoop } from '../../../kit/delivery/step-loop.js';
 import { channelName } from '../../../../core/channel-name.js';
 import type { ChannelName } from '../../../../core/channel-name.js';

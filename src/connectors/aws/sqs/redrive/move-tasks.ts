@@ -1,4 +1,4 @@
-import type { PauseState, Mandate } from '../../../kit/delivery/mandate.js';
+import type { PauseState, RunAsUser } from '../../../kit/delivery/run-as-user.js';
 import { Supervisor } from '../../../kit/delivery/supervisor.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import type { RegistryView } from '../../../../core/registry/types.js';
@@ -45,7 +45,7 @@ export interface RunningMove {
 }
 
 /** The owner of the task that is running on a queue, and the rights that this user needs. */
-export function runningMoveRunAs(registry: RegistryView, source: string): Mandate | undefined {
+export function runningMoveRunAs(registry: RegistryView, source: string): RunAsUser | undefined {
   const task = registry
     .get<MoveTasksRecord>(MOVE_TASKS_KIND, source)
     ?.value.tasks.find(({ status }) => status === 'RUNNING');

@@ -8,7 +8,7 @@ import { nameOfKey } from '../../../kit/access/namespaces.js';
 import type { GcpServices } from '../../services.js';
 import { Topic_State, type Topic } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { keepLog } from '../log-retention.js';
-import { topicTaps } from '../topic-taps.js';
+import { topicInternalSubscriptions } from '../internal-subscriptions.js';
 
 /**
  * Creates a topic and its log. A log of that name that exists already, filled by other protocols or by an earlier topic,
@@ -36,7 +36,7 @@ export async function createTopic(services: GcpServices, request: Topic): Promis
       ifMissing: true,
     },
     { do: 'put', kind: TOPIC_KIND, key: id, value: topicRecord(topic, createdAt), expected: 0 },
-    ...topicTaps(services, id),
+    ...topicInternalSubscriptions(services, id),
   ]);
   await created.catch((caught: unknown) => {
     throw creationError(caught, id);

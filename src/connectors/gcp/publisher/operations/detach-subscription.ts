@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { isTapName } from '../../../../core/channel-name.js';
+import { isInternalSubscriptionName } from '../../../../core/channel-name.js';
 import { precondition } from '../../errors.js';
 import { SUBSCRIPTION_KIND, withResource } from '../../registry/records.js';
 import { subscriptionChannel } from '../../names/resource-names.js';
@@ -22,7 +22,7 @@ export async function detachSubscription(
   if (!resource.detached) {
     const queue = subscriptionChannel(id);
     const broker = catalog.grants.toManage(client, 'queue', queue);
-    if (isTapName(queue))
+    if (isInternalSubscriptionName(queue))
       throw precondition('This subscription belongs to a route. Pause or delete the route instead.');
     const value = withResource(record, { ...resource, detached: true });
     await broker.change([{ do: 'put', kind: SUBSCRIPTION_KIND, key: id, value, expected: version }]);

@@ -5,11 +5,17 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { Change } from '../../../core/registry/types.js';
 import type { Resource } from './resources.js';
 import { routesFrom } from '../../../core/queue-state.js';
-import { newTap, sourceKindOf, TAP_KIND, tapsOfRoute, type StoredRoute } from './route-records.js';
+import {
+  newInternalSubscription,
+  sourceKindOf,
+  INTERNAL_SUBSCRIPTION_KIND,
+  internalSubscriptionsOfRoute,
+  type StoredRoute,
+} from './route-records.js';
 import type { Clock } from '../../../base/clock.js';
 import { realSleep } from '../../../base/within.js';
 
-/** How often, and how many times, the creator of a topic looks for a missing tap. */
+/** How often, and how many times, the creator of a topic looks for a missing internal subscription. */
 const POLL = { ms: 20, max: 500 } as const;
 
 interface NewSource extends Pick<Resource, 'kind' | 'id' | 'channel'> {
@@ -17,39 +23,45 @@ interface NewSource extends Pick<Resource, 'kind' | 'id' | 'channel'> {
   readonly isShadowed?: boolean;
 }
 
-/** The changes that create what `Tap.open` would. */
-export interface TapCreation {
+/** The changes that create what `InternalSubscription.open` would. */
+export interface InternalSubscriptionCreation {
   readonly queue: ChannelName;
   readonly changes: readonly Change[];
 }
 
 /**
- * The changes that give a tap to each route that waits for a new topic. They belong in the batch that creates the topic, so that no
+ * The changes that give an internal subscription to each route that waits for a new topic. They belong in the batch that creates the topic, so that no
  * client, node or restart sees it without them. The topic's creator needs no right to them.
  */
-export function attachTaps(
+export function attachInternalSubscriptions(
   parts: { readonly broker: BrokerView; readonly ids: IdSource },
   source: NewSource,
-  create: (name: string) => TapCreation,
+  create: (name: string) => InternalSubscriptionCreation,
 ): readonly Change[] {
   return routesOf(parts.broker, source).flatMap((route) => {
-    const tap = newTap(parts, route, source);
-    const { queue, changes } = create(tap.name);
-    const put: Change = { do: 'put', kind: TAP_KIND, key: tap.name, value: { ...tap, queue } };
+    const internalSubscription = newInternalSubscription(parts, route, source);
+    const { queue, changes } = create(internalSubscription.name);
+    const put: Change = {
+      do: 'put',
+      kind: INTERNAL_SUBSCRIPTION_KIND,
+      key: internalSubscription.name,
+      value: { ...internalSubscription, queue },
+    };
     return [...changes, put].map(asOwnChange);
   });
 }
 
 /**
  * Call it after creating a topic on any node of a cluster, before answering. A route that was stored while the change was on its way got no
- * tap from it, and opens one now.
+ * internal subscription from it, and opens one now.
  */
-export async function untilTapped(
+export async function untilSubscribed(
   { broker, clock }: { readonly broker: BrokerView; readonly clock: Clock },
   source: NewSource,
 ): Promise<void> {
-  const isTapped = ({ id }: StoredRoute): boolean => tapsOfRoute(broker, id).at(-1)?.queue !== undefined;
-  for (let polls = 0; polls < POLL.max && !routesOf(broker, source).every(isTapped); polls++)
+  const isSubscribed = ({ id }: StoredRoute): boolean =>
+    internalSubscriptionsOfRoute(broker, id).at(-1)?.queue !== undefined;
+  for (let polls = 0; polls < POLL.max && !routesOf(broker, source).every(isSubscribed); polls++)
     await realSleep(clock, POLL.ms);
 }
 

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
-import { resolvedKind, type ResolvedEnd } from '../../connectors/kit/resources/route-records.js';
-import { findEnd, isReadDirectly, sourceName, targetName, type EndName } from './names.js';
+import { resolvedKind, type ResolvedEndpoint } from '../../connectors/kit/resources/route-records.js';
+import { findEndpoint, isReadDirectly, sourceName, targetName, type EndpointName } from './names.js';
 import type { RouteParts } from './parts.js';
-import { ROUTE_KIND, type RouteRecord, type RouteSite } from './records.js';
+import { ROUTE_KIND, type RouteRecord, type RoutePlace } from './records.js';
 
 /** The two ends of a running route. Each keeps the kind of the first resource that has had its name. */
-export class ResolvedEnds {
+export class ResolvedEndpoints {
   /** With the kinds, which may not be stored yet. */
   record: RouteRecord;
   /** The target did not exist at the last `followTarget`. */
@@ -19,11 +19,11 @@ export class ResolvedEnds {
     this.record = record;
   }
 
-  get source(): EndName {
+  get source(): EndpointName {
     return sourceName(this.#parts, this.record);
   }
 
-  get target(): EndName {
+  get target(): EndpointName {
     return targetName(this.#parts, this.record);
   }
 
@@ -65,7 +65,7 @@ export class ResolvedEnds {
     if (target !== undefined) this.#set('target', { ...target, awaitsSubscriber });
   }
 
-  moveTo(site: RouteSite | undefined): void {
+  moveTo(site: RoutePlace | undefined): void {
     const { site: before, ...ends } = this.record.resolved ?? {};
     if (site !== before) this.record = { ...this.record, resolved: { ...ends, ...(site && { site }) } };
   }
@@ -85,7 +85,7 @@ export class ResolvedEnds {
     const { resolved } = this.record;
     const end = this[side];
     const real = broker.resolve(end.channel);
-    const found = findEnd(this.#parts, end);
+    const found = findEndpoint(this.#parts, end);
     names.push(end.channel, real, ...(found === undefined ? [] : [found.channel, found.id]));
     const kind = found?.kind ?? end.kind;
     const known = resolved?.[side];
@@ -100,7 +100,7 @@ export class ResolvedEnds {
     return found;
   }
 
-  #set(side: 'source' | 'target', end: ResolvedEnd): void {
+  #set(side: 'source' | 'target', end: ResolvedEndpoint): void {
     this.record = { ...this.record, resolved: { ...this.record.resolved, [side]: end } };
   }
 }

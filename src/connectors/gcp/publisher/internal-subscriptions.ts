@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import type { Change } from '../../../core/registry/types.js';
-import { attachTaps } from '../../kit/resources/attach-taps.js';
+import { attachInternalSubscriptions } from '../../kit/resources/attach-subscriptions.js';
 import {
   parseResourceName,
   resourceName,
@@ -13,14 +13,18 @@ import { subscriptionCreation } from '../subscriber/subscription-creation.js';
 import { SubscriptionSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
 /** Subscribes the routes that wait for a new topic. */
-export function topicTaps(services: GcpServices, topicId: string): readonly Change[] {
+export function topicInternalSubscriptions(services: GcpServices, topicId: string): readonly Change[] {
   const { catalog, config } = services;
-  return attachTaps(
+  return attachInternalSubscriptions(
     services,
     { kind: 'pubsub-topic', id: topicId, channel: topicChannel(topicId) },
-    (tap) => {
+    (internalSubscription) => {
       const topic = catalog.projects.reachableName(config.defaultProject, 'topics', topicId);
-      const name = resourceName(parseResourceName(topic, 'topics').project, 'subscriptions', tap);
+      const name = resourceName(
+        parseResourceName(topic, 'topics').project,
+        'subscriptions',
+        internalSubscription,
+      );
       const id = catalog.projects.keyOf(name, 'subscriptions');
       // An empty policy keeps the subscription from expiring.
       const request = create(SubscriptionSchema, { name, topic, expirationPolicy: {} });

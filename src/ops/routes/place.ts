@@ -1,9 +1,9 @@
 // Where a route runs in a cluster. See docs/adr/0085-work-runs-at-its-source.md.
 import type { ChannelName } from '../../core/channel-name.js';
 import { hasLengthLimit } from '../../core/queue-state.js';
-import { findEnd, sourceName, targetName } from './names.js';
+import { findEndpoint, sourceName, targetName } from './names.js';
 import type { RouteParts } from './parts.js';
-import type { RouteRecord, RouteSite } from './records.js';
+import type { RouteRecord, RoutePlace } from './records.js';
 import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js';
 
 /** Undefined if it runs on the controller's leader, and this node does not serve as that. */
@@ -16,11 +16,11 @@ export function placeOf(
 }
 
 /** Undefined: on the controller's leader. */
-export function chooseSite(
+export function choosePlace(
   parts: RouteParts,
   record: RouteRecord,
   source: { readonly channels: readonly ChannelName[]; readonly readsLog: boolean },
-): RouteSite | undefined {
+): RoutePlace | undefined {
   if (!parts.placement.isSpread || record.definition.paused === true) return undefined;
   const to = targetName(parts, record);
   // An end that has never existed may turn out to be one that only the controller knows.
@@ -28,7 +28,7 @@ export function chooseSite(
     return undefined;
   const [first] = source.channels;
   if (first === undefined) return record.resolved?.site;
-  const target = findEnd(parts, to);
+  const target = findEndpoint(parts, to);
   // The routes to a queue can share its room only if they run on one node.
   if (target?.role === 'queue' && hasLengthLimit(parts.broker, target.channel))
     return { queue: target.channel };

@@ -1,22 +1,28 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Tap, TapKey } from '../../kit/resources/route-ends.js';
+import type { InternalSubscription, InternalSubscriptionKey } from '../../kit/resources/route-endpoints.js';
 import type { Parts } from '../parts.js';
 import { requireUsableFilter } from '../sessions/subscriptions.js';
 import { recordsWith } from '../store/queues.js';
-import { PREFIX, QUEUE_KIND, TAP_PREFIX, tapChannel, topicChannel } from '../topics/names.js';
+import {
+  PREFIX,
+  QUEUE_KIND,
+  INTERNAL_SUBSCRIPTION_PREFIX,
+  internalSubscriptionChannel,
+  topicChannel,
+} from '../topics/names.js';
 import { copyingAll, type Subscriber, type Subscription } from './subscriber.js';
 import type { StoredMessage } from '../../../core/message.js';
 import { ORIGIN_PROTOCOL, readOrigin } from '../messages/message.js';
 
-interface TapRecord {
+interface InternalSubscriptionRecord {
   readonly filter: string;
   readonly owner: string | undefined;
 }
 
 type MayRead = (user: string | undefined) => boolean;
 
-/** A tap's queue, with the rights of the route's owner. */
-class TapSubscriber implements Subscriber {
+/** An internal subscription's queue, with the rights of the route's owner. */
+class InternalSubscriptionSubscriber implements Subscriber {
   readonly channel: ChannelName;
   readonly #owner: string | undefined;
   readonly #mayReadFilter: MayRead;
@@ -54,7 +60,7 @@ class TapSubscriber implements Subscriber {
 }
 
 /** The queues into which routes have a filter's messages copied. They follow the registry, and their messages do not expire. */
-export class Taps implements Tap {
+export class InternalSubscriptions implements InternalSubscription {
   readonly isMovable = true;
   readonly #parts: Parts;
   readonly #active = new Map<ChannelName, Subscription>();
@@ -66,31 +72,37 @@ export class Taps implements Tap {
   /** Returns the function that stops following the registry. */
   start(): () => void {
     const { registry } = this.#parts.queues;
-    for (const [channel, record] of recordsWith<TapRecord>(registry, TAP_PREFIX))
+    for (const [channel, record] of recordsWith<InternalSubscriptionRecord>(
+      registry,
+      INTERNAL_SUBSCRIPTION_PREFIX,
+    ))
       this.#follow(channel, record);
     return registry.watch(QUEUE_KIND, (key, entry) => {
       const channel = (PREFIX + key) as ChannelName;
-      if (channel.startsWith(TAP_PREFIX)) this.#follow(channel, entry?.value as TapRecord | undefined);
+      if (channel.startsWith(INTERNAL_SUBSCRIPTION_PREFIX))
+        this.#follow(channel, entry?.value as InternalSubscriptionRecord | undefined);
     });
   }
 
-  async open({ source: filter, name, owner }: TapKey): Promise<ChannelName> {
+  async open({ source: filter, name, owner }: InternalSubscriptionKey): Promise<ChannelName> {
     const { queues } = this.#parts;
-    const channel = tapChannel(name);
+    const channel = internalSubscriptionChannel(name);
     requireUsableFilter(filter, { isShareAllowed: false });
     await queues.inTurn(channel, () => queues.save(channel, { filter, owner }, {}));
     this.#follow(channel, { filter, owner });
     return channel;
   }
 
-  isOpen({ source, name }: TapKey): boolean {
-    const channel = tapChannel(name);
+  isOpen({ source, name }: InternalSubscriptionKey): boolean {
+    const channel = internalSubscriptionChannel(name);
     return this.#active.get(channel)?.filter === source && this.#parts.queues.exists(channel);
   }
 
-  close({ name }: TapKey): Promise<void> {
+  close({ name }: InternalSubscriptionKey): Promise<void> {
     const { queues } = this.#parts;
-    return queues.inTurn(tapChannel(name), () => queues.remove(tapChannel(name)));
+    return queues.inTurn(internalSubscriptionChannel(name), () =>
+      queues.remove(internalSubscriptionChannel(name)),
+    );
   }
 
   topicOf({ origin, body }: StoredMessage): ChannelName | undefined {
@@ -101,10 +113,10 @@ export class Taps implements Tap {
 
   skipsAll(queue: ChannelName): boolean {
     const subscriber = this.#active.get(queue)?.subscriber;
-    return subscriber instanceof TapSubscriber && subscriber.skipsAll;
+    return subscriber instanceof InternalSubscriptionSubscriber && subscriber.skipsAll;
   }
 
-  #follow(channel: ChannelName, record: TapRecord | undefined): void {
+  #follow(channel: ChannelName, record: InternalSubscriptionRecord | undefined): void {
     const { tree, context } = this.#parts;
     const before = this.#active.get(channel);
     if (before !== undefined) tree.delete(before.filter, before.subscriber);
@@ -112,7 +124,10 @@ export class Taps implements Tap {
     if (record === undefined) return;
     const needed = { kind: 'queue', access: 'read', channel: topicChannel(record.filter) } as const;
     const mayReadFilter: MayRead = (user) => user === undefined || context.clients.clientOf(user).may(needed);
-    const subscription = copyingAll(new TapSubscriber(channel, record.owner, mayReadFilter), record.filter);
+    const subscription = copyingAll(
+      new InternalSubscriptionSubscriber(channel, record.owner, mayReadFilter),
+      record.filter,
+    );
     this.#active.set(channel, subscription);
     tree.set(record.filter, subscription.subscriber, subscription);
   }

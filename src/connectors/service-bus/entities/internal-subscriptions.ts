@@ -1,17 +1,17 @@
 import type { Change } from '../../../core/registry/types.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { attachTaps } from '../../kit/resources/attach-taps.js';
+import { attachInternalSubscriptions } from '../../kit/resources/attach-subscriptions.js';
 import { defaultRule } from '../rules/rule.js';
 import { creationOf } from './changes.js';
 import { DEFAULT_SETTINGS, entityOf, subscriptionPath, type Entity, type EntityRecord } from './entity.js';
 
 /** Subscribes the routes that wait for a new topic. */
-export function topicTaps(
+export function topicInternalSubscriptions(
   { ownBroker: broker, clock, ids }: ServerContext,
   topic: Entity,
 ): readonly Change[] {
   const source = { kind: 'servicebus-topic', id: topic.key, channel: topic.channel };
-  return attachTaps({ broker, ids }, source, (name) => {
+  return attachInternalSubscriptions({ broker, ids }, source, (name) => {
     const now = clock.now();
     const value: EntityRecord = {
       kind: 'subscription',

@@ -4,7 +4,7 @@ import type { Log } from '../../../base/log.js';
 import type { Need, Right } from '../access/declarations.js';
 
 /** The user on whose behalf something delivers, and the rights that this user must keep (ADR-0078). */
-export interface Mandate {
+export interface RunAsUser {
   /** A principal. Undefined for what the configuration, an earlier release or a broker without rules has set up, which never pauses. */
   readonly owner: string | undefined;
   readonly needs: readonly Need[];
@@ -32,12 +32,12 @@ function followsRights(owner: Client): boolean {
 }
 
 /** Why nothing may be delivered now, for an operator. Undefined while deliveries may go on. */
-export function pauseReason(gate: Gate, mandate: Mandate | undefined): string | undefined {
-  if (mandate?.owner === undefined) return undefined;
-  const owner = gate.clientOf(mandate.owner);
-  const missing = mandate.needs.find((one) => !hasRight(owner, one));
+export function pauseReason(gate: Gate, runAsUser: RunAsUser | undefined): string | undefined {
+  if (runAsUser?.owner === undefined) return undefined;
+  const owner = gate.clientOf(runAsUser.owner);
+  const missing = runAsUser.needs.find((one) => !hasRight(owner, one));
   if (missing === undefined || !followsRights(owner)) return undefined;
-  return `Its owner ${nameOf(mandate.owner)} may not ${VERBS[missing.right]} ${missing.channel}. Restore that right, or set it up again as a user who has it.`;
+  return `Its owner ${nameOf(runAsUser.owner)} may not ${VERBS[missing.right]} ${missing.channel}. Restore that right, or set it up again as a user who has it.`;
 }
 
 /** The owner of what a client sets up. */
@@ -52,12 +52,12 @@ export function ownerFor(client: Client | undefined): string | undefined {
 export function ownerAfterRepeat(
   gate: Gate,
   client: Client | undefined,
-  mandate: Mandate,
+  runAsUser: RunAsUser,
 ): string | undefined {
   if (client === undefined) return undefined;
   const takesOver =
-    pauseReason(gate, mandate) !== undefined && mandate.needs.every((one) => hasRight(client, one));
-  return takesOver ? ownerFor(client) : mandate.owner;
+    pauseReason(gate, runAsUser) !== undefined && runAsUser.needs.every((one) => hasRight(client, one));
+  return takesOver ? ownerFor(client) : runAsUser.owner;
 }
 
 /** The clients of a connector, or the gatekeeper. */
@@ -78,24 +78,24 @@ interface WatchParts {
   readonly log: Log;
 }
 
-interface WatchedMandate {
+interface WatchedRunAsUser {
   /** The resource, for the log. */
   readonly label: string;
   /** Undefined once the resource has gone. */
-  readonly mandate: () => Mandate | undefined;
+  readonly runAsUser: () => RunAsUser | undefined;
   /** Called when `reason` has changed, but not by the constructor. */
   readonly onChange: () => void;
 }
 
-/** Follows one mandate until `close`, and logs when its deliveries pause and resume. */
-export class MandateWatch {
+/** Follows one run-as user until `close`, and logs when its deliveries pause and resume. */
+export class RunAsUserWatch {
   readonly close: () => void;
   readonly #clients: RightsSource;
   readonly #log: Log;
-  readonly #watched: WatchedMandate;
+  readonly #watched: WatchedRunAsUser;
   #reason: string | undefined;
 
-  constructor({ clients, log }: WatchParts, watched: WatchedMandate) {
+  constructor({ clients, log }: WatchParts, watched: WatchedRunAsUser) {
     this.#clients = clients;
     this.#log = log;
     this.#watched = watched;
@@ -115,33 +115,33 @@ export class MandateWatch {
 
   #update(): boolean {
     const resource = this.#watched.label;
-    const mandate = this.#watched.mandate();
-    const reason = pauseReason(this.#clients, mandate);
+    const runAsUser = this.#watched.runAsUser();
+    const reason = pauseReason(this.#clients, runAsUser);
     if (reason === this.#reason) return false;
     this.#reason = reason;
     if (reason !== undefined)
       this.#log.warn('Deliveries are paused because their owner lacks a right', { resource, reason });
-    else if (mandate !== undefined) this.#log.info('Deliveries have resumed', { resource });
+    else if (runAsUser !== undefined) this.#log.info('Deliveries have resumed', { resource });
     return true;
   }
 }
 
 /** The paused ones among many resources that share a worker. Each is watched only until it may go on. */
-export class PausedMandates {
+export class PausedRunAsUsers {
   readonly #parts: WatchParts;
-  readonly #watches = new Map<string, MandateWatch>();
+  readonly #watches = new Map<string, RunAsUserWatch>();
 
   constructor(parts: WatchParts) {
     this.#parts = parts;
   }
 
   /** Whether the resource with this key must wait. If so, the first call's `onChange` runs once, when it need not any more. */
-  holds(key: string, { label, mandate, onChange }: WatchedMandate): boolean {
-    if (pauseReason(this.#parts.clients, mandate()) === undefined) return false;
+  holds(key: string, { label, runAsUser, onChange }: WatchedRunAsUser): boolean {
+    if (pauseReason(this.#parts.clients, runAsUser()) === undefined) return false;
     if (this.#watches.has(key)) return true;
-    const watch: MandateWatch = new MandateWatch(this.#parts, {
+    const watch: RunAsUserWatch = new RunAsUserWatch(this.#parts, {
       label,
-      mandate,
+      runAsUser,
       onChange: () => {
         if (watch.reason !== undefined) return;
         watch.close();
@@ -153,7 +153,7 @@ export class PausedMandates {
     return true;
   }
 
-  get(key: string): MandateWatch | undefined {
+  get(key: string): RunAsUserWatch | undefined {
     return this.#watches.get(key);
   }
 

@@ -21,7 +21,7 @@ export type PatternCompiler = (
   pattern: string,
 ) => (body: Uint8Array, isEncoded: () => boolean) => Steps<FilterVerdict>;
 
-export interface RouteEnd {
+export interface RouteEndpoint {
   /** The registry kind that has the resources under their ids. It is needed if one can come or go without a change to its channel. */
   readonly registryKind?: string;
   /** The same for resources outside the registry: reports the channel of each that comes or goes. Returns the function that stops it. */
@@ -33,8 +33,8 @@ export interface RouteEnd {
   /** Why a name of this kind can never be a route's source or target, as the end of a sentence. Undefined for any other name. */
   readonly nameProblem?: (channel: ChannelName, side: 'source' | 'target') => string | undefined;
   /** For a source whose messages are not stored in a queue or in logs that a route can read. */
-  readonly tap?: Tap;
-  /** Imports the reader of its messages, or of those in its tap. Absent: they are read as native ones. */
+  readonly internalSubscription?: InternalSubscription;
+  /** Imports the reader of its messages, or of those in its internal subscription. Absent: they are read as native ones. */
   readonly reader?: () => Promise<PortableReader>;
   /** Absent: messages are stored in its queue or log as native ones. */
   readonly writer?: (request: WriterRequest) => Promise<PortableWriter>;
@@ -42,29 +42,29 @@ export interface RouteEnd {
 
 /**
  * Copies the messages of a topic, exchange or filter into a durable queue. It is used on the controller's leader and on the node that runs its route. The route checks the access.
- * The code that creates a source must also call `attachTaps`.
+ * The code that creates a source must also call `attachInternalSubscriptions`.
  */
-export interface Tap {
+export interface InternalSubscription {
   /** The registry kind and key of what joins the queue to the source, so that the route notices when a client removes it. */
   readonly joinKind?: string | undefined;
-  joinIdOf?(key: TapKey): string | undefined;
+  joinIdOf?(key: InternalSubscriptionKey): string | undefined;
   /** Stores a source that takes messages before anyone has created it. Undefined for any other name. */
   readonly storeBuiltIn?: ((channel: ChannelName) => Promise<void> | undefined) | undefined;
-  /** `open` can give an open tap another source. */
+  /** `open` can give an open internal subscription another source. */
   readonly isMovable?: boolean;
   /** Creates what is missing, and resolves with the queue once every later message reaches it. */
-  open(key: TapKey): Promise<ChannelName>;
+  open(key: InternalSubscriptionKey): Promise<ChannelName>;
   /** Whether the source's messages still reach the queue. */
-  isOpen(key: TapKey): boolean;
+  isOpen(key: InternalSubscriptionKey): boolean;
   /** Removes all that `open` has created, also if the source is gone or `open` was interrupted. Idempotent. */
-  close(key: TapKey): Promise<void>;
+  close(key: InternalSubscriptionKey): Promise<void>;
   /** For a filter, whose topics have rights of their own: the name of a copy's topic in access rules. */
   topicOf?(copy: StoredMessage): ChannelName | undefined;
   /** Whether messages match the filter, but none reaches the queue because the owner may not read their topics. */
   skipsAll?(queue: ChannelName): boolean;
 }
 
-export interface TapKey {
+export interface InternalSubscriptionKey {
   /** The `id` of the source. */
   readonly source: string;
   /** Unique, and valid as a name in every protocol: at most 40 lower-case letters, digits and hyphens. */

@@ -1,44 +1,63 @@
 import * as v from 'valibot';
 import { BrokerError } from '../../../core/errors.js';
 import type { Actor, ConnectorResources, Definition, Resource, ResourceOperations } from './resources.js';
-import type { RouteEnd, Tap, TapKey } from './route-ends.js';
+import type { RouteEndpoint, InternalSubscription, InternalSubscriptionKey } from './route-endpoints.js';
 
 const ROUTES: Actor = { client: undefined, senderId: 'route' };
 
-/** A resource that a tap creates. Its definition is in the form of the configuration file. */
-interface TapPart {
+/** A resource that an internal subscription creates. Its definition is in the form of the configuration file. */
+interface InternalSubscriptionPart {
   readonly kind: string;
   readonly definition: Definition;
 }
 
-/** A tap that consists of the protocol's own resources. */
-export interface TapPlan extends Pick<Tap, 'joinKind' | 'storeBuiltIn'> {
+/** An internal subscription that consists of the protocol's own resources. */
+export interface InternalSubscriptionPlan extends Pick<InternalSubscription, 'joinKind' | 'storeBuiltIn'> {
   /** The queue, and what joins it to the source unless it is a subscription itself. It must work without the source. */
-  partsOf(key: TapKey): { readonly queue: TapPart; readonly join?: TapPart };
+  partsOf(key: InternalSubscriptionKey): {
+    readonly queue: InternalSubscriptionPart;
+    readonly join?: InternalSubscriptionPart;
+  };
 }
 
-type PlannedEnd = Omit<RouteEnd, 'tap'> & { readonly tap?: TapPlan };
+type PlannedEndpoint = Omit<RouteEndpoint, 'internalSubscription'> & {
+  readonly internalSubscription?: InternalSubscriptionPlan;
+};
 
 /** Adds the ends of routes, by kind, to a running connector's resources. */
-export function withRouteEnds(
+export function withRouteEndpoints(
   resources: ConnectorResources,
-  byKind: Readonly<Record<string, PlannedEnd>>,
+  byKind: Readonly<Record<string, PlannedEndpoint>>,
 ): ConnectorResources {
   const collections = resources.collections.map((collection) => {
     const planned = byKind[collection.kind];
     if (planned === undefined) return collection;
-    const { tap, ...routeEnd } = planned;
-    return { ...collection, routeEnd: { ...routeEnd, ...(tap && { tap: tapOf(resources, tap) }) } };
+    const { internalSubscription, ...routeEndpoint } = planned;
+    return {
+      ...collection,
+      routeEndpoint: {
+        ...routeEndpoint,
+        ...(internalSubscription && {
+          internalSubscription: internalSubscriptionOf(resources, internalSubscription),
+        }),
+      },
+    };
   });
   return { ...resources, collections };
 }
 
-function tapOf(resources: ConnectorResources, plan: TapPlan): Tap {
-  const read = ({ kind, definition: given }: TapPart) => {
+function internalSubscriptionOf(
+  resources: ConnectorResources,
+  plan: InternalSubscriptionPlan,
+): InternalSubscription {
+  const read = ({ kind, definition: given }: InternalSubscriptionPart) => {
     const collection = resources.collections.find((one) => one.kind === kind);
     const operations: ResourceOperations | undefined = collection?.operations;
     if (collection === undefined || operations === undefined)
-      throw new BrokerError('internal', `A tap needs the operations of the kind '${kind}'`);
+      throw new BrokerError(
+        'internal',
+        `An internal subscription needs the operations of the kind '${kind}'`,
+      );
     const definition = v.parse(operations.schema, given);
     const find = (): Resource | undefined => collection.get(operations.idOf(definition) ?? '');
     return { operations, definition, find };
@@ -47,14 +66,14 @@ function tapOf(resources: ConnectorResources, plan: TapPlan): Tap {
     work.catch((caught: unknown) => {
       throw resources.brokerErrorOf?.(caught) ?? caught;
     });
-  const create = async (part: TapPart): Promise<Resource> => {
+  const create = async (part: InternalSubscriptionPart): Promise<Resource> => {
     const { operations, definition, find } = read(part);
     if (find() === undefined) await translated(operations.create(ROUTES, definition));
     const created = find();
     if (created !== undefined) return created;
     throw new BrokerError('not-found', 'Its source was deleted while the route subscribed to it.');
   };
-  const remove = async (part: TapPart): Promise<void> => {
+  const remove = async (part: InternalSubscriptionPart): Promise<void> => {
     const { operations, find } = read(part);
     const resource = find();
     if (resource !== undefined) await translated(operations.delete(ROUTES, resource));
