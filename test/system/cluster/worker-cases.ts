@@ -51,6 +51,8 @@ export function settingsFor(hook: Hook): Record<string, string> {
   return {
     TRIGGERS: JSON.stringify([{ queue: 'triggered', url: hook.url }]),
     CONNECTORS_PUB_SUB_PUSH_ALLOW_HTTP: 'true',
+    CONNECTORS_AMQP_MANAGEMENT_ENABLE: 'true',
+    CONNECTORS_AMQP_MANAGEMENT_PORT: '0',
   };
 }
 
