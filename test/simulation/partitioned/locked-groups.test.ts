@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Recovery } from '../../../src/core/recovery/recovery.js';
+import { allowInternalErrors } from '../../support/harness/internal-errors.js';
 import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
 import { withoutStacks } from '../stacks.js';
 import { PartitionedWorld } from './world.js';
@@ -33,6 +34,7 @@ describe(
     });
 
     it('finds a planted bug: replay forgets the states of groups', async () => {
+      allowInternalErrors(/./);
       const bug = vi.spyOn(Recovery.prototype, 'groupState').mockReturnValue();
       const seeds = async (): Promise<void> => {
         for (let seed = 1; seed <= SEEDS_OF_A_BUG; seed++)

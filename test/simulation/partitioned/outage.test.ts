@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { allowInternalErrors } from '../../support/harness/internal-errors.js';
 import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
 import { withoutStacks } from '../stacks.js';
 import { OUTAGE_BUGS } from './bugs.js';
@@ -23,6 +24,7 @@ describe('a cluster whose controller has no leader', { timeout: 60_000 + SEEDS *
   });
 
   it.each(OUTAGE_BUGS)('finds a planted bug: %s', async (_, violation, plant) => {
+    allowInternalErrors(/./);
     const undo = plant();
     const seeds = async (): Promise<void> => {
       for (let seed = 1; seed <= SEEDS_OF_A_BUG; seed++)
