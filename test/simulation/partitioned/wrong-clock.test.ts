@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { MessageClock } from '../../../src/cluster/clocks/message-clock.js';
+import { allowInternalErrors } from '../../support/harness/internal-errors.js';
 import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
 import { withoutStacks } from '../stacks.js';
 import { PartitionedWorld } from './world.js';
@@ -30,6 +31,7 @@ describe(
     });
 
     it("finds a planted bug: message time follows the machine's clock", async () => {
+      allowInternalErrors(/./);
       const now = Reflect.get(MessageClock.prototype, 'now');
       const bug = vi.spyOn(MessageClock.prototype, 'now').mockImplementation(function (this: MessageClock) {
         return now.call(this) - this.correctionMs;

@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { PartitionStores } from '../../../../src/cluster/keyed/partition-stores.js';
 import { PendingOffsets } from '../../../../src/connectors/kafka/partitioned/pending-offsets.js';
+import { allowInternalErrors } from '../../../support/harness/internal-errors.js';
 import { repeatAlone, scaled, seedOr } from '../../../support/harness/switches.js';
 import { withoutStacks } from '../../stacks.js';
 import { PartitionedWorld } from '../world.js';
@@ -58,6 +59,7 @@ describe(
     });
 
     it.each(Object.entries(BUGS))('find a planted bug: %s', async (_, plant) => {
+      allowInternalErrors(/./);
       const bug = plant();
       const seeds = async (): Promise<void> => {
         for (let seed = 1; seed <= SEEDS_OF_A_BUG; seed++) await new KafkaWorld({ seed }).run();
