@@ -45,7 +45,7 @@ function attributeTexts(attribute: Attribute | undefined): readonly string[] {
   return type === 'binary' ? [value, formatBytes(Buffer.from(value, 'base64'))] : [value];
 }
 
-function textOf({ name, patterns }: Condition): string {
+function describeCondition({ name, patterns }: Condition): string {
   return `${name} = ${patterns.join(' or ')}`;
 }
 
@@ -57,7 +57,10 @@ function bodyPattern({ body = '' }: RouteFilter = {}): string {
 /** A filter in a few words, or '' if it takes everything. */
 export function filterText(filter: RouteFilter | undefined): string {
   const pattern = bodyPattern(filter);
-  return [...conditionsOf(filter).map(textOf), ...(pattern === '' ? [] : [`body ${pattern}`])].join(', ');
+  return [
+    ...conditionsOf(filter).map(describeCondition),
+    ...(pattern === '' ? [] : [`body ${pattern}`]),
+  ].join(', ');
 }
 
 /** Attributes which say that a body is not the text that it may seem to be. */
@@ -96,7 +99,7 @@ function compileConditions(filter: RouteFilter): CompiledFilter['attributes'] {
       if (name === ignored || texts.some((text) => matchers.some((matches) => matches(text)))) continue;
       const [value] = texts;
       const found = value === undefined ? `no ${name}` : `${name} = ${value.slice(0, QUOTED_CHARS_MAX)}`;
-      return `needs ${textOf(condition)}, and the message has ${found}`;
+      return `needs ${describeCondition(condition)}, and the message has ${found}`;
     }
     return undefined;
   };

@@ -9,6 +9,7 @@ it.for([
   ['Every checkpoint of the journal in NATS is damaged', false],
   ["Message 7 of the journal's stream is damaged", false],
   ['Internal error', false],
+  ['A text that nothing declares', false],
   ['Error 108: invalid channel value, no white spaces are allowed', false],
 ] as const)('decides by its code whether the refusal "%s" is retried: %s', ([text, isRetryable]) => {
   expect(isRetryableInGrpc({ code: statusOfText(text) })).toBe(isRetryable);

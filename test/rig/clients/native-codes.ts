@@ -36,9 +36,14 @@ function readDeclarations(): Declaration[] {
     .sort(([, a], [, b]) => b.length - a.length);
 }
 
-/** A text that is not declared counts as an outage: nodes compose those from their causes, and a release may word them differently. */
+/** For a text without a declaration: nodes compose some from their causes, and a release may word one differently. */
+const UNDECLARED_OUTAGE =
+  /no longer the leader|does not lead|cannot reach|at the moment|leadership is moving|(the other|another) node|nearly full|cannot keep up|is overloaded|not responding|(NATS|JetStream) request failed|is shutting down|shutdown mode|closed|ended|to NATS|between nodes|(left|member of) the cluster|did not reply|opening a stream|newer leader|the journal|loading the store|being loaded|does not provide service|is not served|try again|unavailable|space/i;
+
 export function statusOfText(text: string): number {
   declarations ??= readDeclarations();
-  const [kind = 'unavailable'] = declarations.find(([, fixed]) => text.includes(fixed)) ?? [];
-  return NATIVE_STATUS[kind];
+  const [kind] = declarations.find(([, fixed]) => text.includes(fixed)) ?? [];
+  // Only some limits pass by themselves.
+  if (kind !== undefined && kind !== 'limit') return NATIVE_STATUS[kind];
+  return NATIVE_STATUS[UNDECLARED_OUTAGE.test(text) ? 'unavailable' : 'internal'];
 }
