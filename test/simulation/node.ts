@@ -12,7 +12,7 @@ import type { ClockFaults } from '../support/simulated/time.js';
 import { BaseProcess, LIMITS, START_AGAIN_MS } from './base-process.js';
 import { withBrokerBug, withJournalBug, withStreamBug } from './bugs.js';
 import { Violation } from './history.js';
-import { FIFO, PLAIN } from './queues.js';
+import { FIFO, orderingOf, PLAIN, priorityOf } from './queues.js';
 import type { World } from './world.js';
 
 /** Longer than a simulation runs, so that a retried send is always deduplicated. */
@@ -26,6 +26,18 @@ export function idOf(message: Delivery['message']): string {
     return text(message.body).split(' ', 1)[0] as string;
   } catch (error) {
     throw new Violation(`the dispatched message cannot be read: ${String(error)}`);
+  }
+}
+
+/** Under strict priorities, one receive gets the messages that were never delivered with the highest priority first. */
+export function checkPriorities(deliveries: readonly Delivery[], seed: number): void {
+  const ordering = orderingOf(seed);
+  if (ordering === undefined || ordering.priorityTurns !== undefined) return;
+  const fresh = deliveries.filter(({ channel, attempt }) => channel === PLAIN && attempt === 1);
+  for (const [i, { message }] of fresh.entries()) {
+    const earlier = fresh[i - 1]?.message;
+    if (earlier !== undefined && earlier.priority < message.priority)
+      throw new Violation(`${idOf(earlier)} overtakes ${idOf(message)}, which has a higher priority`);
   }
 }
 
@@ -142,10 +154,10 @@ export class NodeProcess extends BaseProcess {
   }
 
   async #prepare(broker: OpenBroker): Promise<OpenBroker> {
-    const { bug } = this.#world;
+    const { bug, seed } = this.#world;
     const dedupWindowMs = bug === 'tried-again-is-new' ? 0 : DEDUP_MS;
     for (const [channel, settings] of [
-      [PLAIN, { dedupWindowMs }],
+      [PLAIN, { dedupWindowMs, ordering: orderingOf(seed) }],
       [FIFO, { dedupWindowMs, subChannelMarks: ['.g.'] }],
     ] as const)
       await broker.change([{ do: 'create-queue', channel, settings, ifMissing: true }]);
@@ -207,6 +219,7 @@ export class NodeProcess extends BaseProcess {
         call.messages.map(({ id, channel, size }) => ({
           channel: channel as ChannelName,
           body: Buffer.from(`${id} ${'.'.repeat(size)}`),
+          priority: priorityOf(size),
           ...(call.hasDedupIds && { dedupId: id }),
         })),
         { allOrNothing: true, early: call.early },
@@ -225,6 +238,7 @@ export class NodeProcess extends BaseProcess {
         waitMs,
         dispatchMode: { kind: 'lease', leaseMs },
       });
+      checkPriorities(deliveries, this.#world.seed);
       return this.#dispatched(deliveries, epoch);
     }
     const { tokens, durable } = call;

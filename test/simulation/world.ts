@@ -8,7 +8,7 @@ import { SimulatedClient } from './client.js';
 import { Disasters, WALL_OFFSET_MS_MAX } from './disasters.js';
 import { History, Violation } from './history.js';
 import { FIFO, LAST, PLAIN } from './queues.js';
-import { idOf, NodeProcess, type Serving } from './node.js';
+import { checkPriorities, idOf, NodeProcess, type Serving } from './node.js';
 
 const CLIENTS = 3;
 /** How long faults are injected, and how long the cluster may take to recover. */
@@ -119,6 +119,7 @@ export class World extends BaseWorld<NodeProcess> {
     for (;;) {
       const found = await this.finish(broker.receive({ ...request, channel: queue }));
       if (found.length === 0) return;
+      checkPriorities(found, this.seed);
       const ids = found.map(({ message }) => idOf(message));
       this.history.dispatched(ids, epoch);
       for (const id of ids) {
