@@ -119,6 +119,29 @@ it.each([
   await expect.poll(() => ({ low: low.bodies(), high: high.bodies() })).toEqual(wanted);
 });
 
+it("dead-letters a full queue's messages in order when a channel that holds those of several queues closes", async () => {
+  const { connection, channel, send } = await start();
+  await channel.assertQueue('latest', { maxLength: 1, deadLetterExchange: '', deadLetterRoutingKey: 'dead' });
+  await channel.assertQueue('dead');
+  await channel.assertQueue('other');
+  const holder = await connection.createChannel();
+  await send('latest', ['old']);
+  const old = await channel.get('latest');
+  for (const body of ['newer', 'newest']) {
+    await send('latest', [body]);
+    await holder.get('latest');
+  }
+  await send('other', ['between']);
+  await holder.get('other');
+  if (old) channel.nack(old);
+  await expect.poll(async () => (await channel.checkQueue('latest')).messageCount).toBe(1);
+  await holder.get('latest');
+  await holder.close();
+  const { bodies } = await listen(channel, 'dead');
+  await expect.poll(() => bodies().length).toBe(2);
+  expect(bodies()).toEqual(['old', 'newer']);
+});
+
 describe('a shared prefetch', () => {
   it('that is lowered lets a full queue refuse what its consumer can no longer take', async () => {
     const { server, channel } = await start();

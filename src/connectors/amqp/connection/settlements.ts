@@ -15,6 +15,18 @@ const RETRY_MS = 500;
 
 type Context = Pick<ChannelHost, 'broker' | 'faults' | 'clock' | 'sharing'>;
 
+/** The broker trims a queue to its length limit after each run of its tokens, so several runs could reorder its dead letters. */
+function groupedByQueue(tokens: readonly LeaseToken[]): readonly LeaseToken[] {
+  if (tokens.every(({ channel }) => channel === tokens[0]?.channel)) return tokens;
+  const groups = new Map<string, LeaseToken[]>();
+  for (const token of tokens) {
+    const group = groups.get(token.channel);
+    if (group === undefined) groups.set(token.channel, [token]);
+    else group.push(token);
+  }
+  return [...groups.values()].flat();
+}
+
 /** Collects the settlements of one tick, so that each kind takes one call to the broker. */
 export class Settlements {
   readonly #context: Context;
@@ -66,7 +78,7 @@ export class Settlements {
       this.#tokens[how] = [];
       const { faults } = this.#context;
       if (how === 'ack' && faults?.isActive === true) this.#acknowledgeWith(faults, tokens);
-      else this.#settle(tokens, how, 1);
+      else this.#settle(how === 'ack' || how === 'reject' ? tokens : groupedByQueue(tokens), how, 1);
     }
     const retries = this.#retries;
     if (retries === undefined) return;
