@@ -1,4 +1,5 @@
 import type { Difference } from '../../suite.js';
+import { differingObservers, mapLines } from '../../views.js';
 import { stepsOf, type Step } from '../steps.js';
 import {
   deliveredFrom,
@@ -98,6 +99,22 @@ export const CONSUMER_DIFFERENCES: readonly Difference<Step>[] = [
     },
   },
   SHARED_PREFETCH,
+  {
+    name: 'which consumer gets the backlog when a shared prefetch is raised or ends',
+    reason:
+      'The protocol leaves it open. RabbitMQ resumes all consumers together, and Polymq one after the other. The channel gets the same messages in the same order.',
+    documented: 'Nor is it defined how they divide a backlog when that prefetch is raised or ends',
+    explains(seen) {
+      const withoutTags = (view: Seen['polymq']): Seen['polymq'] =>
+        mapLines(view, (line) => line.replace(/^c\d+:/, ''));
+      const untagged = { reference: withoutTags(seen.reference), polymq: withoutTags(seen.polymq) };
+      return (
+        seen.steps.at(-1)?.do === 'qos' &&
+        differingQueues(seen).every((queue) => hasMet(seen, queue, 'shared prefetch')) &&
+        differingObservers(untagged).length === 0
+      );
+    },
+  },
   {
     name: 'what a new shared prefetch counts',
     reason:
