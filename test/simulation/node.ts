@@ -6,13 +6,13 @@ import { openBroker, type OpenBroker } from '../../src/core/broker.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
 import { BrokerError } from '../../src/core/errors.js';
 import { UNCONTESTED } from '../../src/core/ports/leadership.js';
-import type { Delivery, LeaseToken } from '../../src/core/queue-types.js';
+import type { Delivery, LeaseToken, OrderingSettings } from '../../src/core/queue-types.js';
 import type { Streams } from '../../src/app/cluster/streams.js';
 import type { ClockFaults } from '../support/simulated/time.js';
 import { BaseProcess, LIMITS, START_AGAIN_MS } from './base-process.js';
 import { withBrokerBug, withJournalBug, withStreamBug } from './bugs.js';
 import { Violation } from './history.js';
-import { FIFO, orderingOf, PLAIN, priorityOf } from './queues.js';
+import { FIFO, PLAIN, priorityOf } from './queues.js';
 import type { World } from './world.js';
 
 /** Longer than a simulation runs, so that a retried send is always deduplicated. */
@@ -30,8 +30,10 @@ export function idOf(message: Delivery['message']): string {
 }
 
 /** Under strict priorities, one receive gets the messages that were never delivered with the highest priority first. */
-export function checkPriorities(deliveries: readonly Delivery[], seed: number): void {
-  const ordering = orderingOf(seed);
+export function checkPriorities(
+  deliveries: readonly Delivery[],
+  ordering: OrderingSettings | undefined,
+): void {
   if (ordering === undefined || ordering.priorityTurns !== undefined) return;
   const fresh = deliveries.filter(({ channel, attempt }) => channel === PLAIN && attempt === 1);
   for (const [i, { message }] of fresh.entries()) {
@@ -154,10 +156,10 @@ export class NodeProcess extends BaseProcess {
   }
 
   async #prepare(broker: OpenBroker): Promise<OpenBroker> {
-    const { bug, seed } = this.#world;
+    const { bug, ordering } = this.#world;
     const dedupWindowMs = bug === 'tried-again-is-new' ? 0 : DEDUP_MS;
     for (const [channel, settings] of [
-      [PLAIN, { dedupWindowMs, ordering: orderingOf(seed) }],
+      [PLAIN, { dedupWindowMs, ordering }],
       [FIFO, { dedupWindowMs, subChannelMarks: ['.g.'] }],
     ] as const)
       await broker.change([{ do: 'create-queue', channel, settings, ifMissing: true }]);
@@ -213,13 +215,13 @@ export class NodeProcess extends BaseProcess {
   }
 
   async #perform(call: Call, { broker, epoch }: Serving): Promise<unknown> {
-    const { history } = this.#world;
+    const { history, ordering } = this.#world;
     if (call.do === 'send') {
       const outcomes = await broker.send(
         call.messages.map(({ id, channel, size }) => ({
           channel: channel as ChannelName,
           body: Buffer.from(`${id} ${'.'.repeat(size)}`),
-          priority: priorityOf(size),
+          ...(ordering && { priority: priorityOf(size) }),
           ...(call.hasDedupIds && { dedupId: id }),
         })),
         { allOrNothing: true, early: call.early },
@@ -238,7 +240,7 @@ export class NodeProcess extends BaseProcess {
         waitMs,
         dispatchMode: { kind: 'lease', leaseMs },
       });
-      checkPriorities(deliveries, this.#world.seed);
+      checkPriorities(deliveries, ordering);
       return this.#dispatched(deliveries, epoch);
     }
     const { tokens, durable } = call;

@@ -1,5 +1,6 @@
 import type { ChannelName } from '../../src/core/channel-name.js';
 import { BrokerError } from '../../src/core/errors.js';
+import type { OrderingSettings } from '../../src/core/queue-types.js';
 import { SimulatedNetwork } from '../support/simulated/bus.js';
 import { ProcessClock, type ClockFaults } from '../support/simulated/time.js';
 import { BaseWorld, type BaseWorldOptions } from './base-world.js';
@@ -7,7 +8,7 @@ import type { Bug } from './bugs.js';
 import { SimulatedClient } from './client.js';
 import { Disasters, WALL_OFFSET_MS_MAX } from './disasters.js';
 import { History, Violation } from './history.js';
-import { FIFO, LAST, PLAIN } from './queues.js';
+import { FIFO, LAST, orderingOf, PLAIN } from './queues.js';
 import { checkPriorities, idOf, NodeProcess, type Serving } from './node.js';
 
 const CLIENTS = 3;
@@ -26,6 +27,8 @@ export interface WorldOptions extends BaseWorldOptions {
 /** A cluster with one partition, its clients, and the network between them. */
 export class World extends BaseWorld<NodeProcess> {
   readonly bug: Bug | undefined;
+  /** No planted bug concerns priorities, so their runs have none. */
+  readonly ordering: OrderingSettings | undefined;
   readonly history = new History();
   readonly network = new SimulatedNetwork(this.time, this.random);
   readonly peerNames = Array.from({ length: CLIENTS }, (_, i) => `c${i}`);
@@ -33,6 +36,7 @@ export class World extends BaseWorld<NodeProcess> {
   constructor(options: WorldOptions) {
     super(options, 1);
     this.bug = options.bug;
+    this.ordering = options.bug === undefined ? orderingOf(options.seed) : undefined;
     for (const { log, checkpoints } of this.journals) {
       log.isUnfenced = options.bug === 'no-fencing';
       checkpoints.isUnfenced = options.bug === 'no-fencing-of-checkpoints';
@@ -119,7 +123,7 @@ export class World extends BaseWorld<NodeProcess> {
     for (;;) {
       const found = await this.finish(broker.receive({ ...request, channel: queue }));
       if (found.length === 0) return;
-      checkPriorities(found, this.seed);
+      checkPriorities(found, this.ordering);
       const ids = found.map(({ message }) => idOf(message));
       this.history.dispatched(ids, epoch);
       for (const id of ids) {
