@@ -90,6 +90,7 @@ const NO_BODIES = {
   'connectors/kafka/schema-registry/store/settings.ts': 1,
   'connectors/kit/forwarding/grpc/records.ts': 2,
   'connectors/kit/forwarding/http.ts': 1,
+  'connectors/kit/forwarding/leader-call.ts': 1,
   'connectors/mqtt/messages/packed.ts': 1,
   'connectors/mqtt/store/queues.ts': 1,
   'connectors/native/amqp10/other-nodes.ts': 1,
