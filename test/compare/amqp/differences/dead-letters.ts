@@ -71,6 +71,31 @@ export const DEAD_LETTER_DIFFERENCES: readonly Difference<Step>[] = [
     },
   },
   {
+    name: "a closing channel's dead letter is not marked as redelivered",
+    reason:
+      'RabbitMQ may dispatch it to a consumer of the same channel, which never gets it, before its queue hears of the close.',
+    documented: 'A dead letter that a closing channel causes is not marked as redelivered',
+    rewrite(seen) {
+      const consumers = stepsOf(seen.steps, 'consume');
+      const sharesChannel = (source: string, target: string): boolean =>
+        consumers.some(
+          (one) =>
+            one.queue === source &&
+            consumers.some(
+              ({ queue, channel, noAck }) => queue === target && channel === one.channel && !noAck,
+            ),
+        );
+      return mapLines(seen.reference, (line, observer) => {
+        const [, source = ''] = / queue:S"(@\w+)", reason:S"maxlen"/.exec(line) ?? [];
+        const fresh = line.replace(/ redelivered$/, '');
+        const ours = seen.polymq[observer] ?? [];
+        return sharesChannel(source, observer.slice(-3)) && !ours.includes(line) && ours.includes(fresh)
+          ? fresh
+          : line;
+      });
+    },
+  },
+  {
     name: "an auto-delete queue takes its last consumer's messages back",
     reason:
       'RabbitMQ deletes them with the queue. Here a length limit or a time to live can still dead-letter them first.',
