@@ -64,7 +64,7 @@ export class Calls {
       signed: accessKey !== '',
       path,
     });
-    call.noteSuccess = authorize(client, operation.name, operation.access, call);
+    call.noteSuccess = authorize<Call<EndpointContext>>(client, operation.name, operation.access, call);
     noteCaller(this.#services, { exchange, parameters, operation: operation.name, input });
     return call;
   }
@@ -86,7 +86,7 @@ export class Calls {
       operation,
       (services) => new RequestCall(this.#host, exchange, { ...parts, services }),
     );
-    call.noteSuccess = authorize(client, operation.name, operation.access, call);
+    call.noteSuccess = authorize<Call<EndpointContext>>(client, operation.name, operation.access, call);
     return call;
   }
 
