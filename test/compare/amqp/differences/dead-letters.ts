@@ -9,10 +9,15 @@ import {
   isConfinedTo,
   isLimited,
   isQuorum,
+  isShort,
   pairOf,
   queuesOf,
+  settingsOf,
   volumeOf,
 } from './situation.js';
+
+const asFirstDelivery = (line: string): string =>
+  line.replace(/x-delivery-count:l\d+, /, '').replace(/ redelivered$/, '');
 
 export const DEAD_LETTER_DIFFERENCES: readonly Difference<Step>[] = [
   {
@@ -57,6 +62,22 @@ export const DEAD_LETTER_DIFFERENCES: readonly Difference<Step>[] = [
     },
   },
   {
+    name: 'an expired message at its delivery limit dies of its expiry',
+    reason: 'Both reasons hold when it is requeued, and RabbitMQ checks the delivery limit first.',
+    documented: 'That also holds at its delivery limit',
+    rewrite: (seen) =>
+      mapLines(seen.reference, (line, observer) => {
+        const [, queue = ''] = / queue:S"(@\w+)", reason:S"delivery_limit"/.exec(line) ?? [];
+        const expired = line.replaceAll('reason:S"delivery_limit"', 'reason:S"expired"');
+        const mayExpire = settingsOf(seen, queue, 'message-ttl').some(isShort);
+        // The next entry decides whether the delivery count may differ too.
+        const isOurs = seen.polymq[observer]?.some(
+          (ours) => ours === expired || ours === asFirstDelivery(expired),
+        );
+        return mayExpire && isOurs ? expired : line;
+      }),
+  },
+  {
     name: 'a dead letter starts a new delivery count',
     reason:
       'RabbitMQ marks the first delivery of a dead letter from a quorum queue as redelivered if it had failed in its previous queue.',
@@ -64,7 +85,7 @@ export const DEAD_LETTER_DIFFERENCES: readonly Difference<Step>[] = [
     rewrite(seen) {
       const ours = new Set(Object.values(seen.polymq).flat());
       return mapLines(seen.reference, (line, observer) => {
-        const fresh = line.replace(/x-delivery-count:l\d+, /, '').replace(/ redelivered$/, '');
+        const fresh = asFirstDelivery(line);
         const isDeadLetter = line.includes('x-death') && isQuorum(seen, observer.slice(-3));
         return isDeadLetter && !ours.has(line) && ours.has(fresh) ? fresh : line;
       });
