@@ -29,8 +29,9 @@ describe('the package installed from a tarball', () => {
   testInstallation(project, () => [tarball]);
 
   it('passes publint', async () => {
-    const bytes = new Uint8Array(readFileSync(tarball));
-    const { messages } = await publint({ pack: { tarball: bytes.buffer }, strict: true, level: 'warning' });
+    // Given the tarball itself, publint searches the whole list of files for each of them.
+    const pkgDir = join(project, 'node_modules/polymq');
+    const { messages } = await publint({ pkgDir, pack: false, strict: true, level: 'warning' });
     // This rule searches the text, and takes the `__esModule` marks of the modules inside that bundle for its own.
     const mistaken = ({ code, args }: (typeof messages)[number]): boolean =>
       code === 'CJS_WITH_ESMODULE_DEFAULT_EXPORT' && args.filePath === '/dist/vendor/fastify.cjs';
