@@ -41,6 +41,12 @@ describe('the log', () => {
     expect(lines[0]!.endsWith('\n')).toBe(true);
   });
 
+  it('keeps a field that is named like the message', () => {
+    const { lines, log } = logged('json', false);
+    log.warn('A step failed', { message: 'no leader' });
+    expect(JSON.parse(lines[0]!)).toMatchObject({ message: 'A step failed', detail: 'no leader' });
+  });
+
   it('writes for people on a terminal', () => {
     const { lines, log } = logged('auto', true);
     log.child({ component: 'aws' }).warn('slow peer', { peer: '127.0.0.1:1', waitedMs: 5, why: 'no credit' });

@@ -41,7 +41,11 @@ export function createLog(config: Pick<LogConfig, 'level' | 'format'>, target: L
       messageKey: 'message',
       errorKey: 'error',
       timestamp: pino.stdTimeFunctions.isoTime,
-      formatters: { level: (level) => ({ level }) },
+      formatters: {
+        level: (level) => ({ level }),
+        // A line would have this key twice, and its readers would drop the field.
+        log: ({ message, ...fields }) => (message === undefined ? fields : { detail: message, ...fields }),
+      },
       redact: { paths: SECRET_FIELDS.flatMap((name) => [name, `*.${name}`]), censor: '********' },
       serializers: { error: pino.stdSerializers.err },
     },
