@@ -1,16 +1,15 @@
-import type { ByteWriter } from '../base/bytes.js';
-import { ByteReader } from '../base/bytes.js';
+import { ByteReader, type ByteWriter } from '../base/bytes.js';
 import type { ChannelName } from './channel-name.js';
-import type {
-  MessagePolicy,
-  NeutralView,
-  Origin,
-  OutgoingMessage,
-  StoredMessage,
-  Tags,
-  Translator,
+import {
+  NO_TAGS,
+  type MessagePolicy,
+  type NeutralView,
+  type Origin,
+  type OutgoingMessage,
+  type StoredMessage,
+  type Tags,
+  type Translator,
 } from './message.js';
-import { NO_TAGS } from './message.js';
 
 /*
  * A stored message: flags (u8), then what the flags name, in this order, then the body to the end:

@@ -1,8 +1,6 @@
-import type { ErrorKind } from '../../core/errors.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, type ErrorKind } from '../../core/errors.js';
 import { chosenError, dropsConnection } from '../../core/ports/faults.js';
-import type { ReplyCode } from './wire/reply.js';
-import { REPLY_NAMES, ReplyError } from './wire/reply.js';
+import { REPLY_NAMES, ReplyError, type ReplyCode } from './wire/reply.js';
 
 /**
  * The reply code for each kind of broker error. Operations that know RabbitMQ's exact text throw a

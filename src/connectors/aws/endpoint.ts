@@ -13,7 +13,12 @@ import type { CallHost, Exchange } from './requests/request-call.js';
 import { getCallerIdentity } from './sts/operations/get-caller-identity.js';
 import type { OwnPlace } from './shared/urls.js';
 import { AwsError } from './wire/error.js';
-import { reportRefusedEntries, reportRefusedRequest, unreadOperationOf } from './requests/refused-sends.js';
+import {
+  reportRefusedEntries,
+  reportRefusedRequest,
+  unreadOperationOf,
+  isSend,
+} from './requests/refused-sends.js';
 import { replyServiceError } from './requests/service-errors.js';
 import type { BatchResult } from './shared/calls/batch.js';
 import { Signers } from './requests/signers.js';
@@ -29,7 +34,6 @@ import { FormRequest, replyQueryError } from './requests/protocols/query.js';
 import type { EndpointContext } from './requests/context.js';
 import { QuotaExceeded, type Quotas } from '../kit/quotas/quota.js';
 import type { Call } from './shared/calls/operation.js';
-import { isSend } from './requests/refused-sends.js';
 
 const SMALL_BODY_BYTES_MAX = 16 * 1024;
 /** The number of digits in the last part of a UUID. */

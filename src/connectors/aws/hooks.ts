@@ -1,7 +1,7 @@
 import type { RegistryRule } from '../../core/access/gatekeeper.js';
 import type { DeliveryGuarantees } from '../../core/ports/faults.js';
 import { PLAIN_VIEW } from '../../core/ports/observer.js';
-import type { CoreHooks } from '../kit/core-hooks.js';
+import type { CoreHooks, ChannelHooks } from '../kit/core-hooks.js';
 import { SNS_VIEW, SQS_VIEW } from './messages/event-views.js';
 import { FIFO_SUFFIX, queueChannel, SNS_PREFIX, SQS_PREFIX } from './shared/names.js';
 import { GROUP_PREFIX } from './event-model/scheduler/names.js';
@@ -12,7 +12,6 @@ import { stored } from './stored.js';
 import { FAULT_ERRORS } from './shared/errors.js';
 import { EVENTS_FAULT_ERRORS } from './shared/events-errors.js';
 import { BUS_PREFIX, ARCHIVE_PREFIX } from './event-model/events/names.js';
-import type { ChannelHooks } from '../kit/core-hooks.js';
 
 const HOOKS: ChannelHooks = {
   view: {

@@ -2,8 +2,7 @@ import type { Broker } from '../broker-api.js';
 import { nameOf } from './principal.js';
 import type { ChannelName } from '../channel-name.js';
 import { AuthorizedBroker } from './authorized-broker.js';
-import type { Policy } from './policy.js';
-import { grantBit } from './policy.js';
+import { grantBit, type Policy } from './policy.js';
 import {
   ACCESSES,
   AccessDenied,

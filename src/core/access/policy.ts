@@ -1,6 +1,5 @@
 import { BoundedRegex } from '../../base/regex/bounded-regex.js';
-import type { Access, ResourceKind } from './resource.js';
-import { ACCESSES, RESOURCE_KINDS } from './resource.js';
+import { ACCESSES, RESOURCE_KINDS, type Access, type ResourceKind } from './resource.js';
 
 /** Grants `accesses` on `kinds` to every client that matches `clientId`, for every channel that matches `channel`. */
 export interface AccessRule {

@@ -1,5 +1,4 @@
-import type { ChannelName } from '../channel-name.js';
-import { channelNameProblem, isInternal } from '../channel-name.js';
+import { channelNameProblem, isInternal, type ChannelName } from '../channel-name.js';
 import { NOT_HELD_RETRY_MS, type CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
@@ -16,18 +15,19 @@ import { countLogDrops } from './log-drops.js';
 import { contentOf } from './held-copies.js';
 import { Rewinds } from './rewinds.js';
 import { Subscription, type SubscriptionHost } from './subscription.js';
-import type {
-  AppendResult,
-  FanOutTarget,
-  LogEvent,
-  LogReadRequest,
-  LogSettings,
-  LogStats,
-  LogSubscription,
-  StartPosition,
-  SubscribeRequest,
+import {
+  DEFAULT_LOG_SETTINGS,
+  INHERITED_LOG_SETTINGS,
+  type AppendResult,
+  type FanOutTarget,
+  type LogEvent,
+  type LogReadRequest,
+  type LogSettings,
+  type LogStats,
+  type LogSubscription,
+  type StartPosition,
+  type SubscribeRequest,
 } from '../log-types.js';
-import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS } from '../log-types.js';
 import { isReporting } from '../queue/reports/reporting.js';
 import { reportRead } from './append-reports.js';
 import { positionsAlong, writePosition } from './positions.js';

@@ -2,14 +2,14 @@ import type { Log } from '../../base/log.js';
 import { nextTurn } from '../../base/turn.js';
 import { BrokerError } from '../errors.js';
 import { InvariantViolation, type OnViolation } from '../ports/invariants.js';
-import { ENTRY_HEADER_BYTES } from '../ports/journal.js';
-import type {
-  Checkpoint,
-  Journal,
-  JournalListener,
-  JournalSpace,
-  JournalStats,
-  Position,
+import {
+  ENTRY_HEADER_BYTES,
+  type Checkpoint,
+  type Journal,
+  type JournalListener,
+  type JournalSpace,
+  type JournalStats,
+  type Position,
 } from '../ports/journal.js';
 
 const STOPPED = 'the store has stopped after an internal consistency check failed';

@@ -1,6 +1,5 @@
 import { BrokerError } from '../errors.js';
-import { ENTRY_HEADER_BYTES } from '../ports/journal.js';
-import type { Journal, JournalListener, Position } from '../ports/journal.js';
+import { ENTRY_HEADER_BYTES, type Journal, type JournalListener, type Position } from '../ports/journal.js';
 import { EntryWriter } from './entry-writer.js';
 import { LostEntries, type Lasting } from './lost-entries.js';
 

@@ -1,5 +1,4 @@
-import type { ByteWriter } from '../../base/bytes.js';
-import { ByteReader } from '../../base/bytes.js';
+import { ByteReader, type ByteWriter } from '../../base/bytes.js';
 import { readBatch } from './batch-codec.js';
 import { bodyBytesAt } from '../message-codec.js';
 import { readPageRecord, type PageRecord } from './page-records.js';

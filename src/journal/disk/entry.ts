@@ -1,7 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { ByteReader } from '../../base/bytes.js';
-import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
-import type { Position } from '../../core/ports/journal.js';
+import { ENTRY_HEADER_BYTES, type Position } from '../../core/ports/journal.js';
 
 /**
  * The header in front of every entry, little endian:

@@ -1,15 +1,15 @@
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import type {
-  Checkpoint,
-  Journal,
-  JournalListener,
-  JournalSpace,
-  JournalStats,
-  Position,
+import {
+  checkEntry,
+  type Checkpoint,
+  type Journal,
+  type JournalListener,
+  type JournalSpace,
+  type JournalStats,
+  type Position,
 } from '../../core/ports/journal.js';
-import { checkEntry } from '../../core/ports/journal.js';
 import { Arenas } from '../recent/arenas.js';
 import { Checkpoints } from './checkpoints.js';
 import type { DirectoryLock, FileLayer } from './files/file-layer.js';
@@ -20,8 +20,7 @@ import { damageError, scanLog, settleLog } from './recovery/recovery.js';
 import { RECOVERY_RESERVE_BYTES_MAX, RecoveryReserve } from './write/recovery-reserve.js';
 import { isFull, keepReserve } from './write/reserve.js';
 import type { FoundSegment } from './recovery/scan.js';
-import { SegmentStore } from './segments.js';
-import type { Segment } from './segments.js';
+import { SegmentStore, type Segment } from './segments.js';
 import { SpaceWatch } from './write/space.js';
 import { VerifiedReads } from './read/verified-reads.js';
 import { Writer } from './write/writer.js';

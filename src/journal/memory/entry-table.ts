@@ -1,5 +1,4 @@
-import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
-import type { Checkpoint, Position } from '../../core/ports/journal.js';
+import { ENTRY_HEADER_BYTES, type Checkpoint, type Position } from '../../core/ports/journal.js';
 
 export interface MemoryEntry {
   readonly position: Position;

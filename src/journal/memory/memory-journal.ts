@@ -1,16 +1,16 @@
 import type { Clock, Timer } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
-import { checkEntry, ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
-import type {
-  Checkpoint,
-  Journal,
-  JournalListener,
-  JournalSpace,
-  JournalStats,
-  Position,
+import {
+  checkEntry,
+  ENTRY_HEADER_BYTES,
+  type Checkpoint,
+  type Journal,
+  type JournalListener,
+  type JournalSpace,
+  type JournalStats,
+  type Position,
 } from '../../core/ports/journal.js';
-import { emptyImage, EntryTable } from './entry-table.js';
-import type { MemoryEntry, MemoryImage } from './entry-table.js';
+import { emptyImage, EntryTable, type MemoryEntry, type MemoryImage } from './entry-table.js';
 import { assertPositionRises } from '../../core/ports/invariants.js';
 
 const DEFAULT_EXTENT_BYTES = 1 << 20;

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { hashKey } from '../../connectors/kit/portable/writer.js';
+import { hashKey, type TargetRules, type WriterRequest } from '../../connectors/kit/portable/writer.js';
 import { ADDED, ADDED_PREFIX, Additions } from '../../connectors/kit/portable/additions.js';
 import {
   attributeTags,
@@ -9,7 +9,6 @@ import {
   type PortableMessage,
   type PropertyName,
 } from '../../connectors/kit/portable/message.js';
-import type { TargetRules, WriterRequest } from '../../connectors/kit/portable/writer.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { AdminMessage, Resource } from '../../connectors/kit/resources/resources.js';
 import type { StoredMessage, Tags } from '../../core/message.js';

@@ -2,16 +2,12 @@ import type { Socket } from 'node:net';
 import { Slice } from '../../base/slices.js';
 import type { Clock } from '../../base/clock.js';
 import type { BodyBudget, BodyClaim, BodySender } from '../../base/body-budget.js';
-import { HttpExchange } from './exchange.js';
-import type { Detached, ExchangeConnection } from './exchange.js';
+import { HttpExchange, type Detached, type ExchangeConnection } from './exchange.js';
 import type { HttpLimits } from './limits.js';
 import { ResponseBuffer } from './response-buffer.js';
-import { HttpRefusal } from './refusal.js';
-import type { RefusalStatus } from './refusal.js';
-import { RequestParser } from './request-parser.js';
-import type { ParsedRequest } from './request-parser.js';
-import { CONTINUE } from './response.js';
-import type { ResponseHeads } from './response.js';
+import { HttpRefusal, type RefusalStatus } from './refusal.js';
+import { RequestParser, type ParsedRequest } from './request-parser.js';
+import { CONTINUE, type ResponseHeads } from './response.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../net/connection-input.js';
 
 /** What the connections of one server share. */

@@ -1,7 +1,6 @@
 import { GrowingBuffer } from '../../base/growing-buffer.js';
 import { BodyReader } from './body-reader.js';
-import { CHUNKED, framingOf } from './framing.js';
-import type { Framing } from './framing.js';
+import { CHUNKED, framingOf, type Framing } from './framing.js';
 import { HeadScanner } from './head-scanner.js';
 import type { RequestHead } from './request-head.js';
 

@@ -1,6 +1,5 @@
 import type { EventEmitter } from 'node:events';
-import { createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { realTime, type Clock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';

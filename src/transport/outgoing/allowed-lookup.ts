@@ -1,5 +1,4 @@
-import { lookup as resolve } from 'node:dns';
-import type { LookupAddress, LookupOptions } from 'node:dns';
+import { lookup as resolve, type LookupAddress, type LookupOptions } from 'node:dns';
 import type { AllowList } from './allow-list.js';
 
 export type Lookup = (

@@ -1,11 +1,8 @@
 import type { StoredMessage } from '../../../core/message.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { encodeTable, stringField } from '../wire/field-table.js';
-import type { Properties } from '../wire/properties.js';
-import { encodeProperties } from '../wire/properties.js';
+import { encodeTable, stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
+import { encodeProperties, type Properties } from '../wire/properties.js';
 import { headersFromMetadata } from './json-headers.js';
-import type { MessageParts } from './message-origin.js';
-import { encodeRoute } from './message-origin.js';
+import { encodeRoute, type MessageParts } from './message-origin.js';
 import { EXCHANGE_TAG, PROPERTY_TAGS, ROUTING_KEY_TAG } from './neutral-view.js';
 
 /** Header that carries the metadata of messages from other protocols. */

@@ -2,8 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { readBodyObject } from '../../../base/body-json.js';
 import { longIntegerAt, parseExactJson } from '../../../base/exact-json.js';
 import { isObject } from '../../../base/json.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { EMPTY_TABLE, stringField } from '../wire/field-table.js';
+import { EMPTY_TABLE, stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
 
 /** The key of the JSON envelope that carries AMQP headers in the metadata of a native message. */
 const ENVELOPE_KEY = 'amqp_headers';

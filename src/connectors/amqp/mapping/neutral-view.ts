@@ -1,8 +1,6 @@
-import type { NeutralView, Tags } from '../../../core/message.js';
-import { NO_TAGS } from '../../../core/message.js';
+import { NO_TAGS, type NeutralView, type Tags } from '../../../core/message.js';
 import { attributeTags, type PortableMessage } from '../../kit/portable/message.js';
-import type { Properties } from '../wire/properties.js';
-import { decodeProperties } from '../wire/properties.js';
+import { decodeProperties, type Properties } from '../wire/properties.js';
 import { headersToMetadata } from './json-headers.js';
 import { decodeRoute, splitOrigin } from './message-origin.js';
 

@@ -4,8 +4,7 @@ import type { DeadLetterReason, QueueSettings } from '../../../core/queue-types.
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
 import { erlangType } from './publish-properties.js';
-import type { QueueContext } from './queue-type.js';
-import { QUEUE_TYPES, queueTypeOf } from './queue-type.js';
+import { QUEUE_TYPES, queueTypeOf, type QueueContext } from './queue-type.js';
 
 /** Ten years, RabbitMQ's bound of durations. */
 export const DURATION_MS_MAX = 315_360_000_000;

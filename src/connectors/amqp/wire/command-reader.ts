@@ -5,8 +5,7 @@ import { CLASS_BASIC, CONTENT_HEADER_FIXED_BYTES } from './frames.js';
 import type { FrameSink } from './frame-parser.js';
 import { readLong, readLongLong, readShort } from './integers.js';
 import { decodeMethod } from './method-codec.js';
-import type { Method, MethodArgs } from './methods.js';
-import { shapeOf } from './methods.js';
+import { shapeOf, type Method, type MethodArgs } from './methods.js';
 import { ReplyError } from './reply.js';
 
 /** The method of a publish: its arguments, and exchange and key as they stood on the wire. */

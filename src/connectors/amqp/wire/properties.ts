@@ -1,6 +1,5 @@
 import { WireReader, WireWriter } from './bytes.js';
-import type { FieldTable } from './field-table.js';
-import { readTable, writeTable } from './field-table.js';
+import { readTable, writeTable, type FieldTable } from './field-table.js';
 import { ReplyError } from './reply.js';
 
 /** Basic properties; absent ones are undefined. An empty headers table and no table are different things. */

@@ -7,8 +7,7 @@ import type { SnsCapture } from '../sns/capture/capture-store.js';
 import { isPhoneNumber, OPT_OUT_KIND, phoneKey } from '../sns/sms/phone-numbers.js';
 import { tokenOfSubscription } from '../sns/subscriptions/tokens.js';
 import { checkEntryCount } from '../sns/topics/topic-limits.js';
-import { replyJson } from './request.js';
-import type { InspectionRequest } from './request.js';
+import { replyJson, type InspectionRequest } from './request.js';
 
 /** The region that LocalStack reports when a request names none. */
 const DEFAULT_REGION = 'us-east-1';

@@ -14,8 +14,7 @@ import { acceptsJson } from '../wire/query-json.js';
 import { jsonRequest } from '../wire/request.js';
 import type { Shape } from '../wire/shape.js';
 import { writeXmlAnswer } from '../wire/xml.js';
-import { replyJson } from './request.js';
-import type { InspectionRequest } from './request.js';
+import { replyJson, type InspectionRequest } from './request.js';
 
 const NAMESPACE = 'http://queue.amazonaws.com/doc/2012-11-05/';
 const { name: OPERATION, output } = receiveMessage;

@@ -8,7 +8,7 @@ import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { noteOnRunningScript, type InitProgress } from '../../kit/lifetime.js';
 import { serviceErrorOf, serviceOf } from '../localstack/service-refusal.js';
 import { headOf } from '../requests/query-operation.js';
-import { queryRequest } from '../wire/request.js';
+import { queryRequest, pathOf, QUEUE_PATH } from '../wire/request.js';
 import { OTHER_SERVICES_LIMITS } from './limits.js';
 import { relay } from './relay.js';
 import { BucketNotifications } from './s3/notifications.js';
@@ -18,7 +18,6 @@ import type { EndpointContext } from '../requests/context.js';
 import { isReservedPath } from '../inspection/paths.js';
 import { SERVED } from '../localstack/localstack.js';
 import type { HeadRequest } from '../../../transport/http/head-step.js';
-import { pathOf, QUEUE_PATH } from '../wire/request.js';
 import { bucketOfHost } from './s3/address.js';
 
 const SETTING = 'CONNECTORS_AWS_OTHER_SERVICES_URL';

@@ -1,5 +1,4 @@
-import { COMMON_ERRORS } from '../shared/errors.js';
-import type { Service } from '../shared/errors.js';
+import { COMMON_ERRORS, type Service } from '../shared/errors.js';
 import type { Operation } from '../shared/calls/operation.js';
 import type { Exchange } from './request-call.js';
 import { SNS_OPERATIONS } from '../sns/operations/index.js';
@@ -7,8 +6,7 @@ import { SQS_OPERATIONS } from '../sqs/operations/index.js';
 import { STS_OPERATIONS } from '../sts/operations/index.js';
 import { AwsError } from '../wire/error.js';
 import { readQuery } from '../wire/query.js';
-import { pathOf, QUEUE_PATH } from '../wire/request.js';
-import type { QueryRequest, RequestHead } from '../wire/request.js';
+import { pathOf, QUEUE_PATH, type QueryRequest, type RequestHead } from '../wire/request.js';
 import type { EndpointContext } from './context.js';
 
 /** Operations that are not accepted at a queue's own URL. */

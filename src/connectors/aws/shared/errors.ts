@@ -1,6 +1,5 @@
 import { BrokerError, type ErrorKind } from '../../../core/errors.js';
-import { AwsError } from '../wire/error.js';
-import type { AwsErrorKind } from '../wire/error.js';
+import { AwsError, type AwsErrorKind } from '../wire/error.js';
 import { chosenError } from '../../../core/ports/faults.js';
 
 function modelled(type: string, code: string, status = 400): AwsErrorKind {

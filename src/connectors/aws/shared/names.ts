@@ -1,5 +1,4 @@
-import { channelName } from '../../../core/channel-name.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+import { channelName, type ChannelName } from '../../../core/channel-name.js';
 import { TAKEN_SUFFIX } from '../../../core/group-names.js';
 import { keyOfArn, namespaceOf } from './namespaces.js';
 import { NO_REGION } from '../config/namespace-schema.js';

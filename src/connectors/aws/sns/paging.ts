@@ -1,10 +1,8 @@
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { Listing } from '../../kit/resources/listing.js';
 import { invalidSnsParameter } from '../shared/errors.js';
-import { optionalText } from '../shared/calls/input.js';
-import type { Input } from '../shared/calls/input.js';
-import { pageOf } from '../shared/calls/paging.js';
-import type { Page } from '../shared/calls/paging.js';
+import { optionalText, type Input } from '../shared/calls/input.js';
+import { pageOf, type Page } from '../shared/calls/paging.js';
 import type { AwsContext } from '../shared/context.js';
 
 const PAGE_ITEMS = 100;

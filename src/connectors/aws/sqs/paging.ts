@@ -1,6 +1,5 @@
 import { invalidValue } from '../shared/errors.js';
-import { optionalInteger, optionalText } from '../shared/calls/input.js';
-import type { Input } from '../shared/calls/input.js';
+import { optionalInteger, optionalText, type Input } from '../shared/calls/input.js';
 
 const RESULTS_MAX = 1_000;
 

@@ -1,8 +1,7 @@
 import { isAscii, isUtf8 } from 'node:buffer';
 import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
 import { tryParseObject } from '../../../base/json.js';
-import type { AwsError } from './error.js';
-import { errorSide } from './error.js';
+import { errorSide, type AwsError } from './error.js';
 
 const BACKSLASH = 0x5c;
 

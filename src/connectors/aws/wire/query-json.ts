@@ -1,5 +1,4 @@
-import type { AwsError } from './error.js';
-import { errorSide } from './error.js';
+import { errorSide, type AwsError } from './error.js';
 import type { MapShape, Shape, StructureShape } from './shape.js';
 import type { XmlAnswer } from './xml.js';
 

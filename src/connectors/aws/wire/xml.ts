@@ -1,5 +1,4 @@
-import type { AwsError } from './error.js';
-import { errorSide } from './error.js';
+import { errorSide, type AwsError } from './error.js';
 import type { ListShape, MapShape, Shape, StructureShape } from './shape.js';
 
 // The characters that XML 1.0 cannot represent: control characters, lone surrogates, U+FFFE and U+FFFF.

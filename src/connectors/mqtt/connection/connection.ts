@@ -1,7 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { Slice } from '../../../base/slices.js';
-import type { BodyClaim } from '../../../base/body-budget.js';
-import { OVER_BUDGET_TEXT } from '../../../base/body-budget.js';
+import { OVER_BUDGET_TEXT, type BodyClaim } from '../../../base/body-budget.js';
 import { realTime, type Timer } from '../../../base/clock.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { dropsConnection } from '../../../core/ports/faults.js';

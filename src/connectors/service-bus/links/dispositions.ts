@@ -11,8 +11,17 @@ import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../messages/dead-le
 import type { Peer } from '../session/peer.js';
 import { notAllowed } from '../session/refusals.js';
 import type { Endpoint } from './endpoint.js';
-import { commitSettlements, COMPLETE, countSettled, deadLettering, lockLost } from './settlement.js';
-import { plainSettlementOf, prepareSettlement, RELEASE, type Disposition } from './settlement.js';
+import {
+  commitSettlements,
+  COMPLETE,
+  countSettled,
+  deadLettering,
+  lockLost,
+  plainSettlementOf,
+  prepareSettlement,
+  RELEASE,
+  type Disposition,
+} from './settlement.js';
 
 export type Locked = OutgoingDelivery<LeaseToken>;
 

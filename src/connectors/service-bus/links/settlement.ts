@@ -1,8 +1,7 @@
 /** What settling a locked message means in the core, whether it comes on a link, in a management request or in a transaction. */
 import type { CommittedSettlement } from '../../../core/commit-types.js';
 import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
-import type { Fields } from '../../../transport/amqp10/types/value.js';
-import { as, NO_FIELDS } from '../../../transport/amqp10/types/value.js';
+import { as, NO_FIELDS, type Fields } from '../../../transport/amqp10/types/value.js';
 import { ServiceBusError } from '../errors.js';
 import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../messages/dead-letters.js';
 import { ServiceBusMessage } from '../messages/message.js';

@@ -11,8 +11,15 @@ import { bodyPieces, storedBodyOf, type StoredBody } from './body.js';
 import { deliveredEnvelope, type Presentation } from './delivered.js';
 import { encodeOrigin, NO_FACTS, ORIGIN_PROTOCOL, readOrigin, sectionList } from './origin.js';
 import type { BrokerFacts, OtherSections } from './origin.js';
-import { changedEnvelope, changedFields, encodeEnvelope, readEnvelope } from './system-properties.js';
-import { systemPropertiesOf, type Envelope, type SystemProperties } from './system-properties.js';
+import {
+  changedEnvelope,
+  changedFields,
+  encodeEnvelope,
+  readEnvelope,
+  systemPropertiesOf,
+  type Envelope,
+  type SystemProperties,
+} from './system-properties.js';
 import { tagsWithHeaders } from '../../kit/portable/metadata-headers.js';
 
 /** In each part, an entry that is present is set, or removed if its value is undefined. */

@@ -1,7 +1,6 @@
 /** Converts between the AMQP values of message properties and the .NET values that rules work with. */
 import { formatDecimal, parseDecimal } from '../../../transport/amqp10/types/decimal.js';
-import type { Value as AmqpValue } from '../../../transport/amqp10/types/value.js';
-import { as, NULL, of } from '../../../transport/amqp10/types/value.js';
+import { as, NULL, of, type Value as AmqpValue } from '../../../transport/amqp10/types/value.js';
 import type { Value } from './sql/values.js';
 import { msOfTicks, TICKS_PER_MS, TIME_MIN } from './ticks.js';
 

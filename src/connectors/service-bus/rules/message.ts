@@ -4,13 +4,10 @@ import { StepBudget } from '../../../base/step-budget.js';
 import type { Fields, Value as AmqpValue } from '../../../transport/amqp10/types/value.js';
 import { fromAmqp, toAmqp } from './amqp-values.js';
 import { convertLike } from './sql/convert.js';
-import type { Scope } from './sql/evaluate.js';
-import { valueOf } from './sql/evaluate.js';
+import { valueOf, type Scope } from './sql/evaluate.js';
 import type { Statement } from './sql/syntax.js';
-import type { Value } from './sql/values.js';
-import { EvaluationError, toText } from './sql/values.js';
-import type { SettableFields, SystemFields } from './system-properties.js';
-import { SYSTEM_PROPERTIES } from './system-properties.js';
+import { EvaluationError, toText, type Value } from './sql/values.js';
+import { SYSTEM_PROPERTIES, type SettableFields, type SystemFields } from './system-properties.js';
 
 /** The steps of one rule, and of all rules of a topic, for one message. A step is one character that `LIKE`, `+` or `SET` handles. */
 export const RULE_STEPS_MAX = 1_000_000;

@@ -1,8 +1,7 @@
 /** The properties of the scope `sys`. */
 import type { CorrelationField } from './rule.js';
 import { convertLike } from './sql/convert.js';
-import type { Present, Temporal, Value } from './sql/values.js';
-import { EvaluationError, toText } from './sql/values.js';
+import { EvaluationError, toText, type Present, type Temporal, type Value } from './sql/values.js';
 import { msOfTicks, ticksOfMs, TIME_MAX, TIME_MIN } from './ticks.js';
 
 type TextField = CorrelationField | 'partitionKey';

@@ -1,8 +1,6 @@
 import { BrokerError } from '../../../core/errors.js';
-import { DamagedBytes } from '../../../core/ports/journal.js';
-import type { Position } from '../../../core/ports/journal.js';
-import { BlockCache, view } from './block-cache.js';
-import type { Block } from './block-cache.js';
+import { DamagedBytes, type Position } from '../../../core/ports/journal.js';
+import { BlockCache, view, type Block } from './block-cache.js';
 import type { RecentBytes } from '../../recent/recent-bytes.js';
 import { copyOf } from '../../recent/views.js';
 import type { Segment } from '../segments.js';

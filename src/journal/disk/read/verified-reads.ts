@@ -1,14 +1,12 @@
 import { join } from 'node:path';
 import { BrokerError } from '../../../core/errors.js';
-import { DamagedBytes } from '../../../core/ports/journal.js';
-import type { Position } from '../../../core/ports/journal.js';
+import { DamagedBytes, type Position } from '../../../core/ports/journal.js';
 import { copyOf, isCopied } from '../../recent/views.js';
 import type { Diagnosis, SegmentBytes, Span } from '../recovery/entry-diagnosis.js';
 import type { FileLayer } from '../files/file-layer.js';
 import { writeWhole } from '../files/files.js';
 import { damagedName, tornName } from '../layout.js';
-import { PAGE_BYTES, SegmentVerifier } from './segment-verifier.js';
-import type { Window } from './segment-verifier.js';
+import { PAGE_BYTES, SegmentVerifier, type Window } from './segment-verifier.js';
 import type { Segment, SegmentStore } from '../segments.js';
 
 /** Segments whose running checksums are remembered; each takes about a thousandth of its size in memory. */

@@ -1,8 +1,16 @@
 import { crc32 } from 'node:zlib';
 import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
 import type { Position } from '../../../core/ports/journal.js';
-import { CHECKSUM_BYTES, CHECKSUM_SEED, claimedLength, FILLER, inspectEntry } from '../entry.js';
-import { isHeader, kindOf, searchPattern } from '../entry.js';
+import {
+  CHECKSUM_BYTES,
+  CHECKSUM_SEED,
+  claimedLength,
+  FILLER,
+  inspectEntry,
+  isHeader,
+  kindOf,
+  searchPattern,
+} from '../entry.js';
 import { STEP_BYTES } from '../files/files.js';
 
 /**

@@ -1,15 +1,13 @@
 import { basename, join } from 'node:path';
 import type { Log } from '../../../base/log.js';
 import { BrokerError } from '../../../core/errors.js';
-import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
-import type { Position } from '../../../core/ports/journal.js';
+import { ENTRY_HEADER_BYTES, type Position } from '../../../core/ports/journal.js';
 import { DATA, END, kindOf, syncedBelowOf } from '../entry.js';
 import type { FileLayer } from '../files/file-layer.js';
 import { STEP_BYTES, syncFile, writeAt, writeWhole } from '../files/files.js';
 import { tornName } from '../layout.js';
 import { evenWhenFull, isFull } from '../write/reserve.js';
-import { searchSegment, walkSegment } from './scan.js';
-import type { FoundSegment } from './scan.js';
+import { searchSegment, walkSegment, type FoundSegment } from './scan.js';
 
 export type Visit = (position: Position, payload: Uint8Array) => void;
 

@@ -3,19 +3,15 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Position } from '../../../core/ports/journal.js';
 import { listCheckpoints, readCheckpoint } from '../checkpoints.js';
 import { BEGIN_BYTES, beginEntry, FILLER, stampKind } from '../entry.js';
-import { diagnoseEntry, withFlip } from './entry-diagnosis.js';
-import type { Diagnosis } from './entry-diagnosis.js';
+import { diagnoseEntry, withFlip, type Diagnosis } from './entry-diagnosis.js';
 import type { FileLayer } from '../files/file-layer.js';
 import { syncFile, writable, writeAt, writeWhole } from '../files/files.js';
 import { readFormat } from '../format.js';
 import { checkpointName, tornName } from '../layout.js';
 import { nodeFiles } from '../files/node-files.js';
-import { patchedFiles } from '../files/patched-files.js';
-import type { Patch } from '../files/patched-files.js';
-import { scanLog } from './recovery.js';
-import type { Damage, LogScan } from './recovery.js';
-import { findSegments, searchSegment, withSegmentBytes } from './scan.js';
-import type { FoundSegment } from './scan.js';
+import { patchedFiles, type Patch } from '../files/patched-files.js';
+import { scanLog, type Damage, type LogScan } from './recovery.js';
+import { findSegments, searchSegment, withSegmentBytes, type FoundSegment } from './scan.js';
 import { verifyStore } from './verify.js';
 
 /** The most damaged places that one repair handles. */

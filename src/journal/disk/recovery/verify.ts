@@ -1,18 +1,14 @@
 import { join } from 'node:path';
-import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
-import type { Position } from '../../../core/ports/journal.js';
+import { ENTRY_HEADER_BYTES, type Position } from '../../../core/ports/journal.js';
 import { listCheckpoints, readCheckpoint } from '../checkpoints.js';
 import { claimedLength, DATA, isHeader, kindOf } from '../entry.js';
 import { diagnoseEntry } from './entry-diagnosis.js';
 import type { FileLayer } from '../files/file-layer.js';
-import { readFormat } from '../format.js';
-import type { StoreFormat } from '../format.js';
+import { readFormat, type StoreFormat } from '../format.js';
 import { checkpointName } from '../layout.js';
 import { nodeFiles } from '../files/node-files.js';
-import { scanLog } from './recovery.js';
-import type { Damage, LogScan } from './recovery.js';
-import { findSegments, searchSegment, walkSegment, withSegmentBytes } from './scan.js';
-import type { FoundSegment } from './scan.js';
+import { scanLog, type Damage, type LogScan } from './recovery.js';
+import { findSegments, searchSegment, walkSegment, withSegmentBytes, type FoundSegment } from './scan.js';
 
 export interface CheckpointReport {
   readonly path: string;

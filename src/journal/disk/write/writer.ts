@@ -1,13 +1,11 @@
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { BrokerError } from '../../../core/errors.js';
-import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
-import type { JournalListener, Position } from '../../../core/ports/journal.js';
+import { ENTRY_HEADER_BYTES, type JournalListener, type Position } from '../../../core/ports/journal.js';
 import type { Arenas } from '../../recent/arenas.js';
 import { Batch } from './batch.js';
 import { BatchQueue } from './batch-queue.js';
-import { Committer } from './committer.js';
-import type { BatchSource } from './committer.js';
+import { Committer, type BatchSource } from './committer.js';
 import { BEGIN_BYTES, beginEntry, END, END_BYTES, stampEntry, stampKind } from '../entry.js';
 import type { RecentBytes } from '../../recent/recent-bytes.js';
 import type { Segment, SegmentStore } from '../segments.js';

@@ -4,8 +4,7 @@ import { notFound } from '../http-error.js';
 import { read, text } from '../json-input.js';
 import { knowsUser, requireChangeable } from '../known-users.js';
 import { listedPermissions } from '../views/lists.js';
-import type { ApiAnswer, ApiCall, Route } from './route.js';
-import { adminRoute } from './route.js';
+import { adminRoute, type ApiAnswer, type ApiCall, type Route } from './route.js';
 
 export const TOPIC_PATTERNS = { exchange: text, write: text, read: text };
 

@@ -1,5 +1,4 @@
-import type { Declaration } from '../../../kit/resources/declarations.js';
-import { declarationsIn } from '../../../kit/resources/declarations.js';
+import { declarationsIn, type Declaration } from '../../../kit/resources/declarations.js';
 import type { ResourceCollection, ResourceOperations } from '../../../kit/resources/resources.js';
 import type { AwsConfig } from '../../config/config.js';
 import { keyOf } from '../../shared/namespaces.js';

@@ -1,8 +1,6 @@
-import { optionalText, listOf, structureOf } from './input.js';
-import type { Input } from './input.js';
+import { optionalText, listOf, structureOf, type Input } from './input.js';
 import { missingParameter } from '../errors.js';
-import { AwsError } from '../../wire/error.js';
-import type { AwsErrorKind } from '../../wire/error.js';
+import { AwsError, type AwsErrorKind } from '../../wire/error.js';
 
 export const BATCH_ENTRIES_MAX = 10;
 const ENTRY_ID = /^[A-Za-z0-9_-]{1,80}$/;

@@ -1,10 +1,9 @@
 import { Supervisor } from '../../../kit/delivery/supervisor.js';
 import type { RegistryIndex } from '../../../../core/registry/types.js';
 import { ReplayRun } from './replay-run.js';
-import type { Subscription } from '../subscriptions/subscription.js';
+import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../topics/topic-registry.js';
 import { isUnderWay } from './replay-policy.js';
-import type { SubscriptionRecord } from '../subscriptions/subscription.js';
 import type { AwsContext } from '../../shared/context.js';
 import { AwsError } from '../../wire/error.js';
 import { SNS_ERRORS } from '../../shared/errors.js';

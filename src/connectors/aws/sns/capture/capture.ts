@@ -5,16 +5,14 @@ import { topicArn } from '../../shared/names.js';
 import { configFor, keyOf, namespaceOf } from '../../shared/namespaces.js';
 import { handshakeOf, handshakeText } from '../webhooks/handshakes.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { pushProblem } from '../mobile-push/platform-registry.js';
+import { pushProblem, findEndpoint } from '../mobile-push/platform-registry.js';
 import type { Content } from '../publishing/publication.js';
 import { deliveredBytes, signatureFor } from '../publishing/queue-copy.js';
-import { isOptedOut } from '../sms/phone-numbers.js';
+import { isOptedOut, isPhoneNumber, withoutSeparators } from '../sms/phone-numbers.js';
 import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
 import type { PublishContext } from '../publishing/context.js';
 import type { AwsContext } from '../../shared/context.js';
 import { AwsError } from '../../wire/error.js';
-import { findEndpoint } from '../mobile-push/platform-registry.js';
-import { isPhoneNumber, withoutSeparators } from '../sms/phone-numbers.js';
 
 /** A phone number, an e-mail address or a platform endpoint's ARN. */
 export type Recipient = Pick<SubscriptionRecord, 'protocol' | 'endpoint'>;

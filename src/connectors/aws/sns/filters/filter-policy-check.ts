@@ -2,8 +2,7 @@ import { isIP } from 'node:net';
 import { isJsonTooDeep } from '../../../../base/json-depth.js';
 import { isObject, tryParseJson } from '../../../../base/json.js';
 import { AttributeError } from '../attribute-error.js';
-import { alternativesOf } from './filter-policy.js';
-import type { FilterScope } from './filter-policy.js';
+import { alternativesOf, type FilterScope } from './filter-policy.js';
 import { wildcardParts } from './filter-rules.js';
 
 const POLICY_BYTES_MAX = 262_144;

@@ -5,8 +5,7 @@ import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
 import { invalidSnsParameter } from '../../shared/errors.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { mismatchOf } from './filter-mismatch.js';
-import { satisfies } from './filter-policy.js';
-import type { FilterPolicy } from './filter-policy.js';
+import { satisfies, type FilterPolicy } from './filter-policy.js';
 import { comparableLeaf, type Leaf } from './filter-rules.js';
 
 /** Steps for all filter policies of a topic on one message: a base, and an allowance for each character of the message. */

@@ -1,10 +1,8 @@
 import type { Change } from '../../../../core/registry/types.js';
 import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
+import { optionalText, type Input } from '../../shared/calls/input.js';
 import { keyOf } from '../../shared/namespaces.js';
-import { operation, retriedOperation } from '../../shared/calls/operation.js';
-import type { Operation } from '../../shared/calls/operation.js';
+import { operation, retriedOperation, type Operation } from '../../shared/calls/operation.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onAccount } from '../access.js';
 import { requireCapturing } from '../capture/capture.js';
@@ -18,8 +16,9 @@ import {
   keyIn,
   platformArn,
   requiredAttributes,
+  type Attributes,
+  type PlatformEntry,
 } from './platform-registry.js';
-import type { Attributes, PlatformEntry } from './platform-registry.js';
 
 const NAME_CHARS_MAX = 256;
 const VALUE_CHARS_MAX = 2_048;

@@ -1,9 +1,7 @@
 import { ownerFor } from '../../../kit/delivery/run-as-user.js';
 import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText, textMapOf } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
-import { operation, retriedOperation } from '../../shared/calls/operation.js';
-import type { Operation } from '../../shared/calls/operation.js';
+import { optionalText, textMapOf, type Input } from '../../shared/calls/input.js';
+import { operation, retriedOperation, type Operation } from '../../shared/calls/operation.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onAccount, onPlatformEndpoint } from '../access.js';
 import { registryPage } from '../paging.js';
@@ -17,8 +15,9 @@ import {
   keyIn,
   platformArn,
   requiredAttributes,
+  type Attributes,
+  type PlatformEntry,
 } from './platform-registry.js';
-import type { Attributes, PlatformEntry } from './platform-registry.js';
 
 const VALUE_BYTES_MAX = 2_048;
 const ATTRIBUTES: ReadonlySet<string> = new Set([

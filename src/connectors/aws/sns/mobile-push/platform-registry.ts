@@ -1,8 +1,7 @@
 import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.js';
 import type { AwsConfig } from '../../config/config.js';
 import { SNS_ERRORS } from '../../shared/errors.js';
-import { optionalText, textMapOf } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
+import { optionalText, textMapOf, type Input } from '../../shared/calls/input.js';
 import { topicArn } from '../../shared/names.js';
 import { keyOfArn } from '../../shared/namespaces.js';
 import type { Call } from '../../shared/calls/operation.js';

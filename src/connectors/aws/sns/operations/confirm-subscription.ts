@@ -1,19 +1,16 @@
 import type { Change } from '../../../../core/registry/types.js';
 import { nothing } from '../../../kit/access/declarations.js';
 import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
+import { optionalText, type Input } from '../../shared/calls/input.js';
 import { deliveryChannel, topicArn } from '../../shared/names.js';
 import { keyOfArn } from '../../shared/namespaces.js';
-import { retriedOperation } from '../../shared/calls/operation.js';
+import { retriedOperation, type Call } from '../../shared/calls/operation.js';
 import type { AwsConfig } from '../../config/config.js';
-import type { Call } from '../../shared/calls/operation.js';
 import { DELIVERY_QUEUE } from '../webhooks/delivery-queue.js';
 import { AwsError } from '../../wire/error.js';
 import { scalars } from '../../wire/shape.js';
 import type { SubscriptionRecord } from '../subscriptions/subscription.js';
-import { findToken, isTokenForm } from '../subscriptions/tokens.js';
-import type { TokenRecord } from '../subscriptions/tokens.js';
+import { findToken, isTokenForm, type TokenRecord } from '../subscriptions/tokens.js';
 import { SUBSCRIPTION_KIND, type TopicContext } from '../topics/topic-registry.js';
 import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 

@@ -1,6 +1,6 @@
 import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.js';
 import { optionalText } from '../../shared/calls/input.js';
-import { operation } from '../../shared/calls/operation.js';
+import { operation, type Call } from '../../shared/calls/operation.js';
 import { scalar, scalars, structure } from '../../wire/shape.js';
 import { TO_PUBLISH } from '../access.js';
 import { topicOf } from '../arn.js';
@@ -8,14 +8,12 @@ import { deliver } from '../publishing/fan-out.js';
 import { publicationFields, readPublication, textFor } from '../publishing/publication.js';
 import { partialFaultOf, publishWithFaults } from '../publishing/publish-faults.js';
 import type { PublishContext } from '../publishing/context.js';
-import type { Call } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { findEndpoint, isEnabled } from '../mobile-push/platform-registry.js';
 import { reportPublished, reportTopicDrop } from '../publishing/publish-events.js';
 import { isPhoneNumber } from '../sms/phone-numbers.js';
 import { platformOfArn } from '../subscriptions/subscription.js';
-import { capture, recipientProblem, requireCapturing } from '../capture/capture.js';
-import type { Recipient } from '../capture/capture.js';
+import { capture, recipientProblem, requireCapturing, type Recipient } from '../capture/capture.js';
 
 /** Publish: stores all copies, which share one MessageId, before responding. Needs no subscribers. */
 export const publish = operation<PublishContext>({

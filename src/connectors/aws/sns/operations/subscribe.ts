@@ -10,8 +10,7 @@ import {
   topicArn,
 } from '../../shared/names.js';
 import { creatorRegion } from '../../shared/namespaces.js';
-import { retriedOperation } from '../../shared/calls/operation.js';
-import type { Call } from '../../shared/calls/operation.js';
+import { retriedOperation, type Call } from '../../shared/calls/operation.js';
 import { functionNameOfArn, LAMBDA } from '../../functions/function-arn.js';
 import { DELIVERY_QUEUE } from '../webhooks/delivery-queue.js';
 import { entryMap, scalar, structure } from '../../wire/shape.js';
@@ -28,8 +27,9 @@ import {
   isPosted,
   isWebhook,
   storedQueueKey,
+  type Subscription,
+  type SubscriptionRecord,
 } from '../subscriptions/subscription.js';
-import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
 import { readSubscriptionAttributes } from '../subscriptions/subscription-attributes.js';
 import { newToken, tokenChange } from '../subscriptions/tokens.js';
 import { impliedTopicOf } from '../topics/implied-topic.js';

@@ -8,11 +8,9 @@ import { ATTRIBUTES_MAX } from '../../sqs/messages/message-attributes.js';
 import { webhookCopy } from '../webhooks/webhook-copy.js';
 import { md5Hex } from '../../wire/md5.js';
 import { attributeSize } from '../../wire/message-attributes.js';
-import { recipientProblem } from '../capture/capture.js';
-import type { CapturedCopy } from '../capture/capture.js';
+import { recipientProblem, type CapturedCopy } from '../capture/capture.js';
 import { contentBytes, isLegalForSqs } from './content-bytes.js';
-import { textFor } from './publication.js';
-import type { Content, Publication } from './publication.js';
+import { textFor, type Content, type Publication } from './publication.js';
 import {
   provenanceOf,
   reportCopyDrop,
@@ -20,8 +18,7 @@ import {
   reportPublished,
   reportTopicDrop,
 } from './publish-events.js';
-import { deliveredBytes, queueCopy, signatureFor } from './queue-copy.js';
-import type { QueueDraft } from './queue-copy.js';
+import { deliveredBytes, queueCopy, signatureFor, type QueueDraft } from './queue-copy.js';
 import type { Subscription } from '../subscriptions/subscription.js';
 import type { Topic } from '../topics/topic-registry.js';
 import { isInternalSubscriptionName } from '../../../../core/channel-name.js';

@@ -1,7 +1,6 @@
 import type { AwsConfig } from '../../config/config.js';
 import { SNS_ERRORS } from '../../shared/errors.js';
-import { optionalStructure, optionalText, structureOf } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
+import { optionalStructure, optionalText, structureOf, type Input } from '../../shared/calls/input.js';
 import { AwsError } from '../../wire/error.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { fromBase64 } from '../../wire/text.js';

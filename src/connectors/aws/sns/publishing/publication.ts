@@ -1,12 +1,10 @@
 import { readBodyObject } from '../../../../base/body-json.js';
 import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
+import { optionalText, type Input } from '../../shared/calls/input.js';
 import type { Call } from '../../shared/calls/operation.js';
 import { contentDedupId } from '../../sqs/messages/outgoing-message.js';
 import { traceOf } from '../../shared/calls/trace.js';
-import { attributeSize } from '../../wire/message-attributes.js';
-import type { MessageAttribute } from '../../wire/message-attributes.js';
+import { attributeSize, type MessageAttribute } from '../../wire/message-attributes.js';
 import { entryMap, scalar, scalars } from '../../wire/shape.js';
 import { isLegalId } from '../../wire/text.js';
 import { FilterValues } from '../filters/filter-values.js';

@@ -1,6 +1,5 @@
 import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
+import { optionalText, type Input } from '../../shared/calls/input.js';
 import { NO_REGION } from '../../config/namespace-schema.js';
 import { keyOf } from '../../shared/namespaces.js';
 import type { AwsContext } from '../../shared/context.js';

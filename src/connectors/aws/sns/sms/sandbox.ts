@@ -1,8 +1,7 @@
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { SNS_ERRORS } from '../../shared/errors.js';
 import { optionalText } from '../../shared/calls/input.js';
-import { operation, retriedOperation } from '../../shared/calls/operation.js';
-import type { Call, Operation } from '../../shared/calls/operation.js';
+import { operation, retriedOperation, type Call, type Operation } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onAccount } from '../access.js';

@@ -2,10 +2,8 @@ import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { queueKeyOfArn, queueNameOfArn } from '../../shared/names.js';
 import type { AwsConfig } from '../../config/config.js';
 import { LAMBDA } from '../../functions/function-arn.js';
-import { compileFilter } from '../filters/filter-policy.js';
-import type { FilterPolicy } from '../filters/filter-policy.js';
-import { isUnderWay, replaySpan } from '../archive/replay-policy.js';
-import type { Replay } from '../archive/replay-policy.js';
+import { compileFilter, type FilterPolicy } from '../filters/filter-policy.js';
+import { isUnderWay, replaySpan, type Replay } from '../archive/replay-policy.js';
 
 /** A subscription's registry entry, keyed by `{topic}:{id}`. */
 export interface SubscriptionRecord {

@@ -1,6 +1,5 @@
 import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.js';
-import { listOf, optionalText, structureOf } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
+import { listOf, optionalText, structureOf, type Input } from '../../shared/calls/input.js';
 import { AwsError } from '../../wire/error.js';
 
 const TAGS_MAX = 50;

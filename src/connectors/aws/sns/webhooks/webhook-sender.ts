@@ -13,8 +13,7 @@ import { DeliveryLoop, type LoopSignals } from '../../../kit/delivery/delivery-l
 import type { Outcome, RetryDecision } from '../../../kit/delivery/outcome.js';
 import type { OutgoingHttp, PostOutcome } from '../../../../transport/outgoing/http-client.js';
 import { postDetails, waitDetails, type PostResult } from '../../../../transport/outgoing/post-events.js';
-import { retryDelay } from '../subscriptions/delivery-policy.js';
-import type { DeliveryPolicy } from '../subscriptions/delivery-policy.js';
+import { retryDelay, type DeliveryPolicy } from '../subscriptions/delivery-policy.js';
 import { pause } from '../../../kit/delivery/pause.js';
 import type { Slots } from '../../../kit/delivery/slots.js';
 import type { StrictMode } from '../../../../core/strict/strict-mode.js';

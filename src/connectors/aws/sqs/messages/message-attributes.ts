@@ -1,6 +1,5 @@
 import { invalidParameterValue } from '../../shared/errors.js';
-import { optionalStructure, optionalText, structureOf } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
+import { optionalStructure, optionalText, structureOf, type Input } from '../../shared/calls/input.js';
 import { fromBase64, isLegalText } from '../../wire/text.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 

@@ -1,7 +1,5 @@
-import type { NeutralView } from '../../../../core/message.js';
-import { NO_TAGS } from '../../../../core/message.js';
-import { decodeAttributes } from '../../wire/message-attributes.js';
-import type { MessageAttribute } from '../../wire/message-attributes.js';
+import { NO_TAGS, type NeutralView } from '../../../../core/message.js';
+import { decodeAttributes, type MessageAttribute } from '../../wire/message-attributes.js';
 import { decodeOrigin } from '../../wire/origin.js';
 import { fromBase64 } from '../../wire/text.js';
 

@@ -1,5 +1,4 @@
-import { batchJson } from '../../shared/calls/batch.js';
-import type { BatchResult } from '../../shared/calls/batch.js';
+import { batchJson, type BatchResult } from '../../shared/calls/batch.js';
 import { operation } from '../../shared/calls/operation.js';
 import { flatList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';

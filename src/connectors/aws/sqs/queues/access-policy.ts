@@ -1,7 +1,6 @@
 import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
 import { invalidValue, missingParameter } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
+import { optionalText, type Input } from '../../shared/calls/input.js';
 import { queueArn } from '../../shared/names.js';
 import type { AwsConfig } from '../../config/config.js';
 import {

@@ -5,8 +5,7 @@ import { optionalText } from '../../shared/calls/input.js';
 import { queueChannel } from '../../shared/names.js';
 import { queueKeyOfUrl } from '../../shared/urls.js';
 import type { Call } from '../../shared/calls/operation.js';
-import { effectiveAttribute, numericAttribute } from './queue-attributes.js';
-import type { QueueAttributes } from './queue-attributes.js';
+import { effectiveAttribute, numericAttribute, type QueueAttributes } from './queue-attributes.js';
 import { RecentQueues } from './strict-checks.js';
 import type { AwsContext } from '../../shared/context.js';
 

@@ -1,6 +1,5 @@
 import { invalidParameterValue } from '../../shared/errors.js';
-import type { MapShape } from '../../wire/shape.js';
-import { scalar } from '../../wire/shape.js';
+import { scalar, type MapShape } from '../../wire/shape.js';
 
 const TAGS_MAX = 50;
 const KEY_CHARS_MAX = 128;

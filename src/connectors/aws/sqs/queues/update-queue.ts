@@ -1,7 +1,6 @@
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import type { Call } from '../../shared/calls/operation.js';
-import { settingsBehindAlias, settingsOf } from './queue-attributes.js';
-import type { QueueAttributes } from './queue-attributes.js';
+import { settingsBehindAlias, settingsOf, type QueueAttributes } from './queue-attributes.js';
 import { QUEUE_KIND, queueOf, type QueueContext, type Queue, type QueueRecord } from './queue-registry.js';
 import { checkPolicyQuotas } from './strict-checks.js';
 

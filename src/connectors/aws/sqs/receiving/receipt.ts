@@ -1,7 +1,5 @@
-import { SQS_ERRORS } from '../../shared/errors.js';
-import { missingParameter } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
+import { SQS_ERRORS, missingParameter } from '../../shared/errors.js';
+import { optionalText, type Input } from '../../shared/calls/input.js';
 import { GROUP_SEPARATOR } from '../../shared/names.js';
 import type { Call } from '../../shared/calls/operation.js';
 import type { LeaseToken } from '../../../../core/queue-types.js';

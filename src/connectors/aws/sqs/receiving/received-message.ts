@@ -3,16 +3,13 @@ import type { Pieces } from '../../../../transport/http1/pieces.js';
 import { groupOfChannel, queueArnOfChannel } from '../../shared/names.js';
 import { keyOfArn } from '../../shared/namespaces.js';
 import type { AwsConfig } from '../../config/config.js';
-import { attributesMd5 } from '../../wire/message-attributes.js';
-import type { MessageAttribute } from '../../wire/message-attributes.js';
+import { attributesMd5, type MessageAttribute } from '../../wire/message-attributes.js';
 import { encodeReceiptHandle } from '../../wire/receipt-handle.js';
-import { isSelected } from './attribute-selection.js';
-import type { AttributeSelection, SystemSelection } from './attribute-selection.js';
+import { isSelected, type AttributeSelection, type SystemSelection } from './attribute-selection.js';
 import type { Queue } from '../queues/queue-registry.js';
 import { deadLetterQueueOf } from '../redrive/redrive-policy.js';
 import { sequenceNumber } from '../messages/sequence-number.js';
-import { dedupIdOf, sqsViewOf } from '../messages/sqs-view.js';
-import type { SqsView } from '../messages/sqs-view.js';
+import { dedupIdOf, sqsViewOf, type SqsView } from '../messages/sqs-view.js';
 
 /** A message in a ReceiveMessage response. */
 export class ReceivedMessage {

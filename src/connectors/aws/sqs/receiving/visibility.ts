@@ -1,15 +1,12 @@
-import type { Settlement } from '../../../../core/queue-types.js';
+import type { Settlement, LeaseToken } from '../../../../core/queue-types.js';
 import { invalidValue, missingParameter } from '../../shared/errors.js';
-import type { Input } from '../../shared/calls/input.js';
-import { optionalInteger } from '../../shared/calls/input.js';
+import { optionalInteger, type Input } from '../../shared/calls/input.js';
 import type { Call } from '../../shared/calls/operation.js';
 import type { AwsError } from '../../wire/error.js';
 import { QUEUE_ATTRIBUTES } from '../../config/queue-attribute-table.js';
 import type { Queue } from '../queues/queue-registry.js';
-import { readReceipt } from './receipt.js';
-import type { Receipt } from './receipt.js';
+import { readReceipt, type Receipt } from './receipt.js';
 import type { SqsContext } from '../context.js';
-import type { LeaseToken } from '../../../../core/queue-types.js';
 import type { AwsContext } from '../../shared/context.js';
 
 const VISIBILITY_SECONDS_MAX = QUEUE_ATTRIBUTES.VisibilityTimeout.max;

@@ -1,7 +1,6 @@
 import { type PauseState, pauseReason } from '../../../kit/delivery/run-as-user.js';
 import { StepLoop } from '../../../kit/delivery/step-loop.js';
-import { channelName } from '../../../../core/channel-name.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
+import { channelName, type ChannelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { Delivery } from '../../../../core/queue-types.js';
 import { need } from '../../../kit/access/declarations.js';

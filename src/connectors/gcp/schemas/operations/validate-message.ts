@@ -6,8 +6,7 @@ import {
   type ValidateMessageRequest,
   type ValidateMessageResponse,
 } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import type { CompiledSchema } from '../compiled-schema.js';
-import { dataEncoding } from '../compiled-schema.js';
+import { dataEncoding, type CompiledSchema } from '../compiled-schema.js';
 import { compileRequested, dataProblem, invalidData } from '../problems.js';
 import { MessageData } from '../../../kit/schemas/message-data.js';
 import { parseSchemaName } from '../names.js';

@@ -6,8 +6,7 @@ import {
   type ValidateSchemaResponse,
 } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileRequested } from '../problems.js';
-import { requestSchema } from '../revisions.js';
-import type { SchemaServices } from '../revisions.js';
+import { requestSchema, type SchemaServices } from '../revisions.js';
 
 /** Says whether a definition could be created; stores nothing. */
 export function validateSchema(

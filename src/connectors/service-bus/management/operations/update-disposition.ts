@@ -5,8 +5,8 @@ import {
   lockLost,
   plainSettlementOf,
   prepareSettlement,
+  type Disposition,
 } from '../../links/settlement.js';
-import type { Disposition } from '../../links/settlement.js';
 import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../../messages/dead-letters.js';
 import { badArgument, leasesIn, type Arguments, type ManagementOperation } from '../request.js';
 

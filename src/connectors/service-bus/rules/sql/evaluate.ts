@@ -2,13 +2,11 @@
 import type { IdSource } from '../../../../base/ids.js';
 import { isLike } from '../../../../base/like.js';
 import type { StepBudget } from '../../../../base/step-budget.js';
-import type { SystemFields } from '../system-properties.js';
-import { SYSTEM_PROPERTIES } from '../system-properties.js';
+import { SYSTEM_PROPERTIES, type SystemFields } from '../system-properties.js';
 import { compileLike } from './like.js';
 import { applySign, calculate, compare } from './operators.js';
 import type { Predicate, Scalar } from './syntax.js';
-import type { Value } from './values.js';
-import { EvaluationError, toText, typeName } from './values.js';
+import { EvaluationError, toText, typeName, type Value } from './values.js';
 
 /** A message property may have 32 KiB, so a longer string is of no use. */
 export const STRING_CHARS_MAX = 32_768;

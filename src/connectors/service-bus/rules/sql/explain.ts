@@ -1,9 +1,7 @@
 /** Says in plain words why a filter did not accept a message. */
-import type { Scope } from './evaluate.js';
-import { truthOf, valueOf } from './evaluate.js';
+import { truthOf, valueOf, type Scope } from './evaluate.js';
 import type { Predicate, Property, Scalar } from './syntax.js';
-import type { Value } from './values.js';
-import { toText } from './values.js';
+import { toText, type Value } from './values.js';
 
 const SHOWN_CHARS_MAX = 80;
 const SHOWN_CONDITIONS_MAX = 5;

@@ -4,10 +4,8 @@ import { SYSTEM_PROPERTIES } from '../system-properties.js';
 import { compileLike } from './like.js';
 import type { Arithmetic, Comparison } from './operators.js';
 import type { Predicate, Property, Scalar, Statement, Test } from './syntax.js';
-import type { Token } from './tokens.js';
-import { readToken, syntaxError } from './tokens.js';
-import type { Value } from './values.js';
-import { fits } from './values.js';
+import { readToken, syntaxError, type Token } from './tokens.js';
+import { fits, type Value } from './values.js';
 
 /** How deep parentheses, function calls, signs and `NOT` may be nested. */
 export const NESTING_MAX = 128;
