@@ -54,6 +54,8 @@ export interface Broker {
   send(messages: readonly OutgoingMessage[], options?: SendOptions): Promise<readonly SendOutcome[]>;
   /** The current resource alarms. Empty while sends are accepted. */
   resourceAlarms(): readonly ResourceAlarm[];
+  /** Why sends are refused. The kind `disk` does not say that: a store that is slow or has no leader raises it too. */
+  resourceAlarm(): string | undefined;
   /**
    * The reason to keep these messages out of a batch with `isShared`: one is for a durable queue that holds too much of the memory.
    * In a cluster, it knows only the controller's queues.
@@ -150,5 +152,6 @@ export type BrokerView = Pick<
   | 'holds'
   | 'pendingDeadLetters'
   | 'resourceAlarms'
+  | 'resourceAlarm'
   | 'memoryRefusal'
 >;

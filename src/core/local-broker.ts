@@ -104,6 +104,10 @@ export class LocalBroker implements OpenBroker {
     return this.#queues.admission.resourceAlarms();
   }
 
+  resourceAlarm(): string | undefined {
+    return this.#queues.admission.resourceAlarm();
+  }
+
   memoryRefusal(messages: readonly OutgoingMessage[]): string | undefined {
     return this.#queues.admission.durableRefusal(messages, this.#queues.channels);
   }

@@ -120,6 +120,10 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     return this.#parts.own.get(CONTROLLER)?.broker.resourceAlarms() ?? [];
   }
 
+  resourceAlarm(): string | undefined {
+    return this.#parts.own.get(CONTROLLER)?.broker.resourceAlarm();
+  }
+
   memoryRefusal(messages: readonly OutgoingMessage[]): string | undefined {
     return this.#parts.own.get(CONTROLLER)?.broker.memoryRefusal(messages);
   }

@@ -89,8 +89,14 @@ export class AwsEndpoint implements CallHost {
   }
 
   /** The listener's head step. */
-  head(exchange: HttpExchange): undefined {
-    this.#signers.checkHead(exchange, (error) => this.#refuse(exchange, error));
+  head(exchange: HttpExchange): Promise<void> | undefined {
+    const refuse = (error: unknown): void =>
+      this.#refuse(exchange, toAwsError(serviceToRefuse(exchange), error));
+    // A node that is behind may not know the access key yet.
+    const isCheckedNow = this.#services.authentication.required && !exchange.hasBodyArrived;
+    const behind = isCheckedNow ? this.routing?.forwarder.catalogReady() : undefined;
+    if (behind !== undefined) return behind.then(() => this.#signers.checkHead(exchange, refuse), refuse);
+    this.#signers.checkHead(exchange, refuse);
     return undefined;
   }
 

@@ -101,6 +101,10 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
     return this.#broker.resourceAlarms();
   }
 
+  resourceAlarm(): string | undefined {
+    return this.#broker.resourceAlarm();
+  }
+
   memoryRefusal(messages: readonly OutgoingMessage[]): string | undefined {
     for (const { channel } of messages) this.#requireVisible('queue', channel);
     return this.#broker.memoryRefusal(messages);

@@ -51,7 +51,7 @@ export class OidcProvider {
     return (this.#loading ??= this.#load().finally(() => (this.#loading = undefined)));
   }
 
-  /** Rejects with `unavailable` if the provider's keys have never been fetched, and with another error if the token is invalid. */
+  /** Rejects with `unavailable` if the token's key is unknown and the provider is down, and with another error if the token is invalid. */
   async verify(token: string, time: JWTVerifyOptions): Promise<JWTPayload> {
     const { issuerAlias, claim } = this.config;
     const issuer = [this.config.issuer, issuerAlias].filter((one) => one !== '');
@@ -61,6 +61,7 @@ export class OidcProvider {
     const { payload } = await jwtVerify(token, keys, options).catch(async (error: unknown) => {
       if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
       await this.#refreshOnDemand();
+      if (this.#problem !== undefined) throw unreachable();
       return jwtVerify(token, keys, options);
     });
     // Cognito's access tokens have no audience, and name their client instead.

@@ -248,6 +248,17 @@ describe('resource alarms', () => {
     await other.close();
   });
 
+  it("give the store's own reason to a publisher whose message has no queue", ONE_NODE, async () => {
+    const raw = await RawAmqp.open(server.port);
+    server.faults.lowSpace = true;
+    raw.publish('no-such-queue', 'a');
+    const answer = await raw.answer();
+    server.faults.lowSpace = false;
+    expect(answer).toBe('connection.blocked the disk is nearly full (see STORE_MIN_FREE_BYTES)');
+    expect(await raw.answer()).toBe('connection.unblocked');
+    await raw.close();
+  });
+
   it('block publishers at the memory watermark while consumers continue, and unblock them below it', async () => {
     const few = await startAmqpServer({ limits: { memoryBytesMax: 64 * 1024 } });
     const publisher = await RawAmqp.open(few.port);

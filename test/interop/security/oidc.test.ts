@@ -80,7 +80,11 @@ describe('tokens', { timeout: 120_000 }, () => {
 
     provider.isDown = true;
     clock.advance(60_000);
-    expect([await statusOf(unknown), await statusOf(second)]).toEqual([401, 200]);
+    expect([await statusOf(unknown), await statusOf(second)]).toEqual([503, 200]);
+
+    provider.isDown = false;
+    clock.advance(5_000);
+    expect(await statusOf(unknown)).toBe(401);
   });
 
   it.each([

@@ -231,6 +231,7 @@ export function countedAtLeaders(nodes: readonly Pick<RunningBroker, 'broker' | 
     copiesLeft: (queue, log) => at({ queue }).copiesLeft(queue, log),
     trimConsumed: (log, time) => at({ log }).trimConsumed(log, time),
     memoryRefusal: (messages) => at('home').memoryRefusal(messages),
+    resourceAlarm: () => at('home').resourceAlarm(),
     resourceAlarms: () => at('home').resourceAlarms(),
     ...(isBalanced && { live: overlaid(broker.live, { stats: () => liveStats(nodes) }) }),
   };

@@ -29,6 +29,7 @@ import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { SHARED_PORT } from '../access/login.js';
 import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
+import { needsReconnect } from '../../kit/reconnect.js';
 import { admitToVhost } from './admission.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
 import { FRAMING_BYTES } from './publish-scheduler.js';
@@ -205,7 +206,8 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   drain(): void {
     const session = this.#session;
     if (this.#phase !== 'running' || session === undefined) {
-      this.#socket.destroy();
+      if (this.#phase === 'handshake' && this.#handshake.abandon()) this.#hangUp();
+      else this.#socket.destroy();
       return;
     }
     this.#draining = true;
@@ -243,6 +245,15 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.out.flushSoon();
     this.#destroyAfter(AMQP_LIMITS.closeTimeoutMs);
     this.input.waitFor(undefined);
+  }
+
+  /** Ends a handshake that an outage has interrupted. Bunny gives up after connection.close in a handshake, so there is none. */
+  #hangUp(): void {
+    this.#phase = 'closing';
+    this.#discardsInput = true;
+    this.out.flush();
+    this.#socket.end();
+    this.#destroyAfter(AMQP_LIMITS.closeTimeoutMs);
   }
 
   #endSession(): void {
@@ -288,6 +299,11 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     if (this.#phase === 'closing') return;
     const error = replyErrorOf(caught);
     if (error.code === 541) this.onFailure(caught);
+    if (this.#phase === 'handshake' && needsReconnect(caught)) {
+      this.#handshake.abandon();
+      this.#hangUp();
+      return;
+    }
     const login = error.code === 403 && this.#phase === 'handshake';
     if (login && !this.#handshake.capabilities.authenticationFailureClose) {
       // Old clients do not expect an answer here: they are kept waiting, and then cut off.
@@ -309,8 +325,21 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       return undefined;
     }
     this.#phase = 'handshake';
-    this.#handshake.begin();
+    // A client whose connection ends before it has sent its password cannot take that for a refusal.
+    const behind = this.context.topology.sharing.catchUp();
+    if (behind === undefined) this.#handshake.begin();
+    else this.context.supervise(this.#beginAfter(behind));
     return rest;
+  }
+
+  async #beginAfter(behind: Promise<void>): Promise<void> {
+    try {
+      await behind;
+      if (this.#phase === 'handshake') this.#handshake.begin();
+    } catch (caught) {
+      if (this.#phase === 'handshake') this.onError(caught);
+    }
+    this.out.flushSoon();
   }
 
   onMethod(channel: number, method: Method): void {

@@ -52,8 +52,9 @@ export interface Session {
  */
 export class Handshake {
   readonly #context: HandshakeContext;
-  #expected: 'connection.start-ok' | 'connection.tune-ok' | 'connection.open' | 'nothing' =
-    'connection.start-ok';
+  #expected: 'connection.start-ok' | 'connection.tune-ok' | 'connection.open' | 'nothing' = 'nothing';
+  /** The client has sent its credentials, and waits for connection.tune. */
+  #owesTune = false;
   #identity: Identity = { user: '', tags: [] };
   #clientProperties: FieldTable = new Map();
   #mechanism = '';
@@ -74,6 +75,7 @@ export class Handshake {
   }
 
   begin(): void {
+    this.#expected = 'connection.start-ok';
     this.#context.writer.method(0, 'connection.start', {
       versionMajor: 0,
       versionMinor: 9,
@@ -81,6 +83,17 @@ export class Handshake {
       mechanisms: Buffer.from(mechanismsFor(this.#context.certificateName)),
       locales: Buffer.from('en_US'),
     });
+  }
+
+  /**
+   * Call it before an outage ends the connection. RabbitMQ's Java client takes any end between connection.start-ok and connection.tune
+   * for a wrong password, and Spring AMQP then stops for good. Returns whether it has written anything.
+   */
+  abandon(): boolean {
+    const owesTune = this.#owesTune;
+    if (owesTune) this.#tune();
+    this.#expected = 'nothing';
+    return owesTune;
   }
 
   /** Handles the client's next method, and returns the session after the last one. */
@@ -115,8 +128,11 @@ export class Handshake {
       return;
     }
     this.#expected = 'nothing';
+    this.#owesTune = true;
     login
-      .then((identity) => this.#onLogin(identity))
+      .then((identity) => {
+        if (this.#owesTune) this.#onLogin(identity);
+      })
       .then(
         () => onLoginEnded(undefined),
         (caught: unknown) => onLoginEnded(caught),
@@ -126,10 +142,15 @@ export class Handshake {
   #onLogin(identity: Identity | undefined): void {
     if (identity === undefined) throw refusedLogin(this.#mechanism);
     this.#identity = identity;
+    this.#tune();
+    this.#expected = 'connection.tune-ok';
+  }
+
+  #tune(): void {
+    this.#owesTune = false;
     const { config, writer } = this.#context;
     const { channelMax, maxFrameSize, heartbeatSeconds } = config;
     writer.method(0, 'connection.tune', { channelMax, frameMax: maxFrameSize, heartbeat: heartbeatSeconds });
-    this.#expected = 'connection.tune-ok';
   }
 
   #onTuneOk(args: MethodArgs<'connection.tune-ok'>): void {

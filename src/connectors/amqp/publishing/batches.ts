@@ -105,9 +105,7 @@ export class Batches {
 
   /** The reason for `connection.blocked` during a resource alarm. As in RabbitMQ, a publish that stores nothing blocks too. */
   alarm(): string | undefined {
-    if (this.#host.isMoving?.() === true) return undefined;
-    const short = this.#host.broker.resourceAlarms();
-    return short.length === 0 ? undefined : `low on ${short.join(' & ')}`;
+    return this.#host.isMoving?.() === true ? undefined : this.#host.broker.resourceAlarm();
   }
 
   /** Adds a publish, or a part of one, to the current batch. `copies[i]` is for `queues[i]`, and each has `copyBytes`. */

@@ -152,9 +152,7 @@ export class LocalSession implements Session {
       if (!this.#requireVhost()) return;
       if (!this.#hasRoom(message)) {
         done(
-          this.isBlocked
-            ? 'the broker is low on memory or disk, or a storage quota is used up'
-            : SUBSCRIBER_FULL,
+          this.isBlocked ? 'the broker has a resource alarm, or a storage quota is used up' : SUBSCRIBER_FULL,
         );
         return;
       }

@@ -26,7 +26,7 @@ export const REFUSED = 'a queue refused it, probably because the queue is full';
 export interface Session {
   /** Resolves with the reason when the session has failed, and after `close`. */
   readonly ended: Promise<string>;
-  /** The broker takes no messages, because it is low on memory or disk. */
+  /** The broker takes no messages, because it has a resource alarm. */
   readonly isBlocked: boolean;
   /** The number of ready messages, or undefined if the queue does not exist. */
   countReady(queue: string): Promise<number | undefined>;

@@ -74,8 +74,8 @@ export class Login {
     }
   }
 
-  /** Begins a login or, as in KIP-368, a renewal of one. Throws KafkaError. */
-  begin(mechanism: string, isUnframed: boolean): void {
+  /** Begins a login or, as in KIP-368, a renewal of one. Rejects with KafkaError, or during an outage. */
+  async begin(mechanism: string, isUnframed: boolean): Promise<void> {
     const exchangeOf = MECHANISMS.get(mechanism);
     if (exchangeOf === undefined)
       throw new KafkaError(
@@ -88,6 +88,8 @@ export class Login {
     this.#isUnframed = isUnframed;
     this.#exchange = exchangeOf({ users: this.#users, verifiesTokens: this.#context.isLoginRequired });
     this.#context.loginDeadline.start();
+    // SCRAM's last answer proves that the broker knows the password, so an outage must end the connection before the exchange.
+    if (mechanism.startsWith('SCRAM-')) await this.#users.current();
   }
 
   /** Takes the client's next SASL message. Throws KafkaError. */

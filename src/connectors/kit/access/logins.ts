@@ -50,6 +50,11 @@ export class Logins {
     return [...all].filter((name) => this.secretsOf(name).length > 0);
   }
 
+  /** Undefined if this node knows the latest state of every user. See `UserDirectory.current`. */
+  current(): Promise<void> | undefined {
+    return this.#identity.users?.current('');
+  }
+
   /** In a cluster, the caller must know that this node's registry is current. */
   secretsOf(name: string): readonly Secret[] {
     return [...(this.#listed.get(name) ?? []), ...(this.#identity.users?.secretsOf(name) ?? [])];
@@ -60,7 +65,6 @@ export class Logins {
     await (this.#derived[hash] ??= Promise.all(
       [...this.#listed.values()].flat().map((one) => one.scramKeys(hash)),
     ));
-    await this.#identity.users?.current(name);
     return this.secretsOf(name);
   }
 

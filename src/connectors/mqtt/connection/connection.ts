@@ -5,6 +5,7 @@ import { realTime, type Timer } from '../../../base/clock.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
 import type { Session as KitSession, SessionContext } from '../../kit/hosting/protocol.js';
+import { needsReconnect } from '../../kit/reconnect.js';
 import { isInternalError, mqttErrorOf } from '../errors.js';
 import type { Shared } from '../shared.js';
 import { parseSubscription } from '../topics/filters.js';
@@ -167,6 +168,8 @@ export class Connection implements KitSession, PeerConnection {
     if (reason === REASON.malformedPacket || reason === REASON.protocolError)
       shared.counters.protocol_errors_total++;
     if (peer === undefined) shared.counters.refused_connects_total++;
+    // MQTT.js and Mosquitto's clients give up after any refusing CONNACK, even "Server unavailable", but retry when the connection closes.
+    if (reason === REASON.serverUnavailable && needsReconnect(error)) return;
     if (peer === undefined && version !== undefined)
       this.writeWithReason(
         (reasonString) => encodeConnack(version, reason, false, { reasonString }),

@@ -35,8 +35,8 @@ export class Intake {
       queue.type === 'stream'
         ? await this.#streamOf(queue, request.source).append([], '')
         : (this.#broker.queueStats(queue.channel)?.lastSequence ?? 0);
-    const alarms = this.#broker.resourceAlarms();
-    if (alarms.length > 0) return { room: 0, position, refusal: `Polymq is low on ${alarms.join(' and ')}` };
+    const alarm = this.#broker.resourceAlarm();
+    if (alarm !== undefined) return { room: 0, position, refusal: `Polymq takes no messages: ${alarm}` };
     const overQuota = this.#context.clients.storageQuotas?.refusalOf([queue]);
     if (overQuota !== undefined) return { room: 0, position, refusal: overQuota.message };
     const limits = roomIn(this.#broker, queue.channel);

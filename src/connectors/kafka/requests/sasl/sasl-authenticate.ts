@@ -9,8 +9,9 @@ export const saslAuthenticate: OpenHandler<'SaslAuthenticate'> = {
       return { ...(await call.connection.login.answer(authBytes)), errorMessage: null };
     } catch (caught) {
       call.connection.isClosing = true;
-      // Clients give up after an error in this response, but retry when the connection closes.
-      if (isOutage(caught)) return undefined;
+      // kafkajs gives up after any failure of this request, even a closed connection, but reconnects if it closes after the response.
+      // The connection is not logged in, and no further request is read.
+      if (isOutage(caught)) return { authBytes: Buffer.alloc(0), sessionLifetimeMs: 0, errorMessage: null };
       return failureOf(caught, call);
     }
   },

@@ -1,16 +1,19 @@
+import { isOutage } from '../../../../core/errors.js';
 import { failureOf } from '../../session/failures.js';
 import type { OpenHandler } from '../../session/handler.js';
 import { MECHANISMS } from '../../session/login.js';
 
 export const saslHandshake: OpenHandler<'SaslHandshake'> = {
   versions: [0, 1],
-  handleOpen({ mechanism }, call) {
+  async handleOpen({ mechanism }, call) {
     const mechanisms = [...MECHANISMS.keys()];
     try {
-      call.connection.login.begin(mechanism, call.version === 0);
+      await call.connection.login.begin(mechanism, call.version === 0);
       return { mechanisms };
     } catch (caught) {
       call.connection.isClosing = true;
+      // Clients give up after an error in this response, but retry when the connection closes.
+      if (isOutage(caught)) return undefined;
       return { errorCode: failureOf(caught, call).errorCode, mechanisms };
     }
   },
