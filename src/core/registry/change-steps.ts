@@ -164,7 +164,7 @@ export class ChangeSteps {
       case 'update-queue':
         return this.#updateQueue(this.#groupedQueue(change.channel), change.settings);
       case 'delete-queue':
-        return this.#deleteQueue(change.channel);
+        return this.#deleteQueue(change.channel, change.ifEmpty === true);
       case 'create-log':
         return this.#createLog(change.channel, {
           ...DEFAULT_LOG_SETTINGS,
@@ -284,10 +284,12 @@ export class ChangeSteps {
     };
   }
 
-  #deleteQueue(name: ChannelName): Step {
+  #deleteQueue(name: ChannelName, ifEmpty: boolean): Step {
     const queue = this.#parts.queues.channels.find(name);
     if (queue === undefined || queue.isGroup) return { version: 0 };
     const { groupedQueue } = queue;
+    const { beingDeleted } = this.#parts.queues.channels;
+    if (ifEmpty) beingDeleted.add(queue.name);
     return {
       version: 0,
       write: (w) => {
@@ -296,8 +298,10 @@ export class ChangeSteps {
         w.u32(queue.id);
       },
       apply: () => {
+        beingDeleted.delete(queue.name);
         if (!queue.deleted) this.#parts.queues.drop(groupedQueue, { report: true });
       },
+      lose: () => void beingDeleted.delete(queue.name),
     };
   }
 

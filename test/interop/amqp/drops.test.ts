@@ -34,8 +34,9 @@ it('counts an unroutable publish at once, and a delayed one when it is due', () 
     expect([(await channel.checkQueue('due')).messageCount, await dropped('unrouted')]).toEqual([1, 2]);
   }));
 
-it('counts a committed publish whose queue was deleted', async () => {
+it('counts a committed publish whose queue was deleted as unrouted', async () => {
   const raw = await RawAmqp.open(server().address('amqp').port);
+  const before = await dropped('unrouted');
   await raw.declare('gone');
   await raw.call(1, 'tx.select', {});
   raw.publish('gone', 'x');
@@ -47,6 +48,6 @@ it('counts a committed publish whose queue was deleted', async () => {
     nowait: false,
   });
   expect(await raw.call(1, 'tx.commit', {})).toBe('tx.commit-ok');
-  expect(await dropped('deleted')).toBe(1);
+  expect([await dropped('deleted'), await dropped('unrouted')]).toEqual([0, before + 1]);
   await raw.close();
 });

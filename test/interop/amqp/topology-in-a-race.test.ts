@@ -1,6 +1,8 @@
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ManualClock } from '../../../src/base/clock.js';
 import type { MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.js';
 import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.js';
+import { channelName } from '../../../src/core/channel-name.js';
 import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
@@ -272,5 +274,124 @@ describe('a client that arrives during a deletion', () => {
     expect(await deleting.answer()).toBe('queue.delete-ok 0');
     expect(await raw.answer()).toBe('basic.ack 1 false');
     expect(await raw.get('staying')).toContain('"m"');
+  });
+});
+
+describe('a message for a queue that is being deleted with if-empty', () => {
+  const text = (value: string) => ({ tag: 'S', value: Buffer.from(value) }) as const;
+  let names = 0;
+
+  /** A queue and an exchange of one name, whose alternate exchange leads to the queue `spare`. */
+  async function bound(options: Parameters<RawAmqp['declare']>[1] = { durable: true }) {
+    const name = `retired-${String(++names)}`;
+    const spare = `${name}-spare`;
+    const raw = await make([spare], [spare]);
+    await raw.bind(spare, spare, 'k');
+    await raw.exchange(name, 'direct', { arguments: new Map([['alternate-exchange', text(spare)]]) });
+    await raw.declare(name, options);
+    await raw.bind(name, name, 'k');
+    return { raw, name, spare };
+  }
+
+  /** Calls `act` after the queue was found empty, while its deletion is being written. */
+  async function duringDeletion(queue: string, raw: RawAmqp, act: () => void): Promise<void> {
+    server.faults.holdCommits = true;
+    // The deletion of a queue in memory writes nothing, but waits for earlier entries.
+    void server.broker.send([{ channel: channelName('earlier'), body: Buffer.from('m') }], {
+      createMissing: true,
+    });
+    const args = { ticket: 0, queue, ifUnused: false, ifEmpty: true, nowait: false };
+    const deleting = await under('queue.delete', args);
+    act();
+    expect(await raw.call(2, 'channel.open', { reserved1: '' })).toBe('channel.open-ok @2');
+    goOn();
+    expect(await deleting.answer()).toBe('queue.delete-ok 0');
+  }
+
+  const stream = { durable: true, arguments: new Map([['x-queue-type', text('stream')]]) };
+
+  describe.each([
+    ['a queue', { durable: true }],
+    ['a queue in memory', { durable: false }],
+    ['a stream', stream],
+  ])('which is %s', (_, options) => {
+    it('is returned before its confirm', async () => {
+      const { raw, name } = await bound(options);
+      await raw.call(1, 'confirm.select', { nowait: false });
+      await duringDeletion(name, raw, () => raw.publish(name, 'm', { mandatory: true }));
+      expect(await raw.answer()).toContain('basic.return');
+      expect(await raw.answer()).toBe('basic.ack 1 false');
+    });
+
+    it('reaches the alternate exchange', async () => {
+      const { raw, name, spare } = await bound(options);
+      await raw.call(1, 'confirm.select', { nowait: false });
+      await duringDeletion(name, raw, () => raw.publish('k', 'm', { exchange: name, mandatory: true }));
+      expect(await raw.answer()).toBe('basic.ack 1 false');
+      expect(await raw.get(spare)).toContain('"m"');
+    });
+  });
+
+  it('is neither returned nor repeated if another queue has it', async () => {
+    const { raw, name, spare } = await bound();
+    await raw.bind(spare, name, 'k');
+    await raw.call(1, 'confirm.select', { nowait: false });
+    await duringDeletion(name, raw, () => raw.publish('k', 'm', { exchange: name, mandatory: true }));
+    expect(await raw.answer()).toBe('basic.ack 1 false');
+    expect(await raw.get(spare)).toBe(`get-ok #1 ${name}/k +0 "m"`);
+  });
+
+  it('is routed again when its transaction commits', async () => {
+    const { raw, name, spare } = await bound();
+    await raw.call(1, 'tx.select', {});
+    raw.publish('k', 'rerouted', { exchange: name, mandatory: true });
+    raw.publish(name, 'returned', { mandatory: true });
+    await duringDeletion(name, raw, () => raw.send(1, 'tx.commit', {}));
+    expect(await raw.answer()).toContain('basic.return');
+    expect(await raw.answer()).toBe('tx.commit-ok');
+    expect(await raw.get(spare)).toBe(`get-ok #1 ${name}/k +0 "rerouted"`);
+  });
+
+  it('reaches the alternate exchange when its delay ends', async () => {
+    const clock = new ManualClock(Date.now());
+    const shared = server;
+    const own = await startAmqpServer({ alone: true, clock });
+    server = own;
+    onTestFinished(() => {
+      server = shared;
+      return own.stop();
+    });
+    const { raw, name, spare } = await bound();
+    await raw.exchange('later', 'x-delayed-message', {
+      arguments: new Map([
+        ['x-delayed-type', text('direct')],
+        ['alternate-exchange', text(name)],
+      ]),
+    });
+    await raw.call(1, 'confirm.select', { nowait: false });
+    const headers = new Map([['x-delay', { tag: 'I', value: 1000 } as const]]);
+    // Only a message without a queue waits to be routed.
+    for (const queue of [name, spare])
+      await raw.call(1, 'queue.unbind', {
+        ticket: 0,
+        queue,
+        exchange: queue,
+        routingKey: 'k',
+        arguments: EMPTY_TABLE,
+      });
+    raw.publish('k', 'm', { exchange: 'later', properties: { headers } });
+    expect(await raw.answer()).toBe('basic.ack 1 false');
+    for (const queue of [name, spare]) await raw.bind(queue, queue, 'k');
+    await duringDeletion(name, raw, () => clock.advance(1000));
+    await vi.waitFor(async () => expect(await raw.get(spare)).toContain('"m"'));
+  });
+
+  it('reaches the alternate exchange as a dead letter', async () => {
+    const { raw, name, spare } = await bound();
+    await raw.declare('k', { durable: true, arguments: new Map([['x-dead-letter-exchange', text(name)]]) });
+    raw.publish('k', 'm');
+    await raw.get('k', false);
+    await duringDeletion(name, raw, () => raw.send(1, 'basic.reject', { deliveryTag: 1, requeue: false }));
+    await vi.waitFor(async () => expect(await raw.get(spare)).toContain('"m"'));
   });
 });

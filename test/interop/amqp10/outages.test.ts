@@ -5,6 +5,7 @@ import { BrokerError, NOT_ADMITTED } from '../../../src/core/errors.js';
 import { QueueService } from '../../../src/core/queue/queue-service.js';
 import { startDev } from '../../support/broker/dev.js';
 import { LinkClient } from '../../support/clients/amqp10-links.js';
+import { RawAmqp } from '../../support/clients/raw-amqp.js';
 
 async function start() {
   const { running } = await startDev();
@@ -56,4 +57,27 @@ describe('an AMQP 1.0 receiver', { timeout: 60_000 }, () => {
       expect((await receiver.end()).message).toMatch(/^connection amqp:connection:forced/);
     },
   );
+});
+
+it('releases a message whose queue is deleted before it is stored', async () => {
+  const { port, client } = await start();
+  const raw = await RawAmqp.open(port);
+  await raw.declare('jobs', { durable: true });
+  await raw.bind('jobs', 'amq.direct', 'k');
+  const sender = await client.sender('/exchanges/amq.direct/k');
+  vi.spyOn(QueueService.prototype, 'send').mockImplementationOnce(async function (
+    this: QueueService,
+    ...args
+  ) {
+    await raw.call(1, 'queue.delete', {
+      ticket: 0,
+      queue: 'jobs',
+      ifUnused: false,
+      ifEmpty: true,
+      nowait: false,
+    });
+    return this.send(...args);
+  });
+  expect(await sender.send('m')).toMatchObject({ kind: 'released' });
+  await raw.close();
 });

@@ -174,6 +174,26 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
     return { exchange, bodies: await collect(admin, spare) };
   }
 
+  it.each(['classic', 'stream'])(
+    'routes a publish again that waited for the deletion of a %s queue',
+    async (type) => {
+      const queue = await queueIn(1, { arguments: { 'x-queue-type': type } });
+      const { exchange, bodies } = await exchangeWithAlternate(queue);
+      const client = await clientOf(gateway);
+      const returned: string[] = [];
+      client.channel.on('return', ({ content }: GetMessage) => returned.push(content.toString()));
+      const pause = pauseAfterCheck();
+      const deleting = deleteIfEmpty(queue);
+      await pause.reached;
+      client.channel.publish(exchange, '', Buffer.from('rerouted'), { mandatory: true });
+      client.channel.publish('', queue, Buffer.from('returned'), { mandatory: true });
+      await useNeighbour();
+      await Promise.all([pause.resume(), deleting, client.channel.waitForConfirms()]);
+      expect(returned).toEqual(['returned']);
+      await vi.waitFor(() => expect(bodies).toEqual(['rerouted']), PATIENTLY);
+    },
+  );
+
   /** Rejects a message of `source` between the check and the deletion of `queue`. */
   async function rejectDuringDeletion(source: string, queue: string): Promise<void> {
     await publish(admin, '', source, 'dead');

@@ -32,6 +32,8 @@ export class AmqpChannel implements AckedChannel {
   confirms: Confirms | undefined;
   /** Set while a translated protocol publishes a message whose confirm its client will not see. */
   isConfirmIgnored = false;
+  /** For a client without frames. Gets the confirm number of a publish that is returned, before its confirm. */
+  onReturned: ((number: number) => void) | undefined;
   /** Set by tx.select. */
   transaction: Transaction | undefined;
   /** The channel's consumer for direct reply-to. */

@@ -16,6 +16,8 @@ export interface HeldPublish {
   readonly messages: readonly OutgoingMessage[];
   /** Set for an unroutable mandatory publish, which is returned at the commit. */
   readonly returned: Content | undefined;
+  /** For a publish that has lost a queue. It keeps these queues, and gains those that it reaches now. */
+  readonly routeAgain: (kept: readonly Queue[]) => HeldPublish;
   /** After the commit: sends it as a direct reply, or reports that it reached nothing. */
   readonly committed: () => void;
   /** Reports the publish as a message event, at the commit. Undefined when events were not observed. */

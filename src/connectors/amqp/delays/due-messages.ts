@@ -67,11 +67,8 @@ export function routeWhenDue(context: DueContext, from: DelayQueue): DeliveryLoo
   return loop;
 }
 
-async function route(
-  context: DueContext,
-  { vhost, onOrphan, publicationIn }: DelayQueue,
-  delivery: Delivery,
-): Promise<void> {
+async function route(context: DueContext, from: DelayQueue, delivery: Delivery): Promise<void> {
+  const { vhost, onOrphan, publicationIn } = from;
   const parts = partsOf(delivery.message);
   const { exchange: name = '', routingKey = '' } = parts === undefined ? {} : decodeRoute(parts.route);
   const { events, clock, topology } = context;
@@ -97,7 +94,9 @@ async function route(
   const read = readPublishProperties(Buffer.from(parts.properties));
   const keys = [routingKey, ...read.extraKeys, ...(parts.bcc ?? [])];
   const queues = vhost.route(exchange, keys, () => decodeProperties(read.bytes));
-  if (queues.length > 0) await store(context, delivery, read, { queues, publication });
+  const deleting = topology.deletionsSettle(vhost, queues);
+  if (deleting !== undefined) await deleting.then(() => route(context, from, delivery));
+  else if (queues.length > 0) await store(context, delivery, read, { queues, publication });
   else await drop(`exchange '${name}' routed it to no queue with key '${routingKey}' when the delay ended`);
 }
 

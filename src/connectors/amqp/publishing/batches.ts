@@ -11,6 +11,7 @@ import { isAppended, streamOf } from '../topology/stream-delays.js';
 import type { Queue } from '../model/types.js';
 import { dropCopy, NOT_STORED, QUEUE_DELETED, withoutDeletedStreams } from '../tracing/dropped-copies.js';
 import { reportRefusedCopy, type RefusalHost } from '../tracing/refused-publishes.js';
+import type { Published } from '../tracing/publish-events.js';
 import type { Content } from '../wire/frame-writer.js';
 import type { PublishRouter } from './router.js';
 import type { SendingClient, Sharing, PartitionedSender } from '../topology/sharing.js';
@@ -32,20 +33,24 @@ export class PendingPublish {
   readonly channel: AmqpChannel;
   /** Its confirm number; 0 without confirms. */
   readonly number: number;
-  readonly bodyBytes: number;
+  readonly content: Published;
   /** A publish that reached no queue cannot fail. */
-  readonly isRouted: boolean;
+  readonly queues: readonly Queue[];
   /** Set if its return waits for the end of a resource alarm. */
   returned: Content | undefined;
+  /** Its copies whose queues were deleted before they were stored. */
+  orphans: OutgoingMessage[] | undefined;
+  /** If it was routed again: the queues that had stored it before. */
+  reached: readonly Queue[] | undefined;
   /** A publish to very many queues is in several batches. */
   batchesLeft = 0;
   isStored = true;
 
-  constructor(channel: AmqpChannel, number: number, bodyBytes: number, isRouted: boolean) {
+  constructor(channel: AmqpChannel, number: number, content: Published, queues: readonly Queue[]) {
     this.channel = channel;
     this.number = number;
-    this.bodyBytes = bodyBytes;
-    this.isRouted = isRouted;
+    this.content = content;
+    this.queues = queues;
   }
 }
 
@@ -57,6 +62,8 @@ class Batch {
   readonly events: OutgoingMessage[] = [];
   /** The publish of each of `messages`. */
   readonly owners: PendingPublish[] = [];
+  /** The publish of each of `events`. */
+  readonly eventOwners: PendingPublish[] = [];
   /** Bytes of bodies. */
   bytes = 0;
   /** Bytes of bodies and properties, counted once for each queue. */
@@ -84,13 +91,20 @@ export class Batches {
   #bodyBytes = 0;
   readonly #host: BatchesHost;
   readonly #router: Pick<PublishRouter, 'grant'>;
+  readonly #routeAgain: (publish: PendingPublish) => void;
   #batch = new Batch();
   readonly #held: Batch[] = [];
   #retry: Timer | undefined;
   #isStopped = false;
   #sender: PartitionedSender | undefined;
 
-  constructor(host: BatchesHost, router: Pick<PublishRouter, 'grant'>) {
+  /** `routeAgain` takes over a publish that has `orphans`, with its confirm number. */
+  constructor(
+    host: BatchesHost,
+    router: Pick<PublishRouter, 'grant'>,
+    routeAgain: (publish: PendingPublish) => void,
+  ) {
+    this.#routeAgain = routeAgain;
     this.#host = host;
     this.#router = router;
   }
@@ -122,17 +136,15 @@ export class Batches {
     const batch = this.#batch;
     if (publish.batchesLeft++ === 0) {
       publish.channel.publishesInFlight++;
-      this.#bodyBytes += publish.bodyBytes;
-      batch.bytes += publish.bodyBytes;
+      this.#bodyBytes += publish.content.body.length;
+      batch.bytes += publish.content.body.length;
     }
     batch.publishes.push(publish);
     for (let i = 0; i < copies.length; i++) {
       const copy = copies[i] as OutgoingMessage;
-      if (isAppended(queues[i] as Queue, copy)) batch.events.push(copy);
-      else {
-        batch.messages.push(copy);
-        batch.owners.push(publish);
-      }
+      const isEvent = isAppended(queues[i] as Queue, copy);
+      (isEvent ? batch.events : batch.messages).push(copy);
+      (isEvent ? batch.eventOwners : batch.owners).push(publish);
     }
     batch.sentBytes += copyBytes * copies.length;
     const count = batch.messages.length + batch.events.length;
@@ -182,8 +194,10 @@ export class Batches {
       return;
     }
     this.#store(batch).then(
-      (outcomes) =>
-        this.#confirm(batch, outcomes.every(({ ok }) => ok) || this.#markRefused(batch, outcomes) === 0),
+      (outcomes) => {
+        this.#markDeletedStreams(batch);
+        this.#confirm(batch, outcomes.every(({ ok }) => ok) || this.#markRefused(batch, outcomes) === 0);
+      },
       (caught: unknown) => this.#onRefused(batch, BrokerError.from(caught)),
     );
   }
@@ -213,9 +227,12 @@ export class Batches {
       if (returned !== undefined) channel.returnUnroutable(returned);
     for (let i = 0; i < publishes.length; i++) {
       const publish = publishes[i] as PendingPublish;
-      const { channel, number, isStored } = publish;
+      const { channel, isStored } = publish;
       if (--publish.batchesLeft > 0) continue;
-      this.#bodyBytes -= publish.bodyBytes;
+      this.#bodyBytes -= publish.content.body.length;
+      const isRoutedAgain = isStored && publish.orphans !== undefined;
+      if (isRoutedAgain) this.#routeAgain(publish);
+      const number = isRoutedAgain ? 0 : publish.number;
       if (number > 0) channel.confirms?.resolve(number, isStored);
       if (number > 0 && isStored) {
         channel.counts.confirmed++;
@@ -235,6 +252,14 @@ export class Batches {
     else this.#host.onBlocked?.(undefined);
   }
 
+  /** An append has no outcome, so a stream that is gone by now counts as not having stored its copy. */
+  #markDeletedStreams({ events, eventOwners }: Batch): void {
+    for (const [i, owner] of eventOwners.entries()) {
+      const copy = events[i] as OutgoingMessage;
+      if (this.#host.vhost.queueOfChannel(copy.channel) === undefined) (owner.orphans ??= []).push(copy);
+    }
+  }
+
   /**
    * Fails the publishes whose copies were refused, and returns the number of such copies. As in RabbitMQ, a copy whose queue was deleted
    * meanwhile does not count, because a publisher that retried after a nack would duplicate the message in every other queue.
@@ -245,13 +270,17 @@ export class Batches {
     for (const [i, copy] of messages.entries()) {
       const outcome = outcomes[i];
       if (outcome?.ok !== false) continue;
+      const owner = owners[i];
       if (isRolledBack || outcome.error.kind !== 'not-found' || queueExists(this.#host, copy.channel)) {
-        const owner = owners[i];
         if (owner !== undefined) owner.isStored = false;
         this.#reportRefused([copy], outcome.error);
         count++;
-      } else if (copy.provenance?.isKept === true) dropCopy(this.#host, copy, QUEUE_DELETED);
-      else this.#host.events.countRefusedCopy(outcome.error);
+        continue;
+      }
+      if (owner !== undefined) (owner.orphans ??= []).push(copy);
+      // A shovel loses nothing if this was the only queue, because it keeps a message that is returned.
+      if (copy.provenance?.isKept !== true) this.#host.events.countRefusedCopy(outcome.error);
+      else if (owner?.queues.length !== 1) dropCopy(this.#host, copy, QUEUE_DELETED);
     }
     return count;
   }
@@ -285,7 +314,7 @@ export class Batches {
     if (batch.isFinished) return;
     for (const copy of [...batch.messages, ...batch.events])
       if (copy.provenance?.isKept !== true) dropCopy(this.#host, copy, NOT_STORED);
-    for (const publish of batch.publishes) if (publish.isRouted) publish.isStored = false;
+    for (const publish of batch.publishes) if (publish.queues.length > 0) publish.isStored = false;
     this.#confirm(batch, false);
   }
 

@@ -11,7 +11,7 @@ import {
 import { AMQP_LIMITS, type AmqpConfig } from '../config.js';
 import { RABBITMQ_4_DEFAULTS, rulesOf } from '../rabbitmq-versions.js';
 import { keysOf, DURATION_MS_MAX, type PublishProperties } from '../mapping/publish-properties.js';
-import { forStream } from '../topology/stream-delays.js';
+import { forStream, streamOf } from '../topology/stream-delays.js';
 import type { Exchange, Queue } from '../model/types.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import type { Content } from '../wire/frame-writer.js';
@@ -26,7 +26,7 @@ import { quotaRefusalOf, refuseForQuota } from './quota-refusal.js';
 import type { Clock } from '../../../base/clock.js';
 import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
-import type { Commit } from '../channel/transaction.js';
+import type { Commit, HeldPublish } from '../channel/transaction.js';
 
 export interface PublisherHost extends BatchesHost {
   readonly grants: Grants;
@@ -37,6 +37,7 @@ export interface PublisherHost extends BatchesHost {
 
 type Requester = Pick<ReplyConsumer, 'deliver'>;
 
+const NO_BODY = Buffer.alloc(0);
 const NO_REQUESTERS: readonly Requester[] = [];
 
 /** RabbitMQ 4 counts a direct reply as routed without checking that its requester is still there. */
@@ -88,7 +89,7 @@ export class Publisher {
   constructor(host: PublisherHost) {
     this.#host = host;
     this.router = new PublishRouter(host);
-    this.batches = new Batches(host, this.router);
+    this.batches = new Batches(host, this.router, (pending) => this.#routeAgainSoon(pending));
     this.#events = new PublishEvents(host);
   }
 
@@ -124,13 +125,57 @@ export class Publisher {
     const isRouted = queues.length > 0;
     if (!isRouted) this.#reportNoQueue(channel, content, replied);
     else if (observed !== undefined) this.#events.report(content, 'queues');
-    const pending = new PendingPublish(channel, number, body.length, isRouted);
-    if (!isRouted) pending.returned = this.#return(channel, content, replied);
-    this.#addCopies(pending, queues, content);
+    const pending = new PendingPublish(channel, number, content, queues);
+    if (!isRouted) this.#return(pending, replied);
+    this.#addCopies(pending);
+  }
+
+  /** This node's topology loses a queue a moment after the broker does. */
+  #routeAgainSoon(pending: PendingPublish): void {
+    const { topology, vhost } = this.#host;
+    const { channel, queues, orphans = [] } = pending;
+    const missed = new Set(orphans.map((copy) => streamOf(copy.channel)));
+    const reached = [...(pending.reached ?? []), ...queues.filter((queue) => !missed.has(queue.channel))];
+    const deleted = queues.filter((queue) => missed.has(queue.channel));
+    channel.publishesInFlight++;
+    Promise.resolve(topology.deletionsSettle(vhost, deleted))
+      .then(() => this.#routeAgain(pending, reached, deleted))
+      .catch((caught: unknown) => this.#host.onFailure(caught))
+      .finally(() => channel.publishEnded());
+  }
+
+  /** Stores a publish as if it had come after the deletion of its queues, except where it is stored already. */
+  #routeAgain(
+    { channel, number, content }: PendingPublish,
+    reached: readonly Queue[],
+    deleted: readonly Queue[],
+  ): void {
+    // The broker's own queues are never marked as deleted, so the publish would take the same way for ever.
+    const next = deleted.every(({ alive }) => alive)
+      ? { content, queues: [] }
+      : this.#reroute(content, reached);
+    const pending = new PendingPublish(channel, number, next.content, next.queues);
+    pending.reached = reached;
+    if (reached.length + next.queues.length === 0) this.#return(pending, 'unrouted');
+    this.#addCopies(pending);
+    this.batches.flush();
+  }
+
+  /** The queues that a publish reaches now, besides those in `reached`, and its content for them. */
+  #reroute(content: Published, reached: readonly Queue[]): Pick<PendingPublish, 'content' | 'queues'> {
+    const { publish, read } = content;
+    const routed = this.router.routeAgain(publish, read);
+    const delayMs = read.policy?.delayMs ?? 0;
+    const waitsIn =
+      delayMs === 0 || reached.length > 0 ? undefined : this.router.delayQueue(publish, read, routed);
+    if (waitsIn !== undefined) return { content: this.#forDelayQueue(content, delayMs), queues: waitsIn };
+    const channels = new Set(reached.map(({ channel }) => channel));
+    return { content, queues: routed.filter(({ channel }) => !channels.has(channel)) };
   }
 
   /** A publish that reaches very many queues gets several batches of its own, each within the broker's limits. */
-  #addCopies(pending: PendingPublish, queues: readonly Queue[], content: Published): void {
+  #addCopies(pending: PendingPublish): void {
+    const { queues, content } = pending;
     const { batches } = this;
     const copyBytes = content.body.length + content.read.bytes.length;
     const step = queues.length > 1 ? queuesPerBatch(queues, copyBytes) : 1;
@@ -162,14 +207,14 @@ export class Publisher {
     this.#host.vhost.counts[count]++;
   }
 
-  /** Sends a mandatory publish that nobody took back to its client. During a resource alarm, the result is what must be sent afterwards. */
-  #return(channel: AmqpChannel, content: Published, reached: Reached): Content | undefined {
-    if (!content.publish.args.mandatory || (reached !== 'unrouted' && reached !== 'slow-subscriber'))
-      return undefined;
+  /** Sends a mandatory publish that nobody took back to its client. During a resource alarm, it is sent afterwards. */
+  #return(pending: PendingPublish, reached: Reached): void {
+    const { channel, content } = pending;
+    if (!content.publish.args.mandatory || (reached !== 'unrouted' && reached !== 'slow-subscriber')) return;
     this.returned++;
-    if (this.batches.alarm() !== undefined) return wireContent(content);
-    channel.returnUnroutable(wireContent(content));
-    return undefined;
+    channel.onReturned?.(pending.number);
+    if (this.batches.alarm() === undefined) channel.returnUnroutable(wireContent(content));
+    else pending.returned = wireContent(content);
   }
 
   /**
@@ -237,16 +282,33 @@ export class Publisher {
     requesters: readonly Requester[],
     content: Published,
   ): void {
+    channel.transaction?.publish(this.#held(channel, { queues, content }, requesters));
+    // Nothing is stored before the commit. An empty entry in the batch blocks the connection now.
+    if (this.batches.alarm() !== undefined)
+      this.batches.add(new PendingPublish(channel, 0, { ...content, body: NO_BODY }, []), [], [], 0);
+  }
+
+  #held(
+    channel: AmqpChannel,
+    { queues, content }: Pick<PendingPublish, 'content' | 'queues'>,
+    requesters: readonly Requester[],
+  ): HeldPublish {
     const { publish, read, body } = content;
     const returned = queues.length + requesters.length === 0 && publish.args.mandatory;
     if (returned) this.returned++;
-    const exchange = this.router.lastExchange;
-    channel.transaction?.publish({
+    const exchange = this.#host.vhost.exchanges.get(publish.args.exchange);
+    return {
       exchange: publish.args.exchange,
       keys: keysOf(publish, read),
       queues,
       messages: this.#messages(queues, content),
       returned: returned ? wireContent(content) : undefined,
+      routeAgain: (kept) => {
+        const next = this.#reroute(content, kept);
+        const all = [...kept, ...next.queues];
+        const observed = content.observed && this.#events.observe(publish, read, all);
+        return this.#held(channel, { queues: all, content: { ...next.content, observed } }, requesters);
+      },
       committed: () => {
         const reached = deliverReply(requesters, content);
         countPublish(channel, exchange, queues.length);
@@ -256,10 +318,7 @@ export class Publisher {
         content.observed && queues.length > 0 ? () => this.#events.report(content, 'queues') : undefined,
       bytes: body.length * Math.max(queues.length, 1),
       memoryBytes: body.length + read.bytes.length + HELD_MESSAGE_BYTES * (queues.length + 1),
-    });
-    // Nothing is stored before the commit. An empty entry in the batch blocks the connection now.
-    if (this.batches.alarm() !== undefined)
-      this.batches.add(new PendingPublish(channel, 0, 0, false), [], [], 0);
+    };
   }
 
   /** Stores messages and acknowledges deliveries atomically, after all earlier publishes. */

@@ -108,13 +108,19 @@ export class PublishRouter {
     return queues;
   }
 
-  /** The queue in which a publish with a delay waits, if it passes a delayed exchange and has no queue yet. `routed` is what `route` has just returned. */
+  /** The queues that a publish, whose rights were checked by `route`, reaches now. */
+  routeAgain(publish: PublishMethod, read: PublishProperties): readonly Queue[] {
+    const properties = (): Properties => decodeProperties(read.bytes);
+    return this.#vhost.routeByName(publish.args.exchange, keysOf(publish, read), properties);
+  }
+
+  /** The queue in which a publish with a delay waits, if it passes a delayed exchange and has no queue yet. `routed` are its queues. */
   delayQueue(
     publish: PublishMethod,
     read: PublishProperties,
     routed: readonly Queue[],
   ): readonly Queue[] | undefined {
-    const exchange = this.lastExchange;
+    const exchange = this.#vhost.exchanges.get(publish.args.exchange);
     const isReturned = publish.args.mandatory && (publish.isTranslated !== true || publish.isKept === true);
     if (routed.length > 0 || exchange === undefined || isReturned) return undefined;
     const waits =

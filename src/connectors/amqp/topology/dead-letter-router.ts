@@ -61,9 +61,7 @@ function routed(
   parts: MessageParts,
 ): Routed {
   const vhost = topology.vhosts.known(route.vhost);
-  const exchange = vhost?.exchanges.get(route.exchange);
-  if (vhost === undefined || (exchange === undefined && route.exchange !== ''))
-    return { queues: [], origin: NO_ORIGIN };
+  if (vhost === undefined) return { queues: [], origin: NO_ORIGIN };
   const properties = readable(parts.properties);
   const headers = properties.headers ?? EMPTY_TABLE;
   const original = decodeRoute(parts.route);
@@ -86,7 +84,7 @@ function routed(
     route.routingKey === undefined ? parts.bcc : undefined,
   );
   const queues = vhost
-    .route(exchange, keys, () => ({ ...properties, headers: newHeaders }))
+    .routeByName(route.exchange, keys, () => ({ ...properties, headers: newHeaders }))
     .filter((queue) => deadLetter.reason === 'rejected' || !isCycle(deaths, queue.name));
   return { queues, origin: withSections(origin, parts.sections), priority: properties.priority };
 }

@@ -267,6 +267,15 @@ export class Topology {
     return this.#locks.exclusiveHolder(lock) ?? this.sharing.holdEnded(lock);
   }
 
+  /** Resolves when each of these queues is deleted, or no deletion of it is pending. Undefined if that is so already. */
+  deletionsSettle(vhost: Vhost, queues: readonly Queue[]): Promise<void> | undefined {
+    for (const { name, alive } of queues) {
+      const pending = alive ? this.settles(queueLock(vhost, name)) : undefined;
+      if (pending !== undefined) return pending.then(() => this.deletionsSettle(vhost, queues));
+    }
+    return undefined;
+  }
+
   /**
    * Deletes a queue. `check` runs once the queue is locked and may throw to refuse. With `ifEmpty`, the call rejects with `precondition` if
    * the queue has messages by then.

@@ -266,6 +266,12 @@ export class Vhost {
     return [...walk.reached];
   }
 
+  /** Like `route`, for a message that was accepted earlier. Its exchange may be gone by now. */
+  routeByName(name: string, keys: readonly string[], properties: () => Properties): readonly Queue[] {
+    const exchange = this.exchanges.get(name);
+    return exchange === undefined && name !== '' ? [] : this.route(exchange, keys, properties);
+  }
+
   /** The exchanges that `route` goes through, in order, beginning with `exchange`. */
   exchangesVisited(
     exchange: Exchange,

@@ -76,6 +76,10 @@ export class TranslatedChannel {
     this.#events = events;
     this.#owner = owner;
     this.#calls = model.host.vhost.opening ?? Promise.resolve();
+    model.onReturned = (number) => {
+      const unconfirmed = this.#unconfirmed[number - this.#firstUnconfirmed];
+      if (unconfirmed !== undefined) unconfirmed.isUnroutable = true;
+    };
   }
 
   /** Runs a method, after the earlier calls. Resolves with its answer, if it has one. `basic.get` is not supported. */
@@ -112,11 +116,9 @@ export class TranslatedChannel {
   #publishNow(target: PublishMethod, properties: Buffer, body: Buffer, done: Unconfirmed['done']): void {
     const { session } = this.#owner;
     const { publisher, config } = session;
-    const { returned } = publisher;
-    const unconfirmed = { done, isUnroutable: false };
     const isConfirmed = this.model.confirms !== undefined;
     this.#requireOpen();
-    if (isConfirmed) this.#unconfirmed.push(unconfirmed);
+    if (isConfirmed) this.#unconfirmed.push({ done, isUnroutable: false });
     this.model.isConfirmIgnored = done === undefined;
     try {
       if (body.length > config.maxMessageSize) throw tooLarge(body.length, config.maxMessageSize);
@@ -126,7 +128,6 @@ export class TranslatedChannel {
       reportRefusedPublish(session, { route: target.args, properties, body }, caught);
       throw this.#refusal(caught);
     }
-    unconfirmed.isUnroutable = publisher.returned !== returned;
     this.#owner.endTickSoon();
   }
 

@@ -130,9 +130,13 @@ export class DeadLetterRoutes {
    * failovers, and a source that expires during the wait would take its dead letters along.
    */
   #isInDoubt(copies: readonly DeadLetterCopy[]): boolean {
-    const { outboxPort } = this.#channels;
-    if (outboxPort === undefined) return false;
-    return copies.some(({ channel }) => outboxPort.isBeingDeleted(channel));
+    return copies.some((copy) => this.#isBeingDeleted(copy));
+  }
+
+  #isBeingDeleted({ channel }: DeadLetterCopy): boolean {
+    return (
+      this.#channels.beingDeleted.has(channel) || this.#channels.outboxPort?.isBeingDeleted(channel) === true
+    );
   }
 
   /** A dead letter whose move has failed is held again. */
@@ -191,10 +195,8 @@ export class DeadLetterRoutes {
     const copies = routed.filter(({ channel }) => letter.delivered?.has(channel) !== true);
     if (this.#core.storageQuotas?.holdsBack(copies) === true)
       return this.#waits(from, letter, 'a storage quota is used up');
-    const isBeingDeleted = ({ channel }: DeadLetterCopy): boolean =>
-      this.#channels.outboxPort?.isBeingDeleted(channel) === true;
     for (const copy of copies)
-      if (isBeingDeleted(copy) || this.#refusing(copy, view) !== undefined) full.add(copy.channel);
+      if (this.#isBeingDeleted(copy) || this.#refusing(copy, view) !== undefined) full.add(copy.channel);
     const free = copies.filter(({ channel }) => !full.has(channel));
     if (free.length === copies.length) {
       this.#core.queues.pick(queue, letter.slot);
@@ -212,7 +214,7 @@ export class DeadLetterRoutes {
     return this.#waits(
       from,
       letter,
-      `${blocked.channel} is ${isBeingDeleted(blocked) ? 'being deleted' : 'full'}`,
+      `${blocked.channel} is ${this.#isBeingDeleted(blocked) ? 'being deleted' : 'full'}`,
     );
   }
 

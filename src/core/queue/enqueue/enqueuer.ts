@@ -102,11 +102,17 @@ export class Enqueuer {
     const done = operation.wait();
     if (!written) {
       // Duplicates are answered once their original is durable. Non-durable messages need no write.
-      if (!duplicates) operation.commit();
+      if (!duplicates && !this.#awaitsDeletion(outcomes)) operation.commit();
       else if (this.#core.pipeline.writesAgain) this.#core.pipeline.whenDurable(operation);
       else this.#core.pipeline.afterPending(operation);
     }
     return done;
+  }
+
+  /** Whether a send must end after a pending deletion, so that its sender learns that the queue is gone. */
+  #awaitsDeletion(outcomes: readonly SendOutcome[]): boolean {
+    const { beingDeleted } = this.#channels;
+    return beingDeleted.size > 0 && outcomes.some((one) => one.ok && beingDeleted.has(one.channel));
   }
 
   /** The first step for the sends of a commit. It accepts all of them, or throws the error of one. */

@@ -37,6 +37,8 @@ export interface ConsumePlace {
 
 /** Finds queues and message groups by name or alias, and creates them on first use. */
 export class Channels {
+  /** The queues that were found empty, while their deletion is being written. A message that enters one is deleted with it. */
+  readonly beingDeleted = new Set<ChannelName>();
   readonly #core: CoreContext;
   readonly ids: ChannelIds;
   // A separate writer, because a channel may be created while another entry is being written.

@@ -2,6 +2,15 @@ import type { Difference } from '../../suite.js';
 import { stepsOf, type Step } from '../steps.js';
 import { hasMet, isConfinedTo } from './situation.js';
 
+/** The index of the first publish that the last step, a commit, belongs to. -1 if there is none. */
+function firstUncommitted(steps: readonly Step[], channel: number): number {
+  const isOwn = (step: Step): boolean => step.do !== 'policy' && step.channel === channel;
+  const begin = steps
+    .slice(0, -1)
+    .findLastIndex((step) => isOwn(step) && /commit|rollback|close/.test(step.do));
+  return steps.findIndex((step, at) => at > begin && isOwn(step) && step.do === 'publish');
+}
+
 export const TRANSACTION_DIFFERENCES: readonly Difference<Step>[] = [
   {
     name: "the order of a commit's parts",
@@ -18,11 +27,7 @@ export const TRANSACTION_DIFFERENCES: readonly Difference<Step>[] = [
     explains({ steps, reference, polymq }) {
       const last = steps.at(-1)!;
       if (last.do !== 'commit') return false;
-      const isOwn = (step: Step): boolean => step.do !== 'policy' && step.channel === last.channel;
-      const begin = steps
-        .slice(0, -1)
-        .findLastIndex((step) => isOwn(step) && /commit|rollback|close/.test(step.do));
-      const first = steps.findIndex((step, at) => at > begin && isOwn(step) && step.do === 'publish');
+      const first = firstUncommitted(steps, last.channel);
       const [theirs, ours] = [reference, polymq].map((view) => view[`channel ${last.channel}`]?.[0]);
       const hasFailed =
         theirs === 'closed with 406 [90.20]' || Object.values(reference).flat().includes('closed with 506');
@@ -30,6 +35,20 @@ export const TRANSACTION_DIFFERENCES: readonly Difference<Step>[] = [
         stepsOf(steps.slice(first), 'delete').length > 0 ||
         stepsOf(steps, 'queue').some(({ autoDelete, exclusive }) => autoDelete ?? exclusive);
       return hasFailed && ours === 'tx.commit-ok' && first >= 0 && mayBeDeleted;
+    },
+  },
+  {
+    name: 'a commit routes again what has lost its queue',
+    reason: 'RabbitMQ drops the message, even a mandatory one whose queue was deleted with if-empty.',
+    documented: 'Without one, the message is routed again',
+    explains({ steps, reference, polymq }) {
+      const last = steps.at(-1)!;
+      if (last.do !== 'commit') return false;
+      const first = firstUncommitted(steps, last.channel);
+      const isCommitted = [reference, polymq].every((view) =>
+        view[`channel ${last.channel}`]?.includes('tx.commit-ok'),
+      );
+      return isCommitted && first >= 0 && stepsOf(steps.slice(first), 'delete').length > 0;
     },
   },
   {

@@ -18,10 +18,11 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   const { host } = channel;
   const transaction = transactionOf(channel);
   const { publishes: held, settlements } = transaction.take();
-  const publishes = held.map((publish) => ({
-    ...publish,
-    queues: publish.queues.map((queue) => successorOf(host.vhost, queue)),
-  }));
+  const deleting = host.topology.deletionsSettle(host.vhost, [
+    ...new Set(held.flatMap(({ queues }) => queues)),
+  ]);
+  if (deleting !== undefined) await deleting;
+  const publishes = held.map((publish) => withCurrentQueues(host.vhost, publish));
   const acks = settlements.flatMap(({ how, unacked }) =>
     how === 'ack' && !isStreamDelivery(unacked) && !isOfDeletedQueue(unacked) && unacked.late !== true
       ? [unacked]
@@ -61,6 +62,13 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
     if (returned !== undefined) channel.returnUnroutable(returned);
   }
   channel.answer('tx.commit-ok', {});
+}
+
+/** A publish is routed again if one of its queues has been deleted. */
+function withCurrentQueues(vhost: Vhost, publish: HeldPublish): HeldPublish {
+  const queues = publish.queues.map((queue) => successorOf(vhost, queue));
+  const kept = queues.filter(({ alive }) => alive);
+  return kept.length === queues.length ? { ...publish, queues } : publish.routeAgain(kept);
 }
 
 /** If a queue was deleted and declared again since the publish, the new one gets the message. */
