@@ -13,6 +13,8 @@ const NODE_FEATURES = [
   'browse',
   'take',
   'inspect',
+  // A call and a service.
+  'reclaim',
   // Services between nodes.
   'catalog.resume',
   'clock',

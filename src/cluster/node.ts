@@ -29,6 +29,7 @@ import { aboutOf, type LeaderReport } from './partitions/reports.js';
 import type { NodeProblems } from './problems.js';
 import { Links } from './remote/links.js';
 import { servePartitions } from './remote/partition-server.js';
+import { Reclaims } from './facade/reclaims.js';
 
 /** How often, in one node lease, a node checks the assignment of partitions and its catalog lease. */
 const POLLS_PER_LEASE = 20;
@@ -89,6 +90,7 @@ export class ClusterNode {
   readonly #links: Links;
   readonly #heldNames: HeldNames;
   readonly #routes: Routes;
+  readonly #reclaims: Reclaims;
   readonly #balancer: Balancer;
   readonly #live: Live;
   readonly #extensions: Extensions = { translators: new Map(), routers: new Map(), fanOuts: new Map() };
@@ -148,9 +150,24 @@ export class ClusterNode {
     // The controller may be open before the connectors start, and a message that reached it then would miss its fan-out.
     const served = (partition: number): OwnPartition | undefined =>
       this.#hasExtensions ? own.get(partition) : undefined;
-    this.#unserve = servePartitions({ links, partitionOf: served, log });
+    this.#unserve = servePartitions({
+      links,
+      partitionOf: served,
+      isMember: (node) => coordinator.members().some(({ id }) => id === node),
+      log,
+    });
     this.#live = this.#openLive();
-    this.broker = new ClusterBroker({ ...shared, access, routes, own, extensions, live: this.#live.service });
+    this.broker = new ClusterBroker({
+      ...shared,
+      access,
+      routes,
+      own,
+      extensions,
+      live: this.#live.service,
+      messageClock: parts.clock,
+    });
+    const { holdings, consumers } = this.broker;
+    this.#reclaims = new Reclaims({ ...shared, links, routes, holdings, consumers });
     this.placement = new ClusterPlacement({
       ...shared,
       access,
@@ -204,6 +221,7 @@ export class ClusterNode {
       limits: limitsOf(partition),
       peerPartitions,
       catalog: this.broker,
+      inheritsLeases: true,
       afterReplay: partition === CONTROLLER ? (state) => this.access.prepareToLead(state) : undefined,
       requireOnAllNodes: (features) => requireOnAllNodes(this.#parts.coordinator, features),
     });
@@ -274,6 +292,7 @@ export class ClusterNode {
   refuseCalls(): void {
     this.drain();
     this.access.stopHolding();
+    this.broker.holdings.close();
     this.#routes.close();
   }
 
@@ -287,6 +306,7 @@ export class ClusterNode {
       await Promise.all([this.#balancer.close(), controller?.broker.close()]);
     } finally {
       this.#routes.close();
+      this.broker.holdings.close();
       this.placement.close();
       this.#heldNames.close();
       this.#unserve();
@@ -307,6 +327,7 @@ export class ClusterNode {
       problems: this.#parts.problems,
       generation: this.#parts.generationOf?.(opened.number),
       changed,
+      askNodes: (signal) => this.#reclaims.askNodes(opened.number, opened.leadership.epoch, signal),
       clock,
       log,
     });

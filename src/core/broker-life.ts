@@ -51,6 +51,7 @@ export class BrokerLife {
   #housekeeping: Housekeeping | undefined;
   #outboxPort: OutboxRouter | undefined;
   readonly #lastCheckpoint: () => boolean;
+  readonly #inheritsLeases: boolean;
   readonly #requireOnAllNodes: BrokerOptions['requireOnAllNodes'];
   readonly #catalog: BrokerOptions['catalog'];
   /** The changes that are raising the store's format. They write to the store outside the journal. */
@@ -62,6 +63,7 @@ export class BrokerLife {
 
   constructor(options: BrokerOptions) {
     this.#lastCheckpoint = options.lastCheckpoint ?? (() => true);
+    this.#inheritsLeases = options.inheritsLeases === true;
     this.#requireOnAllNodes = options.requireOnAllNodes;
     this.#catalog = options.peerPartitions === undefined ? this : options.catalog;
     const scheduler = new Scheduler(options.clock);
@@ -178,7 +180,9 @@ export class BrokerLife {
     this.logs.rewinds.housekeepingIdle = () => housekeeping.idle();
     if (OutboxPort !== undefined && peerPartitions !== undefined)
       this.#outboxPort = new OutboxPort(this.core, peerPartitions, state);
-    this.queues.returnEndless();
+    this.queues.deadLetters.resume();
+    this.queues.recoveredLeases.collect();
+    if (!this.#inheritsLeases) this.queues.recoveredLeases.requeueRest();
     this.#outboxPort?.poll();
     for (const log of this.logs.byId.values()) this.logs.retain(log);
     // Wait a tick: this may dead-letter messages, and routers register only once the broker is open.

@@ -53,6 +53,7 @@ import type { Snapshot } from './recovery/snapshot.js';
 import type { Inspection, InspectRequest } from './waiting-types.js';
 import { inspectGroups } from './queue/inspect/groups.js';
 import { inspect } from './queue/inspect/inspector.js';
+import type { InheritedLeases } from './reclaim-types.js';
 
 /**
  * The broker of one partition that this process leads. Every method that changes something, or whose answer a client acts on, first
@@ -63,6 +64,7 @@ export class LocalBroker implements OpenBroker {
   readonly live: LiveTraffic;
   readonly batches: BatchLogs;
   readonly groupLocks: GroupLocks;
+  readonly inheritedLeases: InheritedLeases;
   readonly #life: BrokerLife;
   // Of `#life`, one step nearer: every message passes them.
   readonly #core: CoreContext;
@@ -75,6 +77,7 @@ export class LocalBroker implements OpenBroker {
     this.registry = new OwnedRegistry(life.registry, life.core.leadership);
     this.live = life.live;
     this.batches = life.logs.batches;
+    this.inheritedLeases = life.queues.recoveredLeases;
     this.#life = life;
     this.#core = life.core;
     this.#queues = life.queues;

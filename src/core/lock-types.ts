@@ -1,7 +1,7 @@
 import type { ChannelName } from './channel-name.js';
 import type { Receiver } from './queue-types.js';
 
-/** The right to work on one message group: plain data, valid through every node. It ends with its queue's leader or its acquirer's node. */
+/** The right to work on one message group: plain data, valid through every node. It ends with its acquirer's node. */
 export interface GroupLock {
   /** The queue, never an alias. */
   readonly queue: ChannelName;

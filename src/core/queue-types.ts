@@ -247,7 +247,7 @@ export interface PositionMove {
 /** A resource alarm. `disk`: the journal is full, failing or too slow. `memory`: use is over the limit. */
 export type ResourceAlarm = 'disk' | 'memory';
 
-/** `auto` removes messages on dispatch. A lease lasts `leaseMs`; 0 = until settled or until a restart. */
+/** `auto` removes messages on dispatch. A lease lasts `leaseMs`; 0 = until settled, or until its holder's node stops. */
 export type DispatchMode = { readonly kind: 'auto' } | { readonly kind: 'lease'; readonly leaseMs: number };
 
 /** Who takes deliveries, as message events name it. */
@@ -363,6 +363,8 @@ export type Settlement =
       readonly to: 'origin' | 'tail';
       readonly delayMs?: number;
       readonly uncounted?: boolean;
+      /** With `uncounted`: a client may have seen the message, so its next delivery is marked as `redelivered`. */
+      readonly wasInterrupted?: boolean;
     }
   /** Dead-letter with reason `rejected`, or drop if the queue has no target for that reason. */
   | { readonly kind: 'reject' }
@@ -370,6 +372,9 @@ export type Settlement =
   | { readonly kind: 'extend'; readonly leaseMs: number }
   /** Move to another queue atomically. The receive count starts again. */
   | { readonly kind: 'move'; readonly channel: ChannelName };
+
+/** Requeues messages whose holder was lost in a failure of the cluster. That never counts towards a delivery limit. */
+export const INTERRUPTED = { kind: 'nack', to: 'origin', uncounted: true, wasInterrupted: true } as const;
 
 /** What a settlement means, where that is more than its kind says. It goes into the settlement's message events. */
 export type SettleReport = SettleDetails & (Removal | { readonly event?: undefined });

@@ -5,7 +5,6 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type { Commit, CommitResult } from '../../core/commit-types.js';
 import { BrokerError } from '../../core/errors.js';
 import type { LiveTraffic } from '../../core/live/types.js';
-import type { GroupLocks } from '../../core/lock-types.js';
 import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage, Translator } from '../../core/message.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
@@ -16,11 +15,10 @@ import type { Change, RegistryView } from '../../core/registry/types.js';
 import type { Catalog } from '../catalog/catalog.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
-import { pause, settleEventually } from '../held-calls.js';
+import { settleEventually } from '../held-calls.js';
 import type { Extensions } from '../partitions/extensions.js';
-import { LateConsumer, LateSubscription } from '../partitions/late-readers.js';
+import { LateSubscription } from '../partitions/late-readers.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
-import { NotHere } from '../partitions/partition.js';
 import { routedLocks } from '../partitions/routed-locks.js';
 import { append, LOGS, LOGS_OR_CREATE, QUEUES_OR_CREATE, QUEUES, send, settle } from './batches.js';
 import { clusterBatches } from './cluster-batches.js';
@@ -30,9 +28,10 @@ import { Dispatcher, type Scope } from './dispatcher.js';
 import type { Call, Routes } from './route.js';
 import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 import type { OwnBroker } from '../../core/own-broker.js';
-
-/** Pause before a consumer tries to attach again after the leader of its queue was unavailable. */
-const CONSUME_RETRY_MS = 100;
+import { TrackedLocks } from '../partitions/tracked-locks.js';
+import { Holdings } from './holdings.js';
+import { ClusterConsumers } from './cluster-consumers.js';
+import type { Coordinator } from '../contract.js';
 
 /** The partitions that this node serves. */
 export interface OwnPartitions {
@@ -46,7 +45,10 @@ export interface ClusterBrokerParts {
   readonly own: OwnPartitions;
   readonly extensions: Extensions;
   readonly live: LiveTraffic;
+  readonly coordinator: Coordinator;
   readonly clock: Clock;
+  /** The clock for the deadlines of messages and locks. */
+  readonly messageClock: Clock;
 }
 
 /**
@@ -57,7 +59,9 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   readonly live: LiveTraffic;
   readonly registry: RegistryView;
   readonly batches: BatchLogs;
-  readonly groupLocks: GroupLocks;
+  readonly groupLocks: TrackedLocks;
+  readonly holdings: Holdings;
+  readonly consumers: ClusterConsumers;
   readonly #parts: ClusterBrokerParts;
   readonly #access: CatalogAccess;
   readonly #catalog: Catalog;
@@ -73,9 +77,16 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     this.#catalog = parts.access.catalog;
     this.#dispatcher = new Dispatcher(parts);
     this.batches = clusterBatches(parts.access, this.#dispatcher);
-    this.groupLocks = routedLocks((queue, call) =>
-      this.#at(QUEUES, queue, ({ groupLocks }) => call(groupLocks)),
-    );
+    const locks = routedLocks((queue, call) => this.#at(QUEUES, queue, ({ groupLocks }) => call(groupLocks)));
+    this.groupLocks = new TrackedLocks(locks, parts.messageClock);
+    const shared = { ...parts, catalog: this.#catalog };
+    this.holdings = new Holdings({ ...shared, node: parts.coordinator.self.id, locks: this.groupLocks });
+    this.consumers = new ClusterConsumers({
+      ...shared,
+      holdings: this.holdings,
+      at: (queue, call) => this.#at(QUEUES, queue, call),
+      isDraining: () => this.#isDraining,
+    });
     this.#counts = new Counts({
       ...parts,
       ledPartitionOf: (kind, channel) => this.ledPartitionOf(kind, channel),
@@ -112,7 +123,13 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     options: queues.SendOptions = {},
   ): Promise<readonly queues.SendOutcome[]> {
     if (this.#isDraining) return Promise.reject(draining());
-    return this.#access.pass(() => send(this.#dispatcher, messages, options));
+    const sent = this.#access.pass(() => send(this.#dispatcher, messages, options));
+    const { acks, allOrNothing } = options;
+    if (acks === undefined) return sent;
+    return sent.then((outcomes) => {
+      if (allOrNothing !== true || outcomes.every(({ ok }) => ok)) this.holdings.forget(acks);
+      return outcomes;
+    });
   }
 
   /** Returns the alarms of the controller partition, because the callers keep their channels there. */
@@ -130,7 +147,11 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
 
   receive({ createMissing, ...request }: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
     const scope = createMissing === true ? QUEUES_OR_CREATE : QUEUES;
-    return this.#at(scope, request.channel, (partition) => partition.receive(request));
+    return this.#at(scope, request.channel, async (partition, leader) => {
+      const deliveries = await partition.receive(request);
+      if (request.isIntermediary !== true) this.holdings.received(deliveries, leader !== undefined);
+      return deliveries;
+    });
   }
 
   consume(request: queues.ConsumeRequest): queues.Consumer {
@@ -138,47 +159,27 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     const record = this.#catalog.find('queue', channel);
     if (record === undefined) throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
     const controller = record.partition === CONTROLLER ? this.#parts.own.get(CONTROLLER) : undefined;
-    if (controller !== undefined && request.selectorSource === undefined) {
+    if (controller?.isTakingOver === false && request.selectorSource === undefined) {
       // The waiting calls may requeue messages, which the new consumer must get first.
       this.#access.releaseIfCurrent();
       return controller.broker.consume(request);
     }
-    let last: BrokerError | undefined;
-    let refusal = undefined as BrokerError | undefined;
-    const consumer = new LateConsumer(
-      request,
-      async (begin) => {
-        if (last !== undefined && !(last instanceof NotHere))
-          await pause(this.#parts.clock, CONSUME_RETRY_MS);
-        return this.#at(QUEUES, channel, async (partition) => {
-          // The queue may have been deleted and created again meanwhile. That is a different queue.
-          if (this.#catalog.find('queue', channel)?.incarnation !== record.incarnation)
-            throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
-          try {
-            begin(partition);
-          } catch (error) {
-            throw (refusal = BrokerError.from(error));
-          }
-        });
-      },
-      (reason) => (last = reason).kind === 'unavailable' && !this.#isDraining,
-    );
-    // A local partition has already answered, so its refusal is thrown synchronously, as on a single node.
-    if (refusal === undefined || refusal.kind === 'unavailable') return consumer;
-    consumer.cancel();
-    throw refusal;
+    return this.consumers.consume(request, record);
   }
 
   settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
-    return settleEventually(
+    const answer = settleEventually(
       (call) => this.#access.pass(call),
       () => settle(this.#dispatcher, request),
     );
+    return this.holdings.settling(request, answer);
   }
 
-  commit(commit: Commit): Promise<CommitResult> {
-    if (this.#isDraining && (commit.sends?.length ?? 0) > 0) return Promise.reject(draining());
-    return this.#access.pass(() => commitInPartition(this.#dispatcher, this.#catalog, commit));
+  async commit(commit: Commit): Promise<CommitResult> {
+    if (this.#isDraining && (commit.sends?.length ?? 0) > 0) throw draining();
+    const result = await this.#access.pass(() => commitInPartition(this.#dispatcher, this.#catalog, commit));
+    this.holdings.forget(commit.settlements?.map(({ token }) => token) ?? []);
+    return result;
   }
 
   protected route({ kind, channel, runOn }: ChannelCall): Promise<unknown> {

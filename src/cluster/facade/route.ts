@@ -14,6 +14,8 @@ import { attachPartition } from '../remote/remote-partition.js';
 
 /** Pause between two attempts to find a partition's leader. */
 const POLL_MS = 20;
+/** How long the last answers of a former leader may take once its successor has been heard from. */
+const LAST_ANSWERS_MS = 250;
 
 export interface RouteParts {
   readonly own: (partition: number) => OwnPartition | undefined;
@@ -37,6 +39,8 @@ export type Call<T> = (partition: Partition, leader: Member | undefined) => Prom
 
 /** The routes to all partitions. */
 export class Routes {
+  /** Makes the first call on each connection to a leader. */
+  onConnect: ((number: number, partition: Partition) => void) | undefined;
   readonly #parts: RouteParts;
   readonly #routes: Route[] = [];
   #isClosed = false;
@@ -52,7 +56,18 @@ export class Routes {
    */
   run<T>(partition: number, call: Call<T>): Promise<T> {
     if (this.#isClosed) return Promise.reject(closed());
-    return (this.#routes[partition] ??= new Route(partition, this.#parts)).run(call);
+    return this.#routeTo(partition).run(call);
+  }
+
+  /** Notes a partition's new leader before its heartbeat does. Resolves when no former leader can deliver anything more. */
+  follow(partition: number, leader: string, epoch: number): Promise<void> {
+    return this.#routeTo(partition).follow(leader, epoch);
+  }
+
+  #routeTo(partition: number): Route {
+    return (this.#routes[partition] ??= new Route(partition, this.#parts, (connected) =>
+      this.onConnect?.(partition, connected),
+    ));
   }
 
   close(): void {
@@ -72,10 +87,14 @@ class Route {
   #calls = 0;
   #connection: Connection | undefined;
   #former: Connection | undefined;
+  readonly #onConnect: (partition: Partition) => void;
+  /** The leader that has most recently asked this node for its claim. */
+  #announced: { readonly id: string; readonly epoch: number } | undefined;
   #isPolling = false;
   #isClosed = false;
 
-  constructor(number: number, parts: RouteParts) {
+  constructor(number: number, parts: RouteParts, onConnect: (partition: Partition) => void) {
+    this.#onConnect = onConnect;
     this.#number = number;
     this.#parts = parts;
     this.#held = new HeldCalls(
@@ -106,6 +125,18 @@ class Route {
     );
   }
 
+  async follow(id: string, epoch: number): Promise<void> {
+    if (epoch <= (this.#announced?.epoch ?? 0)) return;
+    this.#announced = { id, epoch };
+    const former = this.#connection ?? this.#former;
+    if (former?.leader === undefined || former.leader.id === id) return;
+    // The link to a silent host lasts until this node learns that the host has left.
+    const { clock } = this.#parts;
+    const isBusy = (): boolean => this.#connection === former || former.open > 0;
+    for (let leftMs = LAST_ANSWERS_MS; leftMs > 0 && isBusy(); leftMs -= POLL_MS) await pause(clock, POLL_MS);
+    if (isBusy()) former.partition.abandon?.();
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#held.refuse(closed());
@@ -122,6 +153,7 @@ class Route {
     this.#connection = connection;
     this.#former = undefined;
     void connection.partition.ended.then(() => this.#leave(connection));
+    this.#onConnect(connection.partition);
     this.#held.release();
     return connection;
   }
@@ -183,7 +215,8 @@ class Route {
     let found: { readonly member: Member; readonly epoch: number } | undefined;
     for (const member of coordinator.members()) {
       const led = reportOf(member).owns.find(({ partition }) => partition === this.#number);
-      if (led !== undefined && led.epoch > (found?.epoch ?? 0)) found = { member, epoch: led.epoch };
+      const epoch = Math.max(led?.epoch ?? 0, member.id === this.#announced?.id ? this.#announced.epoch : 0);
+      if (epoch > (found?.epoch ?? 0)) found = { member, epoch };
     }
     return found?.member.id === coordinator.self.id ? undefined : found?.member;
   }

@@ -1,30 +1,42 @@
 import { BrokerError } from '../../core/errors.js';
 import type { LogEvent, LogSubscription } from '../../core/log-types.js';
 import type { Consumer, ConsumeRequest } from '../../core/queue-types.js';
+import { beginsActive, type PlacedConsumeRequest } from './partition.js';
 
 /** Calls `begin` once the source is available. Rejects if `begin` throws or the source is not reached. */
 export type Reach<Source> = (begin: (source: Source) => void) => Promise<void>;
 
-type Consumable = { consume(request: ConsumeRequest): Consumer };
+type Consume = (request: ConsumeRequest) => Consumer;
+
+interface LateConsumerParts {
+  readonly reach: Reach<Consume>;
+  /** Decides whether to attach again, with the remaining credit, after an error or cancellation. */
+  readonly goesOn: (reason: BrokerError) => boolean;
+  /** Called when it is cancelled by either side. */
+  readonly onEnd?: () => void;
+}
 
 /** A consumer whose queue is not available yet. It accumulates credit and reports errors to `onCancel`. */
 export class LateConsumer implements Consumer {
   readonly #request: ConsumeRequest;
-  readonly #reach: Reach<Consumable>;
-  readonly #goesOn: (reason: BrokerError) => boolean;
+  readonly #parts: LateConsumerParts;
   #credit: number;
   #creditBytes: number | undefined;
   #inner: Consumer | undefined;
+  #wasActive: boolean;
   #isCancelled = false;
 
-  /** `goesOn` decides whether to attach again, with the remaining credit, after an error or cancellation. */
-  constructor(request: ConsumeRequest, reach: Reach<Consumable>, goesOn: (reason: BrokerError) => boolean) {
+  constructor(request: PlacedConsumeRequest, parts: LateConsumerParts) {
     this.#request = request;
-    this.#reach = reach;
-    this.#goesOn = goesOn;
+    this.#parts = parts;
     this.#credit = request.credit;
     this.#creditBytes = request.creditBytes;
+    this.#wasActive = beginsActive(request);
     this.#attach();
+  }
+
+  get isAttached(): boolean {
+    return this.#inner !== undefined;
   }
 
   get isLoading(): boolean | undefined {
@@ -32,7 +44,7 @@ export class LateConsumer implements Consumer {
   }
 
   get active(): boolean {
-    return this.#inner?.active ?? this.#request.single !== true;
+    return this.#inner?.active ?? this.#wasActive;
   }
 
   grant(messages: number, bytes?: number): void {
@@ -44,16 +56,19 @@ export class LateConsumer implements Consumer {
   cancel(): void {
     this.#isCancelled = true;
     this.#inner?.cancel();
+    this.#parts.onEnd?.();
   }
 
   #attach(): void {
-    this.#reach((source) => {
-      if (!this.#isCancelled) this.#begin(source);
-    }).catch((error: unknown) => this.#ended(BrokerError.from(error)));
+    this.#parts
+      .reach((consume) => {
+        if (!this.#isCancelled) this.#begin(consume);
+      })
+      .catch((error: unknown) => this.#ended(BrokerError.from(error)));
   }
 
-  #begin(source: Consumable): void {
-    this.#inner = source.consume({
+  #begin(consume: Consume): void {
+    this.#inner = consume({
       ...this.#request,
       credit: this.#credit,
       ...(this.#creditBytes !== undefined && { creditBytes: this.#creditBytes }),
@@ -68,14 +83,15 @@ export class LateConsumer implements Consumer {
   }
 
   #ended(reason: BrokerError): void {
+    this.#wasActive = this.active;
     this.#inner = undefined;
     if (this.#isCancelled) return;
-    if (this.#goesOn(reason)) {
+    if (this.#parts.goesOn(reason)) {
       // Defer, or the lookup would find the same source that is shutting down.
       queueMicrotask(() => this.#attach());
       return;
     }
-    this.#isCancelled = true;
+    this.cancel();
     this.#request.onCancel(reason);
   }
 }

@@ -5,7 +5,7 @@ import type { BatchLogs } from '../../core/batch-types.js';
 import type { OpenBroker } from '../../core/broker.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Commit, CommitResult } from '../../core/commit-types.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, isOutage } from '../../core/errors.js';
 import type { GroupLocks } from '../../core/lock-types.js';
 import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
@@ -25,11 +25,20 @@ import { AdmissionGate, type Need } from './admission-gate.js';
 import type { Extensions } from './extensions.js';
 import { LateConsumer, LateSubscription } from './late-readers.js';
 import { outboxTargetsOf } from './outbox-targets.js';
-import { NotHere, type ChannelStats, type Partition } from './partition.js';
+import {
+  NotHere,
+  type ChannelStats,
+  type Claim,
+  type ConsumerPlace,
+  type Partition,
+  type PlacedConsumeRequest,
+} from './partition.js';
 import type { Opened } from './replica.js';
 import { callBatches, routedBatches } from './routed-batches.js';
 import { ownChannelsOf, routedLocks } from './routed-locks.js';
 import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
+import { TakeOver, type TakeOverParts } from './take-over.js';
+import { INTERRUPTED } from '../../core/queue-types.js';
 
 export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'> {
   readonly access: CatalogAccess;
@@ -38,6 +47,7 @@ export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'> {
   readonly problems?: NodeProblems | undefined;
   /** Called after each reconciler round, when more channels may be ready to serve. */
   readonly changed: () => void;
+  readonly askNodes: TakeOverParts['askNodes'];
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -55,8 +65,9 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
   readonly #parts: OwnPartitionParts;
   readonly #reconciler: Reconciler | undefined;
   readonly #gate: AdmissionGate;
-  /** Callbacks that tell each consumer that this node has stopped serving the partition. */
-  readonly #consumers = new Set<() => void>();
+  readonly #takeOver: TakeOver;
+  /** Each consumer, with the callback that tells it that this node has stopped serving the partition. */
+  readonly #consumers = new Map<queues.Consumer, (wasActive: boolean) => void>();
   readonly #ended: Deferred<void> = deferred();
   #hasEnded = false;
 
@@ -80,19 +91,24 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
         ? undefined
         : new Reconciler({ ...parts, partition, broker, onLogReconciled, onRoundEnd });
     this.#gate = new AdmissionGate({ ...parts, partition, reconciler: this.#reconciler });
+    this.#takeOver = new TakeOver({ ...parts, leases: broker.inheritedLeases });
     this.groupLocks = routedLocks((channel, call) =>
-      this.#gate.pass({ kind: 'queue', of: [{ channel }] }, () => call(broker.groupLocks)),
+      this.#pass({ kind: 'queue', of: [{ channel }] }, () => call(broker.groupLocks)),
     );
     this.batches = routedBatches(
       (method, request) =>
-        this.#gate.pass({ kind: 'log', of: [request] }, () => callBatches(broker.batches, method, request)),
-      (request) =>
-        this.#gate.pass({ kind: 'log', of: request.positions }, () => broker.batches.wait(request)),
+        this.#pass({ kind: 'log', of: [request] }, () => callBatches(broker.batches, method, request)),
+      (request) => this.#pass({ kind: 'log', of: request.positions }, () => broker.batches.wait(request)),
     );
   }
 
   get ended(): Promise<void> {
     return this.#ended.promise;
+  }
+
+  /** Whether calls still wait for the nodes to reclaim what their clients hold. */
+  get isTakingOver(): boolean {
+    return !this.#takeOver.isOver;
   }
 
   /** Whether the channel matches the catalog. `name` must be neither an alias nor a message group. */
@@ -129,8 +145,37 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     this.#reconciler?.stop();
     this.#report(undefined);
     this.#gate.close();
+    this.#takeOver.close();
     this.#ended.resolve();
-    for (const cancel of [...this.#consumers]) cancel();
+    // Read first, because cancelling the active consumer promotes the next one.
+    const consumers = Array.from(this.#consumers, ([{ active }, ended]) => ({ active, ended }));
+    for (const { active, ended } of consumers) ended(active);
+  }
+
+  #isOpen(need: Need): boolean {
+    return this.#takeOver.isOver && this.#gate.isOpen(need);
+  }
+
+  #pass<T>(need: Need, call: () => Promise<T>, place?: ConsumerPlace): Promise<T> {
+    if (this.#takeOver.isOver) return this.#gate.pass(need, call);
+    return this.#takeOver.hold(() => this.#gate.pass(need, call), place);
+  }
+
+  async reclaim({ held, settled, locks }: Claim): Promise<void> {
+    if (this.#hasEnded) throw new NotHere();
+    this.broker.inheritedLeases.reclaim([...held, ...settled.flatMap(({ tokens }) => tokens)], locks);
+    await Promise.all(settled.map((request) => this.#settleAgain(request)));
+    if (this.#hasEnded as boolean) throw new NotHere();
+    await this.broker.flush();
+    if (!this.leadership.held) throw notLeader();
+  }
+
+  /** Nobody waits for the outcome, so a message whose settlement is refused, as by a missing target, must not stay in flight. */
+  #settleAgain(request: queues.SettleRequest): Promise<unknown> {
+    return this.settle(request).catch((caught: unknown) => {
+      if (isOutage(caught)) throw caught;
+      return this.settle({ tokens: request.tokens, settlement: INTERRUPTED });
+    });
   }
 
   send(
@@ -140,22 +185,20 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     const events = options?.append;
     const all = events !== undefined && events.length > 0;
     const need: Need = { kind: 'queue', of: messages, anywhere: options?.together === true, all, events };
-    return this.#gate.pass(need, () => this.broker.send(messages, options));
+    return this.#pass(need, () => this.broker.send(messages, options));
   }
 
   receive(request: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
-    return this.#gate.pass({ kind: 'queue', of: [request] }, () => this.broker.receive(request));
+    return this.#pass({ kind: 'queue', of: [request] }, () => this.broker.receive(request));
   }
 
-  consume(request: queues.ConsumeRequest): queues.Consumer {
+  consume(request: PlacedConsumeRequest): queues.Consumer {
     const need: Need = { kind: 'queue', of: [request] };
-    if (this.#gate.isOpen(need)) return this.#consume(request);
-    const source = { consume: (late: queues.ConsumeRequest) => this.#consume(late) };
-    return new LateConsumer(
-      request,
-      (begin) => this.#gate.pass(need, async () => begin(source)),
-      () => false,
-    );
+    if (this.#isOpen(need)) return this.#consume(request);
+    return new LateConsumer(request, {
+      reach: (begin) => this.#pass(need, async () => begin((late) => this.#consume(late)), request.place),
+      goesOn: () => false,
+    });
   }
 
   #selectorOf({ selector, selectorSource }: queues.ConsumeRequest): queues.MessageSelector | undefined {
@@ -169,29 +212,30 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
   }
 
   #consume(request: queues.ConsumeRequest): queues.Consumer {
-    const inner = this.broker.consume({
+    const inner: queues.Consumer = this.broker.consume({
       ...request,
       selector: this.#selectorOf(request),
       onCancel: (reason) => {
-        this.#consumers.delete(ended);
+        this.#consumers.delete(inner);
         request.onCancel(reason);
       },
     });
     const cancel = (): void => {
-      this.#consumers.delete(ended);
+      this.#consumers.delete(inner);
       inner.cancel();
     };
-    const ended = (): void => {
+    let wasActive: boolean | undefined;
+    this.#consumers.set(inner, (active) => {
+      wasActive = active;
       cancel();
       request.onCancel(new NotHere());
-    };
-    this.#consumers.add(ended);
+    });
     return {
       get isLoading() {
         return inner.isLoading;
       },
       get active() {
-        return inner.active;
+        return wasActive ?? inner.active;
       },
       grant: (messages, bytes) => inner.grant(messages, bytes),
       cancel,
@@ -215,26 +259,26 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
 
   commit(commit: Commit): Promise<CommitResult> {
     const of = [...ownChannelsOf(commit), ...(commit.sends ?? [])];
-    return this.#gate.pass({ kind: 'queue', of, anywhere: true }, () => this.broker.commit(commit));
+    return this.#pass({ kind: 'queue', of, anywhere: true }, () => this.broker.commit(commit));
   }
 
   protected route(call: ChannelCall): Promise<unknown> {
     const run = (): Promise<unknown> => call.runOn(this.broker);
     const of = call.targets.map((channel) => ({ channel }));
-    return this.#gate.pass({ kind: call.kind, of: [call] }, () =>
-      of.length === 0 ? run() : this.#gate.pass({ kind: 'queue', of, anywhere: true }, run),
+    return this.#pass({ kind: call.kind, of: [call] }, () =>
+      of.length === 0 ? run() : this.#pass({ kind: 'queue', of, anywhere: true }, run),
     );
   }
 
   append(events: readonly OutgoingMessage[]): Promise<readonly logs.AppendResult[]> {
-    return this.#gate.pass({ kind: 'log', of: events, all: true }, () => this.broker.append(events));
+    return this.#pass({ kind: 'log', of: events, all: true }, () => this.broker.append(events));
   }
 
   subscribe(request: logs.SubscribeRequest): logs.LogSubscription {
     const need: Need = { kind: 'log', of: [request] };
     const subscribe = (): logs.LogSubscription => this.broker.subscribe(request);
-    if (this.#gate.isOpen(need)) return subscribe();
-    return new LateSubscription((begin) => this.#gate.pass(need, async () => begin(subscribe)));
+    if (this.#isOpen(need)) return subscribe();
+    return new LateSubscription((begin) => this.#pass(need, async () => begin(subscribe)));
   }
 
   stats(channels: readonly ChannelName[]): Promise<ChannelStats> {
@@ -249,11 +293,11 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     };
     // A channel that cannot be created has no stats, and must not block the stats of the others.
     const isStuck = this.#reconciler?.isStuck === true;
-    return this.#gate.pass({ ...EVERYTHING, all: !isStuck }, read);
+    return this.#pass({ ...EVERYTHING, all: !isStuck }, read);
   }
 
   async acceptOutboxMessages(batch: Uint8Array): Promise<void> {
     const need: Need = { ...EVERYTHING, outboxTargets: outboxTargetsOf(batch) };
-    await this.#gate.pass(need, () => this.broker.acceptOutboxMessages(batch));
+    await this.#pass(need, () => this.broker.acceptOutboxMessages(batch));
   }
 }

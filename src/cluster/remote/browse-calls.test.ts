@@ -39,7 +39,7 @@ it.each([
   );
   const kinds = calls.mock.calls
     .map(([kind]) => kind)
-    .filter((kind) => kind === Ask.peek || kind >= Ask.browse);
+    .filter((kind) => kind === Ask.peek || kind === Ask.browse || kind === Ask.take);
   expect(kinds).toEqual(isAnnounced ? [Ask.browse, Ask.take] : [Ask.peek, Ask.peek]);
   for (const name of names) {
     const found = (await broker.peek(name, 10)).map(({ message: { id, body, tags } }) => ({

@@ -14,7 +14,15 @@ import { PARTITION_LIMITS } from './limits.js';
 import { Ask } from './protocol.js';
 import type { RemoteCall } from './remote-call.js';
 import { leaseMsOf, plainLock } from './request-codec.js';
-import type { LockCall } from './served-locks.js';
+import type { AcquireRequest, GroupListRequest, GroupLock } from '../../core/lock-types.js';
+import type { Claim } from '../partitions/partition.js';
+
+/** The payload of `Ask.groupLocks`. */
+export type LockCall =
+  | readonly ['acquire', Omit<AcquireRequest, 'signal'>]
+  | readonly ['renew', GroupLock, number]
+  | readonly ['release' | 'stateOf', GroupLock]
+  | readonly ['list', GroupListRequest];
 
 type BatchCall =
   | readonly ['wait', Omit<BatchWaitRequest, 'signal'>]
@@ -102,7 +110,17 @@ export const CALLS = {
     kind: Ask.groupLocks,
     feature: COMMITS,
     toPlain: (call: LockCall) => call,
-    run: ({ locks }, call, signalOf) => locks.answer(call, signalOf),
+    run({ locks }, call, signalOf): Promise<unknown> {
+      if (call[0] === 'acquire') return locks.acquire({ ...call[1], signal: signalOf() });
+      if (call[0] === 'renew') return locks.renew(call[1], call[2]);
+      return call[0] === 'list' ? locks.list(call[1]) : locks[call[0]](call[1]);
+    },
+  }),
+  reclaim: row({
+    kind: Ask.reclaim,
+    feature: 'reclaim',
+    toPlain: (claim: Claim) => claim,
+    run: (leader, claim) => leader.reclaim(claim),
   }),
   receiveParked: row({
     kind: Ask.receiveParked,

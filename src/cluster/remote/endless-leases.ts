@@ -1,7 +1,13 @@
 import type { Log } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../core/queue-types.js';
+import {
+  INTERRUPTED,
+  type Delivery,
+  type LeaseToken,
+  type SettleRequest,
+  type SettleResult,
+} from '../../core/queue-types.js';
 import type { Partition } from '../partitions/partition.js';
 import { PARTITION_LIMITS } from './limits.js';
 
@@ -29,6 +35,11 @@ export class EndlessLeases {
   track(deliveries: readonly Delivery[]): void {
     for (const delivery of deliveries) if (delivery.leaseEndsAt === 0) this.#add(delivery);
     if (this.#size >= this.#checkAt) void this.#check();
+  }
+
+  /** Tracks leases that the other node has reclaimed. */
+  adopt(tokens: readonly LeaseToken[]): void {
+    for (const token of tokens) this.#add(token);
   }
 
   /** Runs a settlement from the other node, and updates the tracked leases to match. */
@@ -72,20 +83,17 @@ export class EndlessLeases {
     }
   }
 
-  /**
-   * Requeues all tracked messages at their original positions. Their deliveries still count, as they do after a
-   * restart.
-   */
+  /** Requeues all tracked messages at their original positions. Their deliveries do not count. */
   async requeueAll(): Promise<void> {
     const tokens = this.#tokens();
     this.#held.clear();
     this.#size = 0;
     if (tokens.length === 0) return;
     try {
-      await this.#partition.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
+      await this.#partition.settle({ tokens, settlement: INTERRUPTED });
     } catch (caught) {
-      // Nothing is lost: the core keeps a settlement that it cannot confirm, and a new leader requeues these messages
-      // when it opens the partition.
+      // Nothing is lost: the core keeps a settlement that it cannot confirm, and a new leader requeues the messages
+      // that nobody reclaims.
       this.#log.debug('Failed to release message leases immediately', {
         reason: BrokerError.from(caught).message,
       });

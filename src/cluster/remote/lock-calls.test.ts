@@ -33,18 +33,18 @@ async function lockedThroughGateway() {
 }
 
 describe('a group lock in a cluster', () => {
-  it('is valid through every node, and expires when the node that acquired it has gone', async () => {
+  it('is valid through every node, and ends when the node that acquired it has gone', async () => {
     const { controller, gateway, lock } = await lockedThroughGateway();
     const { broker } = controller;
     await broker.commit({ states: [{ lock, bytes: Buffer.from('state') }] });
     const waiting = broker.groupLocks.acquire(NEXT);
     await gateway.stop();
     const next = (await waiting)!;
-    expect(await receive(broker, next)).toMatchObject([{ receiveCount: 2 }]);
+    expect(await receive(broker, next)).toMatchObject([{ attempt: 2, receiveCount: 1 }]);
     expect(String(await broker.groupLocks.stateOf(next))).toBe('state');
   });
 
-  it('ends with its leader, and so do the calls that wait', async () => {
+  it('outlasts its leader, whose waiting calls end', async () => {
     const { cluster, controller, leader, gateway, lock } = await lockedThroughGateway();
     const { broker } = gateway;
     const waits = Promise.all([broker.groupLocks.acquire(NEXT), receive(broker, lock, NEXT.waitMs)]);
@@ -52,9 +52,12 @@ describe('a group lock in a cluster', () => {
     controller.node.takePartitions();
     await leader.stop();
     expect(await waits).toEqual([undefined, []]);
-    await expect(broker.groupLocks.renew(lock, 1000)).rejects.toMatchObject({ kind: 'lease-lost' });
+    await broker.groupLocks.renew(lock, NEXT.lockMs);
+    expect(await controller.broker.groupLocks.acquire({ ...NEXT, group: lock.group })).toBeUndefined();
+    expect(await receive(broker, lock)).toEqual([]);
+    await broker.groupLocks.release(lock);
     expect(await receive(broker, (await broker.groupLocks.acquire(NEXT))!)).toMatchObject([
-      { receiveCount: 2 },
+      { attempt: 2, receiveCount: 1 },
     ]);
   });
 

@@ -263,7 +263,7 @@ describe('a link that breaks', () => {
   });
 
   it.each(['cut', 'closed', 'not served'])(
-    'requeues the messages leased without a deadline, and counts their delivery: %s',
+    'requeues the messages leased without a deadline, and does not count their delivery: %s',
     async (how) => {
       const { remote, local, caller, fill, attach, world, stopServing } = await start();
       await fill(['acked', 'along', 'timed', 'got', 'shortened', 'prolonged', 'consumed', 'elsewhere']);
@@ -287,7 +287,7 @@ describe('a link that breaks', () => {
       else stopServing();
       await remote.ended;
       await quiet();
-      expect(counted(await take(local, 9))).toEqual(['got2', 'prolonged2', 'consumed2']);
+      expect(counted(await take(local, 9))).toEqual(['got1', 'prolonged1', 'consumed1']);
     },
   );
 
@@ -300,7 +300,7 @@ describe('a link that breaks', () => {
     leader.cut();
     await lost;
     await quiet();
-    expect(counted(await take(local, 9))).toEqual(['a2']);
+    expect(counted(await take(local, 9))).toEqual(['a1']);
   });
 
   it('does not requeue messages that a send in progress acknowledges', async () => {
@@ -335,6 +335,6 @@ describe('message leases without a deadline', () => {
       expect(leases.size).toBeLessThan(PARTITION_LIMITS.leasesUncheckedMax);
     }
     await leases.requeueAll();
-    expect(counted(await take(local, 9))).toEqual(['kept2']);
+    expect(counted(await take(local, 9))).toEqual(['kept1']);
   });
 });

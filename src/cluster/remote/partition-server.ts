@@ -11,9 +11,10 @@ import { ServedPartition } from './served-partition.js';
 export function servePartitions(parts: {
   links: Links;
   partitionOf: (partition: number) => Partition | undefined;
+  isMember: (node: string) => boolean;
   log: Log;
 }): () => void {
-  const { links, log } = parts;
+  const { links, isMember, log } = parts;
   const attached = new Map<Partition, Set<ServedPartition>>();
   /** Waits once for each partition to end. A wait for each attachment would leak, because the promise outlives them. */
   const watch = (partition: Partition): Set<ServedPartition> => {
@@ -28,11 +29,8 @@ export function servePartitions(parts: {
   const unserve = links.serveSessions(PARTITION_SERVICE, (session, r) => {
     const partition = parts.partitionOf(r.varint());
     if (partition === undefined) throw new NotHere();
-    const sessions = attached.get(partition) ?? watch(partition);
-    const gone = (): void => void sessions.delete(served);
-    const served = new ServedPartition({ partition, session, clock: links.clock, log, gone });
-    sessions.add(served);
-    return served;
+    const attachments = attached.get(partition) ?? watch(partition);
+    return new ServedPartition({ partition, session, clock: links.clock, log, attachments, isMember });
   });
   return () => {
     unserve();

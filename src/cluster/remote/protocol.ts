@@ -39,6 +39,7 @@ export const Ask = {
   commit: 22,
   receiveParked: 23,
   groupLocks: 24,
+  reclaim: 25,
 } as const;
 
 /** Whether a message of this kind is answered. */

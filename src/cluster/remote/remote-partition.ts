@@ -9,7 +9,6 @@ import type { OutgoingMessage } from '../../core/message.js';
 import { COMMITS } from '../../core/ports/store-features.js';
 import type {
   Consumer,
-  ConsumeRequest,
   Delivery,
   ReceiveRequest,
   SendOptions,
@@ -19,7 +18,13 @@ import type {
   SettleResult,
 } from '../../core/queue-types.js';
 import { announces, upgradeAdvice } from '../features.js';
-import { NotHere, type ChannelStats, type Partition } from '../partitions/partition.js';
+import {
+  NotHere,
+  type ChannelStats,
+  type Claim,
+  type Partition,
+  type PlacedConsumeRequest,
+} from '../partitions/partition.js';
 import { readAppended, readOutcomes, readSettled } from './answer-codec.js';
 import { Attachment, type AnswerReader, type AttachParts } from './attachment.js';
 import { writeCommit } from './commit-codec.js';
@@ -30,9 +35,8 @@ import { receive, RemoteConsumer, RemoteSubscription } from './remote-readers.js
 import { writeSendOptions, writeSettle, plainLock } from './request-codec.js';
 import type { NamesOut } from './values.js';
 import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
-import { CALLS } from './calls.js';
+import { CALLS, type LockCall } from './calls.js';
 import { ask, untilAborted, type RemoteCall } from './remote-call.js';
-import type { LockCall } from './served-locks.js';
 import { routedBatches } from '../partitions/routed-batches.js';
 
 /**
@@ -88,13 +92,25 @@ class RemotePartition extends ChannelCalls implements Partition {
     return receive(this.#attachment, request);
   }
 
-  consume(request: ConsumeRequest): Consumer {
+  consume(request: PlacedConsumeRequest): Consumer {
     if (request.selector !== undefined) throw selectorRefusal();
     return new RemoteConsumer(this.#attachment, request);
   }
 
   settle(request: SettleRequest): Promise<SettleResult> {
     return this.#attachment.call(Ask.settle, (w, names) => writeSettle(w, names, request), readSettled);
+  }
+
+  /** A leader of an earlier release has requeued what this node held, unless that leader granted it. */
+  async reclaim(claim: Claim): Promise<void> {
+    if (announces(this.#attachment.member, 'reclaim')) await ask(this.#attachment, CALLS.reclaim, claim);
+    else await Promise.all(claim.settled.map((request) => this.settle(request)));
+  }
+
+  abandon(): void {
+    const error = new BrokerError('unavailable', 'The partition has a new leader');
+    this.#attachment.out.session.close(error);
+    this.#attachment.closed(error);
   }
 
   async commit(commit: Commit): Promise<CommitResult> {

@@ -2,7 +2,7 @@ import { deferred, type Deferred } from '../../base/deferred.js';
 import { BrokerError } from '../../core/errors.js';
 import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
 import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../core/queue-types.js';
-import { NotHere } from '../partitions/partition.js';
+import { beginsActive, NotHere, type PlacedConsumeRequest } from '../partitions/partition.js';
 import { readDeliveries, readEvents, type RemoteDelivery } from './answer-codec.js';
 import type { Attachment, ConsumerListener } from './attachment.js';
 import { Ask } from './protocol.js';
@@ -59,11 +59,11 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
   readonly #id: number;
   #isActive: boolean;
 
-  constructor(attachment: Attachment, request: ConsumeRequest) {
+  constructor(attachment: Attachment, request: PlacedConsumeRequest) {
     this.#attachment = attachment;
     this.#request = request;
     this.#id = attachment.nextId();
-    this.#isActive = request.single !== true;
+    this.#isActive = beginsActive(request);
     const remoteRequest: RemoteConsumeRequest = {
       channel: request.channel,
       leaseMs: leaseMsOf(request.dispatchMode),
@@ -80,6 +80,7 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
       profile: { prefetch: request.profile?.prefetch ?? request.credit },
       isIntermediary: request.isIntermediary,
       selectorSource: request.selectorSource,
+      place: request.place,
     };
     attachment.tell(Ask.consume, this.#id, (w) => writeValue(w, remoteRequest));
     attachment.consumers.set(this.#id, this);
@@ -100,7 +101,7 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
   }
 
   cancel(): void {
-    if (this.#leave()) this.#attachment.tell(Ask.cancel, this.#id);
+    if (this.#leave(false)) this.#attachment.tell(Ask.cancel, this.#id);
   }
 
   deliver(deliveries: RemoteDelivery[]): void {
@@ -113,12 +114,13 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
   }
 
   cancelled(reason: BrokerError): void {
-    if (this.#leave()) this.#attachment.guarded(() => this.#request.onCancel(reason));
+    if (this.#leave(reason.kind === 'unavailable'))
+      this.#attachment.guarded(() => this.#request.onCancel(reason));
   }
 
   /** Unregisters the consumer. Returns false if it was already unregistered. */
-  #leave(): boolean {
-    if (this.#request.single === true) this.#isActive = false;
+  #leave(keepsPlace: boolean): boolean {
+    if (this.#request.single === true && !keepsPlace) this.#isActive = false;
     return this.#attachment.consumers.delete(this.#id);
   }
 }

@@ -3,7 +3,7 @@ import type { Log } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { BrokerError } from '../../core/errors.js';
 import type { Consumer, Delivery, LeaseToken, Receiver } from '../../core/queue-types.js';
-import type { Partition } from '../partitions/partition.js';
+import { beginsActive, NotHere, type ConsumerPlace, type Partition } from '../partitions/partition.js';
 import { viewOf, writeDeliveries } from './answer-codec.js';
 import type { EndlessLeases } from './endless-leases.js';
 import { PARTITION_LIMITS } from './limits.js';
@@ -26,6 +26,7 @@ export interface RemoteConsumeRequest extends Receiver {
   readonly rejoinsLast?: boolean | undefined;
   readonly perSubChannelMax: number;
   readonly selectorSource?: string | undefined;
+  readonly place?: ConsumerPlace | undefined;
 }
 
 export interface ConsumerHost {
@@ -58,6 +59,13 @@ class Credit {
     this.#passed -= used;
   }
 
+  /** Gives up all credit. Returns what the core must take back, as a negative number. */
+  recall(): number {
+    const passed = this.#passed;
+    this.#kept = this.#passed = 0;
+    return -passed;
+  }
+
   /** Returns the credit to grant to the core now. */
   pass(): number {
     const more = Math.min(this.#kept, this.#window - this.#passed);
@@ -72,8 +80,10 @@ class Credit {
  * in their queue instead of filling the link's buffer.
  */
 export class ServedConsumer {
-  readonly #host: ConsumerHost;
-  readonly #id: number;
+  /** See `ConsumerPlace.id`. */
+  readonly placeId: number | undefined;
+  #host: ConsumerHost;
+  #id: number;
   readonly #messages: Credit;
   readonly #bytes: Credit;
   #consumer: Consumer | undefined;
@@ -87,7 +97,8 @@ export class ServedConsumer {
     this.#id = id;
     this.#messages = new Credit(request.credit, PARTITION_LIMITS.windowMessages);
     this.#bytes = new Credit(request.creditBytes, PARTITION_LIMITS.windowBytes);
-    this.#isActive = !request.single;
+    this.placeId = request.place?.id;
+    this.#isActive = beginsActive(request);
     host.consumers.set(id, this);
     const { leaseMs, ...rest } = request;
     const hasRoom = !host.out.session.isCongested;
@@ -113,6 +124,22 @@ export class ServedConsumer {
     this.#passCredit();
   }
 
+  /** Its link is broken. It keeps its place, and gets no messages until `resume`. */
+  suspend(): void {
+    this.#consumer?.grant(this.#messages.recall(), this.#bytes.recall());
+  }
+
+  /** Continues in its node's next attachment. */
+  resume(host: ConsumerHost, id: number, request: RemoteConsumeRequest): void {
+    this.#host.consumers.delete(this.#id);
+    this.#host = host;
+    this.#id = id;
+    this.#isActive = beginsActive(request);
+    this.#waitsForLink = false;
+    host.consumers.set(id, this);
+    this.grant(request.credit, request.creditBytes);
+  }
+
   cancel(): void {
     this.#isCancelled = true;
     this.#host.consumers.delete(this.#id);
@@ -122,6 +149,7 @@ export class ServedConsumer {
 
   #refuse(reason: BrokerError): void {
     if (this.#isCancelled) return;
+    if (reason instanceof NotHere) this.#reportActive();
     this.cancel();
     writeError(this.#host.out.begin(Tell.cancelled, this.#id), reason);
     this.#host.out.end();

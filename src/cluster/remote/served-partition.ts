@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { Clock } from '../../base/clock.js';
+import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { nextTurn } from '../../base/turn.js';
 import { NumberMap } from '../../base/number-map.js';
@@ -7,10 +7,10 @@ import type { CommitResult } from '../../core/commit-types.js';
 import { BrokerError } from '../../core/errors.js';
 import type { SubscribeRequest } from '../../core/log-types.js';
 import type { Delivery, LeaseToken, SendOutcome } from '../../core/queue-types.js';
-import type { Partition } from '../partitions/partition.js';
+import { NotHere, RECLAIM_MS, type Claim, type Partition } from '../partitions/partition.js';
 import * as answers from './answer-codec.js';
 import { readCommit } from './commit-codec.js';
-import { ServedLocks } from './served-locks.js';
+import { TrackedLocks } from '../partitions/tracked-locks.js';
 import { EndlessLeases } from './endless-leases.js';
 import { forCaller, type Session, type SessionListener } from './link.js';
 import { readMessages } from './outgoing-codec.js';
@@ -26,6 +26,9 @@ import type { RemoteCall } from './remote-call.js';
 
 type AnswerWriter<T> = (w: ByteWriter, value: T, names: NamesOut) => void;
 
+/** How often the leader checks whether a node whose link is broken is still a member. */
+const AWAY_POLL_MS = 100;
+
 const CALL_OF_KIND = new Map(Object.values<RemoteCall>(CALLS).map((call) => [call.kind, call]));
 
 interface Parts {
@@ -33,8 +36,9 @@ interface Parts {
   readonly session: Session;
   readonly clock: Clock;
   readonly log: Log;
-  /** Called when the attachment stops accepting calls. */
-  readonly gone: () => void;
+  /** The partition's attachments. This one adds itself, and stays until its consumers have ended. */
+  readonly attachments: Set<ServedPartition>;
+  readonly isMember: (node: string) => boolean;
 }
 
 /**
@@ -48,29 +52,34 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   readonly consumers = new Map<number, ServedConsumer>();
   readonly clock: Clock;
   readonly log: Log;
-  readonly #gone: () => void;
+  readonly #parts: Parts;
   readonly #names = new NamesIn();
   readonly #waits = new NumberMap<AbortController>();
   readonly #subscriptions: ServedSubscriptions;
-  readonly locks: ServedLocks;
+  readonly locks: TrackedLocks;
   #lastCall = UNANSWERED;
   /** The number of calls in progress. */
   #running = 0;
   /**
    * `ended`: this node no longer leads the partition. `left`: the attachment was closed, and the partition continues.
+   * `away`: its link is broken, and its node may attach again.
    */
-  #state: 'serving' | 'ended' | 'left' = 'serving';
+  #state: 'serving' | 'away' | 'ended' | 'left' = 'serving';
+  /** The caller, from its first claim. A node of an earlier release makes none. */
+  #node: string | undefined;
+  #awayTimer: Timer | undefined;
   #hasSentEnd = false;
 
   constructor(parts: Parts) {
     this.partition = parts.partition;
     this.clock = parts.clock;
     this.log = parts.log;
-    this.#gone = parts.gone;
+    this.#parts = parts;
+    parts.attachments.add(this);
     this.out = new SessionWriter(parts.session);
     this.leases = new EndlessLeases(parts.partition, parts.log);
     this.#subscriptions = new ServedSubscriptions(parts.partition);
-    this.locks = new ServedLocks(parts.partition.groupLocks, parts.clock);
+    this.locks = new TrackedLocks(parts.partition.groupLocks, parts.clock);
     this.out.writeEmpty(Tell.attached, 0);
   }
 
@@ -94,7 +103,30 @@ export class ServedPartition implements SessionListener, ConsumerHost {
 
   closed(): void {
     this.#hasSentEnd = true;
-    this.#stop('left');
+    if (this.#state !== 'serving') return;
+    this.#state = 'away';
+    for (const consumer of this.consumers.values()) consumer.suspend();
+    this.#endWaits();
+    this.#awaitReturn(RECLAIM_MS);
+  }
+
+  /** The node's first claim takes over what it held in its earlier attachments. The rest of that never reached it, and is requeued. */
+  reclaim(claim: Claim): Promise<void> {
+    const stored = this.partition.reclaim(claim);
+    const settled = claim.settled.flatMap(({ tokens }) => tokens);
+    this.leases.forget(settled);
+    if (this.#node !== undefined) return stored;
+    this.#node = claim.node;
+    this.leases.adopt(claim.held);
+    for (const lock of claim.locks) this.locks.track(lock);
+    for (const earlier of this.#earlierAttachments()) {
+      earlier.out.session.close(new NotHere());
+      earlier.closed();
+      earlier.leases.forget([...claim.held, ...settled]);
+      for (const lock of claim.locks) earlier.locks.forget(lock);
+      earlier.#release();
+    }
+    return stored;
   }
 
   leaving(): void {
@@ -175,8 +207,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   #handleOneWay(kind: number, id: number, r: ByteReader): void {
     switch (kind) {
       case Ask.consume:
-        // The constructor registers the consumer in `consumers`.
-        new ServedConsumer(this, id, readValue(r) as RemoteConsumeRequest);
+        this.#consume(id, readValue(r) as RemoteConsumeRequest);
         return;
       case Ask.grant:
         return this.consumers.get(id)?.grant(readNumber(r), readNumber(r));
@@ -196,6 +227,28 @@ export class ServedPartition implements SessionListener, ConsumerHost {
       default:
         throw new RangeError(`Unknown message kind ${kind} from another node`);
     }
+  }
+
+  #consume(id: number, request: RemoteConsumeRequest): void {
+    const { place } = request;
+    const suspended =
+      place?.wasActive === undefined
+        ? undefined
+        : this.#earlierAttachments()
+            .flatMap(({ consumers }) => [...consumers.values()])
+            .find(({ placeId }) => placeId === place.id);
+    // The constructor registers the consumer in `consumers`.
+    if (suspended === undefined) new ServedConsumer(this, id, request);
+    else suspended.resume(this, id, request);
+  }
+
+  #earlierAttachments(): readonly ServedPartition[] {
+    return [...this.#parts.attachments].filter((one) => one !== this && one.#node === this.#node);
+  }
+
+  #awaitReturn(leftMs: number): void {
+    if (leftMs <= 0 || this.#node === undefined || !this.#parts.isMember(this.#node)) this.#stop('left');
+    else this.#awayTimer = this.clock.after(AWAY_POLL_MS, () => this.#awaitReturn(leftMs - AWAY_POLL_MS));
   }
 
   #send(r: ByteReader): Promise<readonly SendOutcome[]> {
@@ -230,7 +283,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   readonly writeReceived = (w: ByteWriter, deliveries: readonly Delivery[], names: NamesOut): void => {
     // Deliver nothing if the caller has left. Do the same for leases without a deadline once the leadership has ended:
     // the next leader requeues those messages, so they would be delivered twice.
-    if (this.#state === 'left' || (this.#state === 'ended' && deliveries[0]?.leaseEndsAt === 0)) {
+    if (this.#state !== 'serving' && (this.#state !== 'ended' || deliveries[0]?.leaseEndsAt === 0)) {
       this.requeue(deliveries);
       answers.writeDeliveries(w, [], names);
       return;
@@ -277,13 +330,18 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   }
 
   #stop(state: 'ended' | 'left'): void {
-    if (this.#state !== 'serving') return;
+    if (this.#state !== 'serving' && this.#state !== 'away') return;
     this.#state = state;
-    this.#gone();
+    this.#awayTimer?.cancel();
+    this.#parts.attachments.delete(this);
     for (const consumer of this.consumers.values()) consumer.cancel();
+    this.#endWaits();
+    this.#releaseLeases();
+  }
+
+  #endWaits(): void {
     for (const wait of this.#waits.values()) wait.abort();
     this.#subscriptions.closeAll();
-    this.#releaseLeases();
   }
 
   /**
@@ -292,8 +350,12 @@ export class ServedPartition implements SessionListener, ConsumerHost {
    */
   #releaseLeases(): void {
     if (this.#state !== 'left' || this.#running > 0) return;
+    this.#release();
+  }
+
+  #release(): void {
     void this.leases.requeueAll();
-    void this.locks.expireAll();
+    void this.locks.releaseAll();
   }
 
   #sendEnd(): void {

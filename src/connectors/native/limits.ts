@@ -35,12 +35,6 @@ export const NATIVE_LIMITS = {
   /** How long stopping the connector waits for cancelled calls to requeue their messages. */
   stopMs: 5000,
   /**
-   * The retry interval and the number of attempts for requeueing a closed stream's messages while
-   * the queue's leader is unreachable.
-   */
-  requeueRetryMs: 1000,
-  requeueAttemptsMax: 60,
-  /**
    * When an Events Store channel loses its leader, a subscriber retries every `followAgainMs` and
    * gives up after `followMsMax`.
    */

@@ -57,6 +57,7 @@ import type {
 import { reportRemoval } from './reports/drops.js';
 import { isLimited } from './state/bounds.js';
 import { losslessLoad } from './state/room.js';
+import { RecoveredLeases } from './settle/recovered-leases.js';
 
 /** Up to this many members, scanning them is faster than defining a lazy getter. */
 const EAGER_MEMBERS_MAX = 32;
@@ -84,6 +85,7 @@ export class QueueService {
   readonly locks: LockService;
   readonly chosen: ChosenDeliveries;
   readonly commits: Commits;
+  readonly recoveredLeases: RecoveredLeases;
 
   constructor(core: CoreContext, ids: ChannelIds, lockIds: IdSource = new SystemIds()) {
     this.#core = core;
@@ -122,6 +124,7 @@ export class QueueService {
     });
     const shared = { channels, bodies, effects, deadLetters, serveDirty, waits: new LockWaits(core) };
     this.locks = new LockService(core, { ...shared, returns, ids: lockIds });
+    this.recoveredLeases = new RecoveredLeases(core, { effects, returns, locks: this.locks });
     this.chosen = new ChosenDeliveries(core, shared);
     const writers = { admission: this.admission, enqueuer: this.#enqueuer, settlements: this.#settlements };
     this.commits = new Commits(core, { ...shared, ...writers });
@@ -161,17 +164,6 @@ export class QueueService {
     };
     // A sweep writes records, so it waits while the journal is far behind.
     return { deadlines, run: sweep, isSuspended: () => isFarBehind(core) };
-  }
-
-  /** After a restart, requeues leases without a deadline, whose holders are gone. The delivery counts. */
-  returnEndless(): void {
-    this.deadLetters.resume();
-    const { byId, deadlines } = this.#core.queues;
-    for (const queue of byId.values()) {
-      if (queue.isGroup || queue.groupedQueue.inFlight.size === 0) continue;
-      const slots = queue.groupedQueue.inFlight.values().filter((slot) => deadlines.of(slot) === undefined);
-      if (slots.length > 0) this.returns.returnEndless(queue.groupedQueue, slots);
-    }
   }
 
   // These methods are not async, which saves one promise per call.

@@ -143,7 +143,12 @@ export async function attachedPair(limits: Partial<LinkLimits> = {}): Promise<At
   const caller = world.node('caller', limits);
   const local = await testPartition(world.clock);
   const partitionOf = (partition: number): Partition | undefined => (partition === 1 ? local : undefined);
-  const stopServing = servePartitions({ links: leader.links, partitionOf, log: leader.log });
+  const stopServing = servePartitions({
+    links: leader.links,
+    partitionOf,
+    isMember: () => true,
+    log: leader.log,
+  });
   const translators = new Map([['test', TRANSLATE]]);
   const attach = ({ links }: LinkedNode, partition = 1): Promise<Partition> =>
     attachPartition({ links, member: leader, partition, translators });

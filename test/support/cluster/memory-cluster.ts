@@ -39,6 +39,8 @@ export interface MemoryNode {
   leadController(): Promise<void>;
   /** Hands over the node's partitions and closes it. */
   stop(): Promise<void>;
+  /** Ends a node that does not lead the controller. Its journals lose what is not durable. */
+  crash(): void;
 }
 
 /** A cluster with several partitions in one process, with in-memory journals. Nothing fails unless a test causes it. */
@@ -111,6 +113,17 @@ export class MemoryCluster {
         await bus.close();
         bus.cut();
         this.nodes.splice(this.nodes.indexOf(joined), 1);
+        this.#notify();
+      },
+      crash: () => {
+        for (const { number } of node.own.all()) this.journals.get(number)?.crash(0);
+        this.nodes.splice(this.nodes.indexOf(joined), 1);
+        bus.isIsolated = true;
+        void bus.close();
+        bus.cut();
+        for (const state of this.#leaderships.values()) if (state.owner === id) state.owner = undefined;
+        // Closed only to stop its timers. A crashed journal never finishes closing.
+        node.close().catch(() => undefined);
         this.#notify();
       },
     };

@@ -2,18 +2,11 @@ import { BrokerError } from '../../../core/errors.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import { type SettleHow, settlementOf, type ChannelHost } from '../channel/host.js';
-import { isOfDeletedQueue } from '../channel/unacked.js';
 import type { Retry } from '../mapping/delayed-retry.js';
 
 const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return', 'return-uncounted'];
-/**
- * The number of attempts, and the pause between them, while the leader of a queue's partition is
- * unreachable.
- */
-const ATTEMPTS_MAX = 20;
-const RETRY_MS = 500;
 
-type Context = Pick<ChannelHost, 'broker' | 'faults' | 'clock' | 'sharing'>;
+type Context = Pick<ChannelHost, 'broker' | 'faults' | 'sharing'>;
 
 /** The broker trims a queue to its length limit after each run of its tokens, so several runs could reorder its dead letters. */
 function groupedByQueue(tokens: readonly LeaseToken[]): readonly LeaseToken[] {
@@ -78,40 +71,31 @@ export class Settlements {
       this.#tokens[how] = [];
       const { faults } = this.#context;
       if (how === 'ack' && faults?.isActive === true) this.#acknowledgeWith(faults, tokens);
-      else this.#settle(how === 'ack' || how === 'reject' ? tokens : groupedByQueue(tokens), how, 1);
+      else this.#settle(how === 'ack' || how === 'reject' ? tokens : groupedByQueue(tokens), how);
     }
     const retries = this.#retries;
     if (retries === undefined) return;
     this.#retries = undefined;
-    for (const { retry, tokens } of retries.values()) this.#settle(tokens, retry, 1);
+    for (const { retry, tokens } of retries.values()) this.#settle(tokens, retry);
   }
 
   #acknowledgeWith({ calls }: Faults, tokens: readonly LeaseToken[]): void {
-    const acknowledge = async (): Promise<void> => this.#settle(tokens, 'ack', 1);
+    const acknowledge = async (): Promise<void> => this.#settle(tokens, 'ack');
     calls.acknowledge(tokens, acknowledge, { isUnanswered: true }).catch((fault: unknown) => {
       this.#onFailure(fault);
       // The channel has forgotten these deliveries, so closing it does not requeue them.
-      this.#settle(tokens, 'requeue', 1);
+      this.#settle(tokens, 'requeue');
     });
   }
 
-  #settle(tokens: readonly LeaseToken[], how: SettleHow | Retry, attempt: number): void {
-    const { broker, clock, sharing } = this.#context;
+  #settle(tokens: readonly LeaseToken[], how: SettleHow | Retry): void {
+    const { broker, sharing } = this.#context;
     // The outcomes are ignored: a refused token means that the message was purged or its queue was
     // deleted.
     const answered = broker.settle({ tokens, settlement: settlementOf(how) }).catch((caught: unknown) => {
-      // These message leases never expire. Without a retry, the other node would keep them even
-      // after this connection has closed.
-      const isAway = BrokerError.from(caught).kind === 'unavailable' && sharing.mayFailOver(tokens);
-      if (isAway && attempt < ATTEMPTS_MAX)
-        clock.after(RETRY_MS, () =>
-          this.#settle(
-            tokens.filter((one) => !isOfDeletedQueue(one)),
-            how,
-            attempt + 1,
-          ),
-        );
-      else this.#onFailure(caught);
+      // In a cluster, the leader or this node applies the settlement later.
+      if (BrokerError.from(caught).kind !== 'unavailable' || !sharing.mayFailOver(tokens))
+        this.#onFailure(caught);
     });
     if (how !== 'return-uncounted' && sharing.mayBeOvertaken(answered) === undefined) return;
     this.#unanswered.add(answered);

@@ -389,6 +389,7 @@ export function applyTransfer(
   extras.maxReceiveQueue = enqueued.maxReceiveQueue;
   extras.reRoutedFrom = enqueued.reRoutedFrom;
   extras.uncounted = 0;
+  if (extras.wasInterrupted === true) extras.wasInterrupted = false;
 }
 
 const NO_MESSAGE: OutgoingMessage = { channel: '' as ChannelName, body: new Uint8Array(0) };

@@ -35,7 +35,7 @@ export class MessageOut implements Delivery, PeekedMessage {
     this.attempt = count;
     this.enqueuedAt = c.enqueuedAt[i] as number;
     this.receiveCount = count - (extras === undefined ? 0 : extras.uncounted);
-    this.redelivered = this.receiveCount > 1;
+    this.redelivered = this.receiveCount > 1 || extras?.wasInterrupted === true;
     this.firstReceivedAt = first === 0 ? 0 : this.enqueuedAt + first;
     this.expiresAt = extras === undefined ? 0 : extras.expiresAt;
     this.delayedTo = extras === undefined ? 0 : extras.delayedTo;

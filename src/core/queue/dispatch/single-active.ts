@@ -35,5 +35,6 @@ function outranks(later: ConsumerState, earlier: ConsumerState): boolean {
 function holdsMessages(queue: GroupedQueue, consumer: ConsumerState, table: MessageTable): boolean {
   const { loading, runs } = consumer.recipient;
   if (loading || runs.length > 0) return true;
-  return queue.inFlight.some((slot) => table.holder(slot) === consumer.holder);
+  // The leases that were granted by a former leader have the holder 0.
+  return queue.inFlight.some((slot) => table.holder(slot) === consumer.holder || table.holder(slot) === 0);
 }

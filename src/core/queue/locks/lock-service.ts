@@ -12,6 +12,7 @@ import type { Channels } from '../state/channels.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { findLock, HeldLock, lockLost, QueueLocks, requireLock } from './held-lock.js';
 import type { LockWaits } from './lock-waits.js';
+import type { ReclaimedLock } from '../../reclaim-types.js';
 
 interface Parts {
   readonly channels: Channels;
@@ -52,6 +53,18 @@ export class LockService {
     const free = locks.acquirers.size === 0 ? nextFree(groupedQueue) : undefined;
     if (free !== undefined) return this.#lock(free, request);
     return request.waitMs > 0 ? this.#parts.waits.wait(locks.acquirers, request, undefined) : undefined;
+  }
+
+  /** Grants a former leader's lock again, unless it has expired, or its group is gone or locked. */
+  restore({ queue, group: name, id, endsAt, consumer, connection }: ReclaimedLock): void {
+    const { queues, clock } = this.#core;
+    const groupedQueue = queues.directory.groupedQueueOf(name);
+    if (groupedQueue?.base.name !== queue || endsAt <= clock.now() || this.#isFull) return;
+    const group = this.#groupOf(groupedQueue, name);
+    if (group.lock !== undefined) return;
+    groupedQueue.locks ??= new QueueLocks();
+    groupedQueue.attended = true;
+    this.#hold(new HeldLock(id, group, { consumer, connection }), endsAt);
   }
 
   /** Gives free groups to those who wait for one. */
@@ -146,12 +159,17 @@ export class LockService {
 
   #lock(group: Queue, { consumer, connection, lockMs }: AcquireRequest): AcquiredLock {
     const lock = new HeldLock(this.#parts.ids.uuid(), group, { consumer, connection });
+    this.#hold(lock, afterJump(this.#core.clock) + lockMs);
+    return { queue: group.groupedQueue.base.name, group: group.name, id: lock.id, endsAt: lock.endsAt };
+  }
+
+  #hold(lock: HeldLock, endsAt: number): void {
+    const { group } = lock;
     group.lock = lock;
     group.batch = undefined;
     group.groupedQueue.locks?.held.add(lock);
     this.#count++;
-    this.#endAt(lock, afterJump(this.#core.clock) + lockMs);
-    return { queue: group.groupedQueue.base.name, group: group.name, id: lock.id, endsAt: lock.endsAt };
+    this.#endAt(lock, endsAt);
   }
 
   #endAt(lock: HeldLock, endsAt: number): void {

@@ -8,7 +8,7 @@ import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { REQUEUED_LEVEL } from '../state/priority-levels.js';
 import type { LapsedLeases } from './lapsed-leases.js';
 import { recallBatches } from '../dispatch/ordered-batches.js';
-import type { BackoffSettings, Settlement } from '../../queue-types.js';
+import { INTERRUPTED, type BackoffSettings, type Settlement } from '../../queue-types.js';
 import { reportLeasesEnded } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
 
@@ -49,6 +49,7 @@ export class Returns {
     for (const slot of settings.ordering === undefined ? this.#bySequence(slots) : slots) {
       const queue = this.#core.queues.queueOf(slot);
       if (this.#deadLetters.endLife(queue, slot, { now, later })) continue;
+      if (how.wasInterrupted === true) store.table.extrasOf(slot).wasInterrupted = true;
       const isParked = store.isParked(slot);
       if (queue.deadLettersInOrder && !isParked) {
         (ordered ??= new Set()).add(queue);
@@ -160,20 +161,24 @@ export class Returns {
 
   /**
    * Requeues leases without a deadline at startup. Those that must leave their queue wait for the first
-   * sweep, because dead-letter routers register after the broker has opened.
+   * sweep, because dead-letter routers register after the broker has opened. After a change of leader, the delivery does not count.
    */
-  returnEndless(groupedQueue: GroupedQueue, slots: readonly number[]): void {
+  returnEndless(groupedQueue: GroupedQueue, slots: readonly number[], isNewLeader: boolean): void {
     const now = this.#core.clock.now();
     const back: number[] = [];
     for (const slot of slots) {
       const leaves =
         this.#deadLetters.pastLife(slot, now) ||
         this.#deadLetters.pastRetention(groupedQueue, slot, now) ||
-        this.#deadLetters.overLimit(this.#core.queues.queueOf(slot), slot);
+        (!isNewLeader && this.#deadLetters.overLimit(this.#core.queues.queueOf(slot), slot));
       if (leaves) this.#core.queues.extend(slot, now);
       else back.push(slot);
     }
-    this.requeue(groupedQueue, this.#bySequence(back), { kind: 'nack', to: 'origin' });
+    this.requeue(
+      groupedQueue,
+      this.#bySequence(back),
+      isNewLeader ? INTERRUPTED : { kind: 'nack', to: 'origin' },
+    );
     this.#core.scheduler.poke();
   }
 

@@ -90,6 +90,8 @@ export interface Extras {
   reRoutedFrom: string;
   /** Deliveries that do not count towards the delivery limit. */
   uncounted: number;
+  /** A client may have seen one of the uncounted deliveries. It is not stored. */
+  wasInterrupted?: boolean;
 }
 
 /**

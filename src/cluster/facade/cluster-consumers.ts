@@ -1,0 +1,85 @@
+import type { Clock } from '../../base/clock.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Consumer, ConsumeRequest } from '../../core/queue-types.js';
+import type { Catalog } from '../catalog/catalog.js';
+import type { ChannelRecord } from '../catalog/records.js';
+import type { Member } from '../contract.js';
+import { pause } from '../held-calls.js';
+import { LateConsumer } from '../partitions/late-readers.js';
+import { NotHere, type ConsumerPlace } from '../partitions/partition.js';
+import type { Holdings } from './holdings.js';
+import type { Call } from './route.js';
+
+/** Pause before a consumer tries to attach again after the leader of its queue was unavailable. */
+const CONSUME_RETRY_MS = 100;
+
+export interface ClusterConsumersParts {
+  readonly catalog: Catalog;
+  readonly holdings: Holdings;
+  /** Makes a call on the leader of a queue. */
+  readonly at: (queue: ChannelName, call: Call<void>) => Promise<void>;
+  readonly isDraining: () => boolean;
+  readonly clock: Clock;
+}
+
+/** This node's consumers, which follow their queues from one leader to the next. */
+export class ClusterConsumers {
+  readonly #parts: ClusterConsumersParts;
+  readonly #byPartition: Set<LateConsumer>[] = [];
+  #lastId = 0;
+
+  constructor(parts: ClusterConsumersParts) {
+    this.#parts = parts;
+  }
+
+  in(partition: number): readonly LateConsumer[] {
+    return [...(this.#byPartition[partition] ?? [])];
+  }
+
+  consume(request: ConsumeRequest, record: ChannelRecord): Consumer {
+    const { catalog, at, isDraining, clock } = this.#parts;
+    const { channel } = request;
+    const consumers = (this.#byPartition[record.partition] ??= new Set());
+    let place: ConsumerPlace = { id: ++this.#lastId, since: clock.now() };
+    let last: BrokerError | undefined;
+    let refusal = undefined as BrokerError | undefined;
+    const consumer: LateConsumer = new LateConsumer(request, {
+      reach: async (begin) => {
+        if (last !== undefined && !(last instanceof NotHere)) await pause(clock, CONSUME_RETRY_MS);
+        return at(channel, async (partition, leader) => {
+          // The queue may have been deleted and created again meanwhile. That is a different queue.
+          if (catalog.find('queue', channel)?.incarnation !== record.incarnation)
+            throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
+          try {
+            begin((next) => partition.consume({ ...this.#tracked(next, leader), place }));
+          } catch (error) {
+            throw (refusal = BrokerError.from(error));
+          }
+        });
+      },
+      goesOn: (reason) => {
+        last = reason;
+        place = { ...place, wasActive: consumer.active };
+        return reason.kind === 'unavailable' && !isDraining();
+      },
+      onEnd: () => consumers.delete(consumer),
+    });
+    consumers.add(consumer);
+    // A local partition has already answered, so its refusal is thrown synchronously, as on a single node.
+    if (refusal === undefined || refusal.kind === 'unavailable') return consumer;
+    consumer.cancel();
+    throw refusal;
+  }
+
+  #tracked(request: ConsumeRequest, leader: Member | undefined): ConsumeRequest {
+    if (request.isIntermediary === true) return request;
+    return {
+      ...request,
+      onDeliveries: (deliveries) => {
+        this.#parts.holdings.received(deliveries, leader !== undefined);
+        request.onDeliveries(deliveries);
+      },
+    };
+  }
+}

@@ -1,0 +1,251 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { MemoryCluster, type MemoryNode } from '../../../test/support/cluster/memory-cluster.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { ConsumeRequest, Delivery, QueueSettings } from '../../core/queue-types.js';
+import { withFeatures } from '../features.js';
+import { HOLD_MS } from '../held-calls.js';
+
+const channel = 'jobs' as ChannelName;
+const FAILED = 'failed' as ChannelName;
+const ENDLESS = { kind: 'lease', leaseMs: 0 } as const;
+const ACK = { kind: 'ack' } as const;
+const PATIENTLY = { timeout: 15_000, interval: 5 };
+/** A message that is requeued once is dead-lettered. */
+const RUNS_ONCE = {
+  deadLetter: { target: { channel: FAILED }, maxReceiveCount: 1, reasons: ['max-receives'] },
+} as const;
+
+const bodies = (list: readonly Pick<Delivery, 'message'>[]) =>
+  list.map(({ message }) => Buffer.from(message.body).toString());
+
+/** The leader has the queue. The controller's leader, which the tests use as its successor, and two gateways have none. */
+async function start(settings: Partial<QueueSettings> = RUNS_ONCE) {
+  const cluster = new MemoryCluster({ partitions: 2, grantMs: 200 });
+  onTestFinished(() => cluster.stop());
+  const successor = await cluster.join('starting');
+  const leader = await cluster.join();
+  const gateway = await cluster.join('gateway');
+  const other = await cluster.join('gateway');
+  const { broker } = gateway;
+  await broker.change([
+    { do: 'create-queue', channel, settings },
+    { do: 'create-queue', channel: FAILED },
+  ]);
+  const fill = (...texts: string[]) =>
+    broker.send(texts.map((text) => ({ channel, body: Buffer.from(text) })));
+  const counts = async () => {
+    await broker.refresh([channel, FAILED]);
+    const { ready, inFlight } = broker.queueStats(channel)!;
+    return { ready, inFlight, failed: broker.queueStats(FAILED)!.ready };
+  };
+  const moved = async () => {
+    successor.node.takePartitions();
+    await vi.waitUntil(() => successor.node.own.get(1)?.isTakingOver === false, PATIENTLY);
+  };
+  const events = {
+    'a hand-over': () => Promise.all([leader.node.leave(60_000), moved()]),
+    'a crash': () => (leader.crash(), moved()),
+    'a broken link': () => (leader.bus.cut(), cluster.arrived()),
+  };
+  /** From now on, a crash loses all that the leader does. */
+  const stallJournal = () => (cluster.journals.get(1)!.faults.holdCommits = true);
+  return { cluster, successor, leader, gateway, other, fill, counts, events, stallJournal };
+}
+
+function consume({ broker }: MemoryNode, options: Partial<ConsumeRequest> = {}) {
+  const got: Delivery[] = [];
+  const ends: string[] = [];
+  const consumer = broker.consume({
+    channel,
+    dispatchMode: ENDLESS,
+    credit: 2,
+    onDeliveries: (deliveries) => got.push(...deliveries),
+    onCancel: ({ kind }) => ends.push(kind),
+    ...options,
+  });
+  const has = (...texts: string[]) => vi.waitFor(() => expect(bodies(got)).toEqual(texts), PATIENTLY);
+  return { consumer, got, ends, has };
+}
+
+const get = ({ broker }: MemoryNode, max = 10) =>
+  broker.receive({ channel, max, waitMs: 0, dispatchMode: ENDLESS });
+
+describe.each([
+  ['a hand-over', 'gateway'],
+  ['a hand-over', 'leader'],
+  ['a hand-over', 'successor'],
+  ['a crash', 'gateway'],
+  ['a crash', 'successor'],
+  ['a broken link', 'gateway'],
+] as const)('after %s, a client of the %s', (event, where) => {
+  it('keeps its messages, their order and its credit, and can settle them in every way', async () => {
+    const world = await start();
+    const node = world[where];
+    await world.fill('got', 'a', 'b', 'c', 'd');
+    const fetched = await get(node, 1);
+    const { consumer, got, has } = consume(node);
+    await has('a', 'b');
+    await world.events[event]();
+    expect(await world.counts()).toEqual({ ready: 2, inFlight: 3, failed: 0 });
+    expect(await node.broker.settle({ tokens: [...fetched, got[0]!], settlement: ACK })).toEqual({
+      refused: [],
+    });
+    await node.broker.send([{ channel, body: Buffer.from('e') }], { acks: [got[1]!], needsValidAcks: true });
+    consumer.grant(3);
+    await has('a', 'b', 'c', 'd', 'e');
+    expect(got.filter(({ redelivered }) => redelivered)).toEqual([]);
+    expect(await world.counts()).toEqual({ ready: 0, inFlight: 3, failed: 0 });
+  });
+
+  it('stays the single active consumer, and the oldest standby stays next', async () => {
+    const world = await start();
+    await world.fill('a', 'b', 'c');
+    const first = consume(world[where], { single: true, credit: 1 });
+    await first.has('a');
+    const standby = consume(world.other, { single: true });
+    await world.other.broker.refresh([channel]);
+    const startedAt = Date.now();
+    await vi.waitUntil(() => Date.now() > startedAt, PATIENTLY);
+    const last = consume(world.successor, { single: true });
+    await world.successor.broker.refresh([channel]);
+    await world.events[event]();
+    first.consumer.grant(1);
+    await first.has('a', 'b');
+    first.consumer.cancel();
+    await standby.has('c');
+    expect(last.got).toEqual([]);
+  });
+
+  it('stays the exclusive consumer', async () => {
+    const world = await start();
+    await world.fill('a', 'b');
+    const first = consume(world[where], { exclusive: true, credit: 1 });
+    await first.has('a');
+    const happened = world.events[event]();
+    const intruder = consume(world.other);
+    await happened;
+    first.consumer.grant(1);
+    await first.has('a', 'b');
+    await vi.waitFor(() => expect(intruder.ends).toEqual(['forbidden']), PATIENTLY);
+    expect(first.ends).toEqual([]);
+  });
+});
+
+describe('after a crash of the leader', () => {
+  it('repeats neither a delivery nor a settlement that its journal lacks', async () => {
+    const { gateway, other, fill, events, stallJournal } = await start({});
+    await fill('acked', 'held', 'requeued', 'auto', 'next');
+    stallJournal();
+    const { got, has } = consume(gateway, { credit: 3 });
+    await has('acked', 'held', 'requeued');
+    await consume(other, { credit: 1, dispatchMode: { kind: 'auto' } }).has('auto');
+    await gateway.broker.settle({ tokens: [got[0]!], settlement: ACK });
+    await gateway.broker.settle({ tokens: [got[2]!], settlement: { kind: 'nack', to: 'origin' } });
+    const again = await get(other, 1);
+    await events['a crash']();
+    expect(bodies(await get(other))).toEqual(['next']);
+    expect(await other.broker.settle({ tokens: [got[1]!, ...again], settlement: ACK })).toEqual({
+      refused: [],
+    });
+  });
+
+  it("redelivers what its own clients held, first and marked, and does not count that towards the queue's limit", async () => {
+    const { leader, gateway, fill, counts, events } = await start();
+    await fill('a', 'b', 'c');
+    await consume(leader).has('a', 'b');
+    await leader.node.own.get(1)!.broker.checkpoint();
+    const { got, has } = consume(gateway, { credit: 0 });
+    await events['a crash']();
+    got.push(...(await get(gateway)));
+    await has('a', 'b', 'c');
+    expect(got.map(({ redelivered, receiveCount }) => [redelivered, receiveCount])).toEqual([
+      [true, 1],
+      [true, 1],
+      [false, 1],
+    ]);
+    expect((await counts()).failed).toBe(0);
+  });
+
+  it(
+    'applies a settlement that was made while the partition had no leader for longer than a call waits',
+    async () => {
+      const { leader, gateway, successor, fill, counts } = await start();
+      await fill('a');
+      const tokens = await get(gateway);
+      leader.crash();
+      expect(await gateway.broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
+      successor.node.takePartitions();
+      expect(await counts()).toEqual({ ready: 0, inFlight: 0, failed: 0 });
+    },
+    10 * HOLD_MS,
+  );
+
+  it('does not apply what was held in a deleted queue to its successor', async () => {
+    const { gateway, fill, events } = await start();
+    await fill('old');
+    await get(gateway);
+    await gateway.broker.change([{ do: 'delete-queue', channel }]);
+    expect(gateway.node.broker.holdings.holdsAny(1)).toBe(false);
+    await gateway.broker.change([{ do: 'create-queue', channel }]);
+    await fill('new');
+    await events['a crash']();
+    expect(bodies(await get(gateway))).toEqual(['new']);
+  });
+});
+
+describe('the leader requeues, without counting the delivery,', () => {
+  it('what a node held that crashes after reclaiming it', async () => {
+    const { gateway, other, fill, events } = await start();
+    await fill('a');
+    await get(other);
+    await events['a hand-over']();
+    other.crash();
+    const { got, has } = consume(gateway);
+    await has('a');
+    expect(got).toMatchObject([{ redelivered: true, receiveCount: 1 }]);
+  });
+
+  it('what was on its way when a link broke, ahead of later messages', async () => {
+    const { leader, gateway, fill } = await start();
+    const { consumer, has } = consume(gateway, { credit: 1 });
+    await fill('a');
+    await has('a');
+    consumer.grant(2);
+    await gateway.broker.refresh([channel]);
+    const cut = leader.node.own.get(1)!.broker.send([{ channel, body: Buffer.from('b') }]);
+    await cut.then(() => leader.bus.cut());
+    await leader.broker.send([{ channel, body: Buffer.from('c') }]);
+    await has('a', 'b', 'c');
+  });
+
+  it('what a background worker held', async () => {
+    const { gateway, fill, counts, events } = await start();
+    await fill('a');
+    await gateway.broker.receive({ channel, max: 1, waitMs: 0, dispatchMode: ENDLESS, isIntermediary: true });
+    await events['a hand-over']();
+    expect(await counts()).toEqual({ ready: 1, inFlight: 0, failed: 0 });
+  });
+});
+
+it('a node forgets its settlements once the leader has stored them', async () => {
+  const { gateway, fill } = await start();
+  await fill('a');
+  await gateway.broker.settle({ tokens: await get(gateway), settlement: ACK });
+  expect(gateway.node.broker.holdings.holdsAny(1)).toBe(true);
+  await vi.waitUntil(() => !gateway.node.broker.holdings.holdsAny(1), PATIENTLY);
+});
+
+it('a node sends no claim to a leader of an earlier release, and keeps what that leader granted', async () => {
+  const { leader, other, fill, counts, events } = await start();
+  leader.announce = (about) => ({
+    ...about,
+    features: String(withFeatures(about)['features']).replace('reclaim', ''),
+  });
+  const reclaim = vi.spyOn(leader.node.own.get(1)!, 'reclaim');
+  const held = await leader.broker.send([{ channel, body: Buffer.from('a') }]).then(() => get(other));
+  expect(reclaim.mock.calls.filter(([{ node }]) => node === other.id)).toEqual([]);
+  await fill('b');
+  await events['a hand-over']();
+  expect(await other.broker.settle({ tokens: held, settlement: ACK })).toEqual({ refused: [] });
+  expect(await counts()).toEqual({ ready: 1, inFlight: 0, failed: 0 });
+});

@@ -1,0 +1,81 @@
+import type { Clock } from '../../base/clock.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type {
+  AcquiredLock,
+  AcquireRequest,
+  GroupListRequest,
+  GroupLock,
+  GroupLocks,
+} from '../../core/lock-types.js';
+import type { ReclaimedLock } from '../../core/reclaim-types.js';
+
+/** How many locks are tracked before the expired ones are looked for. */
+const LOCKS_UNCHECKED_MAX = 16_384;
+
+/**
+ * Passes lock calls on, and remembers the locks that they hold. A node needs that to reclaim its locks from a new leader, and a leader to
+ * end the locks of a node that is gone.
+ */
+export class TrackedLocks implements GroupLocks {
+  readonly #locks: GroupLocks;
+  readonly #clock: Clock;
+  /** By id, with the end that was last seen here. */
+  readonly #held = new Map<string, ReclaimedLock>();
+  #pruneAt = LOCKS_UNCHECKED_MAX;
+
+  /** `clock` gives message time. */
+  constructor(locks: GroupLocks, clock: Clock) {
+    this.#locks = locks;
+    this.#clock = clock;
+  }
+
+  async acquire(request: AcquireRequest): Promise<AcquiredLock | undefined> {
+    const lock = await this.#locks.acquire(request);
+    if (lock !== undefined)
+      this.track({ ...lock, consumer: request.consumer, connection: request.connection });
+    return lock;
+  }
+
+  async renew(lock: GroupLock, lockMs: number): Promise<number> {
+    const endsAt = await this.#locks.renew(lock, lockMs);
+    const held = this.#held.get(lock.id);
+    if (held !== undefined) this.track({ ...held, endsAt });
+    return endsAt;
+  }
+
+  /** A lock whose release fails ends by its time, or with its leader. */
+  release(lock: GroupLock): Promise<void> {
+    this.forget(lock);
+    return this.#locks.release(lock);
+  }
+
+  stateOf(lock: GroupLock): Promise<Uint8Array | undefined> {
+    return this.#locks.stateOf(lock);
+  }
+
+  list(request: GroupListRequest): Promise<readonly ChannelName[]> {
+    return this.#locks.list(request);
+  }
+
+  /** The locks that have not expired. */
+  held(): readonly ReclaimedLock[] {
+    const now = this.#clock.now();
+    for (const { id, endsAt } of this.#held.values()) if (endsAt <= now) this.#held.delete(id);
+    return [...this.#held.values()];
+  }
+
+  /** Expired locks are forgotten each time the number of locks has doubled, so the cost for each lock is constant. */
+  track(lock: ReclaimedLock): void {
+    this.#held.set(lock.id, lock);
+    if (this.#held.size >= this.#pruneAt)
+      this.#pruneAt = Math.max(2 * this.held().length, LOCKS_UNCHECKED_MAX);
+  }
+
+  forget({ id }: GroupLock): void {
+    this.#held.delete(id);
+  }
+
+  async releaseAll(): Promise<void> {
+    await Promise.allSettled([...this.#held.values()].map((lock) => this.release(lock)));
+  }
+}
