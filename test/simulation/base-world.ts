@@ -89,6 +89,10 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
   /** Called after every step. Throws if an invariant is violated. */
   protected abstract check(): void;
 
+  protected newTicks(): Pick<Ticks, 'next' | 'end'> {
+    return new Ticks();
+  }
+
   start(index: number): void {
     const machine = this.machines[index] as Machine<Process>;
     machine.process = this.newProcess(this.nodeNames[index] as string, machine.faults);
@@ -111,7 +115,7 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
   logOf(name: string): Log {
     if (this.#tell === undefined) return silentLog;
     const say = (message: string, fields?: object): void =>
-      this.tell(`${name}: ${message} ${JSON.stringify(fields ?? {})}`);
+      this.tell(`${name}: ${message} ${JSON.stringify(fields ?? {}, withErrorTexts)}`);
     const child = (fields: object): Log => this.logOf([name, ...Object.entries(fields).flat()].join(' '));
     return { debug: say, info: say, warn: say, error: say, child };
   }
@@ -133,7 +137,7 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
   }
 
   async pass(isOver: () => boolean): Promise<void> {
-    const ticks = new Ticks();
+    const ticks = this.newTicks();
     try {
       while (!isOver()) {
         this.time.step(this.time.now + 10);
@@ -145,4 +149,8 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
       ticks.end();
     }
   }
+}
+
+function withErrorTexts(_: string, value: unknown): unknown {
+  return value instanceof Error ? String(value) : value;
 }

@@ -25,10 +25,15 @@ export class Calls {
 
   /** Describes something that is still pending, or is undefined when all clients are done. */
   get waiting(): string | undefined {
-    for (const open of this.#open) if (open.member.process.clock.ended) open.giveUp();
+    this.giveUpOnEnded();
     const [first] = this.#open;
     if (first !== undefined) return `${first.what} at ${first.member.name} has no answer`;
     return this.#running > 0 ? 'a client is not done' : undefined;
+  }
+
+  /** Ends the calls to processes that have ended. */
+  giveUpOnEnded(): void {
+    for (const open of this.#open) if (open.member.process.clock.ended) open.giveUp();
   }
 
   /** Runs a client's work, and fails the simulation if it rejects. */

@@ -22,6 +22,26 @@ import type { PartitionedWorld } from './world.js';
 const GRACE_MS = 400;
 const POLL_MS = 20;
 
+export interface MemberParts {
+  readonly member: Member;
+  readonly election: ControllerElection;
+  readonly coordinator: Coordinator;
+  readonly bus: Bus;
+}
+
+/** The connectors of one member. Its process calls the methods in this order. */
+export interface Connectors {
+  /** How long each step of a graceful stop may take. */
+  readonly graceMs: number;
+  /** Called when the catalog is current. */
+  start(): Promise<void>;
+  /** Resolves when they do the controller's work. If it rejects, the node joins again. */
+  takeOver(): Promise<void>;
+  /** Hands over the controller, and drains the clients. */
+  leave(graceMs: number): Promise<void>;
+  stop(): Promise<void>;
+}
+
 /**
  * One run of a node with several partitions. It uses the product's own classes, started and stopped as `ClusterRoot`
  * does it.
@@ -32,11 +52,14 @@ export class PartitionedProcess extends BaseProcess {
   member: Member | undefined;
   isSevered = false;
   isStopping = false;
+  /** While this is set, the node hands over its partitions, apart from the controller. */
+  isRetired = false;
   readonly #world: PartitionedWorld;
   readonly #stopped: Promise<void>;
   readonly #stopAsked = deferred<undefined>();
   #election: ControllerElection | undefined;
   #guard: ClockGuard | undefined;
+  #connectors: Connectors | undefined;
   readonly #mayLead = (): boolean => this.#guard?.mayLead ?? true;
 
   constructor(world: PartitionedWorld, name: string, faults: ClockFaults) {
@@ -87,6 +110,7 @@ export class PartitionedProcess extends BaseProcess {
     const log = this.#world.logOf(this.name);
     const guard = this.#world.wrongClock && new ClockGuard(new MessageClock(clock, clock.monotonicMs));
     this.#guard = guard;
+    this.#connectors = undefined;
     const restart = deferred<string>();
     const mayLead = (): boolean => this.#mayLead() && this.#world.outage?.isOn !== true;
     const election = new ControllerElection({ isGateway, mayLead });
@@ -120,19 +144,23 @@ export class PartitionedProcess extends BaseProcess {
         lead: (opened) => {
           joined.leadController(opened);
           this.#world.catalogs.lead(joined.access.catalog);
-          joined.lead();
+          if (this.#world.connectorsOf === undefined) joined.lead();
         },
       });
-      await this.#serve(node, Promise.race([this.#stopAsked.promise, election.lost, restart.promise]));
+      const member = new Member(this.#world, this, node);
+      this.#connectors = this.#world.connectorsOf?.({ member, election, coordinator, bus });
+      await this.#serve(member, Promise.race([this.#stopAsked.promise, election.lost, restart.promise]));
     } catch (error) {
       this.rethrowIfBug(error);
     }
     election.cancel();
+    const connectors = this.#connectors;
     if (this.member?.isServing === true) {
-      const graceMs = this.#stopping() ? GRACE_MS : 0;
+      const graceMs = this.#stopping() ? (connectors?.graceMs ?? GRACE_MS) : 0;
       await node?.leave(graceMs);
-      await election.handOver(graceMs);
+      await (connectors?.leave(graceMs) ?? election.handOver(graceMs));
     }
+    if (connectors !== undefined) await connectors.stop();
     this.member?.drain();
     this.member?.end();
     // A journal that does not answer cannot be closed cleanly.
@@ -150,15 +178,18 @@ export class PartitionedProcess extends BaseProcess {
     return { ...about, features: String(about['features']).replace(RESUME_SERVICE, '') };
   }
 
-  async #serve(node: ClusterNode, ended: Promise<unknown>): Promise<void> {
-    const member = new Member(this.#world, this, node);
+  async #serve(member: Member, ended: Promise<unknown>): Promise<void> {
+    const { node } = member;
+    const connectors = this.#connectors;
     this.member = member;
     const life = { isOver: false };
     const over = ended.finally(() => (life.isOver = true));
     while (!node.access.isCurrent && !life.isOver) await Promise.race([over, pause(this.clock, POLL_MS)]);
     if (!life.isOver) {
+      if (connectors !== undefined) await connectors.start();
       member.begin();
       if (!this.isGateway) node.takePartitions();
+      if (connectors !== undefined) await Promise.race([over, connectors.takeOver()]);
     }
     await over;
   }
@@ -179,7 +210,7 @@ export class PartitionedProcess extends BaseProcess {
       largeBytes,
       catalogSliceEntries,
       openBroker: (options) => this.#openWatched(options, node),
-      mayLead: this.#mayLead,
+      mayLead: () => this.#mayLead() && !this.isRetired,
       clock: this.#guard?.clock ?? clock,
       clusterClock: clock,
       monotonicMs,

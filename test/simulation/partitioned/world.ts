@@ -19,7 +19,7 @@ import { Ledger } from './ledger.js';
 import { LockedGroups } from './locked-groups.js';
 import type { Member } from './member.js';
 import { mishapsOf } from './mishaps.js';
-import { PartitionedProcess } from './node.js';
+import { PartitionedProcess, type Connectors, type MemberParts } from './node.js';
 import { Outage } from './outage.js';
 import { Remakes } from './remakes.js';
 import { Traffic } from './traffic.js';
@@ -110,6 +110,9 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
     }
   }
 
+  /** A simulation with connectors creates them here, for each member. */
+  connectorsOf?(parts: MemberParts): Connectors;
+
   /** Called inside a broker's tick, so it must not throw. */
   dispatched(deliveries: readonly Delivery[], epoch: number, partition: number): void {
     try {
@@ -129,8 +132,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
     for (const { process } of this.machines) {
       const member = process?.isPaused === false ? process.member : undefined;
       if (member === undefined) continue;
-      this.#changes.check(member);
-      this.catalogs.check(member);
+      this.checkMember(member);
       for (let partition = 0; partition < this.journals.length; partition++) {
         if (member.node.own.get(partition)?.leadership.held !== true) continue;
         if ((held & (1 << partition)) !== 0) throw new Violation(`partition ${partition} has two leaders`);
@@ -139,8 +141,17 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
     }
     const lost = this.#held & ~held;
     this.#held = held;
-    // Calls that are in flight when a leadership ends are too rare to leave to chance.
-    if (lost !== 0 && !this.isEnding) this.calls.supervise(this.#traffic.burst(Math.log2(lost & -lost)));
+    if (lost !== 0 && !this.isEnding) this.onLeadershipEnded(Math.log2(lost & -lost));
+  }
+
+  protected checkMember(member: Member): void {
+    this.#changes.check(member);
+    this.catalogs.check(member);
+  }
+
+  /** Calls that are in flight when a leadership ends are too rare to leave to chance. */
+  protected onLeadershipEnded(partition: number): void {
+    this.calls.supervise(this.#traffic.burst(partition));
   }
 
   /**
@@ -194,7 +205,7 @@ let loading: Promise<void> | undefined;
  * The first broker with peer partitions imports modules, which takes real time. That must happen before virtual time
  * starts.
  */
-function loadOutbox(): Promise<void> {
+export function loadOutbox(): Promise<void> {
   return (loading ??= (async () => {
     const peerPartitions = { partition: 1 } as PeerPartitions;
     const clock = new ProcessClock(new SimulatedTime());

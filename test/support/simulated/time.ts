@@ -12,6 +12,8 @@ interface Event {
  */
 export class SimulatedTime {
   now = 0;
+  /** The process that the latest event belongs to, if any. */
+  running: ProcessClock | undefined;
   #order = 0;
   readonly #heap: Event[] = [];
 
@@ -27,6 +29,7 @@ export class SimulatedTime {
 
   /** Runs the next event if it is due by `until`. Returns false if there is none. */
   step(until: number): boolean {
+    this.running = undefined;
     for (;;) {
       const next = this.#heap[0];
       if (next === undefined || next.at > until) {
@@ -149,7 +152,11 @@ export class ProcessClock implements Clock {
 
   #do(run: () => void, isInput: boolean): void {
     if (this.#hasEnded) return;
-    if (this.#isPaused) this.#waiting.push({ run, isInput });
-    else run();
+    if (this.#isPaused) {
+      this.#waiting.push({ run, isInput });
+      return;
+    }
+    this.#time.running = this;
+    run();
   }
 }

@@ -1,0 +1,59 @@
+import type { Connection } from '../client.js';
+import type { Host } from '../host.js';
+import type { AmqpWorld } from '../world.js';
+import { Bindings } from './bindings.js';
+import { Conflicts } from './conflicts.js';
+import { Delays } from './delays.js';
+import { Deletions } from './deletions.js';
+import { Jobs } from './jobs.js';
+import { Replies } from './replies.js';
+import { SharedPrefetch } from './shared-prefetch.js';
+import { Shovels } from './shovels.js';
+import { SingleConsumers } from './single-consumers.js';
+import { SoleConsumers } from './sole-consumers.js';
+import { TemporaryQueues } from './temporary-queues.js';
+import { Transactions } from './transactions.js';
+import { Workers } from './workers.js';
+
+/** One kind of application. The simulation calls its methods in this order. */
+export interface Workload {
+  /** Called for every member, when its connectors have started. */
+  onStarted?(host: Host): void;
+  /** Declares what it needs, before the faults. */
+  setUp(connection: Connection): Promise<void>;
+  /** Starts its clients. They publish until the world `isEnding`, and consume until it `isOver`. */
+  start(): void;
+  /** Called when the cluster has recovered, and the consumers are still connected. */
+  check?(): Promise<void>;
+  /** Called when the clients have left. It removes what the broker need not remove by itself. */
+  cleanUp?(): Promise<void>;
+}
+
+const WORKLOADS = [
+  SoleConsumers,
+  Deletions,
+  Jobs,
+  Bindings,
+  Transactions,
+  Workers,
+  SingleConsumers,
+  TemporaryQueues,
+  SharedPrefetch,
+  Shovels,
+  Conflicts,
+  Delays,
+  Replies,
+];
+const PER_SEED = 5;
+
+/** A few at a time keep a seed short and its history readable. Successive seeds take turns, so that each workload meets each weather. */
+export function workloadsOf(world: AmqpWorld): readonly Workload[] {
+  const chosen = new Set(
+    Array.from(
+      { length: PER_SEED - 1 },
+      (_, i) => WORKLOADS[(world.seed * (PER_SEED - 1) + i) % WORKLOADS.length],
+    ),
+  );
+  while (chosen.size < PER_SEED) chosen.add(world.pick(WORKLOADS));
+  return [...chosen].flatMap((Kind) => (Kind === undefined ? [] : new Kind(world)));
+}

@@ -1,0 +1,130 @@
+import { Closed, type Channel, type Connection } from '../client.js';
+import type { Holding, Message, QueueModel } from '../ledger.js';
+import type { AmqpWorld } from '../world.js';
+import type { Workload } from './index.js';
+
+const INPUT: QueueModel = { name: 'tx-in' };
+const OUTPUTS: readonly QueueModel[] = [{ name: 'tx-out-a' }, { name: 'tx-out-b' }];
+
+/** One transaction, which acknowledges its input and publishes a message to each output. */
+interface Attempt {
+  readonly input: Message;
+  readonly outputs: readonly Message[];
+  outcome: 'committed' | 'rolled back' | 'unknown';
+}
+
+/** Workers process each message in a transaction. So each input must have its outputs exactly once, whatever happens. */
+export class Transactions implements Workload {
+  readonly #world: AmqpWorld;
+  readonly #attempts: Attempt[] = [];
+
+  constructor(world: AmqpWorld) {
+    this.#world = world;
+  }
+
+  async setUp(connection: Connection): Promise<void> {
+    for (const { name } of [INPUT, ...OUTPUTS]) await this.#world.clients.declare(connection, name);
+  }
+
+  start(): void {
+    const { clients } = this.#world;
+    clients.produce(() => ({ routingKey: INPUT.name, routes: [[INPUT]] }), { pauseMs: 130, burst: 2 });
+    for (const model of OUTPUTS) clients.drain({ model, prefetch: 10 });
+    for (let i = 0; i < 2; i++) clients.keep((connection) => this.#work(connection));
+  }
+
+  async check(): Promise<void> {
+    const world = this.#world;
+    const applied = new Set<Message>();
+    for (const { input, outputs, outcome } of this.#attempts) {
+      const arrived = outputs.filter(({ latest }) => latest.size > 0).length;
+      const allowed = { committed: [outputs.length], 'rolled back': [0], unknown: [0, outputs.length] }[
+        outcome
+      ];
+      if (!allowed.includes(arrived))
+        world.violate(
+          'transaction',
+          `${arrived} outputs of ${input.id} have arrived, and their transaction is ${outcome}`,
+        );
+      if (arrived > 0 && applied.has(input) && !world.messages.mayBeStoredTwice(input))
+        world.violate('transaction', `${input.id} has been processed twice`);
+      if (arrived > 0) applied.add(input);
+    }
+    for (const { input } of this.#attempts)
+      if (!applied.has(input) && input.outcome === 'confirmed')
+        world.violate('transaction', `${input.id} is gone without its outputs`);
+  }
+
+  async #work(connection: Connection): Promise<void> {
+    const world = this.#world;
+    const channel = await connection.channel();
+    const waiting: Holding[] = [];
+    await channel.call('tx.select', {});
+    await world.clients.consume(channel, {
+      model: INPUT,
+      prefetch: 2,
+      handle: (holding) => waiting.push(holding),
+    });
+    while (!world.isOver) {
+      await channel.during(waiting.length > 0 ? world.clients.hold() : world.calls.pause(25));
+      const [holding] = waiting;
+      if (holding === undefined) continue;
+      const outcome = await this.#process(channel, holding);
+      if (!channel.isOpen) return;
+      if (outcome === 'committed') waiting.shift();
+    }
+  }
+
+  async #process(channel: Channel, holding: Holding): Promise<Attempt['outcome']> {
+    const world = this.#world;
+    const { messages } = world;
+    await world.faults.provoke(world.partitionOf(INPUT.name));
+    if (world.random.chance(0.5)) while (world.lacksLeader(INPUT.name)) await world.calls.pause(20);
+    const outputs = OUTPUTS.map((model) => {
+      const message = messages.add(channel, [[model]]);
+      channel.post({ routingKey: model.name }, message.id);
+      return message;
+    });
+    const attempt: Attempt = { input: holding.message, outputs, outcome: 'rolled back' };
+    this.#attempts.push(attempt);
+    channel.send('basic.ack', { deliveryTag: holding.delivery.tag });
+    if (world.random.chance(0.1)) await channel.call('tx.rollback', {});
+    else attempt.outcome = await this.#commit(channel, holding);
+    // A commit is never repeated, so it cannot store a message twice.
+    for (const message of outputs)
+      Object.assign(message, {
+        answeredAt: message.sentAt,
+        outcome: attempt.outcome === 'committed' ? 'confirmed' : 'unknown',
+      });
+    return attempt.outcome;
+  }
+
+  async #commit(channel: Channel, holding: Holding): Promise<Attempt['outcome']> {
+    const world = this.#world;
+    const { messages } = world;
+    if (world.lacksLeader(INPUT.name)) world.reach('a commit during a change of leader');
+    if (world.epochOf(INPUT.name) !== holding.epoch) world.reach('a commit across a change of leader');
+    holding.reader.held.delete(holding);
+    messages.settled(holding, 'committing');
+    try {
+      await channel.call('tx.commit', {});
+      messages.settled(holding, 'committed');
+      return 'committed';
+    } catch (error) {
+      if (!(error instanceof Closed)) throw error;
+      const isRolledBack = /rolled back|partial tx completion/.test(error.message);
+      if (
+        channel.connection.isSafe &&
+        (isRolledBack || world.isPlanned || !error.message.includes('unknown'))
+      )
+        world.violate(
+          isRolledBack ? 'held' : 'clients',
+          `the commit of ${holding.message.id} on ${channel.name} fails with ${error.message}`,
+        );
+      if (isRolledBack) return 'rolled back';
+      // The last check finds out whether it is gone.
+      holding.message.done.add(INPUT);
+      return 'unknown';
+    }
+  }
+}

@@ -1,0 +1,317 @@
+// The connector imports these when it first needs them, which must not take real time.
+import '../../../../src/connectors/amqp/cluster/cluster-sharing.js';
+import '../../../../src/connectors/amqp/delays/due-messages.js';
+import '../../../../src/connectors/amqp/management/server.js';
+import '../../../../src/connectors/amqp/protocol.js';
+import '../../../../src/connectors/amqp/shovels/shovel.js';
+import { CLUSTER_LIMITS } from '../../../../src/connectors/amqp/cluster/limits.js';
+import type { Broker } from '../../../../src/core/broker-api.js';
+import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.js';
+import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../../src/core/ports/store-features.js';
+import type { Change } from '../../../../src/core/registry/types.js';
+import { TIMES } from '../../base-process.js';
+import type { BaseWorldOptions } from '../../base-world.js';
+import { Violation } from '../../history.js';
+import { orRefusal } from '../calls.js';
+import type { MemberParts } from '../node.js';
+import { loadOutbox, PartitionedWorld } from '../world.js';
+import { Clients, signal } from './clients.js';
+import { Faults, type Weather } from './faults.js';
+import { channelOf, Host } from './host.js';
+import { Ledger } from './ledger.js';
+import { leftBehind } from './rest.js';
+import type { RareState, Rule } from './rules.js';
+import { VirtualRuntime } from './runtime.js';
+import { workloadsOf, type Workload } from './workloads/index.js';
+
+const WEATHERS: readonly Weather[] = ['planned', 'failures', 'planned', 'failures', 'chaos'];
+const TROUBLE_MS = 5_000;
+/** How long the cluster may take for each step of the ending. */
+const CALM_MS = 40_000;
+const POLL_MS = 25;
+
+export interface AmqpWorldOptions extends BaseWorldOptions {
+  /** The rules whose violations do not fail the run. */
+  readonly unchecked?: readonly Rule[];
+}
+
+/** Runs the AMQP connector on three nodes, with clients that stay connected while nodes restart, fail and return. */
+export class AmqpWorld extends PartitionedWorld {
+  readonly weather = WEATHERS[this.seed % WEATHERS.length] as Weather;
+  readonly isPlanned = this.weather === 'planned';
+  readonly messages = new Ledger(this);
+  readonly clients = new Clients(this);
+  readonly faults = new Faults(this);
+  /** Every member that there has been. */
+  readonly hosts: Host[] = [];
+  readonly reached = new Map<RareState, number>();
+  /** The first violation of each unchecked rule. */
+  readonly tolerated = new Map<Rule, string>();
+  /** Set when all messages have arrived, and the clients leave. */
+  isOver = false;
+  readonly #over = signal();
+  readonly #runtime = new VirtualRuntime(this.time, this.random);
+  readonly #unchecked: readonly Rule[];
+  readonly #workloads: readonly Workload[];
+  /** By partition, the epoch of its latest leader. */
+  readonly #epochs: number[] = [];
+  readonly #gone = new Set<Host>();
+  #change = signal();
+
+  constructor(options: AmqpWorldOptions) {
+    super(options);
+    this.#unchecked = options.unchecked ?? [];
+    this.#workloads = workloadsOf(this);
+    if (this.weather === 'chaos') return;
+    for (const { faults } of this.machines) faults.wallOffsetMs /= 10;
+    for (const { log, checkpoints } of this.journals)
+      for (const stream of [log, checkpoints])
+        Object.assign(stream, { wrongShare: 0, hasSilentReplica: false });
+  }
+
+  get over(): Promise<unknown> {
+    return this.#over.promise;
+  }
+
+  get serving(): readonly Host[] {
+    return this.hosts.filter(({ accepts }) => accepts);
+  }
+
+  override async run(): Promise<this> {
+    await loadOutbox();
+    const unhandled = (error: unknown): void => this.fail(new Error('unhandled rejection', { cause: error }));
+    process.on('unhandledRejection', unhandled);
+    this.#runtime.install();
+    // It is four node leases in the product too.
+    this.#runtime.replace(CLUSTER_LIMITS, 'silenceMs', 4 * TIMES.leaseMs);
+    try {
+      this.tell(`${this.weather}: ${this.#workloads.map(({ constructor }) => constructor.name).join(', ')}`);
+      await this.#setUp();
+      this.faults.begin();
+      await this.passMs(TROUBLE_MS);
+      await this.#end();
+      return this;
+    } finally {
+      for (const machine of this.machines) machine.process?.kill();
+      this.#runtime.uninstall();
+      process.off('unhandledRejection', unhandled);
+    }
+  }
+
+  override connectorsOf(parts: MemberParts): Host {
+    const host = new Host(this, parts);
+    if (this.faults.affects(parts.member.process)) host.troubledUntil = Infinity;
+    this.hosts.push(host);
+    return host;
+  }
+
+  onStarted(host: Host): void {
+    for (const workload of this.#workloads) workload.onStarted?.(host);
+  }
+
+  /** The ledger of this simulation knows only what clients see. */
+  override dispatched(): void {}
+
+  violate(rule: Rule, text: string): void {
+    this.tell(`VIOLATION of ${rule}: ${text}`);
+    if (!this.#unchecked.includes(rule)) this.fail(new Violation(`${rule}: ${text}`));
+    else if (!this.tolerated.has(rule)) this.tolerated.set(rule, text);
+  }
+
+  reach(state: RareState): void {
+    this.reached.set(state, (this.reached.get(state) ?? 0) + 1);
+  }
+
+  /** Waits until `wrong`, which describes a violation, returns undefined. */
+  async eventually(rule: Rule, ms: number, wrong: () => Promise<string | undefined>): Promise<void> {
+    const endsAt = this.time.now + ms;
+    for (let what = await wrong(); what !== undefined; what = await wrong()) {
+      if (this.time.now > endsAt) return this.violate(rule, what);
+      await this.calls.pause(POLL_MS);
+    }
+  }
+
+  /** Changes the registry through any node, as the admin API would, and repeats that until it is confirmed. */
+  async change(change: Change): Promise<void> {
+    for (;;) {
+      const member = await this.calls.anyMember();
+      // The call needs an event of its own, so that the timers which it starts belong to that member's process.
+      await this.calls.pause(0);
+      this.time.running = member.process.clock;
+      const ask = (broker: Broker) => orRefusal(broker.change([change]), 'precondition');
+      if (Array.isArray(await this.calls.make(member, JSON.stringify(change), ask))) return;
+      await this.calls.pause(POLL_MS);
+    }
+  }
+
+  pick<T>(items: readonly T[]): T {
+    return items[this.random.below(items.length)] as T;
+  }
+
+  async anyHost(): Promise<Host> {
+    while (this.serving.length === 0) await this.calls.pause(POLL_MS);
+    return this.pick(this.serving);
+  }
+
+  /** Waits until a leadership ends, for `ms` at most. */
+  async untilChange(ms: number): Promise<void> {
+    await Promise.race([
+      this.calls.pause(ms),
+      this.#change.promise.then(() => this.calls.pause(this.random.below(15))),
+    ]);
+  }
+
+  /** A pause that often ends early when a leadership ends. Calls at that moment are too rare to leave to chance. */
+  nap(ms: number): Promise<void> {
+    return this.random.chance(0.3) ? this.untilChange(ms) : this.calls.pause(ms);
+  }
+
+  partitionOf(queue: string): number {
+    const { catalog } = (
+      this.leaderOf(CONTROLLER) ??
+      this.hosts.findLast(({ member }) => member.isServing) ??
+      (this.hosts[0] as Host)
+    ).member.node.access;
+    return catalog.partitionOf({ queue: channelOf(queue) });
+  }
+
+  leaderOf(partition: number): Host | undefined {
+    return this.hosts.find(
+      ({ isAlive, member }) =>
+        isAlive && !member.process.isPaused && member.node.own.get(partition)?.leadership.held === true,
+    );
+  }
+
+  lacksLeader(queue: string): boolean {
+    return this.leaderOf(this.partitionOf(queue)) === undefined;
+  }
+
+  /** It changes when the queue gets a new leader. */
+  epochOf(queue: string): number {
+    return this.epochOfPartition(this.partitionOf(queue));
+  }
+
+  epochOfPartition(partition: number): number {
+    const epoch = this.leaderOf(partition)?.member.node.own.get(partition)?.leadership.epoch;
+    return (this.#epochs[partition] = epoch ?? this.#epochs[partition] ?? 0);
+  }
+
+  unhealthy(): string | undefined {
+    const ready = this.serving.filter(
+      ({ isStopping, member }) => !isStopping && member.node.access.isCurrent,
+    );
+    if (ready.length < this.machines.length) return 'a node does not serve';
+    if (this.journals.some((_, partition) => this.leaderOf(partition) === undefined))
+      return 'a partition has no leader';
+    const shares = ready
+      .filter(({ member }) => !member.process.isGateway)
+      .map(({ member }) => member.node.own.all().filter(({ number }) => number !== CONTROLLER).length);
+    return Math.max(...shares) - Math.min(...shares) > 1 ? `the shares are ${shares.join()}` : undefined;
+  }
+
+  protected override newTicks(): { next(): Promise<void>; end(): void } {
+    return { next: () => this.#runtime.settle(), end: () => undefined };
+  }
+
+  /** Comparing the catalogs after each step would take a tenth of the time. */
+  protected override checkMember(): void {}
+
+  protected override onLeadershipEnded(): void {
+    this.#change.fire();
+    this.#change = signal();
+  }
+
+  async #setUp(): Promise<void> {
+    this.machines.forEach((_, i) => this.start(i));
+    await this.#until(() =>
+      this.members.filter(({ answers }) => answers).length < 3 ? 'a node does not start' : undefined,
+    );
+    await this.#complete('finalizing', () => this.change(useStoreFeature(INDEPENDENT_PARTITIONS)));
+    await this.#until(() => this.unhealthy());
+    await this.#complete('the set-up', () =>
+      Promise.all(this.#workloads.map((one) => this.clients.insist((connection) => one.setUp(connection)))),
+    );
+    for (const workload of this.#workloads) workload.start();
+    await this.passMs(200);
+  }
+
+  async #end(): Promise<void> {
+    this.isEnding = true;
+    this.tell('the faults end');
+    this.faults.end();
+    await this.#until(() => this.unhealthy() ?? (this.faults.areOver ? undefined : 'a fault goes on'));
+    await this.passMs(this.network.lastArrivalAt - this.time.now);
+    await this.#until(() => this.#unanswered());
+    await this.#awaitMessages();
+    await this.#complete('the last checks', () =>
+      Promise.all(this.#workloads.map(async (one) => one.check?.())),
+    );
+    await this.#awaitMessages();
+    this.tell('the clients leave');
+    this.isOver = true;
+    this.#over.fire();
+    await this.#until(() => this.#unanswered() ?? this.calls.waiting);
+    await this.#complete('the clean-up', () =>
+      Promise.all(this.#workloads.map(async (one) => one.cleanUp?.())),
+    );
+    await this.#until(() => this.unhealthy() ?? leftBehind(this));
+    this.messages.checkReturned();
+  }
+
+  /** Waits until every confirmed message has been acknowledged, and no queue has another. */
+  async #awaitMessages(): Promise<void> {
+    const endsAt = this.time.now + CALM_MS;
+    const awaited = () =>
+      this.messages.outstanding().filter(({ lossRule }) => !this.#unchecked.includes(lossRule));
+    const hasStored = (): boolean =>
+      this.members.some(({ node }) =>
+        node.own.all().some(({ broker }) => broker.stats().messages + broker.outboxMessages > 0),
+      );
+    while ((awaited().length > 0 || hasStored()) && this.time.now < endsAt) await this.#step();
+    for (const { id, routes, lossRule } of this.messages.outstanding())
+      this.violate(
+        lossRule,
+        `${id} was confirmed, and has not come out of ${routes
+          .flat()
+          .map(({ name }) => name)
+          .join(', ')}`,
+      );
+    await this.passMs(POLL_MS);
+  }
+
+  #unanswered(): string | undefined {
+    return [...this.clients.connections].map(({ waiting }) => waiting).find(Boolean);
+  }
+
+  async #complete(what: string, work: () => Promise<unknown>): Promise<void> {
+    const state = { isDone: false };
+    this.calls.supervise(work().then(() => (state.isDone = true)));
+    await this.#until(() => (state.isDone ? undefined : (this.#unanswered() ?? `${what} does not end`)));
+  }
+
+  async #until(wrong: () => string | undefined): Promise<void> {
+    const endsAt = this.time.now + CALM_MS;
+    for (let what = wrong(); what !== undefined; what = wrong()) {
+      if (this.time.now > endsAt) throw new Violation(`rest: ${what} although there are no faults`);
+      await this.#step();
+    }
+  }
+
+  #step(): Promise<void> {
+    return this.passMs(POLL_MS);
+  }
+
+  /** The sockets of a process close when it ends. */
+  protected override check(): void {
+    super.check();
+    for (const host of this.hosts) {
+      if (host.isAlive || this.#gone.has(host)) continue;
+      this.#gone.add(host);
+      this.calls.giveUpOnEnded();
+      this.time.after(1, () => {
+        for (const connection of this.clients.connections)
+          if (connection.host === host) connection.end(0, 'the process has ended');
+      });
+    }
+  }
+}
