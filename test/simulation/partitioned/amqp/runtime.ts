@@ -30,7 +30,9 @@ export class VirtualRuntime {
     this.#time = time;
   }
 
-  install(): void {
+  async install(): Promise<void> {
+    // The test runner swaps `nextTick` when it reports the start of a test, and puts it back a tick later.
+    await new Promise((resolve) => this.#setImmediate(resolve));
     const time = this.#time;
     const after = (ms: number, run: () => void): Timer => (time.running ?? time).after(ms, run);
     this.replace(globalThis, 'setImmediate', (run: () => void) => after(TURN_MS, run));

@@ -81,7 +81,7 @@ export class AmqpWorld extends PartitionedWorld {
     await loadOutbox();
     const unhandled = (error: unknown): void => this.fail(new Error('unhandled rejection', { cause: error }));
     process.on('unhandledRejection', unhandled);
-    this.#runtime.install();
+    await this.#runtime.install();
     // It is four node leases in the product too.
     this.#runtime.replace(CLUSTER_LIMITS, 'silenceMs', 4 * TIMES.leaseMs);
     try {
