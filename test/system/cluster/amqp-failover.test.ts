@@ -1,3 +1,4 @@
+import type { Message } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LinkClient } from '../../support/clients/amqp10-links.js';
 import { RawStomp } from '../../support/clients/raw-stomp.js';
@@ -14,6 +15,15 @@ import {
   type AmqpClient,
 } from '../../support/cluster/amqp-nodes.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+
+/** A job that is requeued once is dead-lettered. */
+const RUNS_ONCE = {
+  'x-queue-type': 'quorum',
+  'x-single-active-consumer': true,
+  'x-delivery-limit': 0,
+  'x-dead-letter-exchange': '',
+  'x-dead-letter-routing-key': 'failed',
+};
 
 /** Publishes rising numbers, several at a time. The function that it returns ends that, and rejects if one was not confirmed. */
 function keepPublishing({ channel }: AmqpClient, exchange: string): () => Promise<string[]> {
@@ -77,6 +87,15 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     const tx = await transactional(reader);
     await tx.acknowledgeNext(moving);
     tx.channel.sendToQueue('unused', Buffer.from('result'));
+    await sender.channel.assertQueue('failed');
+    const once = await nodes.queueAt(victim, sender, { arguments: RUNS_ONCE });
+    const worker = await clientOf(healthy);
+    const jobs = { active: [] as Message[], standby: [] as Message[] };
+    await worker.channel.prefetch(1);
+    await worker.channel.consume(once, (message) => jobs.active.push(message!));
+    await (await clientOf(all[1 - index]!)).channel.consume(once, (message) => jobs.standby.push(message!));
+    for (const job of ['first', 'second']) await publish(sender, '', once, job);
+    await expect.poll(() => jobs.active, PATIENTLY).toHaveLength(1);
     const stomp = await RawStomp.open(healthy.port('stomp'));
     await stomp.call('CONNECT', ['accept-version:1.2']);
     await stomp.call('SUBSCRIBE', ['id:1', 'destination:/topic/news']);
@@ -94,12 +113,18 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     expect(await hasQueue(healthy, 'shared')).toBe(true);
     await expect.poll(() => hasQueue(healthy, 'expiring'), PATIENTLY).toBe(false);
     expect(await hasQueue(healthy, 'in-use')).toBe(true);
-    await expect(tx.commit()).rejects.toThrow('rolled back');
+    await tx.commit();
     const counts = () =>
       Promise.all(
         [moving, held, 'unused'].map(async (one) => (await sender.channel.checkQueue(one)).messageCount),
       );
-    await expect.poll(counts, PATIENTLY).toEqual([1, 1, 0]);
+    await expect.poll(counts, PATIENTLY).toEqual([0, 1, 1]);
+    worker.channel.ack(jobs.active[0]!);
+    await expect
+      .poll(() => jobs.active.map(({ content }) => String(content)), PATIENTLY)
+      .toEqual(['first', 'second']);
+    expect(jobs.standby).toEqual([]);
+    expect((await sender.channel.checkQueue('failed')).messageCount).toBe(0);
     expect(await link.send('still here')).toMatchObject({ kind: 'accepted' });
     expect((await stomp.next()).body.toString()).toBe('still here');
     expect([sender.closed, reader.closed]).toEqual([undefined, undefined]);

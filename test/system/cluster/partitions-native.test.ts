@@ -279,7 +279,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
   });
 
   // This test comes last, because it stops a node.
-  it('subscribers continue on the next leader, and the messages of open transactions are redelivered', async () => {
+  it('subscribers continue on the next leader, and open transactions keep their messages', async () => {
     const channels = names('moves');
     await one.sendBatch(channels.map((Channel) => ({ Channel, Body })));
     const stream = one.downstream();
@@ -315,14 +315,8 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
       transactions.map(({ TransactionId }) => stream.settle(Downstream.ackAll, TransactionId)),
     );
     stream.cancel();
-    expect(new Set(acks.map(({ IsError }) => IsError)).size).toBe(2);
-    // The message was either acknowledged, or the acknowledgement was refused and it is redelivered.
-    expect(
-      acks.filter(({ IsError, Error }) => IsError && !Error.startsWith('invalid ack sequence id')),
-    ).toEqual([]);
+    expect(acks.filter(({ IsError }) => IsError)).toEqual([]);
     const { Queues } = await two.queuesInfo(channels.join(';'));
-    expect(Queues.map(({ Messages, Waiting }) => [Messages, Waiting])).toEqual(
-      acks.map(({ IsError }) => (IsError ? ['1', '1'] : ['0', '0'])),
-    );
+    expect(Queues.map(({ Messages, Waiting }) => [Messages, Waiting])).toEqual(acks.map(() => ['0', '0']));
   });
 });

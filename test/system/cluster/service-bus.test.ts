@@ -34,7 +34,7 @@ const advance = (ms: number): Promise<void> =>
     return setImmediate(true);
   });
 
-/** A lock ends when its partition moves, so the tests begin when each node leads its share. */
+/** The tests begin when each node leads its share. */
 async function isBalanced(): Promise<boolean> {
   const response = await fetch(`http://127.0.0.1:${nodes[0]!.address('api').port}/api/v1/cluster`);
   const { partitions } = (await response.json()) as { partitions: { owner?: string }[] };
@@ -161,5 +161,26 @@ describe.skipIf(natsMissing !== undefined)('Service Bus in a cluster', () => {
     // A report of the last use may have reached the leader only after the jump, and counts for one more minute.
     await advance(7 * MINUTE_MS);
     await expect.poll(existing).toEqual([]);
+  });
+
+  // This test comes last, because it stops a node.
+  it('leaves a session and its messages with their receiver when another node stops', async () => {
+    const client = clientOn(0);
+    const held = [];
+    // New queues take the partitions in turn, so the node that stops leads one of them.
+    for (let i = 0; i < 2 * PARTITIONS; i++) {
+      await adminOn(0).createQueue(`kept-${i}`, { requiresSession: true, maxDeliveryCount: 1 });
+      const sender = client.createSender(`kept-${i}`);
+      await sender.sendMessages({ body: 'first', sessionId: 's' });
+      const receiver = await client.acceptSession(`kept-${i}`, 's');
+      held.push({ sender, receiver, message: (await receiver.receiveMessages(1))[0]! });
+    }
+    await nodes.pop()!.stop();
+    for (const { sender, receiver, message } of held) {
+      await receiver.renewSessionLock();
+      await receiver.completeMessage(message);
+      await sender.sendMessages({ body: 'second', sessionId: 's' });
+      expect(await receiver.receiveMessages(1)).toMatchObject([{ body: 'second' }]);
+    }
   });
 });
