@@ -32,6 +32,7 @@ import { TrackedLocks } from '../partitions/tracked-locks.js';
 import { Holdings } from './holdings.js';
 import { ClusterConsumers } from './cluster-consumers.js';
 import type { Coordinator } from '../contract.js';
+import type { GroupLocks } from '../../core/lock-types.js';
 
 /** The partitions that this node serves. */
 export interface OwnPartitions {
@@ -59,7 +60,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   readonly live: LiveTraffic;
   readonly registry: RegistryView;
   readonly batches: BatchLogs;
-  readonly groupLocks: TrackedLocks;
+  readonly groupLocks: GroupLocks;
   readonly holdings: Holdings;
   readonly consumers: ClusterConsumers;
   readonly #parts: ClusterBrokerParts;
@@ -78,9 +79,11 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     this.#dispatcher = new Dispatcher(parts);
     this.batches = clusterBatches(parts.access, this.#dispatcher);
     const locks = routedLocks((queue, call) => this.#at(QUEUES, queue, ({ groupLocks }) => call(groupLocks)));
-    this.groupLocks = new TrackedLocks(locks, parts.messageClock);
+    const tracked = new TrackedLocks(locks, parts.messageClock);
+    // A plain object, because the layers above copy its methods.
+    this.groupLocks = routedLocks((_queue, call) => call(tracked));
     const shared = { ...parts, catalog: this.#catalog };
-    this.holdings = new Holdings({ ...shared, node: parts.coordinator.self.id, locks: this.groupLocks });
+    this.holdings = new Holdings({ ...shared, node: parts.coordinator.self.id, locks: tracked });
     this.consumers = new ClusterConsumers({
       ...shared,
       holdings: this.holdings,
