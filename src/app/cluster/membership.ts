@@ -43,6 +43,8 @@ export class Membership {
   #cluster: Cluster | undefined;
   #standby: StandbyListeners | undefined;
   #unserve: (() => void) | undefined;
+  /** The open connections that `forward` has taken. */
+  #forwardedConnections = 0;
 
   constructor(parts: MembershipParts) {
     this.#parts = parts;
@@ -129,8 +131,15 @@ export class Membership {
   /** See `ConnectorPeers.forward`. It needs `prepareForwarding`. */
   forward(listener: string, socket: Socket): boolean {
     if (this.#unserve !== undefined) return false;
+    this.#forwardedConnections++;
+    socket.once('close', () => this.#forwardedConnections--);
     started(this.#standby).take(listener, socket);
     return true;
+  }
+
+  /** The membership's part in this node's heartbeat. */
+  about(): MemberAbout {
+    return this.#forwardedConnections > 0 ? { forwardedConnections: this.#forwardedConnections } : {};
   }
 
   async prepareForwarding(): Promise<StandbyListeners> {
@@ -190,6 +199,7 @@ export class Membership {
       await prepareToServe(cluster.inventory, {
         partitions: config.nats.gateway ? 1 : config.nats.partitions,
         isPatient,
+        requireExisting: config.nats.requireExisting,
       });
       await cluster.health.start({ isRestart: isPatient });
       return cluster;
@@ -200,11 +210,14 @@ export class Membership {
   }
 }
 
-function memberStatusOf(member: Member): ControllerReport & { readonly clockOffsetMs?: number } {
-  const offsetMs = member.about?.['clockOffsetMs'];
+function memberStatusOf(
+  member: Member,
+): ControllerReport & Pick<ClusterStatus['members'][number], 'clockOffsetMs' | 'forwardedConnections'> {
+  const { clockOffsetMs: offsetMs, forwardedConnections } = member.about ?? {};
   return {
     ...controllerReportOf(member),
     ...(typeof offsetMs === 'number' && { clockOffsetMs: Math.round(offsetMs) }),
+    ...(typeof forwardedConnections === 'number' && { forwardedConnections }),
   };
 }
 

@@ -75,6 +75,7 @@ export class ClusterRoot implements Instance, RunningBroker {
     const about = (): MemberAbout => ({
       ...election.about(),
       ...checks.about(),
+      ...this.#membership.about(),
       ...this.#node?.about(),
       ...this.#aboutEndpoints(),
     });

@@ -1,5 +1,5 @@
 import { within } from '../../base/within.js';
-import { DataMissing, joinWithRetries } from '../../cluster/join.js';
+import { DataMissing, joinWithRetries, NatsUnreachable } from '../../cluster/join.js';
 import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
 import type { ApiListener } from '../../transport/api/listener.js';
 import { BrokerError } from '../../core/errors.js';
@@ -10,7 +10,6 @@ import type { Cluster } from './join.js';
 
 /** How long a stop waits for an attempt that is under way. */
 const LEAVE_MS = 200;
-const NO_NATS = 'NATS does not answer';
 
 type Parts = InstanceParts & { readonly serving: Serving; readonly election: ControllerElection };
 
@@ -20,7 +19,7 @@ export async function waitToJoin(
   join: (isRetry: boolean) => Promise<Cluster>,
 ): Promise<Cluster> {
   const { config, serving, election, isPatient = false, waitsForNats = false, clock, log } = parts;
-  let reason = NO_NATS;
+  let reason = 'this node is connecting to NATS';
   let probes: Promise<ApiListener> | undefined;
   const startProbes = async (): Promise<ApiListener> => {
     const { joiningApi } = await import('./standby/api.js');
@@ -35,7 +34,7 @@ export async function waitToJoin(
     // Most starts succeed at once, and need not load the probes' code.
     if (isRetry && waitsForNats) await (probes ??= startProbes()).catch(asWrongSetting);
     return join(isRetry).catch((error: unknown) => {
-      reason = error instanceof DataMissing ? error.message : NO_NATS;
+      reason = describeFailure(error);
       throw error;
     });
   };
@@ -61,6 +60,15 @@ export async function waitToJoin(
       () => undefined,
     );
   }
+}
+
+/** The probes need no login, so this leaves out the addresses and the details, which are in the log. */
+function describeFailure(error: unknown): string {
+  if (error instanceof DataMissing) return error.message;
+  if (error instanceof NatsUnreachable) return 'NATS does not answer';
+  return BrokerError.from(error).kind === 'precondition'
+    ? "NATS refuses this node. The node's log says why"
+    : 'NATS answers, but JetStream is not ready. Check that most of its servers are running and reach each other';
 }
 
 /** A port that is taken does not become free by waiting for NATS. */

@@ -50,7 +50,7 @@ export function natsReasons(reading: NatsReading): readonly Reason[] {
       reasons.push(
         no(
           'server-missing',
-          `The NATS server ${name} is missing, and so are its replicas. Start or replace it`,
+          `The NATS server ${name} is missing, and so are its replicas. Start, replace or remove it`,
         ),
       );
     if (state === 'lagging')

@@ -30,6 +30,10 @@ export const natsSettings = v.object({
     'Name of the Polymq cluster, the same on all its nodes. It is the prefix of the streams, subjects and key-value ' +
       'bucket in NATS.',
   ),
+  requireExisting: switchSetting(
+    "Never begin an empty cluster. If NATS has none of this cluster's streams, the node waits and is not ready. Set it after the " +
+      "cluster's first start.",
+  ),
   replicas: wholeSetting(
     [1, 5],
     3,

@@ -169,6 +169,12 @@ describe.skipIf(networkMissing !== undefined || !natsIsAtLeast(12))(
       await expectMessagesOn('mq-3');
     });
 
+    it('are not left by a host while fewer than three would remain', async () => {
+      await expect(polymq('cluster remove-host cluster mq-2')).rejects.toThrow(
+        /only 2 other .* Add a host first/,
+      );
+    });
+
     it('are joined by a fourth', async () => {
       const [add, start] = blocksOf('Add a host');
       await hosts.run(add!);
@@ -178,6 +184,22 @@ describe.skipIf(networkMissing !== undefined || !natsIsAtLeast(12))(
       await expect
         .poll(async () => JSON.parse(await polymq('cluster status --json')).members, PATIENT)
         .toHaveLength(4);
+    });
+
+    it('are not left by a host that is running, or that NATS does not know', async () => {
+      await expect(polymq('cluster remove-host cluster mq-2')).rejects.toThrow('is still running');
+      await expect(polymq('cluster remove-host cluster misspelt')).rejects.toThrow(
+        'no server named misspelt',
+      );
+    });
+
+    it('are left by one, whose replicas move to the fourth', async () => {
+      await hosts.run(blocksOf('Remove a host')[0]!);
+      const { servers } = JSON.parse(await polymq('cluster status --json')).health;
+      expect(servers).toMatchObject(
+        ['mq-1', 'mq-3', 'mq-4'].map((host) => ({ name: hosts.address(host), replicas: 5 })),
+      );
+      await expectMessagesOn('mq-4');
     });
   },
 );

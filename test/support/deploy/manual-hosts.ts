@@ -56,7 +56,8 @@ export class ManualHosts {
     let sourced = '';
     for (const line of block.trim().split('\n')) {
       const place = /^# On (.*)/.exec(line)?.[1];
-      const [, verb = '', units] = /^sudo systemctl (enable --now|restart|reload) (.*)/.exec(line) ?? [];
+      const [, verb = '', units] =
+        /^sudo systemctl (enable --now|disable --now|restart|reload) (.*)/.exec(line) ?? [];
       if (place !== undefined) machines = place === 'every host' ? FIRST_HOSTS : [place];
       else if (machines.length === 0) throw new Error(`The page does not say where to run: ${line}`);
       else if (line.startsWith('. ')) sourced = `${line}\n`;
@@ -120,10 +121,10 @@ export class ManualHosts {
       for (const unit of units) process.kill(running(unit).pid!, 'SIGHUP');
       return;
     }
-    if (verb === 'restart')
+    if (verb !== 'enable --now')
       for (const unit of units.toReversed())
         await running(unit).end((this.#directive(host, unit, 'KillSignal') ?? 'SIGTERM') as NodeJS.Signals);
-    for (const unit of units) await this.#start(host, unit);
+    if (verb !== 'disable --now') for (const unit of units) await this.#start(host, unit);
   }
 
   async #start(host: string, unit: string): Promise<void> {

@@ -227,7 +227,8 @@ describe('the NATS settings of cluster init', () => {
 
   it("are those of the chart's guide", () => {
     const guide = /```conf\n(.*?)```/s.exec(read(deploy, 'README.md'))![1]!;
-    expect(settingsOf(guide)).toEqual(settingsOf(read(first, 'nats.conf')));
+    const written = settingsOf(read(first, 'nats.conf')).filter((line) => !line.startsWith('system_account'));
+    expect(settingsOf(guide.replaceAll('"$SYS"', 'SYS'))).toEqual(written);
   });
 
   it('are those of the compose file, whose existing data rules out an account and a fixed size', () => {

@@ -2,11 +2,13 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openRecords } from '../../../src/app/cluster/inventory/records.js';
+import type { ConfigOverrides } from '../../../src/app/index.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { keySpaceOf } from '../../../src/cluster/keyed/keys.js';
 import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.js';
 import { runCli } from '../../support/broker/cli.js';
 import { runWithSettings } from '../../support/broker/store-command.js';
+import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { isFinalized } from '../../../src/core/ports/store-features.js';
@@ -19,7 +21,8 @@ async function setUp() {
   const nats = await startNats();
   const nc = await connect({ servers: nats.url });
   onTestFinished(() => nc.close().then(() => nats.stop()));
-  const start = (partitions = 2) => startNatsNode({ url: nats.url, partitions });
+  const start = (partitions = 2, connectors: ConfigOverrides['connectors'] = {}) =>
+    startNatsNode({ url: nats.url, partitions }, { config: { connectors } });
   return {
     start,
     records: await openRecords(nc, BUCKET),
@@ -121,6 +124,24 @@ describe.skipIf(natsMissing !== undefined)('polymq cluster finalize', { timeout:
       out: '{"outcome":"already-finalized"}\n',
     });
     await expect.poll(() => records.cluster.read(), PATIENT).toMatchObject({ keySpace: 2 });
+  });
+
+  it('says that forwarded connections stay on the controller, and the status counts them', async () => {
+    const { start, joinAsOlder } = await setUp();
+    const older = await joinAsOlder();
+    const connectors = { amqp: { enable: true, port: 0 } };
+    const leader = await start(2, connectors);
+    const follower = await start(2, connectors);
+    const client = await RawAmqp.open(follower.address('amqp').port);
+    onTestFinished(() => void client.socket.destroy());
+    await older.close();
+    const run = async (command: string) => (await runCli(leader, ['cluster', command])).out;
+    await expect.poll(() => run('finalize'), PATIENT).toContain('until their clients reconnect');
+    await expect
+      .poll(() => run('status'), PATIENT)
+      .toMatch(/forwarded to the controller's leader.*: \w+ \(1\)/);
+    await client.close();
+    await expect.poll(() => run('status'), PATIENT).not.toContain('forwarded');
   });
 
   it('changes nothing in a cluster with one partition', async () => {

@@ -33,9 +33,12 @@ async function setUp() {
     await nats.restart(0);
     await vi.waitFor(() => manage((manager) => manager.getAccountInfo()), WAIT);
   };
-  const start = async (connectors: ConfigOverrides['connectors'] = {}) => {
+  const start = async (connectors: ConfigOverrides['connectors'] = {}, requireExisting = false) => {
     const log = warningLog();
-    const node = await startNatsNode({ url: nats.url, partitions: 3 }, { log, config: { connectors } });
+    const node = await startNatsNode(
+      { url: nats.url, partitions: 3, requireExisting },
+      { log, config: { connectors } },
+    );
     const partitionOf = async (name: string) => {
       const response = await fetch(
         `http://127.0.0.1:${node.address('api').port}/api/v1/cluster?channel=${name}`,
@@ -279,6 +282,19 @@ describe.skipIf(natsMissing !== undefined)('a cluster whose NATS has lost data',
     await node.holds('late', ['new']);
     await node.broker.change([{ do: 'delete-queue', channel }]);
     await node.holds('late', ['old']);
+  });
+
+  it('begins no empty cluster with NATS_REQUIRE_EXISTING, and serves a backup', async () => {
+    const cluster = await setUp();
+    await cluster.fill();
+    const file = join(cluster.path, 'export');
+    expect((await cluster.cli('store', 'export', file)).code).toBe(0);
+    await cluster.restore('nothing', cluster.streams());
+    await expect(cluster.start({}, true)).rejects.toThrow(
+      /none of this cluster's streams.*NATS_REQUIRE_EXISTING/,
+    );
+    expect(await cluster.cli('store', 'import', file)).toMatchObject({ code: 0, error: '' });
+    await (await cluster.start({}, true)).holds('a', ['first']);
   });
 
   it('imports into a cluster whose streams were deleted, although the bucket remains', async () => {

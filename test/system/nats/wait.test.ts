@@ -80,6 +80,8 @@ describe.skipIf(natsMissing !== undefined)('a node that starts before NATS', () 
     await Promise.all([nats.kill(1), nats.kill(2)]);
     const node = await serve({ NATS_URL: nats.url, NATS_REPLICAS: '3' });
     await expect.poll(node.output, PATIENTLY).toMatch(/connected to NATS[^]*retrying/);
+    const status = async () => (await fetch(`http://127.0.0.1:${node.port}/api/v1/cluster`)).text();
+    await expect.poll(status, PATIENTLY).toMatch(/NATS answers, but .* most of its servers/);
     await Promise.all([nats.restart(1), nats.restart(2)]);
     await expect.poll(() => node.status('/ready'), PATIENTLY).toBe(200);
   });

@@ -10,7 +10,8 @@ const WAIT_MS = 300_000;
 const NO_WAY_BACK = 'Earlier releases can no longer join this cluster or open its store.';
 
 const OUTCOMES: Readonly<Record<FinalizeOutcome, string>> = {
-  finalized: `The upgrade is finalized. ${NO_WAY_BACK}`,
+  finalized: `The upgrade is finalized. ${NO_WAY_BACK}
+Open connections that a node has forwarded to the controller's leader depend on it until their clients reconnect. \`polymq cluster status\` counts them.`,
   'already-finalized': `The cluster was already finalized. ${NO_WAY_BACK}`,
   'not-needed': 'A cluster with one partition has nothing to finalize. Nothing was changed.',
 };
@@ -52,4 +53,11 @@ export function formatPendingUpgrade(pending: ClusterStatus['pendingUpgrade']): 
     olderNodes.length > 0 ? `First upgrade these nodes: ${olderNodes.join(', ')}\n` : '',
     `To finalize it, which ends the way back to the earlier release, run: ${command}\n`,
   ].join('');
+}
+
+/** `counts` names each node that forwards connections, with their number. */
+export function formatForwarded(counts: readonly string[]): string {
+  if (counts.length === 0) return '';
+  return `\nConnections that are forwarded to the controller's leader, and close when it changes: ${counts.join(', ')}
+Those from before the upgrade was finalized stay there until their clients reconnect.\n`;
 }

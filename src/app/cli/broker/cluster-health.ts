@@ -14,7 +14,7 @@ function formatMib(bytes: number | undefined): string {
 /** The NATS servers, the answer and its reasons. An older broker sends no `health`. */
 export function formatHealth(health: ClusterHealth | undefined): string {
   if (health === undefined)
-    return `\n${QUESTION} unknown\n- This broker's release does not report it. Upgrade the broker\n`;
+    return `\n${QUESTION} unknown\n- This broker's release does not report it. Upgrade the broker, and until then wait for /ready on each node\n`;
   const servers = table(health.servers, [
     { heading: 'NATS SERVER', value: ({ name }) => name },
     { heading: 'STATE', value: ({ state }) => state },

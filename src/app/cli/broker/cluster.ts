@@ -4,7 +4,7 @@ import { addApi, ApiClient, withQuery } from '../client/api-client.js';
 import type { Terminal } from '../terminal/output.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
 import { table } from '../terminal/table.js';
-import { addFinalize, formatPendingUpgrade } from './cluster-finalize.js';
+import { addFinalize, formatForwarded, formatPendingUpgrade } from './cluster-finalize.js';
 import { asUnknown, formatHealth, requireYes } from './cluster-health.js';
 
 const status = v.object(
@@ -66,6 +66,10 @@ function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): v
   if (found.channel !== undefined)
     terminal.out(`${found.channel.name} is in partition ${found.channel.partition}\n`);
   terminal.out(formatPendingUpgrade(found.pendingUpgrade));
+  const forwarded = found.members.flatMap(({ id, forwardedConnections: count }) =>
+    count === undefined ? [] : `${id.slice(0, SHORT_ID)} (${count})`,
+  );
+  if (found.pendingUpgrade === undefined) terminal.out(formatForwarded(forwarded));
   terminal.out(formatHealth(found.health));
 }
 

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError, type Command } from 'commander';
 import type { Terminal } from '../terminal/output.js';
-import { parseHosts } from './hosts.js';
+import { parseHost, parseHosts } from './hosts.js';
 
 const STORAGE_DEFAULT = '10GiB';
 const STORAGE_BYTES_MIN = 64 * 1024 ** 2;
@@ -13,10 +13,10 @@ interface Options {
   readonly add?: boolean;
 }
 
-/** Adds `init` to the `cluster` commands. It needs no running broker. */
+/** Adds `init` and `remove-host` to the `cluster` commands. They work with the cluster's folder, and need no running broker. */
 export function clusterInitCommand(program: Command, terminal: Terminal): void {
-  program.commands
-    .find((group) => group.name() === 'cluster')
+  const group = program.commands.find((one) => one.name() === 'cluster');
+  group
     ?.command('init <folder>')
     .description('write one folder for each host of a secured cluster, for Polymq and for nats-server')
     .requiredOption(
@@ -35,6 +35,15 @@ export function clusterInitCommand(program: Command, terminal: Terminal): void {
       const request = { folder: resolve(folder), hosts, terminal };
       if (add) await addHosts(request, storage);
       else await initCluster(request, storage ?? parseStorage(STORAGE_DEFAULT));
+    });
+  group
+    ?.command('remove-host')
+    .description('make NATS forget a stopped host, and copy its replicas to the others')
+    .argument('<folder>', 'the folder that `cluster init` wrote')
+    .argument('<host>', 'the name or IP address that it had in --hosts', parseHost)
+    .action(async (folder: string, host: string) => {
+      const { removeHost } = await import('./remove-host.js');
+      await removeHost(resolve(folder), host, terminal);
     });
 }
 

@@ -24,7 +24,7 @@ export function parseHosts(list: string): readonly string[] {
   return hosts;
 }
 
-function parseHost(text: string): string {
+export function parseHost(text: string): string {
   // A name that ends in a number is a mistyped address.
   if (!isCertificateHost(text) || (isIP(text) === 0 && /^[*-]|(^|\.)\d+$/.test(text)))
     throw new InvalidArgumentError(

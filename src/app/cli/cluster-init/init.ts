@@ -85,7 +85,7 @@ export async function addHosts(request: InitRequest, storageBytes: number | unde
   const { folder, hosts, terminal } = request;
   const stored = await readSecrets(folder);
   const secrets = { ...stored, storageBytes: storageBytes ?? stored.storageBytes };
-  const known = (await namesIn(folder)).filter((name) => existsSync(join(folder, name, 'nats.conf')));
+  const known = await hostsIn(folder);
   const omitted = known.filter((host) => !hosts.includes(host));
   if (omitted.length > 0)
     throw nothingWritten(`--hosts must list all hosts of the cluster, and lacks ${omitted.join(', ')}`);
@@ -100,6 +100,11 @@ export async function addHosts(request: InitRequest, storageBytes: number | unde
 ${folders.map(({ summary }) => summary).join('\n')}
 
 ${nextSteps(folder, secrets)}`);
+}
+
+/** The hosts that have a folder in the cluster's. */
+export async function hostsIn(folder: string): Promise<readonly string[]> {
+  return (await namesIn(folder)).filter((name) => existsSync(join(folder, name, 'nats.conf')));
 }
 
 /** If the folder cannot be used, writing to it reports why. */

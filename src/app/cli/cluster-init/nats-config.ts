@@ -7,6 +7,10 @@ const CLIENT_PORT = 4222;
 const ROUTE_PORT = 6222;
 const USER = 'polymq';
 
+export function natsUrlOf(host: string): string {
+  return `tls://${bracketed(host)}:${CLIENT_PORT}`;
+}
+
 /** The settings with which a node reaches the servers of `natsConfig`, its own host's first. */
 export function natsClientSettings(
   host: string,
@@ -17,7 +21,7 @@ export function natsClientSettings(
   const preferred = [...hosts.slice(own), ...hosts.slice(0, own)];
   return {
     'store.engine': 'nats',
-    'nats.url': preferred.map((name) => `tls://${bracketed(name)}:${CLIENT_PORT}`).join(','),
+    'nats.url': preferred.map(natsUrlOf).join(','),
     'nats.inOrder': true,
     'nats.replicas': REPLICAS,
     'nats.user': USER,

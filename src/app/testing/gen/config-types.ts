@@ -37,6 +37,7 @@ export interface TestBrokerConfig {
         readonly url?: string | readonly string[] | undefined;
         readonly monitorUrl?: string | readonly string[] | undefined;
         readonly name?: string | undefined;
+        readonly requireExisting?: boolean | undefined;
         readonly replicas?: number | undefined;
         readonly partitions?: number | undefined;
         readonly inOrder?: boolean | undefined;

@@ -115,6 +115,11 @@ export const Cluster = object({
       epoch: integer(),
       lag: LAG,
       clockOffsetMs: v.optional(integer("Its clock minus the other nodes'. Absent if unknown.")),
+      forwardedConnections: v.optional(
+        integer(
+          "Its open AMQP and STOMP connections that the controller's leader serves. Absent if there are none.",
+        ),
+      ),
     }),
   ),
   partitions: v.optional(

@@ -104,6 +104,7 @@ export type Cluster = {
     readonly epoch: number;
     /** Journal messages that the node has not read yet. */ readonly lag: number;
     /** Its clock minus the other nodes'. Absent if unknown. */ readonly clockOffsetMs?: number;
+    /** Its open AMQP and STOMP connections that the controller's leader serves. Absent if there are none. */ readonly forwardedConnections?: number;
   }>;
   /** Absent in a cluster with one partition. */ readonly partitions?: ReadonlyArray<{
     readonly partition: number;
