@@ -39,6 +39,7 @@ export const HEAVY = files([
   'system/clients/h2spec',
   'system/clients/kafka/{admin-tools,connect,console-tools,groups,kafka-go,mirror-maker,streams,transactions}',
   'system/clients/kafka/schema-registry/java-parsers',
+  'system/clients/recovery/*',
   'system/clients/service-bus/*',
   'system/clients/stomp/clients',
   'system/cluster/amqp-transfer',

@@ -19,8 +19,6 @@ const REFUSED = /SASL .* authentication failed|Connection refused: /;
 /** An AWS request waits for the catalog as a whole, before its signature is checked. */
 const WAITING_IN_LOGIN = ENTRANCES.filter(({ listeners }) => !listeners.includes('aws'));
 
-const ENDED_AFTER_TUNE = [expect.stringMatching(/^connection\.tune/), 'EOF'];
-
 async function start(variables: Record<string, string> = {}) {
   return startDev({
     CONNECTORS_AMQP_WEB_SOCKET_ENABLE: 'true',
@@ -39,6 +37,13 @@ async function beginAmqpLogin(port: number): Promise<RawAmqp> {
   await raw.answer();
   raw.login({ capabilities: new Map(), response: Buffer.from(`\0${ANN.name}\0${ANN.password}`) });
   return raw;
+}
+
+async function expectEndAtOpen(raw: RawAmqp): Promise<void> {
+  expect(await raw.answer()).toMatch(/^connection\.tune/);
+  raw.send(0, 'connection.tune-ok', { channelMax: 1, frameMax: 131_072, heartbeat: 0 });
+  raw.send(0, 'connection.open', { virtualHost: '/', reserved1: '', reserved2: false });
+  expect(await raw.answer()).toBe('EOF');
 }
 
 describe.each(['unavailable', 'draining'] as const)(
@@ -131,8 +136,7 @@ describe.each(['unavailable', 'draining'] as const)(
     it('ends an AMQP 0-9-1 connection after connection.tune, without connection.close', async () => {
       const { port } = (await start()).running.address('amqp');
       beginOutage();
-      const raw = await beginAmqpLogin(port);
-      expect([await raw.answer(), await raw.answer()]).toEqual(ENDED_AFTER_TUNE);
+      await expectEndAtOpen(await beginAmqpLogin(port));
     });
 
     it('ends an AMQP 1.0 connection that renews its token', async () => {
@@ -181,7 +185,6 @@ describe('a login', { timeout: 120_000 }, () => {
     onTestFinished(() => current.mockRestore());
     const raw = await beginAmqpLogin(running.address('amqp').port);
     await expect.poll(() => current.mock.calls.length, { timeout: 60_000 }).toBeGreaterThan(0);
-    await running.stop(60_000);
-    expect([await raw.answer(), await raw.answer()]).toEqual(ENDED_AFTER_TUNE);
+    await Promise.all([running.stop(60_000), expectEndAtOpen(raw)]);
   });
 });

@@ -69,6 +69,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   #heartbeatSeconds = 0;
   #heartbeat: Heartbeat | undefined;
   #draining = false;
+  #endsAtOpen = false;
   /**
    * Set after a protocol or framing error. All further input is discarded, because it cannot be
    * parsed.
@@ -206,7 +207,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   drain(): void {
     const session = this.#session;
     if (this.#phase !== 'running' || session === undefined) {
-      if (this.#phase === 'handshake' && this.#handshake.abandon()) this.#hangUp();
+      if (this.#phase === 'handshake' && this.#handshake.abandon()) this.#hangUp(true);
       else this.#socket.destroy();
       return;
     }
@@ -247,12 +248,15 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.input.waitFor(undefined);
   }
 
-  /** Ends a handshake that an outage has interrupted. Bunny gives up after connection.close in a handshake, so there is none. */
-  #hangUp(): void {
+  /**
+   * Ends a handshake that an outage has interrupted. Bunny gives up after connection.close in a handshake, so there is none. After
+   * connection.tune it waits for connection.open, because CloudAMQP's client crashes if it cannot write that.
+   */
+  #hangUp(hasJustTuned: boolean): void {
     this.#phase = 'closing';
-    this.#discardsInput = true;
+    this.#endsAtOpen = hasJustTuned;
     this.out.flush();
-    this.#socket.end();
+    if (!hasJustTuned) this.#socket.end();
     this.#destroyAfter(AMQP_LIMITS.closeTimeoutMs);
   }
 
@@ -300,8 +304,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     const error = replyErrorOf(caught);
     if (error.code === 541) this.onFailure(caught);
     if (this.#phase === 'handshake' && needsReconnect(caught)) {
-      this.#handshake.abandon();
-      this.#hangUp();
+      this.#hangUp(this.#handshake.abandon());
       return;
     }
     const login = error.code === 403 && this.#phase === 'handshake';
@@ -432,7 +435,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
 
   #onMethodWhileClosing(channel: number, method: Method): void {
     if (channel !== 0) return;
-    if (method.name === 'connection.close-ok') {
+    if (method.name === 'connection.close-ok' || (method.name === 'connection.open' && this.#endsAtOpen)) {
       this.#socket.end();
     } else if (method.name === 'connection.close') {
       this.out.writer.method(0, 'connection.close-ok', {});
