@@ -24,11 +24,21 @@ const PACKAGE: Package = {
     const present = existsSync(TEST_PREFIX) ? readdirSync(join(TEST_PREFIX, 'conda-meta')) : [];
     const isPresent = (one: string): boolean =>
       present.some((name) => name.startsWith(`${one.replace('==', '-')}-`));
-    if (packages.every(isPresent)) symlinkSync(realpathSync(TEST_PREFIX), PREFIX);
-    else runInstaller(folder, ['micromamba', 'create', '-y', '-p', PREFIX, '-c', 'conda-forge', ...packages]);
+    if (packages.every(isPresent)) symlinkSync(realpathSync(TEST_PREFIX), RABBITMQ_PREFIX);
+    else
+      runInstaller(folder, [
+        'micromamba',
+        'create',
+        '-y',
+        '-p',
+        RABBITMQ_PREFIX,
+        '-c',
+        'conda-forge',
+        ...packages,
+      ]);
   },
 };
-const PREFIX = join(folderOf(PACKAGE), 'env');
+export const RABBITMQ_PREFIX = join(folderOf(PACKAGE), 'env');
 
 /** RabbitMQ with its defaults and no plugins. */
 export const rabbitmq: Contender = {
@@ -68,7 +78,7 @@ async function startPortMapper(): Promise<Server> {
   const port = await freePort();
   return launch({
     name: 'epmd',
-    command: join(PREFIX, 'bin', 'epmd'),
+    command: join(RABBITMQ_PREFIX, 'bin', 'epmd'),
     args: ['-address', '127.0.0.1', '-port', String(port)],
     cwd: workFolder('epmd'),
     ready: (child) => listening(port, child).then(() => ({ epmd: port })),
@@ -139,7 +149,7 @@ async function startNode(epmd: Server, plugins: Plugins | undefined, member?: Me
     writeFileSync(join(cwd, '.erlang.cookie'), member.cookie, { mode: 0o400 });
   }
   const env = {
-    PATH: [join(PREFIX, 'bin'), process.env['PATH']].join(delimiter),
+    PATH: [join(RABBITMQ_PREFIX, 'bin'), process.env['PATH']].join(delimiter),
     HOME: cwd,
     ERL_EPMD_PORT: String(epmd.ports['epmd']),
     ERL_EPMD_ADDRESS: '127.0.0.1',
@@ -159,7 +169,7 @@ async function startNode(epmd: Server, plugins: Plugins | undefined, member?: Me
   return launch({
     name: 'rabbitmq',
     // The wrapper in bin/ would switch to another user when it is run by root.
-    command: join(PREFIX, 'lib', 'rabbitmq', 'sbin', 'rabbitmq-server'),
+    command: join(RABBITMQ_PREFIX, 'lib', 'rabbitmq', 'sbin', 'rabbitmq-server'),
     args: [],
     core: member ? undefined : SERVER_CORE,
     cwd,
