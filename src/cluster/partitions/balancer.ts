@@ -4,6 +4,7 @@ import type { Member } from '../contract.js';
 import { pause } from '../held-calls.js';
 import { assign, type Taker } from './assignment.js';
 import { ControllerReach } from './controller-reach.js';
+import { HandOvers } from './hand-overs.js';
 import type { OwnPartition } from './own-partition.js';
 import { PartitionReplica, type ReplicaParts } from './replica.js';
 import { reportOf, type Report } from './reports.js';
@@ -17,6 +18,7 @@ export interface BalancerParts extends ReplicaParts<OwnPartition> {
   readonly partitions: number;
   /** How often the assignment is checked. */
   readonly pollMs: number;
+  readonly monotonicMs: () => number;
   /** A node that cannot reach a living leader of the controller hands over its partitions. */
   readonly reachesController: () => boolean;
   /** While this is false, the node hands over its partitions and acquires none. */
@@ -40,6 +42,7 @@ interface Plan {
 export class Balancer {
   readonly #parts: BalancerParts;
   readonly #replicas = new Map<number, Replica>();
+  readonly #handOvers: HandOvers;
   readonly #unwatch: (() => void)[] = [];
   #plan: Plan | undefined;
   #isWilling = false;
@@ -54,6 +57,7 @@ export class Balancer {
 
   constructor(parts: BalancerParts) {
     this.#parts = parts;
+    this.#handOvers = new HandOvers(parts);
   }
 
   /** From now on this node leads its share of the partitions. */
@@ -86,15 +90,16 @@ export class Balancer {
     return this.#isWilling && !this.#reach.isCutOff ? this.#parts.partitions : 0;
   }
 
-  /** Hands over all partitions while serving them. Resolves when that is done, no other node wants any, or `graceMs` has passed. */
+  /** Hands over all partitions while serving them. Resolves when the successors serve, no other node wants any, or `graceMs` has passed. */
   async leave(graceMs: number): Promise<void> {
     const { coordinator, clock, pollMs } = this.#parts;
     this.#isWilling = false;
     coordinator.announce();
     for (let leftMs = graceMs; leftMs > 0 && !this.#isClosed; leftMs -= pollMs) {
+      if (leftMs <= graceMs / 2) this.#handOvers.hurry();
       this.#rebalance();
       const leadsAny = [...this.#replicas.values()].some(({ leadership }) => leadership !== undefined);
-      if (!leadsAny || this.#plan?.takers.length === 0) return;
+      if ((!leadsAny && this.#handOvers.areDone) || this.#plan?.takers.length === 0) return;
       await pause(clock, pollMs);
     }
   }
@@ -154,6 +159,7 @@ export class Balancer {
     const self = coordinator.self.id;
     const reports = new Map(coordinator.members().map((member) => [member.id, reportOf(member)]));
     const plan = this.#planFor(reports);
+    this.#handOvers.update(reports.values());
     const toFollow = this.#largeToInherit(plan, reports);
     for (let partition = CONTROLLER + 1; partition < partitions; partition++) {
       const leader = plan.leaders.get(partition);
@@ -161,7 +167,7 @@ export class Balancer {
       if (replica?.isStopping === true) continue;
       if (replica?.leadership !== undefined) {
         const follows = leader === undefined || leader === self ? [] : (reports.get(leader)?.follows ?? []);
-        if (follows.some((one) => one.partition === partition && one.keepsUp)) replica.handOver();
+        if (follows.some((one) => one.partition === partition && one.keepsUp)) this.#handOvers.begin(replica);
       } else if (leader === self) {
         if (replica?.isAcquiring !== true) void this.#acquire(replica ?? this.#startReplica(partition, true));
       } else if (!toFollow.has(partition)) replica?.stop();

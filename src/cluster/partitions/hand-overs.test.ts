@@ -1,0 +1,27 @@
+import { describe, expect, it } from 'vitest';
+import { HandOvers } from './hand-overs.js';
+
+describe("a node's hand-overs", () => {
+  it('take turns, until the successor serves, takes too long, or the node is in a hurry', () => {
+    let now = 0;
+    const handOvers = new HandOvers({ partitions: 16, pollMs: 100, monotonicMs: () => now });
+    const begun: number[] = [];
+    const leaders = [1, 2, 3, 4, 5].map((partition) => ({
+      partition,
+      leadership: { epoch: 7 },
+      handOver: () => void begun.push(partition),
+    }));
+    const poll = (epochOfFirst: number): number[] => {
+      const owns = [{ partition: 1, epoch: epochOfFirst, leaseAgeMs: 0, letters: 0, isLarge: false }];
+      handOvers.update([{ takes: 16, owns, follows: [] }]);
+      for (const leader of leaders) handOvers.begin(leader);
+      return begun.splice(0);
+    };
+    expect([poll(7), poll(7), poll(8), poll(8)]).toEqual([[1], [], [2], []]);
+    now += 1_000;
+    expect(poll(8)).toEqual([3]);
+    handOvers.hurry();
+    expect(poll(8)).toEqual([4, 5]);
+    expect(handOvers.areDone).toBe(false);
+  });
+});

@@ -1,0 +1,61 @@
+import type { AcquiredLeadership } from '../contract.js';
+import type { Report } from './reports.js';
+
+/** One more hand-over runs at a time for each this many partitions, so that all of them take about as long in any cluster. */
+const PARTITIONS_PER_TURN = 16;
+/** After this many of the balancer's polls, a successor that does not serve yet no longer holds up the others. */
+const PATIENCE_POLLS = 10;
+
+interface HandOversParts {
+  readonly partitions: number;
+  readonly pollMs: number;
+  readonly monotonicMs: () => number;
+}
+
+interface Leader {
+  readonly partition: number;
+  readonly leadership: Pick<AcquiredLeadership, 'epoch'> | undefined;
+  handOver(): void;
+}
+
+/** Lets a node's partitions move in turns. Take-overs that run together slow each other down, and each partition pauses during its own. */
+export class HandOvers {
+  readonly #parts: HandOversParts;
+  readonly #begun = new WeakSet<Leader>();
+  readonly #running = new Map<number, { readonly epoch: number; readonly endsAt: number }>();
+  #runningMax: number;
+
+  constructor(parts: HandOversParts) {
+    this.#parts = parts;
+    this.#runningMax = Math.ceil(parts.partitions / PARTITIONS_PER_TURN);
+  }
+
+  get areDone(): boolean {
+    return this.#running.size === 0;
+  }
+
+  /** Does nothing unless it is this partition's turn. */
+  begin(leader: Leader): void {
+    const { pollMs, monotonicMs } = this.#parts;
+    if (this.#begun.has(leader) || this.#running.size >= this.#runningMax) return;
+    this.#begun.add(leader);
+    const epoch = leader.leadership?.epoch ?? 0;
+    this.#running.set(leader.partition, { epoch, endsAt: monotonicMs() + pollMs * PATIENCE_POLLS });
+    leader.handOver();
+  }
+
+  /** Ends the turns of the partitions that have a new leader. */
+  update(reports: Iterable<Report>): void {
+    if (this.areDone) return;
+    const led = [...reports].flatMap(({ owns }) => owns);
+    for (const [partition, { epoch, endsAt }] of this.#running) {
+      const isServed = led.some((one) => one.partition === partition && one.epoch > epoch);
+      if (isServed || this.#parts.monotonicMs() >= endsAt) this.#running.delete(partition);
+    }
+  }
+
+  /** From now on no partition waits for its turn. */
+  hurry(): void {
+    this.#runningMax = Infinity;
+  }
+}
