@@ -18,6 +18,8 @@ const NODE_FEATURES = [
   // Services between nodes.
   'catalog.resume',
   'clock',
+  // It writes to a member's witness before it ends that member's term.
+  'lease.witness',
   // Services of the admin API (`Peers`).
   'ops.audit',
   'ops.backup',

@@ -9,14 +9,22 @@ import { openNatsBus } from '../../cluster/nats/bus.js';
 import { connectAgain } from '../../cluster/nats/connect-again.js';
 import { connectNats } from '../../cluster/nats/connection.js';
 import { openNatsCoordinator } from '../../cluster/nats/coordinator.js';
+import { OwnServer } from '../../cluster/nats/own-server.js';
 import { explainDenial, requirePermissions } from '../../cluster/nats/permissions.js';
 import { connectSubjects } from '../../cluster/nats/bus-connection.js';
+import type { WitnessCandidate } from '../../cluster/nats/witness-streams.js';
 import { leadershipNameOf } from '../../cluster/partitions/leadership-name.js';
 import { aboutBlocked } from '../../cluster/partitions/reports.js';
 import { NodeProblems } from '../../cluster/problems.js';
 import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { journalNames, natsStreamNames, partitionCount } from '../../journal/jetstream/index.js';
+import { supports } from '../../journal/jetstream/compat/index.js';
+import {
+  journalNames,
+  natsStreamNames,
+  partitionCount,
+  serverStateIn,
+} from '../../journal/jetstream/index.js';
 import { createHealthMonitor } from './health.js';
 import { bucketName, planClusterStreams } from './streams.js';
 import { JournalGuard } from './inventory/guard.js';
@@ -37,6 +45,7 @@ export interface Cluster {
   readonly inventory: Inventory;
   readonly guard: JournalGuard;
   readonly health: HealthMonitor;
+  readonly ownServer: OwnServer;
   /** Leaves the cluster and releases every leadership. */
   close(): Promise<void>;
 }
@@ -79,6 +88,7 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
       about: () => withFeatures({ ...about(), ...problems.about(), ...aboutBlocked(guard.blocked) }),
       bucket: bucketName(parts.config),
       streams: streamNames(parts.config),
+      witnessCandidates: () => (partitions > 0 ? witnessCandidates(nc, parts.config) : []),
       problems,
       bytesMax: streams.bucketBytes,
       replicas: nats.replicas,
@@ -108,6 +118,7 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
       inventory,
       guard,
       health,
+      ownServer: watchOwnServer(nc, coordinator, parts),
       close: async () => {
         health.stop();
         await guard.close();
@@ -122,10 +133,33 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
   }
 }
 
+function watchOwnServer(nc: NatsConnection, coordinator: Coordinator, parts: JoinParts): OwnServer {
+  const { config, id } = parts;
+  const access = natsAccess(config);
+  return new OwnServer({
+    ...parts,
+    nc,
+    coordinator,
+    preferred: config.nats.inOrder ? access.servers[0] : undefined,
+    identity: { ...access, name: `polymq ${id} probe` },
+    streams: streamNames(config),
+    stateIn: (stream) => serverStateIn(nc, stream),
+    monotonicMs: () => performance.now(),
+  });
+}
+
 function streamNames({ nats }: Config): readonly string[] {
   return upTo(nats.partitions)
     .map((partition) => journalNames(nats.name, partition))
     .flatMap(({ stream, checkpoints }) => [stream, checkpoints]);
+}
+
+/** With an older server, a refused compare-and-set can make the replicas differ. */
+function witnessCandidates(nc: NatsConnection, { nats }: Config): readonly WitnessCandidate[] {
+  if (nats.replicas < 3 || !supports(nc.info?.version, 'safeRejection')) return [];
+  return upTo(nats.partitions)
+    .map((partition) => journalNames(nats.name, partition))
+    .map(({ checkpoints, witness }) => ({ stream: checkpoints, prefix: witness }));
 }
 
 async function requireCluster(nc: NatsConnection, config: Config): Promise<void> {

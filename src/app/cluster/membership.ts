@@ -112,6 +112,7 @@ export class Membership {
       ...request,
       ...streams,
       minFreeBytes,
+      placesLeaders: true,
       storage: this.cluster.health.storage,
       clock,
       monotonicMs: () => performance.now(),

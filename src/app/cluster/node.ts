@@ -50,7 +50,7 @@ export function createNode(
     }),
     clock,
     clusterClock,
-    mayLead,
+    mayLead: () => mayLead() && membership.cluster.ownServer.isReady,
     monotonicMs: () => performance.now(),
     ids,
     events,

@@ -15,6 +15,8 @@ export interface Heartbeat {
   /** Rises each time the node continues after its lease has ended. It is 0 in a record that is not a real heartbeat. */
   readonly term: number;
   readonly about?: MemberAbout | undefined;
+  /** The subject on which the node may extend this renewal. See witness.ts. */
+  readonly witness?: string | undefined;
 }
 
 /**
@@ -43,8 +45,8 @@ export function nameInLeadershipKey(key: string): string {
 /** Returns undefined if the node's key is missing or deleted. */
 export function heartbeatOf(entry: KvEntry | null): Heartbeat | undefined {
   if (entry?.operation !== 'PUT') return undefined;
-  const { term, about } = fieldsOf<Heartbeat>(entry);
-  return { term: typeof term === 'number' ? term : 0, about };
+  const { term, about, witness } = fieldsOf<Heartbeat>(entry);
+  return { term: typeof term === 'number' ? term : 0, about, witness };
 }
 
 /** A leadership that was never acquired has epoch 0. */

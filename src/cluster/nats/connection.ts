@@ -2,6 +2,7 @@ import {
   connect,
   credsAuthenticator,
   nkeyAuthenticator,
+  PermissionViolationError,
   type Authenticator,
   type ConnectionOptions,
   type NatsConnection,
@@ -166,8 +167,13 @@ async function report(nc: NatsConnection, log: Log): Promise<void> {
   for await (const status of nc.status()) {
     if (status.type === 'disconnect') log.warn('the connection to NATS is lost', { server: status.server });
     else if (status.type === 'reconnect') log.info('connected to NATS again', { server: status.server });
-    else if (status.type === 'error') log.warn('NATS reports an error', { error: status.error.message });
+    else if (status.type === 'error' && !isOptionalPermission(status.error))
+      log.warn('NATS reports an error', { error: status.error.message });
   }
+}
+
+function isOptionalPermission(error: Error): boolean {
+  return error instanceof PermissionViolationError && error.subject.includes('.LEADER.STEPDOWN.');
 }
 
 /** Signs in with the credentials file or the NKey seed, if there is one. Throws when the file cannot be used. */

@@ -11,6 +11,7 @@ import type {
   Member,
   MemberAbout,
 } from '../contract.js';
+import { announces } from '../features.js';
 import type { NodeProblems } from '../problems.js';
 import { heartbeatOf, LEADERSHIPS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
 import { BucketDamage } from './bucket-damage.js';
@@ -22,6 +23,8 @@ import { openBucket, removeOldDeleteMarkers, type BucketOptions } from './open-b
 import { OwnLease, type CoordinatorTimes, type Server } from './own-lease.js';
 import { explainDenial } from './permissions.js';
 import { knownServers } from './server-pool.js';
+import { OwnWitness, WITNESS_FEATURE, type WitnessStreams } from './witness.js';
+import { NatsWitnessStreams, type WitnessCandidate } from './witness-streams.js';
 
 const DEFAULT_TIMES: CoordinatorTimes = { leaseMs: 2_000, beatMs: 400 };
 
@@ -41,11 +44,14 @@ export interface CoordinatorOptions {
 export interface NatsCoordinatorOptions extends CoordinatorOptions, BucketOptions {
   /** The cluster's other streams. Their state shows whether a server is cut off from its peers. */
   readonly streams?: readonly string[];
+  /** The streams that may witness this node's lease. */
+  readonly witnessCandidates?: () => readonly WitnessCandidate[];
 }
 
 export interface BucketAccess {
   readonly kv: LeaseBucket;
   readonly server: Server;
+  readonly witnesses?: WitnessStreams | undefined;
   /** The name of the server that leads the bucket. */
   readonly bucketLeader: () => Promise<string | undefined>;
 }
@@ -77,7 +83,13 @@ export async function openNatsCoordinator(options: NatsCoordinatorOptions): Prom
   const server: Server = { ping: async () => nc.rtt(), reach: () => probeReach(nc, streams), leave };
   const bucketLeader = async (): Promise<string | undefined> =>
     (await bucket.status()).streamInfo.cluster?.leader;
-  const coordinator = await startCoordinator({ kv, server, bucketLeader }, options);
+  const witnesses = new NatsWitnessStreams({
+    ...options,
+    bucketStream: `KV_${options.bucket}`,
+    candidates: options.witnessCandidates ?? (() => []),
+    leaseMs: (options.times ?? DEFAULT_TIMES).leaseMs,
+  });
+  const coordinator = await startCoordinator({ kv, server, bucketLeader, witnesses }, options);
   // Other failures of a watch are temporary, and the coordinator tries again.
   const failure = explainDenial(await firstWatch.promise);
   if (failure instanceof BrokerError && failure.kind === 'precondition') {
@@ -122,8 +134,11 @@ class NatsCoordinator implements Coordinator {
     this.#times = options.times ?? DEFAULT_TIMES;
     this.self = { id: options.id };
     const shared = { ...options, ...access, self: options.id, times: this.#times };
+    const { witnesses } = access;
+    const isKnownToAll = (): boolean => this.members().every((one) => announces(one, WITNESS_FEATURE));
     this.#lease = new OwnLease({
       ...shared,
+      witness: witnesses && new OwnWitness({ ...shared, witnesses, isKnownToAll }),
       about: () => options.about?.(),
       termEnded: (reason) => this.#leaderships.loseAll(reason),
       renewed: () => this.#members.noteContact(),

@@ -11,6 +11,7 @@ import {
 } from './bucket.js';
 import { LeaseWatch } from './lease-watch.js';
 import type { CoordinatorTimes } from './own-lease.js';
+import { WitnessFences, type WitnessStreams } from './witness.js';
 
 /**
  * A node is out of contact when it has had no update for this many heartbeat intervals, not even of its own heartbeats.
@@ -22,6 +23,7 @@ export const FRESH_BEATS = 2;
 export interface MembersParts {
   readonly self: string;
   readonly kv: LeaseBucket;
+  readonly witnesses?: WitnessStreams | undefined;
   readonly times: CoordinatorTimes;
   readonly monotonicMs: () => number;
 }
@@ -39,12 +41,14 @@ export class Members {
   readonly reportWatchers = new Set<(member: Member) => void>();
   readonly #parts: MembersParts;
   readonly #watch: LeaseWatch;
+  readonly #fences: WitnessFences;
   readonly #heartbeats = new Map<string, Heartbeat & { readonly revision: number }>();
   #ids: readonly string[];
 
   constructor(parts: MembersParts) {
     this.#parts = parts;
     this.#watch = new LeaseWatch(parts.times.leaseMs, parts.times.beatMs * OUT_OF_CONTACT_BEATS);
+    this.#fences = new WitnessFences(parts);
     this.#ids = [parts.self];
   }
 
@@ -103,8 +107,9 @@ export class Members {
 
   /** Ends the leases that have expired. A node that is in fact alive rejoins with a new term. Never rejects. */
   async endExpiredLeases(): Promise<void> {
-    for (const [id, { revision }] of [...this.#heartbeats]) {
+    for (const [id, { revision, witness }] of [...this.#heartbeats]) {
       if (!this.#watch.ended(id, revision, this.#parts.monotonicMs())) continue;
+      if (!(await this.#fences.isFenced(id, revision, witness))) continue;
       try {
         if (await this.#endLease(id, revision)) continue;
         // The delete found another revision, and the watch may never report it. Either the node left and its key was
@@ -140,8 +145,13 @@ export class Members {
     const { id } = holder;
     const entry = await this.#read(id);
     if (entry !== null && isAfterTerm(entry, holder)) return true;
-    if (entry !== null && heartbeatOf(entry) !== undefined)
-      return this.#hasExpired(entry) && (await this.#endLease(id, entry.revision));
+    const heartbeat = heartbeatOf(entry);
+    if (entry !== null && heartbeat !== undefined)
+      return (
+        this.#hasExpired(entry) &&
+        (await this.#fences.isFenced(id, entry.revision, heartbeat.witness)) &&
+        this.#endLease(id, entry.revision)
+      );
     // A server that is behind may wrongly report the key as missing. Only a successful compare-and-set proves it.
     const place = { key: memberKey(id), revision: entry?.revision ?? 0 };
     return this.#endLease(id, await writeAt(this.#parts.kv, place, { term: 0 }));
@@ -183,6 +193,7 @@ export class Members {
   #forget(id: string): void {
     this.#heartbeats.delete(id);
     this.#watch.forget(id);
+    this.#fences.forget(id);
     this.#notify();
   }
 

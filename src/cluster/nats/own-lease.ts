@@ -3,6 +3,7 @@ import { deferred } from '../../base/deferred.js';
 import type { MemberAbout } from '../contract.js';
 import { isConflict, memberKey, heartbeatOf, writeAt, type LeaseBucket } from './bucket.js';
 import type { Reach } from './isolation.js';
+import { EXTENDED_LEASES_MAX, type OwnWitness } from './witness.js';
 
 /**
  * The share of a lease that its holder leaves unused, because clocks run at slightly different speeds. The holder also
@@ -33,9 +34,15 @@ const MOVES_MAX = 3;
 interface Moment {
   readonly monotonicMs: number;
   readonly wallMs: number;
+  /** How often the wall clock had been set back. */
+  readonly setBacks: number;
 }
 
-const NEVER: Moment = { monotonicMs: -Infinity, wallMs: -Infinity };
+const NEVER: Moment = { monotonicMs: -Infinity, wallMs: -Infinity, setBacks: 0 };
+
+function elapsedMs(from: Moment, to: Moment): number {
+  return Math.max(to.monotonicMs - from.monotonicMs, to.wallMs - from.wallMs);
+}
 
 export interface CoordinatorTimes {
   /** A node that has not renewed its lease for this long loses all its leaderships. */
@@ -60,6 +67,7 @@ export interface OwnLeaseParts {
   readonly times: CoordinatorTimes;
   readonly about: () => MemberAbout | undefined;
   readonly server: Server;
+  readonly witness: OwnWitness | undefined;
   /** Called when the term has ended, and all its leaderships with it. */
   readonly termEnded: (reason: string) => void;
   /** Called after each renewal. */
@@ -73,7 +81,8 @@ export interface OwnLeaseParts {
 /**
  * This node's lease, on which all its leaderships depend. The node renews it with compare-and-set, and other nodes must
  * end it with compare-and-set before they take over. So a successful renewal, however late, proves that no other node
- * has led any of this node's partitions in the meantime.
+ * has led any of this node's partitions in the meantime. While the bucket does not answer, a write to the witness proves
+ * the same.
  */
 export class OwnLease {
   term = 1;
@@ -81,6 +90,8 @@ export class OwnLease {
   #revision = 0;
   /** When the last successful renewal was requested. */
   #renewed = NEVER;
+  /** When the last successful renewal or extension was requested. The lease counts from then. */
+  #proven = NEVER;
   /** When a server last answered, or when the term began. */
   #answeredAt: number;
   #termBeganAt: number;
@@ -123,9 +134,7 @@ export class OwnLease {
   }
 
   get leftMs(): number {
-    const { clock, monotonicMs } = this.#parts;
-    const sinceMs = Math.max(monotonicMs() - this.#renewed.monotonicMs, clock.now() - this.#renewed.wallMs);
-    return Math.max(0, this.#usedMs - sinceMs);
+    return Math.max(0, this.#usedMs - elapsedMs(this.#proven, this.#now()));
   }
 
   get ageMs(): number {
@@ -155,13 +164,18 @@ export class OwnLease {
     await this.#beating;
   }
 
+  #now(): Moment {
+    const { clock, monotonicMs } = this.#parts;
+    return { monotonicMs: monotonicMs(), wallMs: clock.now(), setBacks: this.#setBacks };
+  }
+
   #checkClocks(): void {
     const now = this.#parts.monotonicMs();
     const wallMs = this.#parts.clock.now();
     const wasMs = this.#offsetMs;
     // The process may have been descheduled since `now`. That would raise the offset, and the next check would see a set-back.
     this.#offsetMs = wallMs - this.#parts.monotonicMs();
-    const sinceMs = Math.max(now - this.#renewed.monotonicMs, wallMs - this.#renewed.wallMs);
+    const sinceMs = Math.max(now - this.#proven.monotonicMs, wallMs - this.#proven.wallMs);
     const isSetBack = wallMs - now < wasMs - JUMP_MS;
     if (isSetBack) this.#setBacks += 1;
     if (isSetBack || sinceMs >= this.#usedMs) this.#isDoubted = true;
@@ -192,30 +206,49 @@ export class OwnLease {
     } catch (error) {
       if (isConflict(error)) await this.#resolveConflict();
       this.#afterFailure();
+      void this.#extend();
       return false;
     }
   }
 
   async #renew(): Promise<void> {
-    const { kv, id, about, times, monotonicMs, clock, heldAgain } = this.#parts;
+    const { kv, id, about, witness, times, monotonicMs } = this.#parts;
     this.#checkClocks();
-    const askedAt = { monotonicMs: monotonicMs(), wallMs: clock.now() };
-    const setBacks = this.#setBacks;
+    const askedAt = this.#now();
     const place = { key: memberKey(id), revision: this.#revision, timeoutMs: Math.ceil(times.beatMs * 2) };
-    this.#revision = await writeAt(kv, place, { term: this.term, about: about() });
+    this.#revision = await writeAt(kv, place, { term: this.term, about: about(), witness: witness?.subject });
     this.#moves = 0;
     this.#parts.renewed();
     this.#answeredAt = monotonicMs();
-    this.#checkClocks();
-    const wasDoubted = this.#isDoubted;
     this.#renewed = askedAt;
-    // The renewal proves that no other node has taken over. If the wall clock was set back meanwhile, its age is
-    // unknown, so the doubt remains.
-    if (this.#setBacks === setBacks) this.#isDoubted = false;
+    if (witness?.heartbeatStored({ isLate: !this.held }) === true) this.#hasNewReport = true;
+    this.#prove(askedAt);
+  }
+
+  /** Extends the last renewal at the witness, at most once in a heartbeat interval. Never rejects. */
+  async #extend(): Promise<void> {
+    const { witness, times } = this.#parts;
+    const { term } = this;
+    this.#checkClocks();
+    const askedAt = this.#now();
+    const isDue = elapsedMs(this.#proven, askedAt) >= times.beatMs;
+    const isAllowed =
+      askedAt.setBacks === this.#renewed.setBacks &&
+      elapsedMs(this.#renewed, askedAt) < this.#usedMs * (EXTENDED_LEASES_MAX - 1);
+    if (!isDue || !isAllowed || this.#isStopped || (await witness?.extend()) !== true) return;
+    if (this.term === term && askedAt.monotonicMs > this.#proven.monotonicMs) this.#prove(askedAt);
+  }
+
+  /** Records that no other node had taken over at this moment. */
+  #prove(askedAt: Moment): void {
+    const wasDoubted = !this.held;
+    this.#proven = askedAt;
+    // If the wall clock was set back meanwhile, the age of the proof is unknown, so the doubt remains.
+    if (this.#setBacks === askedAt.setBacks) this.#isDoubted = false;
     if (!wasDoubted || !this.held) return;
-    // This heartbeat's report was made while the lease was in doubt, so send a current one.
+    // The last report was made while the lease was in doubt, so send a current one.
     this.#hasNewReport = true;
-    heldAgain();
+    this.#parts.heldAgain();
   }
 
   /**
@@ -289,8 +322,9 @@ export class OwnLease {
   #endTerm(reason: string): void {
     const { times, monotonicMs, termEnded } = this.#parts;
     this.term += 1;
-    this.#quietUntil = Math.max(this.#quietUntil, this.#renewed.monotonicMs + times.leaseMs);
+    this.#quietUntil = Math.max(this.#quietUntil, this.#proven.monotonicMs + times.leaseMs);
     this.#renewed = NEVER;
+    this.#proven = NEVER;
     this.#answeredAt = this.#termBeganAt = monotonicMs();
     termEnded(reason);
   }

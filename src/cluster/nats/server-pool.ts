@@ -7,6 +7,8 @@ import type { NatsConnection } from '@nats-io/transport-node';
  */
 
 export interface KnownServer {
+  /** As it was configured or announced. */
+  readonly src: string;
   /** `host:port` */
   readonly listen: string;
   readonly hostname: string;
@@ -41,4 +43,10 @@ export function reconnectToLeastRecent(nc: NatsConnection): void {
     pool.currentServer = pool.getServers().toSorted((a, b) => a.lastConnect - b.lastConnect)[0];
     return pool.currentServer;
   };
+}
+
+/** Leaves the present server, and tries `server` first. It needs `reconnectToLeastRecent`. */
+export function reconnectTo(nc: NatsConnection, server: KnownServer): Promise<void> {
+  (server as { lastConnect: number }).lastConnect = -1;
+  return nc.reconnect();
 }

@@ -11,6 +11,7 @@ import type { SharedStorage } from './stream-space.js';
 import type { FencedStream } from './stream.js';
 
 export { journalNames, partitionCount } from './names.js';
+export { serverStateIn } from './stream-leader.js';
 export { isStreamMissing, natsStreamNames, openNatsStream } from './nats-stream.js';
 
 const FIRST_RECORD_POLL_MS = 100;
@@ -39,6 +40,8 @@ export interface JetStreamJournalOptions {
   readonly storage?: SharedStorage | undefined;
   /** If the stream does not answer for this long, the uncommitted entries are reported as lost. */
   readonly giveUpMs?: number;
+  /** While this node leads, it keeps the NATS leaders of both streams on its own server. */
+  readonly placesLeaders?: boolean;
   readonly clock: Clock;
   /** Milliseconds from a clock that neither an operator nor a time server can set. */
   readonly monotonicMs: () => number;

@@ -1,4 +1,4 @@
-import type { Clock } from '../../base/clock.js';
+import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type {
@@ -20,6 +20,7 @@ import { LogReader, visitEntries, type ReadState } from './log-reader.js';
 import { NewerLeaderError } from './newer-leader-error.js';
 import type { JournalIdentity } from './identity.js';
 import type { JournalNames } from './names.js';
+import { keepLeaderPlaced } from './placement.js';
 import { Reader, readPlace } from './reader.js';
 import { fellBehind, Replay, type FencingRecord, type ReplayParts } from './replay.js';
 import { StreamSpace, type SharedStorage } from './stream-space.js';
@@ -45,6 +46,7 @@ export interface JetStreamJournalParts {
   readonly minFreeBytes: number;
   readonly storage?: SharedStorage | undefined;
   readonly giveUpMs: number;
+  readonly placesLeaders?: boolean;
   readonly takenOver: ReplayParts['takenOver'];
   /** Called by `close`. A follower then no longer takes over, and `takenOver` rejects. */
   readonly onClose: () => void;
@@ -81,6 +83,7 @@ export class JetStreamJournal implements Journal {
   #tidying: Promise<void> = Promise.resolve();
   #purging: Promise<void> = Promise.resolve();
   readonly #space: StreamSpace;
+  #placements: readonly Timer[] = [];
   #thinsIndex = false;
   #closing: Promise<void> | undefined;
 
@@ -190,6 +193,8 @@ export class JetStreamJournal implements Journal {
     };
     writer.start({ committed: (below) => listener.committed(below), lost }, committer);
     this.#space.start(writer, () => listener.lacksSpace?.());
+    if (this.#parts.placesLeaders === true)
+      this.#placements = [stream, this.#parts.checkpoints].map((one) => keepLeaderPlaced(one, clock));
   }
 
   arena(bytes: number, former: Buffer): Buffer {
@@ -300,6 +305,7 @@ export class JetStreamJournal implements Journal {
 
   async #close(): Promise<void> {
     this.#space.stop();
+    for (const placement of this.#placements) placement.cancel();
     this.#parts.onClose();
     this.#writer?.closing();
     const { clock } = this.#parts;

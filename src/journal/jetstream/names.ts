@@ -12,6 +12,8 @@ export interface JournalNames {
   readonly all: string;
   readonly allCheckpoints: string;
   readonly head: string;
+  /** The prefix of the subjects on which the checkpoints' stream witnesses node leases. The journal ignores them. */
+  readonly witness: string;
   checkpoint(id: string): string;
   /** The checkpoint id in a subject, or undefined for other subjects. */
   checkpointOf(subject: string): string | undefined;
@@ -33,6 +35,7 @@ export function journalNames(prefix: string, partition: number): JournalNames {
     all: `${base}.>`,
     allCheckpoints: `${checkpoints}.>`,
     head: `${checkpoints}.head`,
+    witness: `${checkpoints}.witness`,
     checkpoint: (id) => `${checkpoints}.data.${id}`,
     checkpointOf: (subject) => withoutPrefix(`${checkpoints}.data.`, subject),
   };

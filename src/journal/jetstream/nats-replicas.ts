@@ -1,5 +1,5 @@
 // Direct gets, which NATS passes to a random replica of a stream.
-import type { StreamInfo } from '@nats-io/jetstream';
+import type { PeerInfo, StreamInfo } from '@nats-io/jetstream';
 import { createInbox, type NatsConnection, type RequestOptions } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
@@ -52,17 +52,17 @@ function requestFor(query: Query): object {
   return 'from' in query ? { seq: query.from, next_by_subj: '>' } : query;
 }
 
+export function isCaughtUp({ current, offline, active, lag }: PeerInfo): boolean {
+  return !offline && active < ACTIVE_NS_MAX && (current || lag <= LAG_MAX);
+}
+
 export function replicaProbes(parts: ProbeParts): ReplicaProbes {
   const { nc, info } = parts;
   return {
     isClosed: () => nc.isClosed(),
     areAllCurrent: async () => {
       const { leader, replicas = [] } = (await info()).cluster ?? {};
-      const areCurrent = replicas.every(
-        ({ current, offline, active, lag }) =>
-          !offline && active < ACTIVE_NS_MAX && (current || lag <= LAG_MAX),
-      );
-      return leader !== undefined && areCurrent;
+      return leader !== undefined && replicas.every(isCaughtUp);
     },
     findLacking: (seq) => {
       if (!supports(nc.info?.version, 'messageTracing')) return findByElimination(parts, seq);

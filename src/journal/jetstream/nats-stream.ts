@@ -22,7 +22,15 @@ import { withCompression } from './compression.js';
 import { DamageWatch, type ProblemList } from './damage-watch.js';
 import { avoidingSilentReplicas, hedged, unlessOverdue, type HedgingParts } from './hedging.js';
 import { directGet, replicaProbes } from './nats-replicas.js';
-import { PublishError, type Expected, type FencedStream, type Query, type StoredMessage } from './stream.js';
+import {
+  PublishError,
+  type Expected,
+  type FencedStream,
+  type Placed,
+  type Query,
+  type StoredMessage,
+} from './stream.js';
+import { StreamLeader } from './stream-leader.js';
 
 const REQUEST_TIMEOUT_MS = 2_000;
 /** JetStream's error codes for a stream, an account or a server that is out of space. */
@@ -129,6 +137,7 @@ class NatsStream implements ServerStream {
   readonly get: FencedStream['get'];
   readonly #hedging: HedgingParts;
   readonly #damage: DamageWatch;
+  readonly #leader: StreamLeader | undefined;
   readonly #jsm: JetStreamManager;
   readonly #js: JetStreamClient;
   readonly #nc: NatsConnection;
@@ -151,13 +160,23 @@ class NatsStream implements ServerStream {
     const clock = realTime(options.clock);
     const probes = replicaProbes({ ...options, clock, fromLeader, info: () => this.#info() });
     this.#damage = new DamageWatch({ ...options, clock, probes });
+    if (this.isReplicated) this.#leader = new StreamLeader({ nc, clock, name: config.name });
   }
 
   get serverVersion(): string | undefined {
     return this.#nc.info?.version;
   }
 
-  async publish(subject: string, payload: Uint8Array, expected: Expected): Promise<number> {
+  publish(subject: string, payload: Uint8Array, expected: Expected): Promise<number> {
+    const send = (): Promise<number> => this.#publish(subject, payload, expected);
+    return this.#leader?.publish(send) ?? send();
+  }
+
+  async placeLeader(): Promise<Placed> {
+    return this.#leader?.place() ?? 'settled';
+  }
+
+  async #publish(subject: string, payload: Uint8Array, expected: Expected): Promise<number> {
     const { lastSeq, lastSubjectSeq } = expected;
     try {
       const ack = await this.#js.publish(subject, payload, {

@@ -81,7 +81,12 @@ export interface FencedStream {
   subjects(): Promise<readonly string[]>;
   /** Returns the stream's free space, or undefined if neither the stream nor its account has a limit. */
   freeBytes(): Promise<number | undefined>;
+  /** Makes this node's server the stream's leader, if it can. Never rejects. */
+  placeLeader?(): Promise<Placed>;
 }
+
+/** `settled`: that server led already, or cannot lead. `later`: it has not caught up, or NATS did not answer. */
+export type Placed = 'settled' | 'later' | 'attempted';
 
 /** Returns a stream that delegates to `stream`, except for the members in `changed`. */
 export function decorated(stream: FencedStream, changed: Partial<FencedStream>): FencedStream {
@@ -99,6 +104,7 @@ export function decorated(stream: FencedStream, changed: Partial<FencedStream>):
     purge: (subject, below, known) => stream.purge(subject, below, known),
     subjects: () => stream.subjects(),
     freeBytes: () => stream.freeBytes(),
+    placeLeader: async () => stream.placeLeader?.() ?? 'settled',
     ...changed,
   };
 }

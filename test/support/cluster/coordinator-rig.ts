@@ -1,6 +1,8 @@
 import { silentLog } from '../../../src/base/log.js';
 import type { AcquiredLeadership, Coordinator } from '../../../src/cluster/contract.js';
+import { withFeatures } from '../../../src/cluster/features.js';
 import { startCoordinator } from '../../../src/cluster/nats/coordinator.js';
+import type { WitnessStreams } from '../../../src/cluster/nats/witness.js';
 import { NodeProblems } from '../../../src/cluster/problems.js';
 import { randomFrom } from '../harness/random.js';
 import { SimulatedBucket, SimulatedBucketClient } from '../simulated/bucket.js';
@@ -12,6 +14,10 @@ export const times = { leaseMs: 1000, beatMs: 200 };
 export class Rig {
   readonly time = new SimulatedTime();
   readonly bucket = new SimulatedBucket(this.time);
+  /** Stands for the streams that witness node leases. */
+  readonly witness = new SimulatedBucket(this.time);
+  /** Whether the members that join from now on know witnesses. */
+  hasWitnesses = false;
   /** What any member reports. */
   readonly problems = new NodeProblems();
 
@@ -19,18 +25,24 @@ export class Rig {
     const clock = new ProcessClock(this.time, faults);
     const parts = { time: this.time, own: clock, random: randomFrom(1) };
     const client = new SimulatedBucketClient(this.bucket, parts);
+    const witnessClient = new SimulatedBucketClient(this.witness, { ...parts, random: randomFrom(2) });
+    const witnesses = this.hasWitnesses ? witnessesOn(witnessClient) : undefined;
     const { monotonicMs } = clock;
     const coordinator = await this.finish(
-      startCoordinator(client.access, {
-        id,
-        times,
-        clock,
-        monotonicMs,
-        problems: this.problems,
-        log: silentLog,
-      }),
+      startCoordinator(
+        { ...client.access, witnesses },
+        {
+          id,
+          ...(witnesses && { about: () => withFeatures({}) }),
+          times,
+          clock,
+          monotonicMs,
+          problems: this.problems,
+          log: silentLog,
+        },
+      ),
     );
-    return { clock, client, coordinator, faults };
+    return { clock, client, witnessClient, coordinator, faults };
   }
 
   async finish<T>(work: Promise<T>): Promise<T> {
@@ -64,6 +76,14 @@ export class Rig {
 export interface Member {
   readonly clock: ProcessClock;
   readonly client: SimulatedBucketClient;
+  readonly witnessClient: SimulatedBucketClient;
   readonly coordinator: Coordinator;
   readonly faults: ClockFaults;
+}
+
+function witnessesOn(client: SimulatedBucketClient): WitnessStreams {
+  return {
+    choose: () => Promise.resolve('witness'),
+    write: (subject, lastSeq) => client.update(subject, '', lastSeq),
+  };
 }

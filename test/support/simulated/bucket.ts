@@ -102,7 +102,7 @@ export class SimulatedBucketClient implements LeaseBucket {
     return this.#ask(() => this.#bucket.write(key, value, 0));
   }
 
-  update(key: string, value: string, revision: number, timeoutMs = TIMEOUT_MS): Promise<number> {
+  update(key: string, value: string, revision: number | undefined, timeoutMs = TIMEOUT_MS): Promise<number> {
     return this.#ask(() => this.#bucket.write(key, value, revision), timeoutMs);
   }
 

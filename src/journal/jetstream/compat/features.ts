@@ -14,6 +14,8 @@ const FIRST_RELEASE = {
    * diverge. Work-around: `without-refusals.ts`.
    */
   safeRejection: [2, 12],
+  /** A stream's leader steps down in favour of a named server, and reports since when it has led. */
+  leaderPlacement: [2, 12],
 } as const;
 
 export type NatsFeature = keyof typeof FIRST_RELEASE;

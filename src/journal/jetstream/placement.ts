@@ -1,0 +1,31 @@
+import { realTime, type Clock, type Timer } from '../../base/clock.js';
+import type { FencedStream } from './stream.js';
+
+/** The calls that have waited for the new leader of the partition go first. */
+const FIRST_MS = 250;
+const RETRY_MS = 3_000;
+const SETTLED_MS = 30_000;
+
+/**
+ * Keeps the stream's NATS leader on this node's server, so that a failed host pauses only the partitions that it led. Each attempt that
+ * does not last doubles the time to the next.
+ */
+export function keepLeaderPlaced(stream: Pick<FencedStream, 'placeLeader'>, clock: Clock): Timer {
+  let attempts = 0;
+  let isCancelled = false;
+  const check = async (): Promise<void> => {
+    const placed = (await stream.placeLeader?.()) ?? 'settled';
+    if (isCancelled) return;
+    if (placed === 'attempted') attempts++;
+    else if (placed === 'settled') attempts = Math.max(0, attempts - 1);
+    const delayMs = placed === 'settled' ? SETTLED_MS : RETRY_MS * 2 ** attempts;
+    timer = realTime(clock).after(delayMs, () => void check());
+  };
+  let timer = realTime(clock).after(FIRST_MS, () => void check());
+  return {
+    cancel: () => {
+      isCancelled = true;
+      timer.cancel();
+    },
+  };
+}
