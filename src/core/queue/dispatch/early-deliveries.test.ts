@@ -392,6 +392,20 @@ describe('early deliveries, which are dispatched before they are durable', () =>
     }
   });
 
+  it('fail a waiting requeue when the leadership is lost and they are never stored', async () => {
+    await consume();
+    void send('a').catch(() => undefined);
+    const settled = settle({ kind: 'nack', to: 'origin' });
+    const refused = expect(settled).rejects.toMatchObject({ kind: 'unavailable' });
+    leadership.held = false;
+    faults.failNextGroup = new BrokerError('unavailable', 'fenced');
+    await commit();
+    const isAnswered = await isOver(settled);
+    leadership.held = true;
+    expect(isAnswered).toBe(true);
+    await refused;
+  });
+
   it('fail the waiting sender when the journal is broken', async () => {
     await consume();
     const sent = send('a');

@@ -26,7 +26,7 @@ export class EarlyDelivery {
     this.#sender?.acknowledged();
   }
 
-  /** Runs `then` once the message is durable or removed. */
+  /** Runs `then` once the message is durable or removed, or its write has been refused. */
   wait(then: () => void): void {
     this.#waits.push(then);
     this.#sender?.awaited();

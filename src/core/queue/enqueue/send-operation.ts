@@ -114,8 +114,9 @@ export class SendOperation implements PendingOperation {
     this.answer();
   }
 
-  /** Fails the sender's promise. The messages may still be stored. */
+  /** Fails the sender's promise. The messages may still be stored, but what waits for that must check whether it can go on. */
   refuse(error: BrokerError): void {
+    for (const outcome of this.outcomes) if (outcome instanceof Acceptance) outcome.early?.end();
     this.#done?.reject(error);
   }
 
