@@ -92,7 +92,8 @@ export class StreamLeader {
     const moved: Deferred<void> = deferred();
     this.#moving = moved.promise;
     try {
-      return await this.#moveTo(server);
+      await this.#moveTo(server);
+      return 'attempted';
     } finally {
       this.#moving = undefined;
       moved.resolve();
@@ -125,16 +126,15 @@ export class StreamLeader {
     this.#isWatching = false;
   }
 
-  async #moveTo(server: string): Promise<Placed> {
+  async #moveTo(server: string): Promise<void> {
     const { nc, name, clock } = this.#parts;
-    await within(clock, OVERDUE_MS, Promise.allSettled(this.#inFlight.keys()));
-    const before = this.#inFlight.size > 0 ? undefined : await infoOf(nc, name, OVERDUE_MS);
-    if (before === undefined || stateOf(before, server) !== 'current') return 'later';
+    await within(clock, TIMEOUT_MS, Promise.allSettled(this.#inFlight.keys()));
+    const before = this.#inFlight.size > 0 ? undefined : await infoOf(nc, name, TIMEOUT_MS);
+    if (before === undefined || stateOf(before, server) !== 'current') return;
     const after = await this.#stepDown(before, server);
     // A damaged replica counts as current, but must not lead. A purge may look the same, and only delays the move.
     if (after !== undefined && after.state.messages < before.state.messages)
       await this.#stepDown(after, before.cluster?.leader);
-    return 'attempted';
   }
 
   /** Resolves with the next leader's view of the stream, or with undefined if the leader stays or the election takes long. */
