@@ -9,41 +9,54 @@ import { NATIVE_STATUS } from '../../../src/connectors/native/errors.js';
 import type { ErrorKind } from '../../../src/core/errors.js';
 
 const FOLDERS = ['core', 'journal', 'cluster', 'connectors/native'];
-const DECLARATION = /(?:BrokerError\(\s*'([a-z-]+)',|TooLarge\()\s*(['"`])((?:\\.|(?!\2).)+)\2/g;
+const DECLARATION =
+  /(?:(?:BrokerError|super)\(\s*'([a-z-]+)',(?: error\?\.message \?\?)?|TooLarge\()\s*(['"`])((?:\\.|(?!\2).)+)\2/g;
+/** The statements whose texts become `unavailable` errors elsewhere. */
+const OUTAGE =
+  /(?:new (?:NotHere|HeldCalls)\(|class NotHere |const (?:LOW_MEMORY|BEHIND|NO_CONTROLLER|why) =)[^;]*|get (?:resourceAlarm|alarm)\(\)[^]*?\n {2}\}/g;
+const LITERAL = /(['"`])((?:\\.|(?!\1).)+)\1/g;
 /** A shorter part of a template could occur in another error's text. */
 const FIXED_LENGTH_MIN = 13;
 
 type Declaration = readonly [kind: ErrorKind, fixedText: string];
 let declarations: readonly Declaration[] | undefined;
 
-function readDeclarations(): Declaration[] {
-  const sources = FOLDERS.map((name) => join(import.meta.dirname, '../../../src', name)).flatMap((folder) =>
-    readdirSync(folder, { recursive: true, encoding: 'utf8' })
-      .filter((name) => name.endsWith('.ts') && !name.endsWith('.test.ts'))
-      .map((name) => readFileSync(join(folder, name), 'utf8')),
-  );
-  const thrown = [...sources.join('').matchAll(DECLARATION)].map(
-    ([, kind = 'invalid-argument', , template = '']): Declaration => {
-      const parts = template.replaceAll('\\', '').split(/\$\{.*?\}/);
-      return [kind as ErrorKind, parts.sort((a, b) => b.length - a.length)[0]!];
+function fixedPartOf(template = ''): string {
+  const parts = template.replaceAll('\\', '').split(/\$\{.*?\}/);
+  return parts.sort((a, b) => b.length - a.length)[0]!;
+}
+
+function declarationsIn(name: string): Declaration[] {
+  const folder = join(import.meta.dirname, '../../../src', name);
+  const source = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.ts') && !file.endsWith('.test.ts'))
+    .map((file) => readFileSync(join(folder, file), 'utf8'))
+    .join('');
+  const thrown = [...source.matchAll(DECLARATION)].map(
+    ([, kind = 'invalid-argument', , template]): Declaration => {
+      // A limit between nodes passes by itself. A full queue does not.
+      const limit = name === 'cluster' ? 'unavailable' : 'precondition';
+      return [kind === 'limit' ? limit : (kind as ErrorKind), fixedPartOf(template)];
     },
   );
+  const outages = [...source.matchAll(OUTAGE)]
+    .flatMap(([statement]) => [...statement.matchAll(LITERAL)])
+    .map(([, , template]): Declaration => ['unavailable', fixedPartOf(template)]);
+  return [...thrown, ...outages];
+}
+
+function readDeclarations(): Declaration[] {
   const own = Object.values({ ...TEXTS, ...OWN_TEXTS })
     .filter((text) => typeof text === 'string')
     .map((text): Declaration => [text === TEXTS.shutdown ? 'draining' : 'invalid-argument', text]);
-  return [...thrown, ...own]
+  return [...FOLDERS.flatMap(declarationsIn), ...own]
     .filter(([, text]) => text.length >= FIXED_LENGTH_MIN)
     .sort(([, a], [, b]) => b.length - a.length);
 }
 
-/** For a text without a declaration: nodes compose some from their causes, and a release may word one differently. */
-const UNDECLARED_OUTAGE =
-  /no longer the leader|does not lead|cannot reach|at the moment|leadership is moving|(the other|another) node|nearly full|cannot keep up|is overloaded|not responding|(NATS|JetStream) request failed|is shutting down|shutdown mode|closed|ended|to NATS|between nodes|(left|member of) the cluster|did not reply|opening a stream|newer leader|the journal|loading the store|being loaded|does not provide service|is not served|try again|unavailable|space/i;
-
+/** A text that nothing declares counts as an internal error. */
 export function statusOfText(text: string): number {
   declarations ??= readDeclarations();
-  const [kind] = declarations.find(([, fixed]) => text.includes(fixed)) ?? [];
-  // Only some limits pass by themselves.
-  if (kind !== undefined && kind !== 'limit') return NATIVE_STATUS[kind];
-  return NATIVE_STATUS[UNDECLARED_OUTAGE.test(text) ? 'unavailable' : 'internal'];
+  const [kind = 'internal'] = declarations.find(([, fixed]) => text.includes(fixed)) ?? [];
+  return NATIVE_STATUS[kind];
 }
