@@ -215,8 +215,8 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     this.#shared.shovels.start();
   }
 
-  drain(): Promise<void> {
-    return this.#shared.shovels.stop();
+  drain(graceMs: number): Promise<void> {
+    return this.#shared.shovels.stop(graceMs);
   }
 
   async stop(): Promise<void> {
@@ -248,7 +248,8 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     const isInUse = (name: string): boolean => [...this.#occupants()].some(({ vhost }) => vhost === name);
     const sparesClients = this.#shared.strict.enforces(RESET_POINTS['reset-under-client']);
     const subscribed = (): Set<Queue> => new Set(this.#subscribedQueues(sparesClients));
-    return saveTopology(this.#shared.topology, { isInUse, subscribed, sparesClients });
+    const saved = saveTopology(this.#shared.topology, { isInUse, subscribed, sparesClients });
+    return { ...saved, restore: () => this.#shared.shovels.beforeReset().then(() => saved.restore?.()) };
   }
 
   /** The queues that STOMP and AMQP 1.0 clients consume, and optionally the exclusive ones of AMQP 0-9-1's consumers. */
@@ -268,7 +269,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     for (const connection of this.#shared.connections.values())
       for (const channel of connection.info()?.session.channels.all() ?? [])
         channel.acknowledgements.releaseAll();
-    await this.#shared.shovels.restart();
+    await this.#shared.shovels.afterReset();
   }
 
   connections(): Iterable<ClientConnection> {

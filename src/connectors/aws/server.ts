@@ -269,7 +269,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     queues.forgetWaits();
     // A reset that restores the resources has stopped them.
     if (this.#isWorking && !this.#ending) moveTasks.workers.start();
-    await Promise.all([webhooks.restart(), this.#services.lazy.clear()]);
+    await Promise.all([webhooks.restart(), this.#triggers?.restart(), this.#services.lazy.clear()]);
   }
 
   takePublishCounts(): Iterable<{ kind: string; id: string; count: number }> {

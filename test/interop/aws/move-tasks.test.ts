@@ -12,10 +12,12 @@ import {
 import type { ListMessageMoveTasksResultEntry, StartMessageMoveTaskCommandInput } from '@aws-sdk/client-sqs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
+import { QueueService } from '../../../src/core/queue/queue-service.js';
 import type { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { startServer, urlOf } from '../../support/broker/server.js';
 import { CREDENTIALS, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
+import { AwsClients } from './trigger-rig.js';
 
 const ARN = 'arn:aws:sqs:kubemq:000000000000:';
 
@@ -278,6 +280,29 @@ describe('after a restart', () => {
       new CancelMessageMoveTaskCommand({ TaskHandle }),
     );
     expect(await countOf(client, 'dead')).toBe(5 - ApproximateNumberOfMessagesMoved);
+  });
+
+  it('a task counts the messages that it was moving when the broker began to stop', async () => {
+    const folder = temporaryFolder();
+    const start = () => startServer({ connectors: ['aws'], alone: true, folder: folder.path });
+    const first = await start();
+    const { sqs } = new AwsClients(first.address('aws').port);
+    await deadLetters(sqs, ['1', '2', '3']);
+    let stopped: Promise<void> | undefined;
+    vi.spyOn(QueueService.prototype, 'settle').mockImplementationOnce(function (this: QueueService, request) {
+      setImmediate(() => (stopped = first.stop(10_000)));
+      return this.settle(request);
+    });
+    const task = new StartMessageMoveTaskCommand({ SourceArn: `${ARN}dead`, DestinationArn: `${ARN}work` });
+    await sqs.send(task).catch(() => undefined);
+    await vi.waitUntil(() => stopped !== undefined, { timeout: 60_000 });
+    await stopped;
+    vi.restoreAllMocks();
+    const second = await start();
+    onTestFinished(() => second.stop().finally(() => folder.remove()));
+    const client = new AwsClients(second.address('aws').port).sqs;
+    await expect.poll(() => tasksOf(client), { timeout: 60_000 }).toMatchObject([{ Status: 'COMPLETED' }]);
+    expect(await tasksOf(client)).toMatchObject([{ ApproximateNumberOfMessagesMoved: 3 }]);
   });
 
   it('a task moves no more messages than the queue held when it began', async () => {

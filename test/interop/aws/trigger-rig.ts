@@ -26,6 +26,8 @@ export interface Invoked {
   readonly records: readonly SqsRecord[];
   readonly bodies: readonly string[];
   readonly bytes: number;
+  /** Resolves when it has been answered or aborted. */
+  readonly closed: Promise<void>;
   reply(reply?: Reply): void;
   /** Reports the records with these bodies in `batchItemFailures`. */
   fail(...bodies: readonly string[]): void;
@@ -53,6 +55,7 @@ export async function startHandler(port = 0, onCall?: (call: Invoked) => void): 
         records,
         bodies: records.map(({ body }) => body),
         bytes: Buffer.byteLength(event),
+        closed: new Promise((resolve) => response.once('close', resolve)),
         reply,
         fail: (...bodies) => {
           const failed = records.filter(({ body }) => bodies.includes(body));

@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it, vi } from 'vitest';
 import type { ConfigOverrides } from '../../../src/app/index.js';
 import { freePort } from '../../support/harness/free-port.js';
+import { AdminApi } from '../../support/clients/admin-api.js';
 import { urlOf } from '../../support/broker/server.js';
 import { bodies } from './aws-server.js';
 import { queueArn } from './sns-rig.js';
@@ -335,6 +336,21 @@ describe('a trigger', () => {
     expect((await handler.next()).records).toMatchObject([
       { body: 'after', awsRegion: 'us-east-1', eventSourceARN: 'arn:aws:sqs:us-east-1:000000000000:orders' },
     ]);
+  });
+
+  it('ends its running call at a reset', async () => {
+    const handler = await startHandler();
+    const { running, queues } = await startWithTriggers({
+      testApi: { enable: true },
+      connectors: { aws: { queues: [{ name: 'orders' }] } },
+      triggers: [{ queue: 'orders', url: handler.url }],
+    });
+    await queues.send('orders', 'before');
+    const { closed } = await handler.next();
+    await new AdminApi(running).call('POST', 'test/reset', {});
+    await closed;
+    await queues.send('orders', 'after');
+    expect((await handler.next()).bodies).toEqual(['after']);
   });
 
   const url = 'http://127.0.0.1:1/';

@@ -19,6 +19,7 @@ export class RunningShovels {
   readonly #workers: Supervisor<Definition, Shovel>;
   /** The forwarded messages that the history has already been told of. */
   readonly #sampled = new WeakMap<Shovel, number>();
+  #paused: readonly Shovel[] | undefined;
 
   constructor(context: ShovelContext) {
     const { broker, topology } = context;
@@ -49,8 +50,24 @@ export class RunningShovels {
     this.#workers.start();
   }
 
-  stop(): Promise<void> {
+  stop(graceMs = 0): Promise<void> {
+    this.#paused = undefined;
+    for (const shovel of this.#workers.all()) shovel.graceMs = Math.max(shovel.graceMs, graceMs);
     return this.#workers.stop();
+  }
+
+  /** Stops the shovels until `afterReset`, because they would report and declare again the queues that a reset removes. */
+  beforeReset(): Promise<void> {
+    if (this.#workers.isStarted) this.#paused = this.#workers.all();
+    return this.#workers.stop();
+  }
+
+  async afterReset(): Promise<void> {
+    const paused = this.#paused;
+    if (paused === undefined) return this.restart();
+    this.#paused = undefined;
+    this.#workers.start();
+    await Promise.all([this.settled(), ...paused.map((shovel) => shovel.cleanUp())]);
   }
 
   /** Call it when the place of a shovel, or the rights of its owner, may have changed. */

@@ -68,6 +68,8 @@ export class Shovel implements Worker<unknown> {
   #remaining: number;
   #since: number;
   #logged: string | undefined;
+  /** How long a stop may wait for this broker's own writes, if that is longer than for another broker's. */
+  graceMs = 0;
 
   constructor(
     context: ShovelContext,
@@ -144,13 +146,17 @@ export class Shovel implements Worker<unknown> {
     if (this.#closed === undefined && this.#rights.reason !== this.#pausedFor) this.#restart();
   }
 
-  /** Also deletes the queue of a source exchange, if the registry's definition no longer has it. */
   stop(): Promise<void> {
     return (this.#stopped ??= this.#stop());
   }
 
   async #stop(): Promise<void> {
     await (this.#finishing ?? (this.#closed ??= this.#close()));
+    await this.cleanUp();
+  }
+
+  /** After a stop: deletes the queue of a source exchange, if the registry's definition no longer has it. */
+  async cleanUp(): Promise<void> {
     const now = this.#context.broker.registry.get<ShovelRecord>(SHOVEL_KIND, this.#definition.key);
     if (now?.value.copyQueue !== this.record.copyQueue) await this.#deleteCopyQueue();
   }
@@ -175,9 +181,13 @@ export class Shovel implements Worker<unknown> {
   async #close(): Promise<void> {
     // The caller may be in the middle of settling a message.
     await Promise.resolve();
+    const { uri, session } = this.#destination;
+    const waitMs = Math.max(
+      SHOVEL_LIMITS.stopStepMs,
+      uri.remote === undefined && session?.isBlocked !== true ? this.graceMs : 0,
+    );
     // Unlike the clock's timers, this one keeps a stopping process alive.
-    for (let ms = 0; this.#transfer.isBusy && ms < SHOVEL_LIMITS.stopStepMs; ms += STOP_POLL_MS)
-      await setTimeout(STOP_POLL_MS);
+    for (let ms = 0; this.#transfer.isBusy && ms < waitMs; ms += STOP_POLL_MS) await setTimeout(STOP_POLL_MS);
     this.#closing.abort();
     await this.#loops;
     this.#reportLost();

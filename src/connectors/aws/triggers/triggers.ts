@@ -15,6 +15,7 @@ import type { SqsContext } from '../sqs/context.js';
 export class Triggers {
   readonly functions: Functions;
   readonly #plans: TriggerPlan[] = [];
+  #workers: Supervisor<TriggerPlan> | undefined;
 
   /** `lists` must have passed `triggerProblems`. Throws if a filter pattern is invalid. */
   constructor(context: ConnectorContext, lists: TriggerLists, allowList: string) {
@@ -43,7 +44,7 @@ export class Triggers {
   /** A worker's key is the position of its trigger among the enabled ones. */
   supervise(services: SqsContext): Supervisor<TriggerPlan> {
     const { config, placement } = services;
-    return new Supervisor<TriggerPlan>(services, {
+    this.#workers = new Supervisor<TriggerPlan>(services, {
       kind: 'SQS trigger',
       keys: () => Object.keys(this.#plans),
       find: (key) => this.#plans[Number(key)],
@@ -54,6 +55,12 @@ export class Triggers {
         }),
       start: (plan) => new QueueTrigger(services, plan),
     });
+    return this.#workers;
+  }
+
+  /** Aborts the running calls, for a reset. */
+  async restart(): Promise<void> {
+    await this.#workers?.restart();
   }
 
   /** The counters, by their names in the metrics. */

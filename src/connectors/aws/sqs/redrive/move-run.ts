@@ -8,7 +8,7 @@ import { SQS_ERRORS } from '../../shared/errors.js';
 import { groupOfChannel, queueChannel } from '../../shared/names.js';
 import { groupPlace } from '../messages/message-group-channel.js';
 import type { MoveTask, MoveTaskStatus, RunningMove } from './move-tasks.js';
-import { noRoomText, roomForMove } from '../../../kit/delivery/room.js';
+import { noRoomText, roomForMove, type TakeRoom } from '../../../kit/delivery/room.js';
 import type { QueueContext } from '../queues/queue-registry.js';
 
 /** Limits on the messages and body bytes moved in one step. */
@@ -18,8 +18,6 @@ const STEP_BYTES_MAX = 4 * 1024 * 1024;
 const LEASE_MS = 60_000;
 /** The pause between rate-limited steps. */
 const RATE_STEP_MS = 100;
-/** How often the count of moved messages is saved. */
-const SAVE_MS = 1_000;
 
 const NO_QUEUE = SQS_ERRORS.queueDoesNotExist.code;
 const NO_SOURCE = 'CouldNotDetermineMessageSource';
@@ -37,7 +35,6 @@ export class MoveRun {
   /** The start of this run or the end of its last pause, from which the rate limit is measured. */
   #beganAt: number;
   #movedHere = 0;
-  #savedAt: number;
   /** Messages that a failed step received but did not move. */
   #held: readonly Delivery[] = [];
   #cancelled = false;
@@ -56,7 +53,6 @@ export class MoveRun {
     this.id = task.id;
     this.#moved = task.moved;
     this.#beganAt = services.clock.now();
-    this.#savedAt = this.#beganAt;
     this.#pause = pause;
     this.#isPaused = pause.reason !== undefined;
     const isCancelled = (): boolean => this.#cancelled;
@@ -68,7 +64,7 @@ export class MoveRun {
           return isCancelled() ? undefined : pause.reason;
         },
       },
-      step: () => this.#advance(),
+      step: (stopping) => this.#advance(stopping),
       onFailure(error) {
         const { kind, message } = BrokerError.from(error);
         if (kind !== 'draining')
@@ -104,19 +100,17 @@ export class MoveRun {
   }
 
   /** Runs one step. Returns whether more is left, or how long to wait for the rate limit. */
-  async #advance(): Promise<boolean | { readonly waitMs: number }> {
+  async #advance(stopping: AbortSignal): Promise<boolean | { readonly waitMs: number }> {
     if (this.#cancelled) return this.#end('CANCELLED');
-    // After a crash the count misses the moves since the last save, so as many newer messages may move too.
+    // After a crash the count may miss the last step, so as many newer messages may move too.
     const left = this.#task.toMove - this.#moved;
     if (left <= 0) return this.#end('COMPLETED');
     const allowed = Math.min(left, this.#allowance(), STEP_MESSAGES_MAX);
     if (allowed <= 0) return { waitMs: RATE_STEP_MS };
-    const step = await this.#step(allowed);
+    const step = await this.#step(allowed, stopping);
     // A right that ended during the step pauses the task, as it would have before it.
     if (typeof step === 'string') return step === this.#pause.reason || this.#end('FAILED', step);
-    if (step === 0) return this.#end('COMPLETED');
-    await this.#saveProgress();
-    return true;
+    return step > 0 || stopping.aborted || this.#end('COMPLETED');
   }
 
   /** How many messages the rate limit allows now. */
@@ -128,7 +122,7 @@ export class MoveRun {
   }
 
   /** Moves up to `max` messages. Returns the count, or the reason why the task must fail. */
-  async #step(max: number): Promise<number | string> {
+  async #step(max: number, stopping: AbortSignal): Promise<number | string> {
     const { broker } = this.#services;
     const channel = queueChannel(this.#source);
     if (broker.queueStats(channel) === undefined) return NO_QUEUE;
@@ -144,38 +138,50 @@ export class MoveRun {
     });
     this.#held = deliveries;
     const byTarget = new Map<ChannelName, Delivery[]>();
+    const rooms = new Map<ChannelName, TakeRoom>();
     const stuck: Delivery[] = [];
     let reason: string | undefined;
     for (const delivery of deliveries) {
       const target = this.#targetOf(delivery);
       if (typeof target !== 'object') {
-        const list = byTarget.get(target);
-        if (list === undefined) byTarget.set(target, [delivery]);
-        else list.push(delivery);
-      } else {
-        reason ??= target.reason;
-        stuck.push(delivery);
+        const queue = broker.baseOf(target);
+        const takeRoom = rooms.get(queue) ?? (await roomForMove(broker, target));
+        rooms.set(queue, takeRoom);
+        if (takeRoom(delivery.message.body)) {
+          byTarget.set(target, [...(byTarget.get(target) ?? []), delivery]);
+          continue;
+        }
       }
+      reason ??= typeof target === 'object' ? target.reason : noRoomText(target);
+      stuck.push(delivery);
     }
     await this.#requeue(stuck);
-    let moved = 0;
-    for (const [target, wanted] of byTarget) {
-      const takeRoom = await roomForMove(broker, target);
-      const tokens = wanted.filter(({ message }) => takeRoom(message.body));
-      if (tokens.length < wanted.length) {
-        reason ??= noRoomText(target);
-        await this.#requeue(wanted.slice(tokens.length));
-      }
-      const settlement = { kind: 'move', channel: target } as const;
-      const report = { reason: `moved by message move task ${this.id}` };
-      const { refused } = await broker.settle({ tokens, settlement, durable: true, report });
-      const count = tokens.length - refused.length;
-      moved += count;
-      this.#moved += count;
-      this.#movedHere += count;
-    }
+    const before = this.#moved;
+    if (stopping.aborted) await this.#requeue([...byTarget.values()].flat());
+    else if (byTarget.size > 0) await this.#move(byTarget, deliveries.length - stuck.length);
     this.#held = [];
-    return reason ?? moved;
+    return reason ?? this.#moved - before;
+  }
+
+  /** The count is saved right behind the moves, without waiting for them, because a broker that has begun to stop refuses to save it. */
+  async #move(byTarget: ReadonlyMap<ChannelName, readonly Delivery[]>, count: number): Promise<void> {
+    const { broker } = this.#services;
+    const report = { reason: `moved by message move task ${this.id}` };
+    const moves = Array.from(byTarget, async ([channel, tokens]) => {
+      const { refused } = await broker.settle({
+        tokens,
+        settlement: { kind: 'move', channel },
+        durable: true,
+        report,
+      });
+      this.#moved += tokens.length - refused.length;
+      this.#movedHere += tokens.length - refused.length;
+    });
+    const results = await Promise.allSettled([
+      ...moves,
+      this.#save({ ...this.#task, moved: this.#moved + count }),
+    ]);
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 
   async #requeue(tokens: readonly Delivery[]): Promise<void> {
@@ -203,14 +209,6 @@ export class MoveRun {
     const base = broker.resolve(queue.channel);
     const group = groupOfChannel(broker.resolve(queueChannel(this.#source)), delivery.channel);
     return groupPlace(broker, base, group);
-  }
-
-  async #saveProgress(): Promise<void> {
-    const now = this.#services.clock.now();
-    if (now - this.#savedAt < SAVE_MS) return;
-    this.#savedAt = now;
-    this.#task = { ...this.#task, moved: this.#moved };
-    await this.#save(this.#task);
   }
 
   async #end(status: MoveTaskStatus, failureReason?: string): Promise<false> {
