@@ -60,7 +60,7 @@ it('repeats no message whose copy is still being written when the broker stops',
   spy.mockRestore();
   const second = await start();
   onTestFinished(() => second.stop().finally(() => folder.remove()));
-  await expect.poll(() => statsOf(second, 'from'), EVENTUALLY).toMatchObject({ ready: 0, inFlight: 0 });
+  await expect.poll(() => statsOf(second, 'from'), EVENTUALLY).toMatchObject({ bytes: 0 });
   expect(statsOf(second, 'to')?.ready).toBe(COUNT);
 });
 
