@@ -83,6 +83,10 @@ export class ClusterPlacement implements Placement {
     return partition === CONTROLLER ? undefined : this.state.storeOf(partition);
   }
 
+  skipsDefinition(isRepeated: () => boolean): boolean {
+    return this.isSpread && isRepeated();
+  }
+
   partitionOf(target: RoutingTarget): number {
     return this.#parts.access.catalog.partitionOf(target);
   }
@@ -134,12 +138,13 @@ export class ClusterPlacement implements Placement {
   call(
     service: string,
     target: RoutingTarget,
-    body: Uint8Array,
+    body: Uint8Array | (() => Uint8Array),
     signal?: AbortSignal,
   ): Promise<Uint8Array | 'here'> {
-    return this.#forward(target, (leader) =>
-      this.#parts.links.call(leader, SERVICE, encode(service, this.#sent(target), body), signal),
-    );
+    return this.#forward(target, (leader) => {
+      const bytes = encode(service, this.#sent(target), typeof body === 'function' ? body() : body);
+      return this.#parts.links.call(leader, SERVICE, bytes, signal);
+    });
   }
 
   open(service: string, target: RoutingTarget): Promise<NodeStream | 'here'> {

@@ -145,10 +145,8 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   }
 
   async start(): Promise<void> {
-    const { placement, lazy } = this.#services;
     this.#unwatchQueues ??= this.#forgetDeletedQueues();
-    await lazy.start();
-    if (placement.isPartitioned) await this.#join();
+    await this.#services.lazy.start();
     this.#otherServices ??= await this.#loadOtherServices?.();
   }
 
@@ -162,7 +160,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     });
   }
 
-  async #join(): Promise<void> {
+  async join(): Promise<void> {
     const { AwsRouting } = await import('./cluster/routing.js');
     this.#endpoint.routing = new AwsRouting(this.#services, (exchange) => this.#endpoint.handle(exchange));
     this.#startWorkers();

@@ -28,6 +28,10 @@ export class Cleanup {
     });
   }
 
+  join(): void {
+    this.#expiration.join();
+  }
+
   /** Makes this node also sweep expired snapshots and the logs of deleted topics. */
   lead(): void {
     this.#leads = true;

@@ -126,6 +126,7 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
   readonly #served: (RestService & { readonly definition: ServiceDefinition })[] = [];
   readonly #rest: RestServer;
   readonly #routed: RoutedCalls;
+  #isWorking = false;
   readonly #cleanup: Cleanup;
   /** A function for each open reflection stream that ends it. */
   readonly #reflections = new Set<() => void>();
@@ -258,7 +259,7 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
 
   async lead(): Promise<void> {
     this.#cleanup.lead();
-    if (!this.#services.placement.isPartitioned) this.#beginWork();
+    this.#beginWork();
   }
 
   async drain(graceMs: number, closed: Promise<unknown>): Promise<void> {
@@ -369,12 +370,18 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
     });
     // Reserve ids now, because the dead-letter router is synchronous and cannot wait for them.
     messageIds.prepare?.();
+  }
+
+  async join(): Promise<void> {
+    this.#cleanup.join();
     await this.#routed.start();
-    if (placement.isPartitioned) this.#beginWork();
+    this.#beginWork();
   }
 
   /** On a single node this waits for the declarations, which may change where messages are pushed. */
   #beginWork(): void {
+    if (this.#isWorking) return;
+    this.#isWorking = true;
     this.#cleanup.start();
     this.#features.start();
   }

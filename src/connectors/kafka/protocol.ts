@@ -105,12 +105,10 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
       ...(await lagMetrics({ ...context, coordinated: shared.partitioned()?.registries })),
       ...shared.schemaRegistry.metrics(),
     ],
-    async start() {
-      const { placement } = context;
-      if (!placement.isPartitioned) return;
+    async join() {
       const { PartitionedCoordinators } = await import('./partitioned/coordinators.js');
       coordination.startInPartitions(PartitionedCoordinators, {
-        placement,
+        placement: context.placement,
         observe: traces.observe.bind(traces),
       });
     },

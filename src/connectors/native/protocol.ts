@@ -77,6 +77,8 @@ class NativeServer implements ProtocolServer<Endpoints> {
   #grpc: GrpcConnections | undefined;
   #rest: RestApi | undefined;
   #routing: NativeRouting | undefined;
+  /** Set by `start`, whose service it routes. */
+  join?: () => Promise<void>;
 
   constructor(context: ServerContext, config: NativeConfig, rest: RestPort, declared: OtherSettings) {
     this.#context = context;
@@ -113,14 +115,15 @@ class NativeServer implements ProtocolServer<Endpoints> {
       ...service,
       subscriberBuffer: subBuffSize,
     });
-    if (placement.isPartitioned) {
+    const apiFor = (config: { readonly subBuffSize: number }): NativeApi =>
+      this.#routing?.api(serviceFor(config)) ?? nativeApi(serviceFor(config), here);
+    let api = apiFor(this.#config);
+    this.join = async () => {
       const { NativeRouting } = await import('./cluster/routing.js');
       this.#routing = new NativeRouting(this.#context, serviceFor(this.#config), here);
       await this.#routing.calls.start();
-    }
-    const apiFor = (config: { readonly subBuffSize: number }): NativeApi =>
-      this.#routing?.api(serviceFor(config)) ?? nativeApi(serviceFor(config), here);
-    const api = apiFor(this.#config);
+      api = apiFor(this.#config);
+    };
     this.shared.set('native-grpc', () => this.#serveGrpc(api));
     this.shared.set('native-rest', () => this.#serveRest(apiFor(this.#restConfig), this.#restConfig));
     this.shared.set(AMQP10_LISTENER, async () =>

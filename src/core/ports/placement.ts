@@ -50,6 +50,11 @@ export interface Placement {
   workTarget(source: RoutingTarget): RoutingTarget;
   /** Where that work stores its progress. Undefined: in the registry. */
   progressStore(source: RoutingTarget): PartitionStore | undefined;
+  /**
+   * Whether a request that would only repeat a definition is answered from this node's copy. Many applications create their resources
+   * before every use, which must not need the controller. Elsewhere the request waits until an equal change before it is durable.
+   */
+  skipsDefinition(isRepeated: () => boolean): boolean;
   partitionOf(target: RoutingTarget): number;
   /** Whether this node serves the target now. While it does, all of `Broker` works as on a single node. */
   isHere(target: RoutingTarget): boolean;
@@ -70,11 +75,12 @@ export interface Placement {
   /**
    * Calls the node that serves the target, or returns `here` if that is this node. Rejects with `unavailable`
    * after a few seconds without a leader, or if the connection breaks, in which case the call may have run.
+   * A function encodes the body only if it is sent.
    */
   call(
     service: string,
     target: RoutingTarget,
-    body: Uint8Array,
+    body: Uint8Array | (() => Uint8Array),
     signal?: AbortSignal,
   ): Promise<Uint8Array | 'here'>;
   /** Like `call`, for a stream. It stays open when the target moves, so the serving node must end it. */
@@ -96,6 +102,7 @@ export const LOCAL_PLACEMENT: Placement = {
   },
   workTarget: () => ON_CONTROLLER,
   progressStore: () => undefined,
+  skipsDefinition: () => false,
   partitionOf: () => CONTROLLER,
   isHere: () => true,
   owns: () => true,

@@ -62,7 +62,7 @@ export async function deleteRoute(
   const deleteQueue = { do: 'delete-queue', channel: deadLetterQueueOf(name) } as const;
   await broker.change([{ do: 'remove', kind: ROUTE_KIND, key: name, expected: entry.version }, deleteQueue]);
   await running.sync();
-  await running.peers?.untilReleased([entry.value.id]);
+  await running.sharing.untilReleased(entry.value.id);
   // Its last batch may have had a dead letter.
   if (broker.queueStats(deleteQueue.channel) !== undefined && running.get(name) === undefined)
     await broker.change([deleteQueue]);

@@ -4,13 +4,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { WaitingRoute } from '../trace/route-waits.js';
 import type { RouteDefinition } from './definition.js';
 import type { RouteParts } from './parts.js';
-import {
-  ROUTE,
-  ROUTE_KIND,
-  ROUTES_SERVICE,
-  INTERNAL_SUBSCRIPTION_KIND,
-  type RouteRecord,
-} from './records.js';
+import { ROUTE, ROUTE_KIND, ROUTES_SERVICE, INTERNAL_SUBSCRIPTION_KIND } from './records.js';
 import type { RunningRoutes, Tally } from './running-routes.js';
 import type { BodyBudget } from '../../base/body-budget.js';
 import { NO_PEERS, type Peers } from '../peers.js';
@@ -51,7 +45,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
 
   join(peers: Peers): void {
     this.#peers = peers;
-    peers.serve(ROUTES_SERVICE, (question) => this.running?.sharing?.answer(question as RouteQuestion) ?? []);
+    peers.serve(ROUTES_SERVICE, (question) => this.running?.sharing.answer(question as RouteQuestion) ?? []);
   }
 
   /** Call it when the connectors have started. In a cluster, call it again when more have, or when this node begins to lead. */
@@ -129,19 +123,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
 
   /** While all routes run on one node, it is empty on the others. */
   async waitingRoutes(): Promise<readonly WaitingRoute[]> {
-    const { peers, parts } = this.running ?? {};
-    if (peers !== undefined && parts !== undefined) {
-      const all = parts.broker.registry.list<RouteRecord>(ROUTE_KIND).map(async ({ value: record }) => {
-        const status = await peers.statusOf(record.id);
-        return status?.problem === undefined ? [] : [{ ...status, problem: status.problem, record }];
-      });
-      return (await Promise.all(all)).flat();
-    }
-    return (this.running?.all ?? []).flatMap(({ record, source, route }) => {
-      const { channels, readsLog } = source;
-      const { problem } = route;
-      return problem === undefined ? [] : [{ record, channels, readsLog, problem }];
-    });
+    return this.running?.sharing.waitingRoutes() ?? [];
   }
 
   async metrics(): Promise<readonly MetricFamily[]> {

@@ -97,9 +97,13 @@ export class LogReader implements RouteSource {
     /** The log of each message. */
     const positions: LogPosition[] = [];
     const { length } = this.#partitions;
+    const partitionOf = ({ log }: LogPosition): number => this.#reading.parts.placement.partitionOf({ log });
     let bytes = 0;
     for (let i = 0; i < length && messages.length < max && bytes < BATCH.bytesMax; i++) {
-      const { position, place } = this.#partitions[this.#turn++ % length] as Partition;
+      const { position, place } = this.#partitions[this.#turn % length] as Partition;
+      // One entry can advance only the positions of one journal.
+      if (partitionOf(position) !== partitionOf(positions[0] ?? position)) break;
+      this.#turn++;
       if (!position.isReadable) continue;
       const page = await position
         .read(max - messages.length, BATCH.bytesMax - bytes)
@@ -113,8 +117,6 @@ export class LogReader implements RouteSource {
         positions.push(position);
       }
       bytes += measureBatch(page);
-      // One entry can advance only the positions of one journal.
-      if (messages.length > 0 && this.#reading.parts.placement.isPartitioned) break;
     }
     reservation.resize(bytes);
     if (messages.length === 0) return undefined;

@@ -6,6 +6,11 @@ import type { RouteParts } from './parts.js';
 import type { RouteRecord, RoutePlace } from './records.js';
 import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js';
 
+interface Source {
+  readonly channels: readonly ChannelName[];
+  readonly readsLog: boolean;
+}
+
 /** Undefined if it runs on the controller's leader, and this node does not serve as that. */
 export function placeOf(
   { placement, leads }: RouteParts,
@@ -16,12 +21,13 @@ export function placeOf(
 }
 
 /** Undefined: on the controller's leader. */
-export function choosePlace(
-  parts: RouteParts,
-  record: RouteRecord,
-  source: { readonly channels: readonly ChannelName[]; readonly readsLog: boolean },
-): RoutePlace | undefined {
-  if (!parts.placement.isSpread || record.definition.paused === true) return undefined;
+export function choosePlace(parts: RouteParts, record: RouteRecord, source: Source): RoutePlace | undefined {
+  const place = bestPlace(parts, record, source);
+  return place && parts.placement.workTarget(place) !== ON_CONTROLLER ? place : undefined;
+}
+
+function bestPlace(parts: RouteParts, record: RouteRecord, source: Source): RoutePlace | undefined {
+  if (record.definition.paused === true) return undefined;
   const to = targetName(parts, record);
   // An end that has never existed may turn out to be one that only the controller knows.
   if ([sourceName(parts, record), to].some(({ kind }) => kind === undefined || parts.needsController(kind)))

@@ -37,7 +37,7 @@ export class QueueReader implements RouteSource {
     const { parts, resource } = this.#reading;
     const stats = parts.broker.queueStats(resource.channel);
     // The counts of another node's queue may be old.
-    if (parts.placement.isPartitioned || stats?.ready !== 0)
+    if (!parts.placement.isHere({ queue: resource.channel }) || stats?.ready !== 0)
       await this.#leaseReserved(
         signal,
         max,

@@ -24,7 +24,6 @@ import { deadLetterQueueOf, ROUTE, ROUTE_KIND, type RouteRecord } from './record
 import { retryOnConflict } from '../../core/registry/conflicts.js';
 import { BY_SOURCE } from '../../core/queue-state.js';
 import type { RegistryEntry, RegistryIndex } from '../../core/registry/types.js';
-import type { RouteStatus } from './route-peers.js';
 
 const FIELDS: readonly DefinitionField[] = [
   field('name', 'text', 'Letters, digits, _, . and -. Default: made from the source and the target.', {
@@ -69,8 +68,6 @@ const FIELDS: readonly DefinitionField[] = [
   field('toKind', 'text', 'The kind of the target, if two resources have its name.', ADVANCED),
 ];
 
-const NOT_RUNNING = 'No node runs it at the moment, so its backlog is unknown. See `polymq cluster status`.';
-
 /** Routes by each channel that they link to. */
 const BY_CHANNEL: readonly RegistryIndex[] = [
   BY_SOURCE,
@@ -90,7 +87,7 @@ export function routeResources(lookup: Lookup, host: RouteHost): ConnectorResour
       linkToEnd(lookup, 'target', target),
       ...linkTo('dead-letter', NATIVE_KINDS.queue, deadLetters),
     ];
-    const flow = flowOf(host, record);
+    const flow = host.running?.sharing.flowOf(record);
     return {
       kind: ROUTE,
       id: name,
@@ -133,27 +130,6 @@ export function routeResources(lookup: Lookup, host: RouteHost): ConnectorResour
     ],
     find: () => undefined,
   };
-}
-
-function flowOf({ running }: RouteHost, { id, definition }: RouteRecord): Resource['flow'] {
-  const isPaused = definition.paused === true;
-  const peers = running?.peers;
-  if (peers !== undefined) {
-    let status: Pick<RouteStatus, 'backlog' | 'problem'> = { backlog: 0 };
-    const refresh = async (): Promise<void> => {
-      status = (await peers.statusOf(id)) ?? { backlog: 0, problem: NOT_RUNNING };
-    };
-    return { channels: [], isPaused, refresh, backlog: () => status.backlog, problem: () => status.problem };
-  }
-  const own = running?.get(definition.name);
-  return (
-    own && {
-      channels: own.source.channels,
-      isPaused,
-      backlog: () => own.source.backlog(),
-      problem: () => own.source.problem?.message ?? own.route.problem,
-    }
-  );
 }
 
 /** The routes that may link to a resource. */

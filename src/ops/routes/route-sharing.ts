@@ -1,26 +1,17 @@
+import type { Resource } from '../../connectors/kit/resources/resources.js';
+import type { WaitingRoute } from '../trace/route-waits.js';
 import type { Peers } from '../peers.js';
-import type { NameWatch } from './name-watch.js';
 import { findEndpoint, sourceName } from './names.js';
 import type { RouteParts } from './parts.js';
-import type { Readers } from './readers.js';
-import { findRoute, type RouteRecord } from './records.js';
+import { findRoute, ROUTE_KIND, type RouteRecord } from './records.js';
 import { RoutePeers, type RouteQuestion, type RouteStatus } from './route-peers.js';
-import type { RunningRoute } from './running-routes.js';
+import { localSharing, type OwnRoute, type OwnRoutes, type Sharing } from './sharing.js';
 import { placeOf } from './place.js';
 
-/** The routes of this node. */
-export interface OwnRoutes {
-  running(): readonly RunningRoute[];
-  /** Includes those whose last batch has not ended. */
-  held(): readonly RunningRoute[];
-  readonly watch: NameWatch;
-  readonly readers: Readers;
-  /** Schedules this route for reconciliation. */
-  review(id: string): void;
-}
+const NOT_RUNNING = 'No node runs it at the moment, so its backlog is unknown. See `polymq cluster status`.';
 
 /** Makes sure that each route runs on one node of a cluster at a time. Two would reorder its messages. */
-export class RouteSharing {
+export class RouteSharing implements Sharing {
   readonly #peers: RoutePeers;
   readonly #parts: RouteParts;
   readonly #own: OwnRoutes;
@@ -40,7 +31,7 @@ export class RouteSharing {
     this.#peers = new RoutePeers(peers, parts.clock, (ids) => this.#statuses(ids));
     this.#unwatch = parts.placement.watch(() => {
       if (this.#isSpread === parts.placement.isSpread) return;
-      // The cluster has just been finalized, so the routes choose their sites.
+      // The cluster has just been finalized, so the routes choose their places.
       this.#isSpread = true;
       for (const { record, source } of own.running()) {
         void source.follow();
@@ -49,18 +40,36 @@ export class RouteSharing {
     });
   }
 
-  /** Undefined while all routes run on one node. */
-  get peers(): RoutePeers | undefined {
-    return this.#isSpread ? this.#peers : undefined;
+  async untilReleased(id: string): Promise<void> {
+    if (this.#isSpread) await this.#peers.untilReleased([id]);
   }
 
-  /** Waits briefly for the node that ran this route before. The calls of one turn share their questions. */
+  flowOf(record: RouteRecord): Resource['flow'] {
+    if (!this.#isSpread) return localSharing(this.#own).flowOf(record);
+    let status: Pick<RouteStatus, 'backlog' | 'problem'> = { backlog: 0 };
+    const refresh = async (): Promise<void> => {
+      status = (await this.#peers.statusOf(record.id)) ?? { backlog: 0, problem: NOT_RUNNING };
+    };
+    const isPaused = record.definition.paused === true;
+    return { channels: [], isPaused, refresh, backlog: () => status.backlog, problem: () => status.problem };
+  }
+
+  async waitingRoutes(): Promise<readonly WaitingRoute[]> {
+    if (!this.#isSpread) return localSharing(this.#own).waitingRoutes();
+    const all = this.#parts.broker.registry.list<RouteRecord>(ROUTE_KIND).map(async ({ value: record }) => {
+      const status = await this.#peers.statusOf(record.id);
+      return status?.problem === undefined ? [] : [{ ...status, problem: status.problem, record }];
+    });
+    return (await Promise.all(all)).flat();
+  }
+
+  /** The calls of one turn share their questions. */
   async claim(id: string): Promise<void> {
     if (this.#nextClaim === undefined) {
       const ids: string[] = [];
       const held = Promise.resolve().then(() => {
         this.#nextClaim = undefined;
-        return this.peers?.untilReleased(ids, this.#belongsHere) ?? [];
+        return this.#isSpread ? this.#peers.untilReleased(ids, this.#belongsHere) : [];
       });
       this.#nextClaim = { ids, held };
     }
@@ -69,16 +78,14 @@ export class RouteSharing {
     else this.#heldElsewhere.delete(id);
   }
 
-  /** Whether the route may start after its `claim`. If not, it is claimed again. */
   isClaimed(id: string): boolean {
     if (!this.#heldElsewhere.delete(id)) return true;
     this.#own.review(id);
     return false;
   }
 
-  /** Call it when a route has changed. */
   follow(id: string): void {
-    const record = this.peers && findRoute(this.#parts.broker.registry, id);
+    const record = this.#isSpread ? findRoute(this.#parts.broker.registry, id) : undefined;
     const stopFormer = this.#followed.get(id);
     if (record === undefined) this.#followed.delete(id);
     else this.#followed.set(id, this.#follow(record));
@@ -126,7 +133,7 @@ export class RouteSharing {
 
   async #statuses(ids: readonly string[]): Promise<readonly RouteStatus[]> {
     const wanted = new Set(ids);
-    const find = (): RunningRoute[] =>
+    const find = (): OwnRoute[] =>
       this.#own.running().filter(({ record, route }) => wanted.has(record.id) && route.hasStarted);
     // The last known counts will do while a partition has no leader.
     await this.#parts.broker.refresh(find().flatMap(({ source }) => source.channels))?.catch(() => undefined);

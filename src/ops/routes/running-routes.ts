@@ -11,16 +11,12 @@ import type { InternalSubscriptionRecord } from '../../connectors/kit/resources/
 import { NameWatch } from './name-watch.js';
 import { Readers } from './readers.js';
 import { isSameRoute, ResolvedEndpoints } from './resolved-endpoints.js';
-import type { OwnRoutes, RouteSharing } from './route-sharing.js';
-import type { RoutePeers } from './route-peers.js';
+import { localSharing, type OwnRoute, type OwnRoutes, type Sharing } from './sharing.js';
 import { Supervisor } from '../../connectors/kit/delivery/supervisor.js';
 import type { Worker } from '../../connectors/kit/delivery/worker-kind.js';
 import { placeOf } from './place.js';
 
-export interface RunningRoute extends Worker<RouteRecord> {
-  readonly record: RouteRecord;
-  readonly source: LocalSource;
-  readonly route: Route;
+export interface RunningRoute extends Worker<RouteRecord>, OwnRoute {
   /** Resolves when its internal subscription is open and it takes messages. */
   readonly started: Promise<void>;
 }
@@ -38,8 +34,7 @@ export class RunningRoutes {
   readonly parts: RouteParts;
   /** By the id of the route. */
   readonly tallies: Map<string, Tally>;
-  /** Only in a cluster with several partitions. */
-  readonly sharing: RouteSharing | undefined;
+  readonly sharing: Sharing;
   /** Its keys are the ids of the routes, which stay when a route is renamed. */
   readonly #supervisor: Supervisor<RouteRecord, RunningRoute>;
   /** The routes that were running at the last `pause`. */
@@ -58,13 +53,18 @@ export class RunningRoutes {
   #timer: Timer | undefined;
   #loggedFailure: string | undefined;
 
-  constructor(parts: RouteParts, tallies: Map<string, Tally>, share?: (own: OwnRoutes) => RouteSharing) {
+  constructor(
+    parts: RouteParts,
+    tallies: Map<string, Tally>,
+    share: (own: OwnRoutes) => Sharing = localSharing,
+  ) {
     this.tallies = tallies;
     this.parts = parts;
     this.#watch = new NameWatch(parts);
     this.#readers = new Readers(parts);
     const { registry } = parts.broker;
-    const sharing = share?.({
+    const sharing = share({
+      get: (id) => this.#supervisor.get(id),
       running: () => this.all,
       held: () => this.#supervisor.all(),
       watch: this.#watch,
@@ -82,8 +82,8 @@ export class RunningRoutes {
         placeOf: (record) => placeOf(parts, record),
         isSame: isSameRoute,
         isExclusive: true,
-        ...(sharing && { prepare: ({ id }) => sharing.claim(id) }),
-        start: (record) => (sharing?.isClaimed(record.id) === false ? undefined : this.#start(record)),
+        prepare: ({ id }) => sharing.claim(id),
+        start: (record) => (sharing.isClaimed(record.id) ? this.#start(record) : undefined),
       },
     );
     this.#unwatch = [
@@ -103,11 +103,6 @@ export class RunningRoutes {
 
   get all(): readonly RunningRoute[] {
     return Array.from(this.#supervisor.entries(), ([, running]) => running);
-  }
-
-  /** Undefined while all routes run on one node. */
-  get peers(): RoutePeers | undefined {
-    return this.sharing?.peers;
   }
 
   get(name: string): RunningRoute | undefined {
@@ -151,7 +146,7 @@ export class RunningRoutes {
     this.#state = 'stopped';
     for (const unwatch of this.#unwatch) unwatch?.();
     this.#watch.stop();
-    this.sharing?.stop();
+    this.sharing.stop();
     await this.pause();
   }
 
@@ -204,7 +199,7 @@ export class RunningRoutes {
     const changed = [...this.#changed];
     this.#changed.clear();
     for (const id of changed) {
-      this.sharing?.follow(id);
+      this.sharing.follow(id);
       supervisor.review(id);
     }
     await Promise.all(changed.map((id) => supervisor.settled(id).then(() => supervisor.get(id)?.started)));

@@ -27,9 +27,15 @@ async function worldWithSubscription(): Promise<World> {
   return world;
 }
 
+function joined(services: ConstructorParameters<typeof Expiration>[0]): Expiration {
+  const expiration = new Expiration(services);
+  expiration.join();
+  return expiration;
+}
+
 /** Another node of the same cluster, which has not served any call. */
 function otherNode({ services }: World, isHere: boolean): Expiration {
-  return new Expiration({
+  return joined({
     ...services,
     subscriptions: new Subscriptions(services),
     placement: placed(() => isHere),
@@ -53,7 +59,7 @@ describe('a subscription of a partition that moves', () => {
     ['too soon to be written down', 50 * MINUTE_MS],
   ])('lives for its whole time after a use on the previous leader, %s', async (_, restMs) => {
     const world = await worldWithSubscription();
-    new Expiration({ ...world.services, placement: placed(() => true) });
+    joined({ ...world.services, placement: placed(() => true) });
     world.clock.advance(restMs);
     await world.pull('work');
     await ticks();
@@ -75,11 +81,11 @@ describe('a subscription of a partition that moves', () => {
     const state = { keyedPartitions: () => [1], storeOf: () => store };
     const placement = { ...placed(() => true), progressStore: () => store, state } as unknown as Placement;
     const records = () => [broker, store].map(({ registry }) => registry.count('gcp.activity'));
-    new Expiration({ ...world.services, placement });
+    joined({ ...world.services, placement });
     world.clock.advance(DAY_MS - MINUTE_MS);
     await world.pull('work');
     await expect.poll(records).toEqual([0, 1]);
-    const next = new Expiration({
+    const next = joined({
       ...world.services,
       subscriptions: new Subscriptions(world.services),
       placement,

@@ -87,7 +87,7 @@ export class FakePlacements {
         return () => this.#handlers.delete(node);
       },
       call: async (_, __, body, signal = new AbortController().signal) =>
-        isHere() ? 'here' : this.#server().call(body, signal),
+        isHere() ? 'here' : this.#server().call(typeof body === 'function' ? body() : body, signal),
       open: () => Promise.resolve(isHere() ? 'here' : this.#open()),
     };
   }

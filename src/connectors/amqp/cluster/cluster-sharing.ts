@@ -37,7 +37,7 @@ import { CONSUMED, consumedKey, TRANSIENT_VHOSTS, vhostChange } from '../topolog
 import { followSharedVhosts } from './vhosts.js';
 import { recount } from '../channel/remote-queue.js';
 import { queueLock } from '../topology/lock-names.js';
-import type { LeaseToken } from '../../../core/queue-types.js';
+import type { LeaseToken, MessageSelector } from '../../../core/queue-types.js';
 import type { Wants, Suffice, ListedClient } from '../model/clients.js';
 
 /**
@@ -227,6 +227,10 @@ export class ClusterSharing implements Sharing {
 
   noteConsumer(vhost: Vhost, queue: Queue): void {
     this.#uses.noteConsumer(vhost, queue);
+  }
+
+  select(selectorSource: string, compile: () => MessageSelector): ReturnType<Sharing['select']> {
+    return this.isShared ? { selectorSource } : this.#local.select(selectorSource, compile);
   }
 
   beforeDeclare(vhost: Vhost, queue: Queue): Promise<void> | undefined {

@@ -65,12 +65,10 @@ export class DelayQueues implements Delays {
   }
 
   queuesOf(vhost: Vhost): readonly [Queue] | undefined {
-    const { broker, supervise, topology } = this.#context;
+    const { broker, supervise } = this.#context;
     // In a finalized cluster every node fills the queues, and the controller's leader routes their messages.
-    const queues =
-      this.#needed.get(vhost.name)?.queues ??
-      (topology.sharing.isShared ? ([internalQueue(NAME, this.#channelOf(vhost))] as const) : undefined);
-    if (queues !== undefined && broker.queueStats(queues[0].channel) !== undefined) return queues;
+    const queues = this.#needed.get(vhost.name)?.queues ?? [internalQueue(NAME, this.#channelOf(vhost))];
+    if (broker.queueStats(queues[0].channel) !== undefined) return queues;
     supervise(this.review(vhost));
     return undefined;
   }

@@ -43,6 +43,7 @@ export function localSharing(broker: Broker, topology: Topology): Sharing {
 
     lastUse: (queue) => lastUseOf(broker, queue),
     noteConsumer: nothing,
+    select: (_source, compile) => ({ selector: compile() }),
     beforeDeclare: nothing,
     afterCancel: nothing,
     beforeCancelNotice: nothing,

@@ -9,7 +9,12 @@ import type { Clock } from '../../../base/clock.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { Holder } from '../../../base/memory/holder.js';
 import type { PublishGrant } from '../../../core/access/grants.js';
-import type { LeaseToken, ResourceAlarm } from '../../../core/queue-types.js';
+import type {
+  ConsumeRequest,
+  LeaseToken,
+  MessageSelector,
+  ResourceAlarm,
+} from '../../../core/queue-types.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { Locks } from './name-locks.js';
 import type { BrokerError } from '../../../core/errors.js';
@@ -158,6 +163,8 @@ export interface Sharing {
   /** Like `lastUseOf`, for the clients of all nodes. */
   lastUse(queue: Queue): number | Promise<number>;
   noteConsumer(vhost: Vhost, queue: Queue): void;
+  /** A consumer's filter: compiled here, or as its source for the queue's leader. */
+  select(source: string, compile: () => MessageSelector): Pick<ConsumeRequest, 'selector' | 'selectorSource'>;
   /** Fetches the counts with which `queue.declare` is answered. */
   beforeDeclare(vhost: Vhost, queue: Queue): Promise<void> | undefined;
   /** Waits until the queues' leaders know that consumers have ended. */

@@ -10,7 +10,6 @@ import { queueOfArn, readMoveTaskHandle } from '../sqs/redrive/move-task-handle.
 import { resourceKeyOf, topicOf } from '../sns/arn.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { TopicContext } from '../sns/topics/topic-registry.js';
-import { skipsRepeatedDefinitions } from '../shared/context.js';
 
 /** Where a request must run in a cluster. */
 export interface Route {
@@ -110,7 +109,7 @@ function atWorker({ services }: Call<TopicContext>, queue: ChannelName): Route {
 
 /** Many clients create a resource before each use. If it exists, that is only a read. */
 function creation(exists: (call: Call<TopicContext>) => boolean): Rule {
-  return (call) => (skipsRepeatedDefinitions(call.services) && exists(call) ? undefined : CONTROLLER);
+  return (call) => (call.services.placement.skipsDefinition(() => exists(call)) ? undefined : CONTROLLER);
 }
 
 function hasQueue({ services: { config, queues }, input }: Call<TopicContext>): boolean {

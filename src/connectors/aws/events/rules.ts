@@ -13,7 +13,7 @@ import { partsOfRuleKey, ruleArn, ruleKey } from '../event-model/events/names.js
 import { ownedRule, ruleRunAs } from '../event-model/events/owners.js';
 import { RULE_KIND, type RuleRecord, type RuleTarget } from '../event-model/events/records.js';
 import { hasNewDestination } from '../event-model/target-access.js';
-import { type AwsContext, skipsRepeatedDefinitions } from '../shared/context.js';
+import { type AwsContext } from '../shared/context.js';
 
 /** The most to which AWS raises its quota. */
 const RULES_PER_BUS_MAX = 2_000;
@@ -59,7 +59,7 @@ export async function updateRule(
   fields: Partial<RuleRecord>,
 ): Promise<void> {
   const updated = { ...value, ...fields };
-  if (skipsRepeatedDefinitions(services) && JSON.stringify(updated) === JSON.stringify(value)) return;
+  if (services.placement.skipsDefinition(() => JSON.stringify(updated) === JSON.stringify(value))) return;
   await services.broker.change([{ do: 'put', kind: RULE_KIND, key, value: updated, expected: version }]);
 }
 

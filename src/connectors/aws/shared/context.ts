@@ -30,11 +30,3 @@ export interface AwsContext {
   /** The base URL of links when no request shows which host the client used: the advertised URL, or else the certificate's host or localhost. */
   readonly origin: () => string;
 }
-
-/**
- * Whether a request that only repeats an existing definition is answered without the controller. Many applications create their
- * resources at every start, or before every use. Until a cluster is finalized, its controller handles these as in earlier releases.
- */
-export function skipsRepeatedDefinitions({ placement }: AwsContext): boolean {
-  return placement.isSpread;
-}

@@ -51,7 +51,7 @@ export function gcpRouting(
   const creation =
     (find: (name: string) => unknown) =>
     ({ name }: { readonly name: string }): RoutingTarget | undefined =>
-      placement.isSpread && name !== '' && find(name) !== undefined ? undefined : ON_CONTROLLER;
+      placement.skipsDefinition(() => name !== '' && find(name) !== undefined) ? undefined : ON_CONTROLLER;
   targets['createTopic'] = creation((name) => catalog.topic(projects.keyOf(name, 'topics')));
   targets['createSubscription'] = creation((name) =>
     catalog.subscription(projects.keyOf(name, 'subscriptions')),

@@ -41,10 +41,16 @@ export class Expiration {
   readonly #noting = new Set<string>();
   /** Unix ms of the last `renew`. */
   #renewedAt = 0;
+  #unseenUse: (info: SubscriptionInfo, now: number) => number = () => 0;
 
   constructor(services: Services) {
     this.#services = services;
-    if (!services.placement.isPartitioned) return;
+  }
+
+  /** Call it if other nodes may take over subscriptions, and have served them before. */
+  join(): void {
+    const services = this.#services;
+    this.#unseenUse = (info, now) => this.#useByPredecessor(info, now);
     services.subscriptions.onUse((info, now) => this.#used(info, now));
     services.catalog.onSubscription((id, info) => {
       if (info === undefined) this.#ledSince.delete(id);
@@ -119,8 +125,7 @@ export class Expiration {
   }
 
   /** The latest time at which a previous leader may have seen a use without storing it. */
-  #unseenUse(info: SubscriptionInfo, now: number): number {
-    if (!this.#services.placement.isPartitioned) return 0;
+  #useByPredecessor(info: SubscriptionInfo, now: number): number {
     const since = this.#ledSince.get(info.id) ?? now;
     this.#ledSince.set(info.id, since);
     return Math.min(since, this.#noted(info) + NOTE_EVERY_MS + GCP_LIMITS.tidyMs);

@@ -15,12 +15,11 @@ export class PlaceWatch {
   readonly #channels = new Map<string, string>();
   readonly #keysByChannel = new Map<string, Set<string>>();
   readonly #due = new Set<string>();
-  #stops: readonly (() => void)[] = [];
+  #stops: readonly (() => void)[];
 
   constructor(parts: Parts, review: (key: string) => void) {
     this.#parts = parts;
     this.#review = review;
-    if (!parts.placement.isPartitioned) return;
     this.#stops = [
       parts.placement.watch(() => this.#changed(this.#channels.keys())),
       parts.broker.registry.watch(CHANNEL_NAMES, (name) =>

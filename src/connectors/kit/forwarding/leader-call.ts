@@ -55,12 +55,13 @@ export class LeaderCall<Request, Answer> {
   /** Rejects like `Placement.call`. */
   async call(target: RoutingTarget, request: Request, signal?: AbortSignal): Promise<Answer> {
     const service = this.#service;
-    const mayBeRemote = service.needsFinalizedCluster
-      ? this.#placement.isSpread
-      : this.#placement.isPartitioned;
-    const bytes = mayBeRemote
-      ? await this.#placement.call(service.name, target, service.request.encode(request), signal)
-      : 'here';
+    if (service.needsFinalizedCluster && !this.#placement.isSpread) return service.run(request, signal);
+    const bytes = await this.#placement.call(
+      service.name,
+      target,
+      () => service.request.encode(request),
+      signal,
+    );
     return bytes === 'here' ? service.run(request, signal) : service.answer.decode(bytes);
   }
 }

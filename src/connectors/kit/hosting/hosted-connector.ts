@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { BrokerError } from '../../../core/errors.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import type { ChannelPrefix } from '../channel-prefixes.js';
 import type { ClientConnection } from '../../../transport/net/client-connection.js';
 import type {
@@ -121,6 +122,7 @@ export class HostedConnector implements Connector {
     this.#requireRunning();
     await this.#serverStart.run(async () => {
       await loaded.server.start?.();
+      if (this.#context.placement.isPartitioned) await loaded.server.join?.();
       if (this.#savedOnLoad !== undefined) this.#savedOnLoad.own ??= loaded.server.saveResources?.();
     });
     this.#requireRunning();
@@ -164,8 +166,8 @@ export class HostedConnector implements Connector {
       const logIn: SessionContext['logIn'] = async (credentials) => {
         const client = await context.logIn(credentials);
         const recorded = this.#recordUse();
-        // In a cluster, the record waits for the controller. Until then, the protocol's resources show that it is used.
-        if (!this.#context.placement.isPartitioned || !this.#use.isUsed) await recorded;
+        // Another node's controller may be away. Until it has the record, the protocol's resources show that it is used.
+        if (this.#context.placement.isHere(ON_CONTROLLER) || !this.#use.isUsed) await recorded;
         return client;
       };
       return open({ ...context, logIn });

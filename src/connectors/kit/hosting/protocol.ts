@@ -51,6 +51,8 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
   restore?(): Promise<void>;
   /** Begins the work that every node does. The hooks of all connectors that the store needs are installed by now. */
   start?(): Promise<void>;
+  /** Follows `start` in a cluster with several partitions. It loads and starts the code that works with the other nodes. */
+  join?(): Promise<void>;
   /** Creates the resources of the configuration, on the controller's leader. A reset may call it again. */
   declare(): Promise<void>;
   /** Begins the work that one node does for the whole cluster. */

@@ -75,7 +75,6 @@ export class ResourceManager {
   async withReaders(
     select: (collection: ResourceCollection) => ReaderQuery | undefined,
   ): Promise<ResourceManager> {
-    if (!this.#placement.isPartitioned) return this;
     const complete = async (collection: ResourceCollection): Promise<ResourceCollection> => {
       const query = collection.readers && select(collection);
       return query === undefined

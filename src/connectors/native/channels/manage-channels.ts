@@ -81,19 +81,17 @@ export async function createChannel(
   type: ChannelType,
   name: string,
 ): Promise<undefined> {
-  const { broker, client, clock } = service;
+  const { broker, client, clock, placement } = service;
   const channel = check(type, name);
   // Checked even if the channel exists, or any client could find out whether it does.
   requireNeeds(client, CHANNEL_RIGHTS['create-channel'].needs, { kind: KIND_OF[type], channel });
-  // Repeating a creation must not need the controller.
-  const { isSpread } = service.placement;
   switch (type) {
     case 'queues':
-      if (isSpread && broker.queueStats(channel) !== undefined) return;
+      if (placement.skipsDefinition(() => broker.queueStats(channel) !== undefined)) return;
       await broker.change([{ do: 'create-queue', channel, ifMissing: true }]);
       return;
     case 'events_store':
-      if (isSpread && broker.logStats(channel) !== undefined) return;
+      if (placement.skipsDefinition(() => broker.logStats(channel) !== undefined)) return;
       await broker.change([{ do: 'create-log', channel, ifMissing: true }]);
       return;
     default: {

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type Placement, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { ConnectorContext } from '../../kit/connector.js';
 import type { MethodDefinition } from '../../../transport/grpc/service-definition.js';
 import { RoutedCalls } from '../../kit/forwarding/grpc/index.js';
@@ -41,7 +41,7 @@ export class NativeRouting {
     const api = nativeApi(service, (own, call) => new FollowingSubscriber(own, call, this.#read).start());
     const handlers = this.calls.wrap({
       ...api,
-      targets: { SendRequest: (request: Request) => targetOfRequest(request, service.placement.isSpread) },
+      targets: { SendRequest: (request: Request) => targetOfRequest(request, service.placement) },
       waiting: new Set(['SendRequest']),
       open: OPEN_METHODS,
     });
@@ -51,10 +51,10 @@ export class NativeRouting {
 
 function targetOfRequest(
   { channel, requestType, cacheKey, metadata }: Request,
-  isSpread: boolean,
+  placement: Placement,
 ): RoutingTarget | undefined {
   if (channel === MANAGEMENT_CHANNEL)
-    return isSpread && metadata === 'create-channel' ? undefined : ON_CONTROLLER;
+    return placement.skipsDefinition(() => metadata === 'create-channel') ? undefined : ON_CONTROLLER;
   if (requestType !== RequestType.query || cacheKey === '') return undefined;
-  return isSpread ? { key: cacheKey } : ON_CONTROLLER;
+  return placement.workTarget({ key: cacheKey });
 }

@@ -106,7 +106,7 @@ export class Entities {
       this.#check(client, entity);
       const internalSubscriptions = kind === 'topic' ? topicInternalSubscriptions(this.#context, entity) : [];
       await ownBroker.change([...creationOf(entity, record, topic), ...internalSubscriptions]);
-      if (kind === 'topic' && this.#context.placement.isPartitioned)
+      if (kind === 'topic')
         await untilSubscribed(
           { broker: ownBroker, clock },
           { kind: 'servicebus-topic', id: entity.key, channel: entity.channel },

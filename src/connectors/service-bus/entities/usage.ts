@@ -55,6 +55,7 @@ export class Usage {
   #timer: Timer | undefined;
   #sweeping: Promise<void> | undefined;
   #isStopped = false;
+  #share: (entity: Entity, now: number) => void = () => undefined;
 
   constructor(context: ServerContext, entities: Entities) {
     this.#context = context;
@@ -76,13 +77,18 @@ export class Usage {
 
   /** Reports a use that may not reach the entity's queue, such as a send to a topic or a peek. */
   touch(entity: Entity): void {
-    const { clock, placement } = this.#context;
-    const now = clock.now();
+    const now = this.#context.clock.now();
     this.#touchedAt.set(entity.key, now);
-    if (!placement.isPartitioned || now - this.#sharedAt(entity) < STORE_EVERY_MS || idleMsOf(entity) === 0)
-      return;
-    if (placement.isSpread) this.#reports.send(entity);
-    else this.#store(entity.key, now);
+    this.#share(entity, now);
+  }
+
+  /** From now on, the entity's leader hears of the uses that only this node has seen. */
+  join(): void {
+    this.#share = (entity, now) => {
+      if (now - this.#sharedAt(entity) < STORE_EVERY_MS || idleMsOf(entity) === 0) return;
+      if (this.#context.placement.isSpread) this.#reports.send(entity);
+      else this.#store(entity.key, now);
+    };
   }
 
   /** The last use that was stored or reported. 0 = none. */

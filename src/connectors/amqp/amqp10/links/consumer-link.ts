@@ -113,15 +113,15 @@ class ConsumerLink {
   /** The messages that do not match stay in the queue for other consumers. */
   #select(queue: Queue, selectorSource: string): void {
     const { session, context } = this.#connection;
-    const { isShared } = session.sharing;
-    if (!isShared && isRemote(session, queue))
+    const selection = session.sharing.select(selectorSource, () =>
+      decodeSelector(selectorSource, context.clock),
+    );
+    if (selection.selector !== undefined && isRemote(session, queue))
       throw new AmqpError(
         CONDITIONS.notImplemented,
         `Queue '${queue.name}' cannot be filtered, because it is an alias of a queue on another node`,
       );
-    this.#channel.model.selector = isShared
-      ? { selectorSource }
-      : { selector: decodeSelector(selectorSource, context.clock) };
+    this.#channel.model.selector = selection;
   }
 
   #warnOfIgnored({ name: queue }: Queue, applied: Filters['applied']): void {

@@ -38,10 +38,9 @@ export class RoutedCalls {
     );
   }
 
-  /** Starts serving calls from other nodes. Call it before the connector listens. */
+  /** Starts serving calls from other nodes. Call it in `ProtocolServer.join`. */
   async start(): Promise<void> {
     const { placement } = this.#options.context;
-    if (!placement.isPartitioned) return;
     const { Router } = await import('./router.js');
     if (!this.#isStopped) this.#router ??= new Router(this.#options, placement, this.#methods);
   }
