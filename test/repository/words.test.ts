@@ -22,6 +22,7 @@ const OLDER_WORDS: readonly (readonly [pattern: string, use: string])[] = [
   ['(queue|channel) famil(y|ies)', 'grouped queue'],
   ['sub ?channels?', 'message group'],
   ['loud (groups?|tenants?)', 'noisy'],
+  ['arrival faults?|(stored|copy|serve) arrivals?', 'enqueue'],
   ['hand ?outs?', 'dispatch'],
   ['give back', 'requeue, release'],
   ['bur(y|ies|ied) (a|the) messages?', 'dead-letter'],

@@ -5,7 +5,7 @@ import type { Grant, GrantContent } from '../queue/fault-hooks.js';
 import { placeOf } from '../queue/reports/reporting.js';
 import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
 import type { Delivery, LeaseToken, Settlement } from '../queue-types.js';
-import type { MessageFaultParts } from './arrival-faults.js';
+import type { MessageFaultParts } from './enqueue-faults.js';
 import type { FaultSubject } from './fault-reports.js';
 
 /** Most extra deliveries to remember for one queue. Settling a forgotten one fails like settling an expired lease. */

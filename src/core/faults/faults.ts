@@ -8,7 +8,7 @@ import type { FaultHooks } from '../queue/fault-hooks.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { LeaseToken, SendOutcome } from '../queue-types.js';
-import { ArrivalFaults } from './arrival-faults.js';
+import { EnqueueFaults } from './enqueue-faults.js';
 import { CallFaults } from './call-faults.js';
 import { Duplicates } from './duplicates.js';
 import { FaultReports, type FaultSubject } from './fault-reports.js';
@@ -41,7 +41,7 @@ export class Faults {
   readonly #rules = new FaultRules();
   readonly #scope: FaultScope;
   readonly #reports: FaultReports;
-  readonly #arrivals: ArrivalFaults;
+  readonly #enqueues: EnqueueFaults;
   readonly #duplicates: Duplicates;
   /** Reasons to report when a message with this body object is stored. */
   readonly #pendingReports = new WeakMap<Uint8Array, string>();
@@ -56,7 +56,7 @@ export class Faults {
     this.#core = core;
     this.#scope = scope;
     this.#reports = reports;
-    this.#arrivals = new ArrivalFaults(parts);
+    this.#enqueues = new EnqueueFaults(parts);
     this.#duplicates = new Duplicates(parts, queues.deadLetters);
     this.consumers = new Consumers(scope, realTime(core.clock), findSubscribers, this.outage);
     this.calls = new CallFaults({
@@ -170,7 +170,7 @@ export class Faults {
       const original = parentId ?? message.copyOf ?? message;
       if (source !== undefined && !publications.has(original))
         publications.set(original, publicationTo(source));
-      this.#arrivals.arrived(outcome.queue, outcome.slot, publications.get(original));
+      this.#enqueues.enqueued(outcome.queue, outcome.slot, publications.get(original));
     }
   }
 
@@ -189,12 +189,12 @@ export class Faults {
         const publications = new Map([...logAt].map(([position, log]) => [position, publicationTo(log)]));
         for (const [i, slot] of slots.entries()) {
           const publication = publications.get(this.#core.queues.table.position(slot));
-          this.#arrivals.arrived(queues[i] as Queue, slot, publication);
+          this.#enqueues.enqueued(queues[i] as Queue, slot, publication);
         }
       },
       dispatch: (...parts) => this.#duplicates.dispatch(...parts),
       settleDuplicate: (token, settlement) => this.#duplicates.settle(token, settlement),
-      isHolding: (slot) => this.#arrivals.isHolding(slot),
+      isHolding: (slot) => this.#enqueues.isHolding(slot),
       refusalOfReceives: ({ base }) => this.refusalOfReceives(base.name),
     };
   }

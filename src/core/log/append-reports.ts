@@ -4,13 +4,13 @@ import type { OutgoingMessage } from '../message.js';
 import { MessageView, mintedId, type EncodedMessage } from '../message-codec.js';
 import { newEvent } from '../ports/observer.js';
 import {
-  arrivalOf,
+  enqueueOf,
   firstEvent,
   reportEnqueued,
   reportNotEnqueued,
   reportPublished,
-  type Arrival,
-} from '../queue/reports/arrivals.js';
+  type Enqueue,
+} from '../queue/reports/enqueues.js';
 import { placeOf, Sent } from '../queue/reports/reporting.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { EventLog } from './event-log.js';
@@ -40,20 +40,20 @@ export class AppendReport {
   emit(runs: readonly { log: EventLog; at: number; first: number; end: number }[]): void {
     const core = this.#core;
     const at = core.clock.now();
-    const appended: ({ readonly sent: Sent; readonly arrival: Arrival } | undefined)[] = [];
+    const appended: ({ readonly sent: Sent; readonly enqueue: Enqueue } | undefined)[] = [];
     for (const { log, at: start, first, end } of runs) {
       const place = log.deleted ? undefined : core.events.placeOf(log, 'log');
       for (let sequence = first; place !== undefined && sequence < end; sequence++) {
         const index = start + sequence - first;
         const sent = this.#sent(this.#events[index] as OutgoingMessage, log, sequence);
-        const arrival = arrivalOf(sent, place, at);
-        this.#reportAppended(log, arrival, sent.message.clientId);
-        appended[index] = { sent, arrival };
+        const enqueue = enqueueOf(sent, place, at);
+        this.#reportAppended(log, enqueue, sent.message.clientId);
+        appended[index] = { sent, enqueue };
       }
     }
     for (const routed of this.routed) {
       const parent = appended[routed.index];
-      if (parent !== undefined) this.#reportCopy(routed, parent.sent, parent.arrival);
+      if (parent !== undefined) this.#reportCopy(routed, parent.sent, parent.enqueue);
     }
   }
 
@@ -68,21 +68,21 @@ export class AppendReport {
   }
 
   /** A dead letter that reaches a topic is published there. A log that consumers read directly enqueues its messages. */
-  #reportAppended(log: EventLog, arrival: Arrival, client: string | undefined): void {
-    const { hasTopics } = arrival.place.view;
-    const isFromClient = !this.#areForwarded && arrival.provenance?.source === undefined;
-    if (hasTopics || isFromClient) reportPublished(this.#core, arrival, client);
-    if (!hasTopics) this.#core.events.emit(firstEvent('enqueued', arrival));
+  #reportAppended(log: EventLog, enqueue: Enqueue, client: string | undefined): void {
+    const { hasTopics } = enqueue.place.view;
+    const isFromClient = !this.#areForwarded && enqueue.provenance?.source === undefined;
+    if (hasTopics || isFromClient) reportPublished(this.#core, enqueue, client);
+    if (!hasTopics) this.#core.events.emit(firstEvent('enqueued', enqueue));
     else if (log.targets.length === 0)
       reportNotEnqueued(
         this.#core,
-        { ...arrival, provenance: undefined },
+        { ...enqueue, provenance: undefined },
         'unrouted',
         'the topic has no subscriptions',
       );
   }
 
-  #reportCopy(routed: Routed, sent: Sent, parent: Arrival): void {
+  #reportCopy(routed: Routed, sent: Sent, parent: Enqueue): void {
     const core = this.#core;
     const place =
       'queue' in routed
@@ -93,12 +93,12 @@ export class AppendReport {
     const isSameView = place.view === parent.place.view;
     const id = isSameView ? parent.id : sent.idAt(place);
     const content = isSameView ? parent.content : sent.contentAt(place);
-    const arrival = { at: parent.at, place, id, provenance, content, publication: parent.publication };
-    if ('queue' in routed) reportEnqueued(core, arrival, routed.queue, routed.slot);
+    const enqueue = { at: parent.at, place, id, provenance, content, publication: parent.publication };
+    if ('queue' in routed) reportEnqueued(core, enqueue, routed.queue, routed.slot);
     else if (routed.base === undefined)
-      reportNotEnqueued(core, arrival, 'target-missing', "the subscription's queue does not exist");
+      reportNotEnqueued(core, enqueue, 'target-missing', "the subscription's queue does not exist");
     else {
-      const event = firstEvent('filtered', arrival);
+      const event = firstEvent('filtered', enqueue);
       event.reason = routed.target.explain?.(sent);
       core.events.emit(event);
     }

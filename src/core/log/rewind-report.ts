@@ -1,5 +1,5 @@
 import type { CoreContext } from '../core-context.js';
-import { expectCopy, reportArrived } from '../queue/reports/arrivals.js';
+import { expectCopy, reportArrived } from '../queue/reports/enqueues.js';
 import { countDrops, reportDrop } from '../queue/reports/drops.js';
 import { BULK_EVENTS_MAX, isReporting, placeOf } from '../queue/reports/reporting.js';
 import type { Queue } from '../queue/state/grouped-queue.js';

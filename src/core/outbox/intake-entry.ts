@@ -17,7 +17,7 @@ import type { Address, Handling } from '../queue/enqueue/outbox-port.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { DeadLetterCopy } from '../dead-letter-types.js';
 import type { Addresses } from './addresses.js';
-import { duplicateReason, reportEnqueued, reportNotEnqueued } from '../queue/reports/arrivals.js';
+import { duplicateReason, reportEnqueued, reportNotEnqueued } from '../queue/reports/enqueues.js';
 import { isReporting } from '../queue/reports/reporting.js';
 import { isFull } from './full-queues.js';
 import { reportReceived } from './intake-reports.js';
@@ -114,9 +114,9 @@ export class IntakeEntry {
       else if (first === undefined) this.#enqueue(queue, message, { handling: envelope, at, view });
       else {
         countDrops(core, queue, 'duplicate');
-        const arrival = isReporting(core) ? reportReceived(core, queue.name, view, envelope) : undefined;
-        if (arrival !== undefined)
-          reportNotEnqueued(core, arrival, 'duplicate', duplicateReason(envelope.dedupId, first.id));
+        const enqueue = isReporting(core) ? reportReceived(core, queue.name, view, envelope) : undefined;
+        if (enqueue !== undefined)
+          reportNotEnqueued(core, enqueue, 'duplicate', duplicateReason(envelope.dedupId, first.id));
       }
     }
   }
@@ -160,8 +160,8 @@ export class IntakeEntry {
     const { core } = this.#parts;
     const { queues, pipeline } = core;
     const slot = this.#store(queue, enqueued, message, () => {
-      const arrival = isReporting(core) ? reportReceived(core, queue.name, view, handling) : undefined;
-      if (arrival !== undefined) reportEnqueued(core, arrival, queue, slot);
+      const enqueue = isReporting(core) ? reportReceived(core, queue.name, view, handling) : undefined;
+      if (enqueue !== undefined) reportEnqueued(core, enqueue, queue, slot);
     });
     addEarlierDeliveries(queues.table, pipeline.main, { queue, slot, count: handling.deliveries ?? 0 });
     if (enqueued.dedupId === '') return;

@@ -1,7 +1,7 @@
 import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
 import { MessageView } from '../message-codec.js';
-import { reportNotEnqueued } from '../queue/reports/arrivals.js';
+import { reportNotEnqueued } from '../queue/reports/enqueues.js';
 import { isReporting } from '../queue/reports/reporting.js';
 import { RecordType } from '../records/records.js';
 import { CONTROLLER, type PeerPartitions } from '../ports/peer-partitions.js';
@@ -112,9 +112,9 @@ export class Intake {
       const { core } = this.#parts;
       const message = new MessageView(outboxMessage.content, core.translators);
       core.events.countDrops('deleted', 1);
-      const arrival = isReporting(core) ? reportReceived(core, to, message, envelope) : undefined;
-      if (arrival !== undefined)
-        reportNotEnqueued(core, arrival, 'deleted', 'its target was deleted while it was on its way');
+      const enqueue = isReporting(core) ? reportReceived(core, to, message, envelope) : undefined;
+      if (enqueue !== undefined)
+        reportNotEnqueued(core, enqueue, 'deleted', 'its target was deleted while it was on its way');
       return undefined;
     }
     if (partition !== this.#peerPartitions.partition) {

@@ -10,7 +10,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type { MessageEvent, ProtocolView } from '../../core/ports/observer.js';
 import { runWaiting, type WaitingSteps } from '../messages/decode/waiting-steps.js';
 import type { ChannelPattern } from '../test-api/channel-pattern.js';
-import { arrivalJson, copyArrival, isArrival, type Arrival } from './arrivals.js';
+import { watchedJson, copyWatched, isWatched, type WatchedCopy } from './watched-messages.js';
 import { readPattern } from './names.js';
 import { WATCH_LIMITS, type WatchAnswer, type WatchParts, type WatchRequest } from './types.js';
 
@@ -23,7 +23,7 @@ export class NodeWatch {
   readonly #pattern: ChannelPattern;
   /** The views of the matching channels, and null for other channels. Aliases change, so every question clears it. */
   readonly #known = new Map<ChannelName, ProtocolView | null>();
-  readonly #buffer = new Map<number, Arrival>();
+  readonly #buffer = new Map<number, WatchedCopy>();
   readonly #bufferBytesMax: number;
   readonly #holder: Holder;
   readonly #slice = new Slice();
@@ -76,7 +76,7 @@ export class NodeWatch {
     if (event.event !== 'published' && event.event !== 'enqueued') return;
     const { resource: channel, resourceKind: kind = 'queue' } = event;
     const view = this.#viewIfWatched(channel);
-    if (view === null || !isArrival(event, view) || !this.#client.may({ kind, access: 'read', channel }))
+    if (view === null || !isWatched(event, view) || !this.#client.may({ kind, access: 'read', channel }))
       return;
     this.#wake?.();
     this.#wake = undefined;
@@ -88,9 +88,9 @@ export class NodeWatch {
     if (part?.matches(event.content?.().readProperties?.()[part.property] ?? '') === false) return;
     const number = this.#next++;
     if (this.#holder.bytes >= this.#holder.bufferBytes(this.#bufferBytesMax)) return;
-    const arrival = copyArrival(event, this.#client);
-    this.#holder.charge('unstored', arrival.bytes + HELD_MESSAGE_BYTES);
-    this.#buffer.set(number, arrival);
+    const copy = copyWatched(event, this.#client);
+    this.#holder.charge('unstored', copy.bytes + HELD_MESSAGE_BYTES);
+    this.#buffer.set(number, copy);
   }
 
   #viewIfWatched(channel: ChannelName): ProtocolView | null {
@@ -104,12 +104,12 @@ export class NodeWatch {
   *#take(): WaitingSteps<WatchAnswer> {
     const messages = [];
     let bytes = 0;
-    for (const [number, arrival] of this.#buffer) {
+    for (const [number, copy] of this.#buffer) {
       this.#buffer.delete(number);
-      this.#holder.release('unstored', arrival.bytes + HELD_MESSAGE_BYTES);
-      const message = yield* arrivalJson(arrival, this.#decoders);
+      this.#holder.release('unstored', copy.bytes + HELD_MESSAGE_BYTES);
+      const message = yield* watchedJson(copy, this.#decoders);
       messages.push({ number, message });
-      bytes += arrival.bytes + HELD_MESSAGE_BYTES + (message.decoded?.body?.length ?? 0);
+      bytes += copy.bytes + HELD_MESSAGE_BYTES + (message.decoded?.body?.length ?? 0);
       if (bytes > WATCH_LIMITS.answerBytes) break;
       yield;
     }

@@ -24,7 +24,7 @@ import type { PendingDeadLetters } from './pending-dead-letters.js';
 import type { Address, Handling } from '../enqueue/outbox-port.js';
 import type { DeadLetterCopy } from '../../dead-letter-types.js';
 import type { DeadLetterReason, SettleReport } from '../../queue-types.js';
-import { expectCopy, reportArrived } from '../reports/arrivals.js';
+import { expectCopy, reportArrived } from '../reports/enqueues.js';
 import { provenanceFrom, reportDeadLetter, reportLeaving } from '../reports/departures.js';
 import { isReporting, resourceNamed } from '../reports/reporting.js';
 

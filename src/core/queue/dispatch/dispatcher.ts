@@ -123,7 +123,8 @@ export class Dispatcher {
       store.dirty = [];
       for (const groupedQueue of groupedQueues) {
         groupedQueue.dirty = false;
-        if (groupedQueue.arrivals !== undefined) this.#serveArrivals(groupedQueue, groupedQueue.arrivals);
+        if (groupedQueue.newlyEnqueued !== undefined)
+          this.#serveNewlyEnqueued(groupedQueue, groupedQueue.newlyEnqueued);
         this.#serve(groupedQueue);
         if (groupedQueue.grown.size > 0) (grown ??= new Set()).add(groupedQueue);
       }
@@ -135,15 +136,15 @@ export class Dispatcher {
    * A priority counts only among waiting messages. So those that were enqueued together are offered to consumers, and counted against
    * the length limit, in the order in which they were sent.
    */
-  #serveArrivals(groupedQueue: GroupedQueue, arrivals: readonly number[]): void {
+  #serveNewlyEnqueued(groupedQueue: GroupedQueue, newlyEnqueued: readonly number[]): void {
     const store = this.#core.queues;
     const { table } = store;
     const { base, priorityTurns } = groupedQueue;
-    groupedQueue.arrivals = undefined;
-    const level = table.priority(arrivals[0] as number);
-    if (arrivals.every((slot) => table.priority(slot) === level)) return;
+    groupedQueue.newlyEnqueued = undefined;
+    const level = table.priority(newlyEnqueued[0] as number);
+    if (newlyEnqueued.every((slot) => table.priority(slot) === level)) return;
     if (!groupedQueue.consumers.some(hungry) && !dropsHead(groupedQueue.settings)) return;
-    const slots = [...new Set(arrivals)].filter(
+    const slots = [...new Set(newlyEnqueued)].filter(
       (slot) => table.state(slot) === State.ready && table.queue(slot) === base.id,
     );
     for (const slot of slots) store.pick(base, slot);

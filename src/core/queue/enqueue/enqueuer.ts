@@ -17,7 +17,7 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { mayBePatient, PatientSend } from './patient-send.js';
 import { Acceptance, SendOperation } from './send-operation.js';
 import type { SendOptions, SendOutcome, SendResult } from '../../queue-types.js';
-import { reportSent } from '../reports/arrivals.js';
+import { reportSent } from '../reports/enqueues.js';
 import { isReporting, placeNamed } from '../reports/reporting.js';
 import { Rooms } from '../state/room.js';
 import { addEarlierDeliveries } from '../dead-letter/earlier-deliveries.js';

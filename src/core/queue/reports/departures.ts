@@ -4,7 +4,7 @@ import type { Provenance, StoredMessage } from '../../message.js';
 import type { EventDetails, PlainEventKind } from '../../ports/observer.js';
 import type { DeadLetterReason, QueueSettings } from '../../queue-types.js';
 import type { Queue } from '../state/grouped-queue.js';
-import { firstEvent, reportNotEnqueued, reportPublished, storedArrival } from './arrivals.js';
+import { firstEvent, reportNotEnqueued, reportPublished, storedEnqueue } from './enqueues.js';
 import { reportDrop } from './drops.js';
 import { idIn, placeOf, resourceNamed } from './reporting.js';
 
@@ -136,11 +136,11 @@ export function reportRefused(
 ): void {
   const place = placeOf(core, queue);
   if (place === undefined) return;
-  const arrival = storedArrival(core, message, place, provenance);
+  const enqueue = storedEnqueue(core, message, place, provenance);
   const reason = `${fullReason(queue.groupedQueue.settings)} and refuses new messages`;
-  if (targets.length === 0) reportNotEnqueued(core, arrival, 'queue-full', reason);
+  if (targets.length === 0) reportNotEnqueued(core, enqueue, 'queue-full', reason);
   for (const target of targets) {
-    const event = firstEvent('dead-lettered', arrival);
+    const event = firstEvent('dead-lettered', enqueue);
     event.reason = reason;
     event.target = resourceNamed(core, target.channel);
     core.events.emit(event);
@@ -156,8 +156,8 @@ export function reportSendRefused(...[core, queue, sent, targets]: Parameters<ty
     return;
   }
   if (!message.hasOwnId) return;
-  const arrival = storedArrival(core, message, place, provenance);
-  reportPublished(core, arrival, message.clientId);
-  const { publication } = arrival;
+  const enqueue = storedEnqueue(core, message, place, provenance);
+  reportPublished(core, enqueue, message.clientId);
+  const { publication } = enqueue;
   reportRefused(core, queue, { message, provenance: { ...provenance, publication } }, targets);
 }

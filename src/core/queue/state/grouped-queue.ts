@@ -242,7 +242,7 @@ export class GroupedQueue extends MeteredChannel {
   /** Members that may be over their length limit. They are trimmed after waiting consumers are served. */
   readonly grown = new Set<Queue>();
   /** In a queue with priorities: the slots that have been enqueued since it was last served. */
-  arrivals: number[] | undefined;
+  newlyEnqueued: number[] | undefined;
   /** Whether it is on the list of queues to dispatch from at the end of this tick. */
   dirty = false;
   /** False until it has a waiter, consumer or grown member. Saves checking those three cold objects. */

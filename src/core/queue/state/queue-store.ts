@@ -265,7 +265,7 @@ export class QueueStore {
     const { groupedQueue } = queue;
     const { maxPriority, ordering } = groupedQueue.settings;
     if ((maxPriority > 0 || ordering !== undefined) && groupedQueue.dirty)
-      (groupedQueue.arrivals ??= []).push(slot);
+      (groupedQueue.newlyEnqueued ??= []).push(slot);
     if (this.table.extras.size > 0 && this.table.extras.has(slot)) this.landed.add(slot);
   }
 

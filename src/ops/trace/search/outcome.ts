@@ -103,19 +103,19 @@ export function isAside({ event, target }: Pick<TracedEvent, 'event' | 'target'>
  * message that was stored later.
  */
 function failuresIn(events: readonly TracedEvent[]): readonly TracedEvent[] {
-  const firstArrivals = new Map<string | undefined, number>();
-  const lastArrivals = new Map<string, number>();
+  const firstEnqueues = new Map<string | undefined, number>();
+  const lastEnqueues = new Map<string, number>();
   for (const [index, { event, resource, source }] of events.entries()) {
     // A topic's own delivery queues are reported as the topic, and are no way back to it.
     if (event !== 'enqueued' || source === resource) continue;
-    if (!firstArrivals.has(resource)) firstArrivals.set(resource, index);
-    lastArrivals.set(resource, index);
+    if (!firstEnqueues.has(resource)) firstEnqueues.set(resource, index);
+    lastEnqueues.set(resource, index);
   }
   const hasComeBack = ({ resource, target }: TracedEvent, index: number): boolean =>
-    (lastArrivals.get(resource) ?? -1) > index || (firstArrivals.get(target) ?? Infinity) < index;
+    (lastEnqueues.get(resource) ?? -1) > index || (firstEnqueues.get(target) ?? Infinity) < index;
   const isOver = (event: TracedEvent, index: number): boolean =>
     event.event === 'refused'
-      ? (lastArrivals.get(event.target ?? event.resource) ?? -1) > index
+      ? (lastEnqueues.get(event.target ?? event.resource) ?? -1) > index
       : event.event === 'dead-lettered' && hasComeBack(event, index);
   return events.filter((event, index) => isFailure(event) && !isOver(event, index)).reverse();
 }

@@ -9,7 +9,7 @@ import { messageIn, placeNamed, placeOf, Sent } from './reporting.js';
 import { storedContentOf } from './stored-content.js';
 
 /** A message that reaches a queue or log. */
-export interface Arrival {
+export interface Enqueue {
   readonly at: number;
   readonly place: EventPlace;
   readonly id: string;
@@ -20,7 +20,7 @@ export interface Arrival {
   publication?: number | undefined;
 }
 
-export function arrivalOf(sent: Sent, place: EventPlace, at: number): Arrival {
+export function enqueueOf(sent: Sent, place: EventPlace, at: number): Enqueue {
   const { provenance } = sent.message;
   return {
     at,
@@ -35,7 +35,7 @@ export function arrivalOf(sent: Sent, place: EventPlace, at: number): Arrival {
 /** The first event of a message in a place, which links it to what it is a copy of. */
 export function firstEvent(
   kind: EventDraft['event'],
-  { at, place, id, provenance, content, publication }: Arrival,
+  { at, place, id, provenance, content, publication }: Enqueue,
 ): EventDraft {
   const event = newEvent(kind, at, place.resource, id);
   event.resourceKind = place.resourceKind;
@@ -51,9 +51,9 @@ export function firstEvent(
   return event;
 }
 
-export function reportPublished(core: CoreContext, arrival: Arrival, client: string | undefined): void {
-  arrival.publication = core.events.nextPublication();
-  const event = firstEvent('published', arrival);
+export function reportPublished(core: CoreContext, enqueue: Enqueue, client: string | undefined): void {
+  enqueue.publication = core.events.nextPublication();
+  const event = firstEvent('published', enqueue);
   if (client !== '') event.client = client;
   core.events.emit(event);
 }
@@ -61,26 +61,26 @@ export function reportPublished(core: CoreContext, arrival: Arrival, client: str
 /** Traces a drop that is counted where it is decided. */
 export function reportNotEnqueued(
   core: CoreContext,
-  arrival: Arrival,
+  enqueue: Enqueue,
   dropReason: DropReason,
   reason: string,
 ): void {
-  core.events.traceCountedDrop(dropReason, { ...firstEvent('enqueued', arrival), reason });
+  core.events.traceCountedDrop(dropReason, { ...firstEvent('enqueued', enqueue), reason });
 }
 
 /** Reports a pending message as it enters its queue, and tracks it from then on. */
-export function reportEnqueued(core: CoreContext, arrival: Arrival, queue: Queue, slot: number): void {
+export function reportEnqueued(core: CoreContext, enqueue: Enqueue, queue: Queue, slot: number): void {
   if (queue.deleted) {
-    reportNotEnqueued(core, arrival, 'deleted', 'the queue was deleted');
+    reportNotEnqueued(core, enqueue, 'deleted', 'the queue was deleted');
     return;
   }
   const { table, tracked } = core.queues;
-  tracked.trackWaiting(slot, arrival.id);
-  const event = firstEvent('enqueued', arrival);
+  tracked.trackWaiting(slot, enqueue.id);
+  const event = firstEvent('enqueued', enqueue);
   const delayedTo = table.extras.size > 0 ? (table.extras.get(slot)?.delayedTo ?? 0) : 0;
-  event.reason = arrival.reason;
+  event.reason = enqueue.reason;
   event.queueSlot = slot;
-  const { isInternalSubscription, view, resource } = arrival.place;
+  const { isInternalSubscription, view, resource } = enqueue.place;
   event.transit = isInternalSubscription ? 'internal' : view.transitOf?.(resource);
   if (delayedTo > 0) event.delayMs = delayedTo - table.enqueuedAt(slot);
   core.events.emit(event);
@@ -106,9 +106,9 @@ export function reportSent(
     }
     const place = placeOf(core, outcome.queue);
     if (place === undefined) continue;
-    const arrival = arrivalOf(new Sent(core, message, outcome.id), place, at);
-    if (message.provenance?.source === undefined) reportPublished(core, arrival, message.clientId);
-    reportEnqueued(core, arrival, outcome.queue, outcome.slot);
+    const enqueue = enqueueOf(new Sent(core, message, outcome.id), place, at);
+    if (message.provenance?.source === undefined) reportPublished(core, enqueue, message.clientId);
+    reportEnqueued(core, enqueue, outcome.queue, outcome.slot);
   }
 }
 
@@ -122,14 +122,14 @@ function reportNotStored(core: CoreContext, message: OutgoingMessage, outcome: S
   // The publisher of a duplicate gets the id of the first message.
   const id = outcome.ok && !isCopy ? outcome.id : message.id;
   if (place === undefined || id === undefined) return;
-  const arrival = { ...arrivalOf(new Sent(core, message, id), place, core.clock.now()), id };
-  if (!isCopy) reportPublished(core, arrival, message.clientId);
-  if (outcome.ok) reportNotEnqueued(core, arrival, 'duplicate', duplicateReason(message.dedupId, outcome.id));
+  const enqueue = { ...enqueueOf(new Sent(core, message, id), place, core.clock.now()), id };
+  if (!isCopy) reportPublished(core, enqueue, message.clientId);
+  if (outcome.ok) reportNotEnqueued(core, enqueue, 'duplicate', duplicateReason(message.dedupId, outcome.id));
   // The connector counts this one, because only it knows whether the copy has somewhere else to go.
   else
     reportNotEnqueued(
       core,
-      arrival,
+      enqueue,
       refusedCopyReason(outcome.error),
       `the queue refused it: ${outcome.error.message}`,
     );
@@ -147,19 +147,19 @@ export function reportArrived(core: CoreContext, queue: Queue, slot: number, rea
   if (tracked?.source === undefined || place === undefined) return;
   const provenance = { source: tracked.source, parentId: tracked.id === '' ? undefined : tracked.id };
   const message = messageIn(core, slot);
-  const arrival =
+  const enqueue =
     message === undefined
       ? { at: core.clock.now(), place, id: tracked.id, provenance, content: undefined }
-      : storedArrival(core, message, place, provenance);
-  reportEnqueued(core, { ...arrival, reason }, queue, slot);
+      : storedEnqueue(core, message, place, provenance);
+  reportEnqueued(core, { ...enqueue, reason }, queue, slot);
 }
 
-export function storedArrival(
+export function storedEnqueue(
   core: CoreContext,
   message: StoredMessage,
   place: EventPlace,
   provenance: Provenance | undefined,
-): Arrival {
+): Enqueue {
   const { view } = place;
   const content = (): MessageContent => storedContentOf(core.translators, view, message);
   return { at: core.clock.now(), place, id: view.idOf(message), provenance, content };

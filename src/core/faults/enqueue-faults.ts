@@ -27,7 +27,7 @@ interface Held {
 }
 
 /** Applies `delay` and `reorder` to messages that have just been enqueued. Both use the queue's own delayed state. */
-export class ArrivalFaults {
+export class EnqueueFaults {
   readonly #parts: MessageFaultParts;
   /** For each ordered queue or group, the last delayed message. Later messages must not overtake it. */
   readonly #lastDelayed = new WeakMap<Queue, Held>();
@@ -39,7 +39,7 @@ export class ArrivalFaults {
   }
 
   /** Call before the next dispatch. */
-  arrived(queue: Queue, slot: number, publication: Publication | undefined): void {
+  enqueued(queue: Queue, slot: number, publication: Publication | undefined): void {
     const { core, scope, marks } = this.#parts;
     // A queue without events holds a connector's own state.
     if (queue.deleted || placeOf(core, queue) === undefined) return;

@@ -9,7 +9,7 @@ import { WATCH_LIMITS } from './types.js';
 const NO_BODY = 'Its body is not shown, because the broker moved it without reading it from the store.';
 
 /** A copy of a message that waits for its watcher. */
-export interface Arrival {
+export interface WatchedCopy {
   readonly fields: Omit<Json<'WatchedMessage'>, 'body' | 'bodyEncoding'>;
   readonly body: Uint8Array;
   readonly details: ContentDetails | undefined;
@@ -18,7 +18,7 @@ export interface Arrival {
 }
 
 /** Of all the events that a message has at one resource, whether this is the one that a watch shows. */
-export function isArrival(
+export function isWatched(
   { event, resource, resourceKind, source, transit }: MessageEvent,
   view: ProtocolView,
 ): boolean {
@@ -30,7 +30,7 @@ export function isArrival(
 }
 
 /** Call it while the event is being observed. */
-export function copyArrival(event: MessageEvent, client: Client): Arrival {
+export function copyWatched(event: MessageEvent, client: Client): WatchedCopy {
   const { at, resource: channel, resourceKind = 'queue', messageId, source, delayMs } = event;
   const content = event.content?.();
   const body = new Uint8Array(content?.body.subarray(0, WATCH_LIMITS.keptBodyBytes) ?? []);
@@ -58,8 +58,8 @@ export function copyArrival(event: MessageEvent, client: Client): Arrival {
   return { fields, body, details: content?.details, bytes };
 }
 
-export function* arrivalJson(
-  { fields, body, details }: Arrival,
+export function* watchedJson(
+  { fields, body, details }: WatchedCopy,
   decoders: readonly BodyDecoder[],
 ): WaitingSteps<Json<'WatchedMessage'>> {
   const { shownBodyBytes } = WATCH_LIMITS;
