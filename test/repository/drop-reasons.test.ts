@@ -36,8 +36,8 @@ it('traces a drop apart from its count only where the count is known to be made'
     'connectors/kafka/tracing/record-events.ts',
     'core/log/rewind-report.ts',
     'core/ports/observer.ts',
-    'core/queue/reports/enqueues.ts',
     'core/queue/reports/deliveries.ts',
     'core/queue/reports/drops.ts',
+    'core/queue/reports/enqueues.ts',
   ]);
 });
