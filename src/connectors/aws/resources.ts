@@ -31,8 +31,8 @@ import {
   topicArn,
 } from './shared/names.js';
 import { nameOfKey, prefixOfKey } from '../kit/access/namespaces.js';
-import { configFor, namespaceOf } from './shared/namespaces.js';
-import { GROUP_PREFIX } from './event-model/scheduler/names.js';
+import { configFor, namespaceOf, keyOf } from './shared/namespaces.js';
+import { GROUP_PREFIX, DEFAULT_GROUP } from './event-model/scheduler/names.js';
 import { groupQueue, schedulerCollections } from './scheduler/resources.js';
 import { isUnderWay } from './sns/archive/replay-policy.js';
 import { ownedSubscription, subscriptionRunAs } from './sns/subscriptions/owner.js';
@@ -47,9 +47,24 @@ import { effectiveAttributes } from './sqs/queues/queue-attributes.js';
 import { QUEUE_KIND, type QueueRecord } from './sqs/queues/queue-registry.js';
 import { runningMoveRunAs } from './sqs/redrive/move-tasks.js';
 import { deadLetterQueueOf } from './sqs/redrive/redrive-policy.js';
-import { queueUrl } from './shared/urls.js';
+import { queueUrl, queueKeyOfUrl, type QueueLookup } from './shared/urls.js';
 import { functionNameOfArn, LAMBDA } from './functions/function-arn.js';
-import { readAddress } from './addresses.js';
+import type { ChannelAddress } from '../kit/resources/addresses.js';
+import { ARCHIVE_PREFIX, BUS_PREFIX, DEFAULT_BUS } from './event-model/events/names.js';
+
+const ARN = /^arn:[^:]+:(\w+):([^:]*):([^:]*):([a-z-]+\/)?([^:]+)$/;
+/** By an ARN's service and resource type. */
+const PREFIXES = new Map([
+  ['sqs:', SQS_PREFIX],
+  ['sns:', SNS_PREFIX],
+  ['events:event-bus/', BUS_PREFIX],
+  ['events:archive/', ARCHIVE_PREFIX],
+  ['scheduler:schedule-group/', GROUP_PREFIX],
+]);
+const BUILT_IN = [
+  [BUS_PREFIX, DEFAULT_BUS],
+  [GROUP_PREFIX, DEFAULT_GROUP],
+] as const;
 
 /** The topic and the subscription id in the name of a subscription's delivery queue or replay queue. */
 const SUBSCRIPTION_QUEUE = /^(.+)\.[sr]\.([^.]+)$/;
@@ -248,4 +263,20 @@ function subscription(config: AwsConfig, key: string, record: SubscriptionRecord
       };
     },
   };
+}
+
+/** Reads ARNs and queue URLs. */
+function readAddress(lookup: QueueLookup, text: string): ChannelAddress | undefined {
+  const channel = channelOf(lookup, text) ?? text;
+  const isBuiltIn = BUILT_IN.some(
+    ([prefix, name]) => channel.startsWith(prefix) && nameOfKey(channel.slice(prefix.length)) === name,
+  );
+  return isBuiltIn || channel !== text ? { channel, isBuiltIn } : undefined;
+}
+
+function channelOf(lookup: QueueLookup, text: string): string | undefined {
+  if (/^https?:\/\/.+\/(?:(?:[a-z\d-]+\.)?\d+|queue)\/./.test(text))
+    return SQS_PREFIX + queueKeyOfUrl(lookup, text);
+  const [, service = '', region, accountId, type = '', name = ''] = ARN.exec(text) ?? [];
+  return PREFIXES.get(`${service}:${type}`)?.concat(keyOf(lookup.config, name, { region, accountId }));
 }

@@ -2,8 +2,7 @@ import type { Log } from '../../base/log.js';
 import type { ServiceHandlers } from '../../transport/grpc/service-calls.js';
 import { declareSchemas } from './declared/declared-schemas.js';
 import { keyPages } from './push/key-pages.js';
-import { checkPush } from './push/push-endpoint.js';
-import { pushClient, pushWorkers } from './push/push-workers.js';
+import { checkPush, isPush } from './push/push-endpoint.js';
 import { TokenSigner } from './push/token-signer.js';
 import type { Page } from './rest/gateway.js';
 import { SCHEMA_OPERATIONS } from './schemas/operations/index.js';
@@ -17,7 +16,15 @@ import { transformDelivered, transformPublished } from './transforms/transform-s
 import { unaryHandlers } from './requests/unary.js';
 import { checkSubscriptionStrictly, checkTopicStrictly } from './strict/resource-rules.js';
 import type { RelaxedSettings } from '../kit/relaxed-settings.js';
-import type { PushContext } from './push/push-sender.js';
+import { type PushContext, PushSender } from './push/push-sender.js';
+import { parseAllowList } from '../../transport/outgoing/allow-list.js';
+import { OutgoingHttp } from '../../transport/outgoing/http-client.js';
+import type { SubscriptionInfo } from './registry/records.js';
+import { isHeldByTransforms } from './transforms/transforms-off.js';
+import { subscriptionTarget } from './requests/routing.js';
+import { PUSH_LIMITS } from './push/limits.js';
+import { Supervisor } from '../kit/delivery/supervisor.js';
+import { pushRunAsUser } from './push/push-owner.js';
 
 /** Wires schemas, push delivery and message transforms into the connector. */
 export class Features {
@@ -107,4 +114,33 @@ export class Features {
       push_failed_total: failed,
     };
   }
+}
+
+/** Runs a sender for each push subscription whose partition this node leads. */
+function pushWorkers(context: PushContext): Supervisor<SubscriptionInfo, PushSender> {
+  const { catalog, config, placement } = context.services;
+  return new Supervisor<SubscriptionInfo, PushSender>(context.services, {
+    kind: 'Pub/Sub subscription',
+    keys: () => Array.from(catalog.subscriptions(), ({ id }) => id),
+    find: (id) => catalog.subscription(id),
+    watch: (changed) => [catalog.onSubscription((id) => changed(id))],
+    // Requests in flight may finish if the subscription only switches to pull.
+    placeOf: (info) =>
+      isPush(info.resource) && !isHeldByTransforms(config, info) ? subscriptionTarget(info.id) : undefined,
+    isSame: (before, now) => before.record.createdAt === now.record.createdAt,
+    ownerOf: ({ id, record }) => pushRunAsUser(id, record),
+    start: (info, pause) =>
+      placement.isHere(subscriptionTarget(info.id)) ? new PushSender(context, info, pause) : undefined,
+  });
+}
+
+function pushClient({ config, clock }: GcpServices): OutgoingHttp {
+  const allow = parseAllowList(config.pushAllow);
+  if (allow === undefined) throw new TypeError('CONNECTORS_PUB_SUB_PUSH_ALLOW is not a valid allow-list');
+  return new OutgoingHttp({
+    clock,
+    allow,
+    allowSetting: 'CONNECTORS_PUB_SUB_PUSH_ALLOW',
+    connectionsPerHostMax: PUSH_LIMITS.windowMax,
+  });
 }

@@ -22,7 +22,7 @@ import {
 } from './registry/records.js';
 import { DELETED_TOPIC, subscriptionChannel, topicChannel } from './names/resource-names.js';
 import { schemaDecoder } from './schemas/body-decoder.js';
-import { readAddress } from './names/addresses.js';
+import type { ChannelAddress } from '../kit/resources/addresses.js';
 
 /** The fields of a stored subscription that say where its messages go. */
 interface Delivery {
@@ -30,6 +30,8 @@ interface Delivery {
   readonly pushConfig?: { readonly pushEndpoint?: string };
   readonly deadLetterPolicy?: { readonly deadLetterTopic?: string };
 }
+
+const PATH = /^(?:\/\/pubsub\.googleapis\.com\/)?projects\/([^/]+)\/(topics|subscriptions)\/([^/]+)$/;
 
 const SUBSCRIPTION_LINKS: LinkIndexes = {
   source: linkIndex<SubscriptionRecord>(SUBSCRIPTION_KIND, ({ topicId }) => topicId),
@@ -111,4 +113,12 @@ function subscription(projects: Projects, id: string, record: SubscriptionRecord
     routing,
     describe: () => ({ definition, links: routing().links }),
   };
+}
+
+/** Reads the full name of a topic or a subscription. */
+function readAddress(projects: Projects, text: string): ChannelAddress | undefined {
+  const [, project = '', collection, id = ''] = PATH.exec(text) ?? [];
+  if (collection !== 'topics' && collection !== 'subscriptions') return undefined;
+  const prefix = collection === 'topics' ? 'gcp.' : 'gcp.sub.';
+  return { channel: prefix + projects.keyIn(project, collection, id) };
 }

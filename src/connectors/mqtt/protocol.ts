@@ -8,11 +8,21 @@ import { TOPIC } from './resources/kinds.js';
 import { declarationsOf, restoreDeclaredRetained, runningResources } from './resources/operations.js';
 import { Services } from './services.js';
 import type { Shared } from './shared.js';
-import { PREFIX, QUEUE_KIND, SESSION_PREFIX, SHARE_PREFIX } from './topics/names.js';
+import {
+  PREFIX,
+  QUEUE_KIND,
+  SESSION_PREFIX,
+  SHARE_PREFIX,
+  shareChannel,
+  topicChannel,
+  topicOfChannel,
+} from './topics/names.js';
 import { Logins } from '../kit/access/logins.js';
 import { applyDeclarations } from '../kit/resources/declarations.js';
 import { FAULT_ERRORS } from './errors.js';
-import { findConsumers } from './sessions/find-consumers.js';
+import type { ConsumerQuery, SeenConsumer } from '../../core/ports/consumers.js';
+import { matcherOf, parseFilter, sampleTopic } from './topics/filters.js';
+import type { Session } from './sessions/session.js';
 
 export function loadProtocol(config: MqttConfig): HostedProtocol<Shared> {
   return {
@@ -75,4 +85,22 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
 
 function isClientQueue(channel: string): boolean {
   return channel.startsWith(SESSION_PREFIX) || channel.startsWith(SHARE_PREFIX);
+}
+
+/** The connected clients with a matching subscription. A session's queue shows neither its filters nor those with QoS 0. */
+function findConsumers(sessions: readonly Session[], { channel, matches }: ConsumerQuery): SeenConsumer[] {
+  const topic = topicOfChannel(channel);
+  return sessions.flatMap((session) => {
+    if (session.link === undefined) return [];
+    const matching = session
+      .listSubscriptions()
+      .map(({ filter }) => parseFilter(filter))
+      .filter(
+        ({ group, filter }) =>
+          (topic !== undefined && matcherOf(filter)(topic)) ||
+          matches(topicChannel(sampleTopic(filter))) ||
+          matches(group === undefined ? session.channel : shareChannel(group, filter)),
+      );
+    return [...new Set(matching.map(({ group }) => group))].map((group) => ({ group }));
+  });
 }

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import type { Broker } from '../../core/broker-api.js';
 import { OpenGate } from '../../core/access/gatekeeper.js';
-import { isInternal, type ChannelName } from '../../core/channel-name.js';
+import { isInternal, type ChannelName, channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { PrefixFinder } from '../kit/channel-prefixes.js';
 import { declarationsIn, type Declaration } from '../kit/resources/declarations.js';
@@ -15,11 +15,15 @@ import {
   type Resource,
   type ResourceCollection,
   type ResourceOperations,
+  type AdminMessage,
+  type PublishRequest,
 } from '../kit/resources/resources.js';
 import { createChannel, deleteChannel, ManagementError } from './channels/manage-channels.js';
 import { channelDefinition, type DeclaredChannels } from './config.js';
-import { outgoingOf } from './restore.js';
 import type { NativeService } from './service.js';
+import type { OutgoingMessage } from '../../core/message.js';
+import { ANONYMOUS } from '../kit/access/identity.js';
+import { attributeTags } from '../kit/portable/message.js';
 
 /** The queues and logs that belong to no other connector. Their channel is their name. */
 export function nativeResources(broker: Broker, prefixOf: PrefixFinder): ConnectorResources {
@@ -128,4 +132,41 @@ function brokerErrorOf(caught: unknown): BrokerError {
   return caught instanceof ManagementError
     ? new BrokerError('invalid-argument', caught.message)
     : BrokerError.from(caught);
+}
+
+/** The fields of a message that is sent through the admin API. A saved one gets its id, metadata and policy back. */
+function outgoingOf(
+  { resource: { channel, usesLog }, client, senderId }: PublishRequest,
+  { body, attributes, properties: { metadata }, delayMs, saved, fields: given }: AdminMessage,
+): OutgoingMessage {
+  const properties = { ...saved?.properties, ...given };
+  const { maxReceiveQueue } = properties;
+  const [expirationMs, maxReceiveCount] = ['expirationMs', 'maxReceiveCount'].map((name) => {
+    const text = properties[name];
+    if (text === undefined || /^\d{1,12}$/.test(text)) return text === undefined ? undefined : Number(text);
+    throw new BrokerError('invalid-argument', `The property ${name} must be a whole number.`);
+  });
+  if (given?.['maxReceiveQueue'] !== undefined && maxReceiveCount === undefined)
+    throw new BrokerError(
+      'invalid-argument',
+      'A dead-letter queue (maxReceiveQueue) needs a maximum receive count (maxReceiveCount).',
+    );
+  // A dead letter that returns to its dead-letter queue has no limit there.
+  const hasLimit = maxReceiveCount !== undefined && (saved === undefined || maxReceiveQueue !== channel);
+  const policy = {
+    ...(delayMs !== undefined && { delayMs }),
+    ...(expirationMs !== undefined && { expirationMs }),
+    ...(hasLimit && { maxReceiveCount }),
+    ...(hasLimit && maxReceiveQueue !== undefined && { maxReceiveQueue: channelName(maxReceiveQueue) }),
+  };
+  return {
+    channel,
+    id: saved?.protocol === 'native' ? saved.messageId : undefined,
+    // A client that has identified itself cannot send under another's name.
+    clientId: (client.clientId === ANONYMOUS ? properties['clientId'] : undefined) ?? senderId,
+    body,
+    tags: attributeTags(attributes),
+    metadata: metadata ?? properties['metadata'],
+    policy: usesLog ? undefined : policy,
+  };
 }

@@ -4,7 +4,7 @@ import type { Alias, Broker } from '../broker-api.js';
 import type { ChannelName } from '../channel-name.js';
 import type { Commit, CommitResult } from '../commit-types.js';
 import { BrokerError } from '../errors.js';
-import type { GroupLocks } from '../lock-types.js';
+import type { GroupLocks, GroupLock } from '../lock-types.js';
 import type { AppendResult, LogStats, LogSubscription, SubscribeRequest } from '../log-types.js';
 import type { OutgoingMessage } from '../message.js';
 import type { QueueStats } from '../queue-stats-types.js';
@@ -25,7 +25,6 @@ import type { Change, RegistryView } from '../registry/types.js';
 import { AllowedWaits } from './allowed-waits.js';
 import { authorizedBatches } from './authorized-batches.js';
 import { AuthorizedLive } from './authorized-live.js';
-import { authorizedLocks, requireLockAccess } from './authorized-locks.js';
 import type { GatedClient, PolicyGate } from './gatekeeper.js';
 import type { Access, ResourceKind } from './resource.js';
 import { ACCESSES, AccessDenied, ADMINISTRATION, RESOURCE_KINDS, USER_KIND } from './resource.js';
@@ -356,4 +355,36 @@ function isSameRedirection(a: DeadLetterSettings, b: DeadLetterSettings): boolea
     [a.target, a.maxReceiveCount, a.reasons],
     [b.target, b.maxReceiveCount, b.reasons],
   );
+}
+
+/** Locking a group, and reading or setting its state, are part of receiving, so they need read access. */
+function requireLockAccess(client: GatedClient, { queue, group }: GroupLock): void {
+  client.require('queue', 'read', queue);
+  client.require('queue', 'read', group);
+}
+
+/** `GroupLocks` as one client may use them. */
+function authorizedLocks(locks: GroupLocks, client: GatedClient, waits: AllowedWaits): GroupLocks {
+  return {
+    async acquire(request) {
+      client.require('queue', 'read', request.channel);
+      return request.waitMs > 0 ? waits.acquire(request) : locks.acquire(request);
+    },
+    async renew(lock, lockMs) {
+      requireLockAccess(client, lock);
+      return locks.renew(lock, lockMs);
+    },
+    async release(lock) {
+      requireLockAccess(client, lock);
+      return locks.release(lock);
+    },
+    async stateOf(lock) {
+      requireLockAccess(client, lock);
+      return locks.stateOf(lock);
+    },
+    async list(request) {
+      client.require('queue', 'read', request.channel);
+      return locks.list(request);
+    },
+  };
 }

@@ -23,7 +23,6 @@ import type { Connections } from '../connections.js';
 import { HTTP_STATUS } from './requests/errors.js';
 import { EventStreams } from './channels/event-streams.js';
 import { logRoutes } from './channels/logs.js';
-import { memoryRoute } from './broker/memory.js';
 import { readBody } from './messages/message-json.js';
 import { messageRoutes } from './messages/messages.js';
 import { openApiRoute } from './openapi.js';
@@ -49,8 +48,8 @@ import { userRoutes } from './security/users.js';
 import { watchRoute } from './channels/watch.js';
 import type { Watches } from '../watch/watches.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
-import { strictRoute } from './broker/strict.js';
 import { type Routes, enforceDeclarations } from './security/declared-routes.js';
+import { reportMemory } from '../memory-report.js';
 
 /** Largest request body the API reads. */
 const BODY_BYTES_MAX = 64 * 1024;
@@ -223,4 +222,16 @@ function statusOf(error: FastifyError | BrokerError | Error): number {
   if (error instanceof BrokerError)
     return error.errorCode === 'storage-quota' ? 507 : HTTP_STATUS[error.kind];
   return 'statusCode' in error ? error.statusCode : 500;
+}
+
+function memoryRoute(app: Routes, account: MemoryAccount): void {
+  app.get('/api/v1/memory', () => {
+    return reportMemory(account);
+  });
+}
+
+function strictRoute(app: Routes, strict: StrictMode): void {
+  app.get('/api/v1/strict', (): Json<'StrictReport'> => {
+    return { enabled: strict.isOn, hits: strict.hits };
+  });
 }

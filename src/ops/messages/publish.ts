@@ -1,4 +1,4 @@
-import { encodeKey, textAttributes } from '../../connectors/kit/portable/message.js';
+import { encodeKey, textAttributes, attributeTags } from '../../connectors/kit/portable/message.js';
 import { createStandIn, sendTargetOf } from './implicit-topics.js';
 import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.js';
 import {
@@ -24,9 +24,9 @@ import type { ResourceKey } from '../resources/types.js';
 import { protocolOf } from '../resources/view.js';
 import type { Json } from '../api/responses/json.js';
 import { vanishedWarning, wouldVanish } from './reach.js';
-import { sendFieldsProblem } from './send-fields.js';
 import { requireNeeds } from '../../connectors/kit/access/declarations.js';
 import { PUBLISH } from '../api/security/rights.js';
+import type { ProtocolCatalog } from '../protocols.js';
 
 /** Most destinations in the answer to a dry run. Those that get the message come first. */
 const DESTINATIONS_MAX = 1000;
@@ -234,4 +234,25 @@ async function preview(manager: ResourceManager, request: PublishRequest): Promi
     reason,
   }));
   return { destinations, truncated: visible.length > DESTINATIONS_MAX || undefined };
+}
+
+/** Why a kind of resource does not take a message's properties or attribute types. Its connector checks their values. */
+function sendFieldsProblem(
+  catalog: ProtocolCatalog | undefined,
+  kind: string,
+  { attributes, fields = {}, attributeTypes = new Map() }: AdminMessage,
+): string | undefined {
+  const found = catalog?.connectors
+    .flatMap(({ protocols }) => protocols.flatMap(({ kinds }) => kinds))
+    .find((one) => one.kind === kind);
+  const declared = found !== undefined && 'sendOptions' in found ? found : undefined;
+  const names = declared?.sendProperties?.map(({ name }) => name) ?? [];
+  const unknown = Object.keys(fields).find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    return `Its messages have no property '${unknown}'. ${names.length === 0 ? 'They have only attributes.' : `The properties are: ${names.join(', ')}.`}`;
+  if (attributeTypes.size > 0 && declared?.attributeTypes === undefined)
+    return 'Its attributes are text, and have no types.';
+  const tags = attributeTags(attributes);
+  const missing = [...attributeTypes.keys()].find((name) => !tags.has(name));
+  return missing === undefined ? undefined : `There is a type for the attribute '${missing}', but no value.`;
 }

@@ -6,11 +6,10 @@ import { BrokerError } from '../../core/errors.js';
 import { ANSWER_BYTES_MAX } from '../api/requests/limits.js';
 import type { Json } from '../api/responses/json.js';
 import { decodeKey, DECODING_LIMITS } from '../messages/decode/decode-body.js';
-import { LISTED_BODY_BYTES_MAX } from '../messages/decode/decoded-json.js';
-import { runWaiting } from '../messages/decode/waiting-steps.js';
+import { LISTED_BODY_BYTES_MAX, bodyJson, decodedJson } from '../messages/decode/decoded-json.js';
+import { runWaiting, type WaitingSteps } from '../messages/decode/waiting-steps.js';
 import { matcherOf, type Filter } from '../messages/filter.js';
 import { PartitionScan, recordsBetween, type PlacedRecord } from './partition-scan.js';
-import { NO_VALUE, recordJson, formatBytes } from './record-json.js';
 import { offsetAt, partitionsOf, type Partition, type PartitionedTopic } from './topic.js';
 
 /** One request ends after it has examined this much, and returns its cursor. */
@@ -34,6 +33,8 @@ interface Choice {
   readonly scan: PartitionScan;
   readonly offset: number;
 }
+
+const NO_VALUE = new Uint8Array(0);
 
 export async function readRecords(topic: PartitionedTopic, query: RecordQuery): Promise<Json<'RecordPage'>> {
   const { offset, time, cursor, partition } = query;
@@ -211,4 +212,36 @@ function readCursor(cursor: string): ReadonlyMap<number, number> {
       return [Number(partition), Number(position)];
     }),
   );
+}
+
+function formatBytes(bytes: Uint8Array): string {
+  return bodyJson(bytes, Infinity).body;
+}
+
+/** The body and the decoded body are cut to their sizes. */
+function* recordJson(
+  { format, decoders }: PartitionedTopic,
+  { messageId, partition, offset, timestamp, key, value, headers, attributes, properties }: PlacedRecord,
+  sizes: { readonly bodyBytesMax: number; readonly decodedBytesMax: number },
+): WaitingSteps<Json<'TopicRecord'>> {
+  const body = value ?? NO_VALUE;
+  const shownKey = key === null ? undefined : bodyJson(key, Infinity);
+  return {
+    messageId,
+    partition,
+    offset,
+    timestamp,
+    key: shownKey?.body,
+    keyEncoding: shownKey?.bodyEncoding,
+    tombstone: value === null || undefined,
+    ...bodyJson(body, sizes.bodyBytesMax),
+    decoded: yield* decodedJson({ body, attributes, key: key ?? undefined }, decoders, sizes.decodedBytesMax),
+    headers: headers.map(({ name, value: bytes }) => {
+      const shown = bytes === null ? undefined : bodyJson(bytes, Infinity);
+      return { name, value: shown?.body, encoding: shown?.bodyEncoding };
+    }),
+    protocol: format.protocol,
+    attributes: Object.fromEntries(attributes),
+    properties,
+  };
 }

@@ -5,10 +5,12 @@ import { ALIAS } from './aliases.js';
 import { Graph } from './graph.js';
 import { partitionDetails, readerDetails } from './partitions.js';
 import { missingTarget, Problems, routeProblems } from './problems.js';
-import { sessionDetails } from './sessions.js';
 import { routingOf, type ResourceView } from './view.js';
 import { receiversOf } from '../receivers.js';
 import { visibleConnection } from '../trace/waiting.js';
+import { SESSION_SEPARATOR, sessionIdOf } from '../../connectors/kit/session-groups.js';
+import { BrokerError } from '../../core/errors.js';
+import { bodyJson } from '../messages/decode/decoded-json.js';
 
 /** Most related resources in a detail. */
 const RELATED_MAX = 1_000;
@@ -91,4 +93,29 @@ function hasMessages({ manager }: ResourceView, resource: Resource): boolean {
 
 function relationOf(owner: Resource, link: ResourceLink): Related['relation'] {
   return owner.kind === ALIAS ? ALIAS : link.relation;
+}
+
+/** The sessions of a queue that has them. Their ids and states are content, so the caller must be allowed to read the queue. */
+async function sessionDetails(
+  { parts: { broker }, client }: ResourceView,
+  { channel }: Resource,
+): Promise<Pick<Json<'ResourceDetail'>, 'sessions' | 'sessionsTotal'>> {
+  const hasSessions =
+    broker.queueStats(channel)?.settings.subChannelMarks.includes(SESSION_SEPARATOR) === true;
+  if (!hasSessions || !client.may({ kind: 'queue', access: 'read', channel })) return {};
+  try {
+    const { groups } = await broker.inspect({ channel, withGroups: true });
+    const sessions = groups?.listed.map(({ channel: group, connection, state, ...rest }) => ({
+      id: sessionIdOf(group) ?? group,
+      ...rest,
+      connection: visibleConnection(connection, client),
+      stateSetAt: state?.setAt,
+      state:
+        state?.base64 === undefined ? undefined : bodyJson(Buffer.from(state.base64, 'base64'), Infinity),
+    }));
+    return { sessions, sessionsTotal: groups?.total };
+  } catch (caught) {
+    if (caught instanceof BrokerError) return {};
+    throw caught;
+  }
 }

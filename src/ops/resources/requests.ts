@@ -1,5 +1,5 @@
 import { notPurgeable } from '../../connectors/kit/resources/resource-manager.js';
-import type { Definition } from '../../connectors/kit/resources/resources.js';
+import type { Definition, ResourceCollection } from '../../connectors/kit/resources/resources.js';
 import { isTable } from '../../input/schemas/read.js';
 import { deleteQueue } from '../api/queues/delete-queue.js';
 import { Resources } from '../api/resources/resources.js';
@@ -9,7 +9,7 @@ import { listResources } from './list.js';
 import { topologyOf } from './topology.js';
 import type { Caller, ResourceKey, ResourceRequest, ResourceServiceParts } from './types.js';
 import { protocolOf, ResourceView } from './view.js';
-import { wantedReaders } from './wanted-readers.js';
+import type { ReaderQuery } from '../../connectors/kit/resources/partitions.js';
 
 /** Runs a request on this node, and returns the JSON of its response. */
 export async function runRequest(
@@ -83,4 +83,25 @@ function kindJson(view: ResourceView, kind: string): Json<'ResourceKind'> {
     actions,
     fields,
   };
+}
+
+/** The readers of a collection that the answer to a request depends on. Undefined if there are none. */
+function wantedReaders(
+  request: ResourceRequest,
+  { kind, description }: ResourceCollection,
+): ReaderQuery | undefined {
+  if (request.do === 'topology') return {};
+  if (request.do === 'list') {
+    const { query } = request;
+    const isShown =
+      query.protocol?.includes(protocolOf(kind)) !== false &&
+      query.kind?.some((one) => one === kind || description.linksTo.includes(one)) !== false &&
+      query.role?.some((role) => role === 'reader' || role === 'topic') !== false;
+    return { isForCount: !isShown };
+  }
+  if (!('key' in request)) return undefined;
+  const { key } = request;
+  if (key.kind === kind) return { id: key.id };
+  const hasDetail = request.do === 'get' || request.do === 'update';
+  return hasDetail && description.linksTo.includes(key.kind) ? { source: key.id } : undefined;
 }

@@ -24,16 +24,16 @@ import {
   type EndpointName,
 } from './names.js';
 import type { RouteParts } from './parts.js';
-import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord } from './records.js';
+import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord, startTimeOf } from './records.js';
 import type { RunningRoutes } from './running-routes.js';
-import { internalSubscriptionOf } from './internal-subscriptions.js';
+import { internalSubscriptionOf, endInternalSubscriptions } from './internal-subscriptions.js';
 import { INTERNAL_SUBSCRIPTION_PREFIX } from '../../core/channel-name.js';
 import { compileFilter } from './filter.js';
 import { usesKey } from './key-template.js';
-import { findPredecessor, moveDeadLetters, undeclaredRoutes } from './renames.js';
 import type { Change } from '../../core/registry/types.js';
-import { routesFrom } from '../../core/queue-state.js';
-import { keepsSource, keptBy, leaveSource } from './edits.js';
+import { routesFrom, isEmpty } from '../../core/queue-state.js';
+import type { Broker } from '../../core/broker-api.js';
+import { BATCH } from './endpoints.js';
 
 const ROUTES_MAX = 1_000;
 
@@ -261,4 +261,100 @@ function checkEndpoints(
     const other = isReplaced(name) ? undefined : findEndpoint(parts, sourceName(parts, rival));
     if (other !== undefined && isSameEndpoint(parts, source, other)) throw secondRoute(source, name);
   }
+}
+
+// What a stored route keeps when it gets a new definition.
+
+/** Naming the kind that the source has already, as an export does, changes nothing. */
+function keepsSource(parts: RouteParts, before: RouteRecord, { from, fromKind }: RouteDefinition): boolean {
+  const old = before.definition;
+  return old.from === from && [old.fromKind, sourceName(parts, before).kind].includes(fromKind);
+}
+
+function keptBy(
+  parts: RouteParts,
+  before: RouteRecord,
+  definition: RouteDefinition,
+): Pick<RouteRecord, 'resolved' | 'passedStart'> {
+  const { to, toKind, start = 'new' } = before.definition;
+  const isSameSource = keepsSource(parts, before, definition);
+  const source = isSameSource ? before.resolved?.source : undefined;
+  const kept = to === definition.to && toKind === definition.toKind ? before.resolved?.target : undefined;
+  const isResumed = before.definition.paused === true && definition.paused !== true;
+  const target = kept && isResumed ? { ...kept, awaitsSubscriber: false } : kept;
+  const isPassed = start !== (definition.start ?? 'new') && startTimeOf(start) <= parts.clock.now();
+  const passedStart = before.passedStart ?? (isPassed ? start : undefined);
+  return { resolved: (source ?? target) && { source, target }, ...(isSameSource && { passedStart }) };
+}
+
+/** The changes for a route that gets another source. */
+function leaveSource(parts: RouteParts, before: RouteRecord, name: string): readonly Change[] {
+  const old = findEndpoint(parts, sourceName(parts, before));
+  if (old !== undefined && isReadDirectly(parts, old))
+    parts.log.warn('A route has a new source. What it had not read stays in the former one', {
+      route: name,
+      formerSource: old.channel,
+    });
+  return endInternalSubscriptions(parts, before.id);
+}
+
+// A declared route without a `name` is named after its ends, so editing one of those renames it.
+
+/** The declared routes in the store that have none of these names. */
+function undeclaredRoutes({ broker }: RouteParts, names: ReadonlySet<string>): readonly RouteRecord[] {
+  return broker.registry
+    .list<RouteRecord>(ROUTE_KIND)
+    .flatMap(({ key, value }) => (value.isDeclared === true && !names.has(key) ? value : []));
+}
+
+/** The route that is `gone` from the configuration, and of which a new `definition` is an edit. `all` is the whole configuration. */
+function findPredecessor(
+  parts: RouteParts,
+  definition: RouteDefinition,
+  all: readonly RouteDefinition[],
+  gone: readonly RouteRecord[],
+): RouteRecord | undefined {
+  const { registry } = parts.broker;
+  const isNew = (one: RouteDefinition): boolean => registry.get(ROUTE_KIND, nameOf(one)) === undefined;
+  if (!isNew(definition)) return undefined;
+  const sameSource = gone.filter((one) => hasSameSource(one.definition, definition));
+  // A queue has only one route, whatever its name.
+  const [first] = sameSource;
+  if (first !== undefined && findEndpoint(parts, sourceName(parts, first))?.role === 'queue') return first;
+  const sameTarget = gone.filter(
+    ({ definition: old }) =>
+      old.to === definition.to && !all.some((one) => hasSameSource(one, old) && isNew(one)),
+  );
+  const candidates = (sameSource.length > 0 ? sameSource : sameTarget).filter(
+    ({ definition: { name, from, to } }) => name === nameOf({ from, to }),
+  );
+  // A wrong guess would give one route's backlog to another's target.
+  return candidates.length === 1 ? candidates[0] : undefined;
+}
+
+function hasSameSource(a: RouteDefinition, b: RouteDefinition): boolean {
+  return a.from === b.from && a.fromKind === b.fromKind;
+}
+
+/** Each move is atomic, so the next start finishes what a crash has interrupted. */
+async function moveDeadLetters(broker: Broker, fromRoute: string, toRoute: string): Promise<void> {
+  const channel = deadLetterQueueOf(fromRoute);
+  const target = deadLetterQueueOf(toRoute);
+  if (broker.queueStats(channel) === undefined) return;
+  await broker.change([{ do: 'create-queue', channel: target, settings: {}, ifMissing: true }]);
+  for (;;) {
+    const tokens = await broker.receive({
+      channel,
+      max: BATCH.messagesMax,
+      maxBytes: BATCH.bytesMax,
+      waitMs: 0,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+      isIntermediary: true,
+    });
+    if (tokens.length === 0) break;
+    await broker.settle({ tokens, settlement: { kind: 'move', channel: target }, durable: true });
+  }
+  await broker.refresh([channel]);
+  const left = broker.queueStats(channel);
+  if (left !== undefined && isEmpty(left)) await broker.change([{ do: 'delete-queue', channel }]);
 }

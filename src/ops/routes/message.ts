@@ -10,13 +10,16 @@ import {
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { PortableReader } from '../../connectors/kit/resources/route-endpoints.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { Tags } from '../../core/message.js';
+import type { Tags, StoredMessage } from '../../core/message.js';
 import { decodeRefused } from './encoding.js';
 import { HOPS_MAX, type Stored, type Taken } from './endpoints.js';
-import { whyHeadIsTooLarge } from './head-size.js';
 import { readNote, type Note } from './note.js';
 import type { RouteParts } from './parts.js';
 import { isDeadLetterQueue } from './records.js';
+import { BODY_JSON_LIMITS } from '../../base/body-json.js';
+
+/** Attributes become JSON in a note or an envelope, where one control character takes six. */
+const HEAD_BYTES_MAX = Math.floor(BODY_JSON_LIMITS.charsMax / 8);
 
 const REMOVED: ReadonlySet<string> = new Set([
   ADDED.key,
@@ -128,4 +131,13 @@ function restoreKey(
   return note !== undefined || own === undefined || formatBytes(own) === hashKey(formatBytes(key))
     ? key
     : own;
+}
+
+/** Undefined if a route may convert the message's key, attributes and properties. */
+function whyHeadIsTooLarge(message: StoredMessage): string | undefined {
+  let bytes = message.origin?.bytes.length ?? message.metadata.length;
+  if (message.origin === undefined)
+    for (const [name, value] of message.tags) bytes += name.length + value.length;
+  if (bytes <= HEAD_BYTES_MAX) return undefined;
+  return `The message's key and attributes have ${bytes} bytes. The limit for this broker's heap is ${HEAD_BYTES_MAX}.`;
 }

@@ -8,9 +8,10 @@ import { BATCH, type RouteBatch } from './endpoints.js';
 import type { LocalSource } from './local-source.js';
 import { Forwarder, type RouteCounts } from './forward.js';
 import type { LocalTarget } from './local-target.js';
-import { hasSubscriber } from './new-topic.js';
 import type { RouteParts } from './parts.js';
 import type { RouteRecord } from './records.js';
+import { routingOf } from '../resources/view.js';
+import type { Lookup } from './names.js';
 
 /** The pause after a failure doubles from the first to the second. It is real time, as a full target is. */
 const PAUSE_MS = { min: 10, max: 250 } as const;
@@ -184,4 +185,26 @@ export class Route {
     this.#parts.log.warn('A route waits', kind === 'internal' ? { ...fields, error: cause } : fields);
     return message;
   }
+}
+
+// A topic drops what reaches no queue. A backlog that has waited for a missing topic therefore also waits for its first subscriber.
+
+/** Whether a subscription, a binding, a rule with a target, a route or an alternate exchange takes messages from the topic. */
+function hasSubscriber({ manager }: Lookup, topic: Resource): boolean {
+  if (routingOf(topic).links.length > 0) return true;
+  for (const kind of manager.kinds) {
+    const collection = manager.collection(kind);
+    if (!collection.description.linksTo.includes(topic.kind)) continue;
+    for (const one of collection.linkedTo?.('source', topic) ?? collection.list(''))
+      if (takesFrom(one, topic)) return true;
+  }
+  return false;
+}
+
+function takesFrom(subscriber: Resource, topic: Resource): boolean {
+  const { links, endpoints = [] } = routingOf(subscriber);
+  return (
+    links.some(({ relation, kind, id }) => relation === 'source' && kind === topic.kind && id === topic.id) &&
+    (subscriber.role !== 'route' || links.length + endpoints.length > 1)
+  );
 }

@@ -8,10 +8,10 @@ import type { Json } from '../api/responses/json.js';
 import type { TraceParts } from '../api/messages/trace.js';
 import type { TestApi } from './test-api.js';
 import { ExpectationFailed } from './expectation-failed.js';
-import { faultRoutes } from './fault-routes.js';
 import { reportOf } from './report.js';
 import { traceOf } from './trace-query.js';
 import type { Routes } from '../api/security/declared-routes.js';
+import type { FaultApi } from './fault-api.js';
 
 const FAILURE_STATUS = { timeout: 408, 'unexpected-message': 409 } as const;
 
@@ -108,4 +108,25 @@ function parseBody(text: string): unknown {
   } catch {
     throw new BrokerError('invalid-argument', 'the body: is not valid JSON');
   }
+}
+
+/** The routes under `/api/v1/test/faults` and `/api/v1/test/outage`. */
+function faultRoutes(scope: Routes<'/api/v1/test'>, faults: FaultApi): void {
+  scope.post('/faults', async (request, reply) =>
+    reply.status(201).send((await faults.addChecked(request.body)) satisfies Json<'Fault'>),
+  );
+  scope.post('/outage', async ({ body }) => faults.startOutage(body).then(() => ({})));
+  scope.delete('/outage', async (_request, reply) => {
+    await faults.endOutage();
+    return reply.status(204).send();
+  });
+  scope.get('/faults', async (): Promise<Json<'FaultList'>> => ({ faults: faults.list() }));
+  scope.delete<{ Params: { id: string } }>('/faults/:id', async (request, reply) => {
+    faults.remove(request.params.id);
+    return reply.status(204).send();
+  });
+  scope.delete('/faults', async (_request, reply) => {
+    faults.clear();
+    return reply.status(204).send();
+  });
 }

@@ -10,7 +10,6 @@ import { ANONYMOUS_BODY_BYTES_MAX, type CredentialCheck } from '../net/credentia
 import { BidiServerCall } from './bidi-call.js';
 import type { CallContext } from './context.js';
 import { Deadlines } from './deadlines.js';
-import { GuardedStream } from './guarded-stream.js';
 import type { ServiceHandlers } from './handlers.js';
 import { statusOnly } from './header-blocks.js';
 import { NotGrpcRequest } from './not-grpc-request.js';
@@ -18,6 +17,7 @@ import { PlainRequest, type PlainRequests } from './plain-request.js';
 import { isRefusal, routeOf, type Refusal, type Route, type ServedMethod } from './route.js';
 import { ServerStreamServerCall, UnaryServerCall } from './single-request-calls.js';
 import { originOfSocket } from '../net/consumer-connection.js';
+import { GrowingBuffer } from '../../base/growing-buffer.js';
 
 export interface GrpcServerOptions {
   readonly maxReceiveBytes: number;
@@ -32,6 +32,46 @@ export interface GrpcServerOptions {
   readonly log: Log;
   /** Serves requests that are not gRPC. Without it, they get status 415. */
   readonly plain?: PlainRequests | undefined;
+}
+
+/** A call whose credentials are being verified. Its bytes are kept unread, and flow control bounds them. */
+class GuardedStream implements StreamServer {
+  readonly #stream: Http2Stream;
+  readonly #unread = new GrowingBuffer();
+  #flowBytes = 0;
+
+  /** `open` creates the call once `verdict` has resolved without a refusal. */
+  constructor(stream: Http2Stream, verdict: Promise<GrpcStatus | undefined>, open: () => StreamServer) {
+    this.#stream = stream;
+    void verdict.then((refusal) => {
+      if (refusal !== undefined) stream.respond(statusOnly(refusal), true);
+      else if (!stream.isOver) this.#handOver(open());
+    });
+  }
+
+  onData(piece: Buffer, flowBytes: number): void {
+    this.#unread.append(piece, 0, piece.length);
+    this.#flowBytes += flowBytes;
+  }
+
+  onEnd(): void {
+    // `#handOver` reads this from `stream.remoteEnded`.
+  }
+
+  onOver(): void {
+    // The buffered bytes are garbage-collected with this object.
+  }
+
+  onRoom(): void {
+    // Nothing is written.
+  }
+
+  #handOver(call: StreamServer): void {
+    const stream = this.#stream;
+    stream.server = call;
+    if (this.#flowBytes > 0) call.onData(this.#unread.view(), this.#flowBytes);
+    if (stream.remoteEnded && !stream.isOver) call.onEnd();
+  }
 }
 
 /** Holds a listener's services and routes requests to their handlers. */

@@ -14,7 +14,6 @@ import { chargeSocket } from './socket-memory.js';
 import { TlsGate, type TlsSource } from './tls-gate.js';
 import { inputOf } from './connection-input.js';
 import type { OutageMode } from '../../core/ports/faults.js';
-import { applyOutage } from './outage.js';
 
 /** Emitted on a forwarded socket whose forwarding is about to end. The listener then drains only that connection. */
 export const LEAVING = Symbol('leaving');
@@ -246,4 +245,18 @@ export class TcpListener {
     (socket as EventEmitter).on('close', forget).on(HANDED_OVER, forget);
     if (this.#outage !== undefined) void applyOutage(socket, this.#outage);
   }
+}
+
+/** Makes an open connection follow the test API's outage, or its end. Resolves once a connection that has to close has closed. */
+async function applyOutage(socket: Socket, mode: OutageMode | undefined): Promise<void> {
+  const input = inputOf(socket);
+  const hangs = mode === 'hang';
+  if (mode !== 'refuse' && hangs !== input.has('outage')) {
+    input.set('outage', hangs);
+    if (hangs) socket.cork();
+    else socket.uncork();
+  }
+  // A connection that Node's HTTP server reads cannot be paused. Its client connects again, and hangs then.
+  if (mode === 'refuse' || (hangs && !input.isPaused))
+    await new Promise((resolve) => socket.once('close', resolve).destroy());
 }

@@ -4,7 +4,10 @@ import { createPrivateBroker, startPrivateBroker } from '../broker/private.js';
 import { CommandFailure, type Terminal } from '../terminal/output.js';
 import { whenNpxEnds } from '../terminal/stop-signals.js';
 import { startChild, type Child, type Ending } from './child.js';
-import { childEnvironment } from './environment.js';
+import type { Environment } from '../../../input/files/variables.js';
+import { connectionDetails } from '../../dev/private-broker.js';
+import type { RunningBroker } from '../../instance.js';
+import { enabledConnectors } from '../../serving/connectors.js';
 
 const PASSED_SIGNALS: readonly NodeJS.Signals[] =
   process.platform === 'win32'
@@ -60,4 +63,25 @@ function endAs(ending: Ending): never {
   if (typeof ending === 'number') throw new CommandFailure(ending, []);
   if (RAISED_SIGNALS.includes(ending)) process.kill(process.pid, ending);
   throw new CommandFailure(SIGNAL_EXIT_BASE + constants.signals[ending], []);
+}
+
+/** The inherited variables with the broker's on top, and without those that would lead a client elsewhere. */
+function childEnvironment(running: RunningBroker, inherited: Environment): Environment {
+  const connectors = enabledConnectors(running.config);
+  const { env } = connectionDetails(running);
+  const kept = Object.entries(inherited).filter(
+    ([name, value = '']) =>
+      !connectors.some((one) => one.cloudVariables?.isRemoved(name.toUpperCase(), value) === true),
+  );
+  const added = connectors.flatMap((one) => Object.entries(one.cloudVariables?.added?.(env) ?? {}));
+  return { ...Object.fromEntries([...kept, ...added]), ...proxyExceptions(inherited), ...env };
+}
+
+/** Many clients send even a request for the loopback address to a proxy. They differ in which spelling they read. */
+function proxyExceptions(inherited: Environment): Environment {
+  if (!Object.keys(inherited).some((name) => /^(https?|all|grpc)_proxy$/i.test(name))) return {};
+  const extend = (hosts = ''): string =>
+    hosts === '*' ? hosts : [hosts, '127.0.0.1,localhost'].filter(Boolean).join(',');
+  const { NO_PROXY: upper, no_proxy: lower } = inherited;
+  return { NO_PROXY: extend(upper ?? lower), no_proxy: extend(lower ?? upper) };
 }

@@ -3,13 +3,21 @@ import { MESSAGE_STATES } from '../../../core/browse-types.js';
 import { inPath, withQuery } from '../client/api-client.js';
 import { CommandFailure, EXIT } from '../terminal/output.js';
 import { pathOf } from '../resources/resources.js';
-import { describeChannel } from '../broker/warnings.js';
+import { describeChannel, type NamedTopic } from '../broker/warnings.js';
 import { filter, flag, maxItems, optionalText, outgoing, queue, segment, whole } from './inputs.js';
 import { searchQueue } from './queue-search.js';
-import { topicRecords } from './topic-records.js';
 import { dataResult, RESULT_LIMITS } from './results.js';
-import { anyAnswer, READ_ONLY, tool, type Tool } from './tool.js';
+import { anyAnswer, READ_ONLY, tool, type Tool, type ToolContext } from './tool.js';
 import { tracePath } from './trace-path.js';
+import { recordsPath } from '../messages/records.js';
+
+const recordPage = v.object({
+  records: v.array(anyAnswer),
+  examined: v.number(),
+  partlyDecoded: v.optional(v.number()),
+  more: v.boolean(),
+  cursor: v.string(),
+});
 
 const searchMessages = tool('search_messages', {
   title: 'Search a queue',
@@ -119,3 +127,25 @@ const previewRouting = tool('preview_routing', {
 });
 
 export const MESSAGE_TOOLS: readonly Tool[] = [searchMessages, getMessage, readLog, trace, previewRouting];
+
+/** One step through the records of a topic with partitions. The fields that only serve a copy are left out. */
+async function topicRecords(
+  { api, signal }: ToolContext,
+  topic: NamedTopic,
+  query: object,
+): Promise<ReturnType<typeof dataResult>> {
+  const body = { partition: topic.partition, ...query };
+  const { records, examined, partlyDecoded, more, cursor } = await api.post(
+    recordPage,
+    recordsPath(topic),
+    body,
+    {
+      signal,
+    },
+  );
+  const shown = records.map(
+    ({ attributes: _attributes, properties: _properties, protocol: _protocol, ...rest }) => rest,
+  );
+  const note = 'The topic has more records. To continue, repeat the call with its `cursor`.';
+  return dataResult({ records: shown, examined, partlyDecoded, ...(more && { cursor }) }, more ? [note] : []);
+}

@@ -7,7 +7,11 @@ import { decodedField, readableBody } from '../terminal/readable-body.js';
 import { addRecordOptions, rejectRecordOptions, tailRecords, type RecordOptions } from './records.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
 import { describeChannel, warnOfNamesakes } from '../broker/warnings.js';
-import { streamedValues, watchMessages } from './watch.js';
+import { tryParseJson } from '../../../base/json.js';
+import { oneLine } from '../../../base/terminal-text.js';
+
+/** Why the broker ended a stream. */
+const ending = v.object(fieldsOf(responses.Error, 'error', 'message'));
 
 const logEvents = v.object({
   events: v.array(v.looseObject({ ...message.entries, ...decodedField, storedAt: v.number() })),
@@ -154,4 +158,62 @@ async function tailEvents(
 /** One line for each event, whatever is in it. */
 function lineOf(at: number, place: string | number, event: Parameters<typeof readableBody>[0]): string {
   return `${new Date(at).toISOString()}  ${place}  ${readableBody(event, Infinity)}\n`;
+}
+
+// What `tail --watch` does.
+
+/** The values of a stream of JSON lines, until the user interrupts it. Any other end is a failure. */
+async function* streamedValues(api: ApiClient, terminal: Terminal, path: string): AsyncIterable<unknown> {
+  const interrupted = terminal.interruption?.();
+  for await (const line of api.lines(path, interrupted)) {
+    const value = tryParseJson(line);
+    if (v.is(ending, value)) throw new CommandFailure(EXIT.failed, [value.message]);
+    yield value;
+    await written(terminal);
+  }
+  if (interrupted?.aborted !== true)
+    throw new CommandFailure(EXIT.failed, ['The broker closed the event stream.']);
+}
+
+/** Prints messages on standard output, and everything else on standard error. */
+async function watchMessages(
+  api: ApiClient,
+  terminal: Terminal,
+  channel: string,
+  { json = false, max = Infinity }: { readonly json?: boolean; readonly max?: number },
+): Promise<void> {
+  let count = 0;
+  for await (const value of streamedValues(api, terminal, `watch?channel=${encodeURIComponent(channel)}`)) {
+    if (v.is(responses.WatchedMessage, value)) {
+      terminal.out(`${json ? JSON.stringify(value) : formatMessage(value)}\n`);
+      if (++count === max) return;
+      continue;
+    }
+    const notice = v.is(responses.WatchNotice, value) ? formatNotice(value) : undefined;
+    if (notice === undefined) throw api.strange();
+    terminal.error(`polymq: ${oneLine(notice, Infinity)}\n`);
+  }
+}
+
+function formatMessage(message: v.InferOutput<typeof responses.WatchedMessage>): string {
+  const { at, channel, properties, note, truncated, decoded, bodyEncoding } = message;
+  const key = decoded?.key?.text ?? properties['routingKey'] ?? properties['key'] ?? '';
+  const place = oneLine(key === '' ? channel : `${channel} (${key})`, Infinity);
+  const isRaw = decoded?.body === undefined;
+  const body =
+    (isRaw && bodyEncoding === 'base64' ? '[base64] ' : '') +
+    readableBody(message, Infinity) +
+    (isRaw && truncated === true ? '…' : '');
+  return `${new Date(at).toISOString()}  ${place}  ${note === undefined ? body : `[${note}]`}`;
+}
+
+function formatNotice({
+  watching,
+  missed,
+  warning,
+}: v.InferOutput<typeof responses.WatchNotice>): string | undefined {
+  if (watching !== undefined) return `Watching '${watching}' for new messages. Press Ctrl+C to stop.`;
+  if (missed !== undefined)
+    return `warning: Missed ${missed} ${missed === 1 ? 'message' : 'messages'} that came faster than the output was read.`;
+  return warning && `warning: ${warning}`;
 }

@@ -2,7 +2,6 @@ import { Option, type Command } from 'commander';
 import * as v from 'valibot';
 import { SORT_KEYS } from '../../../ops/resources/types.js';
 import { addApi, ApiClient, inPath, withQuery } from '../client/api-client.js';
-import { addDefinitionOptions, definitionOf } from './resource-definition.js';
 import {
   kindsAnswer,
   printDetail,
@@ -18,6 +17,11 @@ import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 import { timeOption, wholeFromZero } from '../messages/records.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
 import { countOf } from '../terminal/table.js';
+import { keepingNumbers, keepNumberText } from '../../../base/exact-json.js';
+import { tryParseJson } from '../../../base/json.js';
+import { FileError, readTextFile } from '../../../input/files/read-file.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
+import { repeated } from '../broker/import-options.js';
 
 /** Most resources that are compared with a name that is given in place of an id. */
 const CANDIDATES_MAX = 1000;
@@ -228,4 +232,71 @@ export async function pathOf(api: ApiClient, kind: string, name: string): Promis
       `Several resources are named '${name}'. Give one of their ids: ${ids.join(', ')}`,
     ]);
   return `resources/${inPath(kind)}/${inPath(ids[0] ?? name)}`;
+}
+
+function addDefinitionOptions(command: Command): Command {
+  return command
+    .option(
+      '-s, --set <field=value>',
+      'set a field that `polymq resources kinds KIND` lists; repeatable',
+      repeated,
+    )
+    .option('--file <file>', 'JSON file with the fields');
+}
+
+/** The definition that `--file`, `--set` and the name give. A field may be named by the last part of its path. */
+async function definitionOf(
+  api: ApiClient,
+  command: Command,
+  { kind, name }: { readonly kind: string; readonly name?: string | undefined },
+): Promise<Table> {
+  const { set = [], file } = command.opts<{ set?: readonly string[]; file?: string }>();
+  const fields =
+    (await api.get(kindsAnswer, 'resource-kinds')).kinds.find((one) => one.kind === kind)?.fields ?? [];
+  let definition = file === undefined ? {} : readDefinition(file);
+  // The first field says which resource it is.
+  if (name !== undefined) definition = withValue(definition, fields[0]?.path ?? ['name'], name);
+  for (const assignment of set) {
+    const [, key, text = ''] = /^([^=]+)=(.*)$/s.exec(assignment) ?? [];
+    if (key === undefined)
+      throw new CommandFailure(EXIT.usage, [`--set: '${assignment}' must have the form FIELD=VALUE.`]);
+    const field =
+      fields.find(({ path }) => path.join('.') === key) ?? fields.find(({ path }) => path.at(-1) === key);
+    const map = fields.find(({ path, type }) => type === 'map' && key.startsWith(`${path.join('.')}.`));
+    const path =
+      field?.path ?? (map ? [...map.path, key.slice(map.path.join('.').length + 1)] : key.split('.'));
+    const isText = map !== undefined || field?.type === 'text' || field?.type === 'choice';
+    const parsed = isText ? undefined : keepingNumbers(tryParseJson(text), text);
+    definition = withValue(
+      definition,
+      path,
+      parsed === undefined ? text : parsed,
+      typeof parsed === 'number' ? text.trim() : undefined,
+    );
+  }
+  return definition;
+}
+
+/** Changes the tables in place, because a copy would round their numbers. */
+function withValue(
+  table: Table,
+  [first = '', ...rest]: readonly string[],
+  value: unknown,
+  numberText?: string,
+): Table {
+  const inner = Object.hasOwn(table, first) ? table[first] : undefined;
+  if (rest.length === 0 && numberText !== undefined) keepNumberText(table, first, numberText);
+  const member = rest.length === 0 ? value : withValue(isTable(inner) ? inner : {}, rest, value, numberText);
+  return Object.defineProperty(table, first, { value: member, enumerable: true, configurable: true });
+}
+
+function readDefinition(file: string): Table {
+  try {
+    const text = readTextFile('--file', file);
+    const definition = keepingNumbers(tryParseJson(text), text);
+    if (isTable(definition)) return definition;
+    throw new CommandFailure(EXIT.usage, [`--file: ${file} must hold one JSON object.`]);
+  } catch (error) {
+    throw error instanceof FileError ? new CommandFailure(EXIT.usage, [error.message]) : error;
+  }
 }

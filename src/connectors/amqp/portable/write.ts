@@ -1,5 +1,11 @@
 import type { OutgoingMessage } from '../../../core/message.js';
-import { formatBytes, NO_BODY, type PortableMessage } from '../../kit/portable/message.js';
+import {
+  formatBytes,
+  NO_BODY,
+  type PortableMessage,
+  type Attribute,
+  type PropertyName,
+} from '../../kit/portable/message.js';
 import type { PortableWriter, Prepared, ReachedQueue, WriterRequest } from '../../kit/portable/writer.js';
 import { PublishEvents } from '../tracing/publish-events.js';
 import { PublishRouter } from '../publishing/router.js';
@@ -12,10 +18,18 @@ import {
   withSections,
   type MessageParts,
 } from '../mapping/message-origin.js';
-import { readPublishProperties, type PublishProperties } from '../mapping/publish-properties.js';
+import {
+  readPublishProperties,
+  type PublishProperties,
+  type PropertyList,
+} from '../mapping/publish-properties.js';
 import { forStream, isAppended } from '../topology/stream-delays.js';
-import { holdsProperty, invalid, isShortString, writeProperties } from './properties.js';
 import type { Queue } from '../model/types.js';
+import { BrokerError } from '../../../core/errors.js';
+import { readable } from '../mapping/edited-properties.js';
+import { formatField } from '../mapping/json-headers.js';
+import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
+import { encodeProperties, type Properties } from '../wire/properties.js';
 
 interface Converted {
   readonly id: string;
@@ -25,6 +39,12 @@ interface Converted {
   readonly own: MessageParts | undefined;
   readonly read: PublishProperties;
 }
+
+const SHORT_STRING_BYTES_MAX = 255;
+/** The properties must fit in one frame of the size that clients use by default. */
+const PROPERTIES_BYTES_MAX = 128_000;
+/** What a message id adds to them. */
+const ID_BYTES = 40;
 
 /** Writes to an exchange, a queue or a stream. */
 export function portableWriter(client: InProcessClient, request: WriterRequest): PortableWriter {
@@ -129,4 +149,73 @@ function toExchange(client: InProcessClient, request: WriterRequest): (message: 
       },
     };
   };
+}
+
+function isShortString(text: string): boolean {
+  return Buffer.byteLength(text) <= SHORT_STRING_BYTES_MAX;
+}
+
+function holdsProperty(name: PropertyName, value: string, { own }: PortableMessage): boolean {
+  if (name === 'metadata' || name === 'trace-context') return false;
+  if (name === 'expiry') return own !== undefined;
+  return name === 'priority' ? /^\d{1,3}$/.test(value) && Number(value) <= 255 : isShortString(value);
+}
+
+/** The message has left its source for good, so it becomes persistent. Throws `invalid-argument`. */
+function writeProperties(message: PortableMessage, own: MessageParts | undefined, id: string): PropertyList {
+  const { properties: given, time } = message;
+  const before = own === undefined ? {} : readable(own.properties);
+  const isTime = time !== undefined && Number.isSafeInteger(time) && time >= 0;
+  const properties = {
+    contentType: given['content-type'] ?? before.contentType,
+    contentEncoding: given['content-encoding'] ?? before.contentEncoding,
+    headers: headersOf(message.attributes, before.headers),
+    deliveryMode: 2,
+    priority: given.priority === undefined ? before.priority : Number(given.priority),
+    correlationId: given['correlation-id'] ?? before.correlationId,
+    replyTo: given['reply-to'] ?? before.replyTo,
+    expiration: before.expiration,
+    messageId: given.id ?? before.messageId ?? id,
+    timestamp: before.timestamp ?? (isTime ? BigInt(Math.floor(time / 1_000)) : undefined),
+    type: given.subject ?? before.type,
+    userId: before.userId,
+    appId: before.appId,
+    clusterId: before.clusterId,
+  } satisfies Record<keyof Properties, unknown>;
+  const bytes = encodeProperties(properties);
+  if (bytes.length > Math.max(PROPERTIES_BYTES_MAX, (own?.properties.length ?? 0) + ID_BYTES))
+    throw invalid(`The headers and properties of an AMQP message may have ${PROPERTIES_BYTES_MAX} bytes.`);
+  return own?.sections === undefined ? bytes : Object.assign(bytes, { sections: own.sections });
+}
+
+/** An unchanged header keeps its exact type. */
+function headersOf(attributes: readonly Attribute[], before: FieldTable | undefined): FieldTable {
+  const headers = new Map<string, FieldValue>();
+  for (const attribute of attributes) {
+    const { name, value } = attribute;
+    if (!isShortString(name))
+      throw invalid(`The name of an AMQP header may have ${SHORT_STRING_BYTES_MAX} bytes.`);
+    const field = before?.get(name);
+    headers.set(name, field !== undefined && formatField(field) === value ? field : fieldOf(attribute));
+  }
+  return headers;
+}
+
+function fieldOf({ value, type }: Attribute): FieldValue {
+  switch (type) {
+    case 'integer':
+      return { tag: 'l', value: BigInt(value) };
+    case 'number':
+      return { tag: 'd', value: Number(value) };
+    case 'boolean':
+      return { tag: 't', value: value === 'true' };
+    case 'binary':
+      return { tag: 'x', value: Buffer.from(value, 'base64') };
+    default:
+      return stringField(value);
+  }
+}
+
+function invalid(text: string): BrokerError {
+  return new BrokerError('invalid-argument', text);
 }

@@ -11,8 +11,7 @@ import { TranslatedConnection } from '../translated/connection.js';
 import { ReplyError } from '../wire/reply.js';
 import { STOMP_LIMITS } from './config.js';
 import { StompError } from './errors.js';
-import { startHeartbeats } from './heartbeats.js';
-import { heartbeatsOf, logIn, versionOf } from './login.js';
+import { heartbeatsOf, logIn, versionOf, type Heartbeats } from './login.js';
 import { Output } from './output.js';
 import type { StompContext } from './sessions.js';
 import { refusalOf } from './refusals.js';
@@ -24,6 +23,8 @@ import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
 import { FRAMING_BYTES } from '../connection/publish-scheduler.js';
 import { OPERATIONS } from './operations/index.js';
+import type { ConnectionContext } from '../connection/context.js';
+import { Heartbeat, type HeartbeatLine } from '../connection/heartbeat.js';
 
 export interface StompLine {
   readonly listener: string;
@@ -31,6 +32,12 @@ export interface StompLine {
   /** The TCP or TLS socket. It differs from `socket` for a WebSocket. */
   readonly transport: Socket;
   readonly loginDeadline: LoginDeadline;
+}
+
+interface HeartbeatParts {
+  readonly socket: PeerSocket;
+  readonly transport: Socket;
+  readonly output: Output;
 }
 
 /** One client connection: it reads frames, runs them one after the other, and closes in order. */
@@ -296,4 +303,38 @@ function runFrame(session: StompSession, frame: Frame): Promise<void> | undefine
   if (running !== undefined) return running.then(() => session.parts.output.receipt(receipt));
   session.parts.output.receipt(receipt);
   return undefined;
+}
+
+/** Starts the heartbeats of both directions, which have separate intervals in STOMP. Returns the function that stops them. */
+function startHeartbeats(
+  { clock, log }: Pick<ConnectionContext, 'clock' | 'log'>,
+  { fromClient, toClient }: Heartbeats,
+  { socket, transport, output }: HeartbeatParts,
+): () => void {
+  const lineFor = (isSending: boolean): HeartbeatLine => ({
+    // A large WebSocket message counts while it is still arriving.
+    get bytesRead() {
+      return transport.bytesRead;
+    },
+    get bytesWritten() {
+      return socket.bytesWritten;
+    },
+    get paused() {
+      return isSending || inputOf(socket).isPaused;
+    },
+    sendHeartbeat: () => {
+      if (isSending) output.heartbeat();
+    },
+    onDeadPeer: () => {
+      log.warn('Closing a STOMP connection that missed its heartbeats', { peer: transport.remoteAddress });
+      socket.destroy();
+    },
+  });
+  const both = [
+    new Heartbeat(realTime(clock), lineFor(true), toClient),
+    new Heartbeat(realTime(clock), lineFor(false), fromClient),
+  ];
+  return () => {
+    for (const heartbeat of both) heartbeat.stop();
+  };
 }

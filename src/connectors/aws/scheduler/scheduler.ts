@@ -1,7 +1,6 @@
 import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
-import type { Supervisor } from '../../kit/delivery/supervisor.js';
+import { Supervisor } from '../../kit/delivery/supervisor.js';
 import type { RunningService } from '../shared/lazy-service.js';
-import { type EnginePartition, superviseEngines } from './firing/engines.js';
 import { ruleSource, scheduleSource } from './firing/sources.js';
 import { SCHEDULER_OPERATIONS } from './operations/index.js';
 import { unescape } from 'node:querystring';
@@ -10,7 +9,19 @@ import { AwsError } from '../wire/error.js';
 import { parseJsonInput } from '../wire/json.js';
 import { pathOf } from '../wire/request.js';
 import type { EventsContext } from '../events/context.js';
-import type { Engine, FiringCounters } from './firing/engine.js';
+import { Engine, type FiringCounters } from './firing/engine.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { PartitionStore } from '../../../core/ports/partition-state.js';
+import { PlaceWatch } from '../../kit/delivery/place-watch.js';
+import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.js';
+import type { AwsContext } from '../shared/context.js';
+import type { Source } from './firing/agenda.js';
+
+interface EnginePartition {
+  readonly partition: number;
+  /** Undefined for the controller partition, whose progress is in the registry, and for one that this node does not lead. */
+  readonly store: PartitionStore | undefined;
+}
 
 /** By method and path. A star stands for a name or an ARN. */
 const ROUTES: ReadonlyMap<string, keyof typeof SCHEDULER_OPERATIONS> = new Map([
@@ -88,4 +99,58 @@ export class Scheduler implements RunningService {
     const { fired, late, errors } = this.#counters;
     return { schedules_fired: fired, schedules_caught_up: late, schedule_errors: errors };
   }
+}
+
+/** Runs an engine for each partition that this node leads, by its number. An entry fires in the partition of its group's or bus's queue. */
+function superviseEngines(
+  services: AwsContext,
+  sources: readonly Source[],
+  counters: FiringCounters,
+): Supervisor<EnginePartition, Engine> {
+  const { placement } = services;
+  const engines: Supervisor<EnginePartition, Engine> = new Supervisor<EnginePartition, Engine>(services, {
+    kind: 'Scheduler partition',
+    keys: () => [String(CONTROLLER)],
+    find: (key) => ({ partition: Number(key), store: placement.progressStore({ partition: Number(key) }) }),
+    watch: (changed) =>
+      watchQueues(services, (partition, hasMoved) => {
+        if (hasMoved) for (const engine of engines.all()) engine.rescan();
+        changed(String(partition));
+      }),
+    placeOf: ({ partition }) => ({ partition }),
+    isSame: (before, now) => before.store === now.store,
+    start({ partition, store }) {
+      if (partition !== CONTROLLER && store === undefined) return undefined;
+      const includes = (queue: ChannelName): boolean =>
+        placement.owns(placement.workTarget({ queue })) && placement.progressStore({ queue }) === store;
+      const engine = new Engine(services, sources, { store, includes, counters });
+      engine.start();
+      return engine;
+    },
+  });
+  return engines;
+}
+
+/** Reports the partition of each delivery queue, now and when it may have changed. A deleted queue may be created again in another one. */
+function watchQueues(
+  services: AwsContext,
+  seen: (partition: number, hasMoved: boolean) => void,
+): readonly (() => void)[] {
+  const { broker, placement } = services;
+  const partitions = new Map<string, number>();
+  const places: PlaceWatch = new PlaceWatch(services, locate);
+  function locate(key: string): void {
+    const place = broker.registry.get(DELIVERY_QUEUE_KIND, key) && { queue: key as ChannelName };
+    const before = partitions.get(key);
+    places.set(key, place);
+    partitions.delete(key);
+    if (place === undefined) return;
+    const partition = placement.partitionOf(place);
+    partitions.set(key, partition);
+    seen(partition, (before ?? partition) !== partition);
+  }
+  // The queue itself is created later in the same change as its entry.
+  const locateSoon = (key: string): void => queueMicrotask(() => locate(key));
+  for (const { key } of broker.registry.list(DELIVERY_QUEUE_KIND)) locateSoon(key);
+  return [broker.registry.watch(DELIVERY_QUEUE_KIND, locateSoon), () => places.stop()];
 }

@@ -2,7 +2,7 @@ import { fromBinary, toBinary, type DescMessage, type DescService, type Message 
 import { responseJson } from './response-json.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { Slice, type Steps } from '../../../base/slices.js';
-import type { ServiceHandlers, UnaryHandler } from '../../../transport/grpc/service-calls.js';
+import type { ServiceHandlers, UnaryHandler, UnaryCall } from '../../../transport/grpc/service-calls.js';
 import { defineService, type AnyMessageCodec } from '../../../transport/grpc/service-definition.js';
 import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import type { HeadRequest } from '../../../transport/http/head-step.js';
@@ -13,11 +13,12 @@ import { decodedBody, isEncoded, payloadTooLarge, type BodyOptions } from './req
 import { Conversions } from './conversions.js';
 import { readRestRequest, type RestRequest } from './request-reader.js';
 import { replyError, replyJson } from './responses.js';
-import { RestCall } from './rest-call.js';
 import { RouteMatcher, variableField } from './route-matcher.js';
 import { REST_ROUTES, type RestRoute } from './routes.js';
 import type { BrokerError } from '../../../core/errors.js';
-import { originOfSocket } from '../../../transport/net/consumer-connection.js';
+import { originOfSocket, connectionOfRequest } from '../../../transport/net/consumer-connection.js';
+import { Cancellation } from '../../../transport/grpc/cancellation.js';
+import type { CallMetadata } from '../../../transport/grpc/handlers.js';
 
 export interface RestService {
   readonly service: DescService;
@@ -63,6 +64,50 @@ interface RoutedCall {
   readonly handler: UnaryHandler<unknown, unknown>;
   readonly value: string;
   readonly query: string;
+}
+
+/** An HTTP request as the unary call that it stands for. */
+class RestCall implements UnaryCall<unknown, unknown> {
+  readonly request: unknown;
+  readonly metadata: CallMetadata;
+  readonly #exchange: WholeRequest;
+  readonly #reply: (answer: unknown) => Promise<void>;
+  readonly #cancellation = new Cancellation();
+
+  constructor(parts: {
+    readonly exchange: WholeRequest;
+    readonly request: unknown;
+    readonly peerName: string | undefined;
+    readonly reply: (answer: unknown) => Promise<void>;
+  }) {
+    const { exchange, request, peerName, reply } = parts;
+    this.request = request;
+    this.metadata = {
+      peerName,
+      connection: () => connectionOfRequest(exchange),
+      get: (name) => exchange.header(name),
+    };
+    this.#exchange = exchange;
+    this.#reply = reply;
+    exchange.onPeerGone(() => this.#cancellation.cancel());
+  }
+
+  on(_event: 'cancelled', listener: () => void): void {
+    this.#cancellation.on(listener);
+  }
+
+  off(_event: 'cancelled', listener: () => void): void {
+    this.#cancellation.off(listener);
+  }
+
+  reply(answer: unknown): void {
+    this.#reply(answer).catch((caught: unknown) => this.fail(statusOf(caught)));
+  }
+
+  fail(status: GrpcStatus): void {
+    if (status.dropsConnection === true) this.#exchange.socket.destroy();
+    else replyError(this.#exchange, status);
+  }
 }
 
 /**

@@ -12,7 +12,6 @@ import type { Steps } from '../../../base/slices.js';
 import { invalidArgument } from '../errors.js';
 import { checkMessageJson, fieldNamed } from './json-check.js';
 import { badJson, type FieldViolation } from './json-problem.js';
-import { toStrictJson } from './lenient-json.js';
 
 /** What an HTTP request says, apart from its method. */
 export interface RestRequest {
@@ -32,6 +31,10 @@ const JSON_LIMITS: JsonLimits = { valuesMax: 50_000, containersMax: 10_000 };
 /** A longer body must be strict JSON. The lenient forms are written by hand. */
 const LENIENT_CHARS_MAX = 256 * 1024;
 const PUBLISH_REQUEST = 'google.pubsub.v1.PublishRequest';
+
+/** A string in double or single quotes, a word with the colon after it, or a trailing comma. Each matches in linear time. */
+const TOKEN =
+  /"[^"\\]*(?:\\[^][^"\\]*)*"?|'([^'\\]*(?:\\[^][^'\\]*)*)('?)|([A-Za-z_]\w*)(\s*:)?|,(?=\s*[\]}])/g;
 
 /**
  * System parameters that every Google API accepts. They are ignored, as is any parameter that
@@ -182,4 +185,21 @@ function bindPath(json: JsonObject, message: DescMessage, { field, value }: Rest
     );
   }
   json[jsonName] = value;
+}
+
+/**
+ * Rewrites what Google's front end accepts beyond JSON, and its samples use: single quotes, names without quotes and trailing commas.
+ * Anything else is left as it is, for the parser to refuse.
+ */
+function toStrictJson(text: string): string {
+  return text.replace(TOKEN, (token, ...[single, closing, word, colon]: (string | undefined)[]) => {
+    if (single !== undefined) return closing === '' ? token : `"${single.replace(/\\[^]|"/g, requoted)}"`;
+    if (word !== undefined) return colon === undefined ? token : `"${word}":`;
+    return token === ',' ? '' : token;
+  });
+}
+
+function requoted(piece: string): string {
+  if (piece === '"') return '\\"';
+  return piece === "\\'" ? "'" : piece;
 }

@@ -6,6 +6,8 @@ import {
   type DescField,
   type DescFile,
   type DescMessage,
+  create,
+  fromBinary,
 } from '@bufbuild/protobuf';
 import {
   file_google_protobuf_any,
@@ -15,11 +17,13 @@ import {
   file_google_protobuf_struct,
   file_google_protobuf_timestamp,
   file_google_protobuf_wrappers,
+  FileDescriptorProtoSchema,
+  FileDescriptorSetSchema,
+  type DescriptorProto,
 } from '@bufbuild/protobuf/wkt';
 import type { JsonWriter } from '../../kit/decoding/json-writer.js';
 import { protobufjs } from '../../kit/on-demand.js';
 import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
-import { rootMessageOf } from './descriptor-set.js';
 import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
 import type { MessageData } from '../../kit/schemas/message-data.js';
 import { checkProtobufBinary, isRequired } from '../../kit/schemas/protobuf-binary.js';
@@ -28,6 +32,7 @@ import { fileDescriptor } from './protobuf-descriptor.js';
 import { writeProtobufJson } from '../../kit/schemas/protobuf-to-json.js';
 import type { CompiledRecord } from './records.js';
 import { problemOf, SchemaError } from '../../kit/schemas/schema-error.js';
+import { protoCamelCase } from '@bufbuild/protobuf/reflect';
 
 /** Definitions that every definition may import. */
 const WELL_KNOWN: ReadonlyMap<string, DescFile> = new Map(
@@ -196,4 +201,34 @@ function shapeOf(field: DescField): string {
     field.message?.typeName ?? '',
     field.enum?.typeName ?? '',
   ].join(' ');
+}
+
+/** The root message of a `compiled_proto_schema`. The set may leave out the `wellKnown` files, and may list its files in any order. */
+function rootMessageOf(
+  { compiledBytes, rootMessage }: CompiledRecord,
+  wellKnown: ReadonlyMap<string, DescFile>,
+): DescMessage {
+  const { file: files } = fromBinary(FileDescriptorSetSchema, Buffer.from(compiledBytes, 'base64'));
+  if (files.some(({ syntax }) => syntax === 'editions'))
+    throw new SchemaError('editions are not supported: use proto2 or proto3');
+  const messages = files.flatMap(({ messageType }) => withNested(messageType));
+  const fields = messages.flatMap(({ field }) => field);
+  if (files.length + messages.length + fields.length > SCHEMA_LIMITS.protobufStatementsMax)
+    throw new SchemaError(
+      `compiled_bytes has more than ${SCHEMA_LIMITS.protobufStatementsMax} files, messages and fields`,
+    );
+  // Only protoc fills these in.
+  for (const field of fields) field.jsonName ||= protoCamelCase(field.name);
+  const byName = new Map(files.map((file) => [file.name, file]));
+  // A file that imports all others makes the registry load them in the order of their imports.
+  const all = create(FileDescriptorProtoSchema, { name: '(all)', dependency: [...byName.keys()] });
+  const registry = createFileRegistry(all, (name) => wellKnown.get(name) ?? byName.get(name));
+  const message = registry.getMessage(rootMessage.replace(/^\./, ''));
+  if (message === undefined)
+    throw new SchemaError(`compiled_bytes has no message with the full name '${rootMessage}' (root_message)`);
+  return message;
+}
+
+function withNested(messages: readonly DescriptorProto[]): DescriptorProto[] {
+  return messages.flatMap((message) => [message, ...withNested(message.nestedType)]);
 }

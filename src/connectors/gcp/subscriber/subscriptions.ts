@@ -14,7 +14,7 @@ import { subscriptionChannel } from '../names/resource-names.js';
 import { ackIdSeed } from '../wire/ack-id.js';
 import { encodeSubscriptionProperties } from '../wire/received-messages.js';
 import { HeldDeliveries, type CreditHolder } from './held-deliveries.js';
-import { RecentAcks } from './recent-acks.js';
+import { LinkedMap } from '../../../base/linked-map.js';
 
 /** A stream of a subscription, as the subscription sees it. */
 export interface SubscriptionStream {
@@ -38,6 +38,32 @@ interface LiveParts {
   readonly inflightMax: number;
   readonly callAt: CallAt;
   readonly used: UseListener | undefined;
+}
+
+/** How long a repeated acknowledgement succeeds. Clients retry for this long. */
+const REPEAT_MS = 10 * 60 * 1000;
+const IDS_MAX = 100_000;
+
+/**
+ * Remembers recently acknowledged ids of an exactly-once subscription. A client repeats an
+ * acknowledgement when the response was lost or told it to retry, and the repetition must succeed
+ * too.
+ */
+class RecentAcks {
+  /** The expiry time of each id, oldest first. */
+  readonly #until = new LinkedMap<string, number>();
+
+  add(ackId: string, now: number): void {
+    this.#until.set(ackId, now + REPEAT_MS);
+    for (const [id, until] of this.#until) {
+      if (until > now && this.#until.size <= IDS_MAX) return;
+      this.#until.delete(id);
+    }
+  }
+
+  has(ackId: string, now: number): boolean {
+    return (this.#until.get(ackId) ?? 0) > now;
+  }
 }
 
 /** The in-memory state of one subscription. Its idle streams cause no work. */

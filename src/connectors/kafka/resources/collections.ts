@@ -4,10 +4,33 @@ import { registryCollection, type ConnectorResources } from '../../kit/resources
 import { channelOf, PARTITIONS_MAX, PREFIX, TOPIC_KIND, topicOfChannel } from '../topics/names.js';
 import type { TopicRecord } from '../topics/topics.js';
 import { groupCollection } from './groups.js';
-import { RECORD_FORMAT } from './record-format.js';
 import type { KafkaConfig } from '../config.js';
 import { catalogOf } from '../schema-registry/records/catalog.js';
 import { readAddress } from '../topics/addresses.js';
+import type { RecordFormat } from '../../kit/resources/partitions.js';
+import { recordAtTime } from '../records/offsets.js';
+import { KEY_TAG, keyTag, tagsOfHeaders } from '../records/tags.js';
+import { FORMAT, recordOfMessage } from '../records/translator.js';
+
+const RECORD_FORMAT: RecordFormat = {
+  protocol: FORMAT,
+  show({ message, storedAt }, partition) {
+    const { id, metadata, tags, origin, body } = message;
+    const record = recordOfMessage({ id, metadata, tags: [...tags], origin }, body, storedAt);
+    const [tag, key] = record.key === null ? [] : keyTag(record.key);
+    return {
+      ...record,
+      messageId: id,
+      attributes: tagsOfHeaders(record.headers),
+      properties: {
+        ...(key !== undefined && { [tag === KEY_TAG ? 'key' : 'key-base64']: key }),
+        partition: String(partition),
+        ...(record.value === null && { tombstone: 'true' }),
+      },
+    };
+  },
+  offsetAt: async (batches, log, time) => (await recordAtTime(batches, log, time))?.offset,
+};
 
 const TOPIC: KindDescription = {
   protocolName: 'Apache Kafka',

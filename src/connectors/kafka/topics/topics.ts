@@ -10,7 +10,6 @@ import type { Change, RegistryIndex, RegistryView } from '../../../core/registry
 import type { KafkaConfig } from '../config.js';
 import { FORMAT } from '../records/translator.js';
 import { ErrorCode, KafkaError, quoted } from '../wire/errors.js';
-import { Capacity } from './capacity.js';
 import { channelOf, INTERNAL_TOPICS, PARTITIONS_MAX, TOPIC_KIND, topicNameProblem } from './names.js';
 import { topicRulesOf } from './topic-config.js';
 import { checkedConfigs, type TopicConfigs } from './topic-settings.js';
@@ -29,6 +28,55 @@ export interface Topic extends TopicRecord {
 }
 
 export const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
+
+interface Sized {
+  readonly partitions: number;
+}
+
+/** Keeps the numbers of topics and partitions within their limits. It also counts the changes that this node has not yet finished. */
+class Capacity {
+  readonly #config: KafkaConfig;
+  readonly #stored = new Map<string, number>();
+  readonly #pending = { topics: 0, partitions: 0 };
+  #partitions = 0;
+  readonly stop: () => void;
+
+  constructor(config: KafkaConfig, registry: RegistryView) {
+    this.#config = config;
+    for (const { key, value } of registry.scan<Sized>(TOPIC_KIND, '')) this.#count(key, value);
+    this.stop = registry.watch(TOPIC_KIND, (key, entry) =>
+      this.#count(key, entry?.value as Sized | undefined),
+    );
+  }
+
+  /** Makes room for a topic that is new or grows, until the returned function is called. Throws POLICY_VIOLATION. */
+  reserve(name: string, topics: 0 | 1, partitions: number): () => void {
+    const { maxTopics, maxPartitions } = this.#config;
+    const pending = this.#pending;
+    const refusal = (limit: string, variable: string): KafkaError =>
+      new KafkaError(
+        ErrorCode.POLICY_VIOLATION,
+        `Cannot ${topics > 0 ? 'create' : 'add partitions to'} topic '${name}': the broker may have at most ${limit}. Delete topics, or raise ${variable}.`,
+      );
+    if (topics > 0 && this.#stored.size + pending.topics >= maxTopics)
+      throw refusal(`${maxTopics} topics`, 'CONNECTORS_KAFKA_MAX_TOPICS');
+    if (partitions > 0 && this.#partitions + pending.partitions + partitions > maxPartitions)
+      throw refusal(`${maxPartitions} partitions`, 'CONNECTORS_KAFKA_MAX_PARTITIONS');
+    pending.topics += topics;
+    pending.partitions += partitions;
+    return () => {
+      pending.topics -= topics;
+      pending.partitions -= partitions;
+    };
+  }
+
+  #count(name: string, topic: Sized | undefined): void {
+    this.#partitions += (topic?.partitions ?? 0) - (this.#stored.get(name) ?? 0);
+    if (topic === undefined) this.#stored.delete(name);
+    else this.#stored.set(name, topic.partitions);
+  }
+}
+
 const BY_ID: RegistryIndex = { kind: TOPIC_KIND, groupOf: ({ value }) => (value as TopicRecord).id };
 /** Kafka refuses two names that differ only in dots and underscores, because they would share their metrics. */
 const metricNameOf = (name: string): string => name.replaceAll('.', '_');

@@ -17,7 +17,6 @@ import { ProtocolUse, USED_KIND } from './protocol-use.js';
 import type { HostedProtocol, OpenSession, ProtocolServer, SessionContext } from './protocol.js';
 import { Ports, type PortsPlan } from './ports.js';
 import type { Captures } from '../resources/captures.js';
-import { Step } from './step.js';
 
 export interface HostedParts extends PortsPlan {
   readonly name: string;
@@ -38,6 +37,19 @@ export interface HostedParts extends PortsPlan {
 interface Loaded {
   readonly protocol: HostedProtocol;
   readonly server: ProtocolServer;
+}
+
+/** Work that is done once, however many callers wait for it. If it fails, the next caller tries again. */
+class Step<T> {
+  /** Undefined before the first run and after a failure. */
+  result: Promise<T> | undefined;
+
+  run(work: () => Promise<T>): Promise<T> {
+    return (this.result ??= work().catch((error: unknown) => {
+      this.result = undefined;
+      throw error;
+    }));
+  }
 }
 
 /** Runs a connector: opens its ports, and loads its code at the first connection or resource request, or when the store needs it. */

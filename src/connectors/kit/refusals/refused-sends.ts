@@ -11,7 +11,6 @@ import {
   type MessageContent,
   type MessageEvents,
 } from '../../../core/ports/observer.js';
-import { Allowance } from './allowance.js';
 import { cut, excerptOf, legalName } from './excerpt.js';
 import { nearestName, type KnownNames } from './nearest-name.js';
 
@@ -54,6 +53,36 @@ export interface RefusedSendsParts {
   readonly events: MessageEvents;
   readonly clock: Clock;
   readonly ids: IdSource;
+}
+
+/** How much may be spent at once, and how much of that comes back each second. */
+interface Rate {
+  readonly burst: number;
+  readonly perSecond: number;
+}
+
+/** A token bucket. Spending may overdraw it, so that work can be paid for once its size is known. */
+class Allowance {
+  readonly #rate: Rate;
+  #left: number;
+  #at = 0;
+
+  constructor(rate: Rate) {
+    this.#rate = rate;
+    this.#left = rate.burst;
+  }
+
+  /** `now` is in milliseconds. */
+  isOpen(now: number): boolean {
+    const { burst, perSecond } = this.#rate;
+    this.#left = Math.min(burst, this.#left + (Math.max(0, now - this.#at) * perSecond) / 1000);
+    this.#at = now;
+    return this.#left >= 1;
+  }
+
+  spend(amount: number): void {
+    this.#left -= amount;
+  }
 }
 
 /** What has been spent since the trace was last cleared. */

@@ -11,17 +11,19 @@ import type { Shared } from '../shared.js';
 import { parseSubscription } from '../topics/filters.js';
 import { shareChannel, topicChannel } from '../topics/names.js';
 import { encodeConnack, encodeDisconnect } from '../wire/encode.js';
-import { withValidCharacters } from '../wire/fields.js';
-import { Framer } from '../wire/framing.js';
-import { decodePacket } from '../wire/decode.js';
-import { PACKET_TYPE, type Subscribe, type Version } from '../wire/packets.js';
-import { MqttError, REASON } from '../wire/reasons.js';
-import { dispatch, reportOversize } from './dispatch.js';
+import { withValidCharacters, Fields } from '../wire/fields.js';
+import { Framer, PacketTooLarge } from '../wire/framing.js';
+import { decodePacket, readProtocol } from '../wire/decode.js';
+import { PACKET_TYPE, type Subscribe, type Version, type Packet } from '../wire/packets.js';
+import { MqttError, REASON, protocolError } from '../wire/reasons.js';
 import { Output } from './output.js';
 import type { Peer } from './peer.js';
 import type { PeerConnection } from './peer-connection.js';
 import { Replies } from './replies.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
+import { BrokerError } from '../../../core/errors.js';
+import { OPERATIONS } from '../operations/index.js';
+import { reportRefused } from '../publishing/incoming.js';
 
 /** Of the CONNECT, where a login is required. */
 const LOGIN_BYTES_MAX = 64 * 1024;
@@ -31,6 +33,8 @@ const SMALL_BYTES = 64 * 1024;
 const LINGER_MS = 2000;
 const JOINED_SUBSCRIBES_MAX = 500;
 const REASON_LENGTH_MAX = 500;
+
+type Operation = (peer: Peer, packet: Packet) => Promise<void> | undefined;
 
 /** Reads the packets of one client and runs them in order. */
 export class Connection implements KitSession, PeerConnection {
@@ -257,5 +261,53 @@ export class Connection implements KitSession, PeerConnection {
         new MqttError(REASON.keepAliveTimeout, 'Nothing arrived for one and a half keep-alive intervals'),
       );
     }
+  }
+}
+
+/** Decodes a packet and runs its operation. If that returns a promise, the next packet waits for it. */
+function dispatch(connection: Connection, first: number, fields: Fields): Promise<void> | undefined {
+  const { peer } = connection;
+  connection.shared.traffic.packetsReceived++;
+  if (peer === undefined) noteVersion(connection, first, fields);
+  else if (first >> 4 === PACKET_TYPE.connect) throw protocolError('A connection can have only one CONNECT');
+  const packet = decodePacket(first, fields, connection.version);
+  if (packet.type === 'connect') return OPERATIONS.connect(connection, packet);
+  return (OPERATIONS[packet.type] as Operation)(peer as Peer, packet);
+}
+
+/** The version decides the form of a refusal, so it is read before the rest of the CONNECT is checked. */
+function noteVersion(connection: Connection, first: number, { bytes, at, end }: Fields): void {
+  if (first >> 4 !== PACKET_TYPE.connect) throw protocolError('The first packet must be a CONNECT');
+  try {
+    connection.askedVersion = readProtocol(new Fields(bytes, at, end)).version;
+  } catch (error) {
+    if (error instanceof MqttError && error.reason === REASON.unsupportedProtocolVersion)
+      connection.askedVersion = 4;
+    throw error;
+  }
+}
+
+/** If the error is about a packet that is too large: traces the beginning of a PUBLISH, and reads the version of a CONNECT. */
+function reportOversize(connection: Connection, first: number, error: unknown): void {
+  if (!(error instanceof PacketTooLarge)) return;
+  const { peer, version } = connection;
+  try {
+    if (peer === undefined) {
+      noteVersion(connection, first, error.beginning);
+      return;
+    }
+    const packet = decodePacket(first, error.beginning, version);
+    if (packet.type !== 'publish') return;
+    const refusal = new BrokerError(
+      'limit',
+      `${error.message} (CONNECTORS_MQTT_CAPABILITIES_MAX_PACKET_SIZE_BYTES)`,
+    );
+    reportRefused(
+      peer,
+      { ...packet, topic: peer.topicOf(packet), forwarded: packet.properties.forwarded, expiresAt: 0 },
+      refusal,
+    );
+  } catch {
+    // Too little of the packet has arrived to say what it is.
   }
 }

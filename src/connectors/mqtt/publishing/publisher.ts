@@ -12,9 +12,15 @@ import type { Message } from '../messages/message.js';
 import type { Link } from '../sessions/link.js';
 import type { RetainedChange } from '../store/retained.js';
 import { topicChannel } from '../topics/names.js';
-import { DirectCopy, queuedCopy, type CopySource } from './copies.js';
-import { match, refusalOf, type MayRead } from './matching.js';
-import { qosFor, subscriptionsFor, type Subscriber, type Subscription } from './subscriber.js';
+import { DirectCopy, queuedCopy, type CopySource, QueuedCopies } from './copies.js';
+import {
+  qosFor,
+  subscriptionsFor,
+  type Subscriber,
+  type Subscription,
+  optionsFor,
+  type SubscriptionTree,
+} from './subscriber.js';
 import { PublishTrace } from './trace.js';
 import type { Writer } from '../store/writer.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
@@ -53,6 +59,19 @@ const NOT_CONNECTED: Drop = {
   dropReason: 'inactive-subscriber',
   reason: 'no client is connected, and QoS 0 messages are not queued',
 };
+
+interface Matches {
+  readonly queued: QueuedCopies | undefined;
+  readonly direct: readonly Subscription[];
+  readonly isSubscribed: boolean;
+  /** The publisher's own subscription with No Local matches. The message may reach nobody, but its PUBACK reports success, as in Mosquitto. */
+  readonly isOwn: boolean;
+}
+
+type MayRead = (user: string | undefined) => boolean;
+
+const NO_LOCAL = 'the publisher subscribed with No Local';
+const NOT_ALLOWED = 'the access rules do not let the subscriber read this topic';
 
 /** Passes messages to the subscriptions that match them. */
 export class Publisher {
@@ -293,4 +312,39 @@ export class Publisher {
       trace?.droppedCopy(subscriber.channel, refusal.reason),
     );
   }
+}
+
+/** Sorts the subscribers of a message into those that get a queued copy and those that get it directly. */
+function match(
+  { tree, may }: { readonly tree: SubscriptionTree; readonly may: MayRead | undefined },
+  { sender, fromInbox }: { readonly sender?: Subscriber | undefined; readonly fromInbox?: Delivery },
+  source: CopySource,
+  trace: PublishTrace | undefined,
+): Matches {
+  const { message } = source;
+  let queued: QueuedCopies | undefined;
+  const direct: Subscription[] = [];
+  let isSubscribed = false;
+  let isOwn = false;
+  for (const subscription of subscriptionsFor(tree, message.topic, sender)) {
+    const { subscriber } = subscription;
+    const refusal = refusalOf(subscription, sender, may);
+    // As in RabbitMQ, an exchange's transient message waits in the queue of a QoS 1 subscription too, and keeps its place there.
+    const qos = fromInbox === undefined ? qosFor(message, subscription) : subscription.qos;
+    if (refusal === NO_LOCAL) isOwn = true;
+    else isSubscribed = true;
+    if (refusal !== undefined) trace?.filtered(subscriber.channel, refusal);
+    else if (!subscriber.queues(qos)) direct.push(subscription);
+    else (queued ??= new QueuedCopies(source)).add(subscriber, optionsFor(message, subscription));
+  }
+  return { queued, direct, isSubscribed, isOwn };
+}
+
+function refusalOf(
+  { subscriber, noLocal }: Subscription,
+  sender: Subscriber | undefined,
+  may: MayRead | undefined,
+): string | undefined {
+  if (noLocal && subscriber === sender) return NO_LOCAL;
+  return may === undefined || subscriber.mayRead(may) ? undefined : NOT_ALLOWED;
 }

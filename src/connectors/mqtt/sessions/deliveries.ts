@@ -9,10 +9,21 @@ import type { Parts } from '../parts.js';
 import { deleteState, putState } from '../store/state-map.js';
 import { FIRST_FAILURE, protocolError, REASON } from '../wire/reasons.js';
 import type { Link } from './link.js';
-import { ownPacketId, SharedPacketIds } from './packet-ids.js';
 import type { Session } from './session.js';
 import { LeftShares, moveToSession, OTHER_MEMBER_MS } from './shared-messages.js';
 import { Source, type Pending, type SourceOptions } from './source.js';
+import { PACKET_IDS } from '../config.js';
+
+/** A shared message goes back to its queue when the connection ends, so its identifier need not last. These count down from the top. */
+class SharedPacketIds {
+  #last = 0;
+
+  next(inUse: { has(packetId: number): boolean }): number {
+    do this.#last = (this.#last % PACKET_IDS) + 1;
+    while (inUse.has(0x10000 - this.#last));
+    return 0x10000 - this.#last;
+  }
+}
 
 /** The value of a packet identifier in the state map, where an empty one would delete it. */
 export const PRESENT = Uint8Array.of(1);
@@ -304,4 +315,11 @@ export class Deliveries {
     if (source.options.share === undefined) this.#drop(pending, { dropReason: 'access-denied', reason });
     else source.release([pending], { uncounted: true, delayMs: OTHER_MEMBER_MS }, reason);
   }
+}
+
+// The packet identifiers of messages to a client. The lower half is for the session's own queue, and the upper one for shared queues.
+
+/** It follows from the sequence, so it is the same after a reconnection and a restart without being stored [MQTT-4.4.0-1]. */
+function ownPacketId({ firstSequence }: { readonly firstSequence: number }, { sequence }: Delivery): number {
+  return ((((sequence - firstSequence) % PACKET_IDS) + PACKET_IDS) % PACKET_IDS) + 1;
 }

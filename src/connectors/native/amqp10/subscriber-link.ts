@@ -1,5 +1,5 @@
 import { Slice } from '../../../base/slices.js';
-import type { OutgoingLink, Sender } from '../../../transport/amqp10/dialect.js';
+import type { OutgoingLink, Sender, AttachRequest } from '../../../transport/amqp10/dialect.js';
 import { refuseSelector, selectorOf, type Selector } from '../../../transport/amqp10/jms-selector.js';
 import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
 import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../../transport/grpc/handlers.js';
@@ -19,7 +19,8 @@ import type { ChannelAddress } from './address.js';
 import { encode, fromNative } from './messages.js';
 import { endReceiver, refusalOf, type Peer } from './peer.js';
 import { contentOf, requestMessage } from './requests.js';
-import { durableName, groupOf, startOf } from './subscription.js';
+import { createHash } from 'node:crypto';
+import { as } from '../../../transport/amqp10/types/value.js';
 
 const SUBSCRIBE_TYPES = {
   events: SubscribeType.events,
@@ -27,6 +28,8 @@ const SUBSCRIBE_TYPES = {
   commands: SubscribeType.commands,
   queries: SubscribeType.queries,
 } as const;
+
+const START = 'x-opt-kubemq-start';
 
 /** Serves a link on which the client receives events, stored events, commands or queries. */
 export async function attachSubscriber(
@@ -176,4 +179,49 @@ class SubscriberCall implements ServerStreamCall<Subscribe, EventReceive | Outgo
     this.#listeners.emit('drain');
     if (this.#untested === 0) this.#sender?.finishDrain();
   }
+}
+
+// Reads from a link's attach what it subscribes to.
+function groupOf({ properties }: AttachRequest): string {
+  const group = as.text(properties.get('x-opt-kubemq-group')) ?? '';
+  if (/^[^\p{Cc}]{0,255}$/u.test(group)) return group;
+  throw new AmqpError(
+    CONDITIONS.invalidField,
+    'x-opt-kubemq-group must have at most 255 characters, and no control characters',
+  );
+}
+
+/** The name of a durable subscription's position, which the same container and link find again. */
+function durableName(containerId: string, linkName: string): string {
+  const readable = (name: string): string => name.slice(0, 40).replaceAll(/[^\w-]/g, '_');
+  const digest = createHash('sha256')
+    .update(JSON.stringify([containerId, linkName]))
+    .digest('hex');
+  return `${readable(containerId)}_${readable(linkName)}_${digest.slice(0, 16)}`;
+}
+
+function startOf({ properties }: AttachRequest): Pick<Subscribe, 'eventsStoreType' | 'eventsStoreValue'> {
+  const start = as.text(properties.get(START)) ?? '';
+  const at = (eventsStoreType: number, value = 0): ReturnType<typeof startOf> => ({
+    eventsStoreType,
+    eventsStoreValue: BigInt(value),
+  });
+  if (start === '' || start === 'new-only') return at(EventsStoreType.startNewOnly);
+  if (start === 'first') return at(EventsStoreType.startFromFirst);
+  if (start === 'last') return at(EventsStoreType.startFromLast);
+  const [, kind, given = ''] = /^(sequence|time|time-delta):(.*)$/.exec(start) ?? [];
+  const number = /^\d{1,15}$/.test(given) ? Number(given) : undefined;
+  if (kind === 'sequence' && number !== undefined)
+    return at(EventsStoreType.startAtSequence, Math.max(number, 1));
+  if (kind === 'time-delta' && number !== undefined)
+    return number === 0 ? at(EventsStoreType.startNewOnly) : at(EventsStoreType.startAtTimeDelta, number);
+  const unixMs =
+    number === undefined ? (/^\d{4}-\d\d-\d\dT/i.test(given) ? Date.parse(given) : NaN) : number * 1000;
+  // The native API takes a time before 1973 for seconds, and no event is that old.
+  if (kind === 'time' && unixMs < 1e11) return at(EventsStoreType.startFromFirst);
+  if (kind === 'time' && unixMs < 1e14) return at(EventsStoreType.startAtTime, unixMs);
+  throw new AmqpError(
+    CONDITIONS.invalidField,
+    `${START} '${start}' is not first, last, new-only, sequence:n, time:t or time-delta:s`,
+  );
 }

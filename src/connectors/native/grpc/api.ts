@@ -1,6 +1,11 @@
 import type { GrpcServer } from '../../../transport/grpc/server.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { ServiceHandlers } from '../../../transport/grpc/service-calls.js';
+import {
+  type ServiceHandlers,
+  FlowWriter,
+  type ServerStreamCall,
+  type UnaryCall,
+} from '../../../transport/grpc/service-calls.js';
 import { clientHandlers } from '../../kit/hosting/client-handlers.js';
 import { reflectionHandlers, reflectionService } from '../../../transport/grpc/reflection.js';
 import { claimedClientId, requireAccess, sentBy, stampClientId } from '../access.js';
@@ -11,8 +16,11 @@ import { NATIVE_OPERATIONS } from '../operations/index.js';
 import type { NativeService, SubscribeToStore } from '../service.js';
 import type { Sessions } from '../sessions.js';
 import { protoFiles } from '../wire/descriptor.js';
-import { healthHandlers, healthService } from './health.js';
 import { CONFIRMED_EVENTS } from './operation.js';
+import { status } from '../../../transport/grpc/status-codes.js';
+import { onOver } from '../calls.js';
+import { HealthCheckRequest, HealthCheckResponse, ServingStatus } from '../wire/server-services.js';
+import { requestCodec } from './request-codec.js';
 
 /**
  * The operations of the native API by name, with authentication and access checks. All transports
@@ -22,6 +30,24 @@ export interface NativeApi {
   readonly definition: ServiceDefinition;
   readonly handlers: ServiceHandlers;
 }
+
+/** The whole server, and its one service. */
+const SERVICES = ['', 'kubemq.kubemq'];
+
+const healthService: ServiceDefinition = {
+  check: {
+    path: '/grpc.health.v1.Health/Check',
+    kind: 'unary',
+    request: requestCodec(HealthCheckRequest),
+    response: HealthCheckResponse,
+  },
+  watch: {
+    path: '/grpc.health.v1.Health/Watch',
+    kind: 'server-stream',
+    request: requestCodec(HealthCheckRequest),
+    response: HealthCheckResponse,
+  },
+};
 
 /** Methods that need no credentials. Clients ping the broker before they authenticate. */
 export const OPEN_METHODS: ReadonlySet<string> = new Set(['Ping']);
@@ -71,4 +97,35 @@ export function addNativeApi(
     reflectionHandlers(protoFiles, (drain) => sessions.enter({ drain })),
     'all',
   );
+}
+
+/**
+ * The gRPC health service. It reports SERVING until the connector drains, and tells watchers when
+ * that begins. Like Ping, it needs no credentials.
+ */
+function healthHandlers(sessions: Sessions): ServiceHandlers {
+  const now = (): HealthCheckResponse => ({
+    status: sessions.draining ? ServingStatus.notServing : ServingStatus.serving,
+  });
+  return {
+    check: (call: UnaryCall<HealthCheckRequest, HealthCheckResponse>) => {
+      const { service } = call.request;
+      if (SERVICES.includes(service)) call.reply(now());
+      else call.fail({ code: status.NOT_FOUND, details: `unknown service ${service}` });
+    },
+    watch: (call: ServerStreamCall<HealthCheckRequest, HealthCheckResponse>) => {
+      const writer = new FlowWriter(call);
+      const isKnown = SERVICES.includes(call.request.service);
+      writer.write(isKnown ? now() : { status: ServingStatus.serviceUnknown });
+      onOver(
+        call,
+        sessions.enter({
+          drain: () => {
+            if (isKnown) writer.write({ status: ServingStatus.notServing });
+            writer.end();
+          },
+        }),
+      );
+    },
+  };
 }

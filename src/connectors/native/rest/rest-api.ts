@@ -5,7 +5,7 @@ import type { IdSource } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
 import { logRefusal } from '../../../base/refusal-log.js';
-import { browserGuard } from '../../../transport/browser-guard/guard.js';
+import { browserGuard, type GuardedPort } from '../../../transport/browser-guard/guard.js';
 import type { AnyHandler } from '../../../transport/grpc/service-calls.js';
 import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import { inOrder } from '../../../transport/http/head-step.js';
@@ -24,19 +24,19 @@ import { OPEN_METHODS, type NativeApi } from '../grpc/api.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import type { JsonValue } from '../wire/json-text.js';
 import type { RestConfig } from './config.js';
-import { guardedPort } from './cors.js';
 import { envelope, httpStatus, routerError } from './envelope.js';
-import { RestMetadata } from './metadata.js';
 import { openApiDocument } from './openapi.js';
 import { ROUTES, type Route, type SocketRoute, type UnaryRoute } from './routes.js';
 import { SocketCall } from './socket-call.js';
 import { RestUnaryCall } from './unary-call.js';
-import { originOfSocket } from '../../../transport/net/consumer-connection.js';
+import { originOfSocket, connectionOfRequest } from '../../../transport/net/consumer-connection.js';
 import { BrokerError } from '../../../core/errors.js';
 import { Http1Server } from '../../../transport/http1/server.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import { acceptWebSocket } from '../../../transport/web-socket/acceptor.js';
 import { inputOf } from '../../../transport/net/connection-input.js';
+import type { CallMetadata } from '../../../transport/grpc/handlers.js';
+import type { ConsumerConnection } from '../../../core/ports/observer.js';
 
 export interface RestApiOptions {
   readonly api: NativeApi;
@@ -63,6 +63,27 @@ export interface RestApiOptions {
 
 const CLOUD_EVENTS_PATH = '/ce/';
 const JSON_TYPE = ['Content-Type', 'application/json; charset=UTF-8'];
+
+/** Presents an HTTP request's headers and certificate as gRPC call metadata. */
+class RestMetadata implements CallMetadata {
+  readonly peerName: string | undefined;
+  readonly #exchange: HttpExchange;
+
+  constructor(exchange: HttpExchange, peerName: string | undefined) {
+    this.#exchange = exchange;
+    this.peerName = peerName;
+  }
+
+  connection(): ConsumerConnection | undefined {
+    return connectionOfRequest(this.#exchange);
+  }
+
+  get(name: string): string | undefined {
+    const value = this.#exchange.header(name);
+    // The name that old clients send their token under.
+    return value ?? (name === 'authorization' ? this.#exchange.header('x-kubemq-server-token') : undefined);
+  }
+}
 
 /** The native API over HTTP and WebSockets: the same operations as over gRPC, in JSON. */
 export class RestApi {
@@ -368,4 +389,19 @@ function subscription(route: SocketRoute, query: URLSearchParams): unknown {
 
 function describeError(caught: unknown): string {
   return caught instanceof Error ? caught.message : String(caught);
+}
+
+/** The `REST_CORS_*` settings, for the browser guard. No GET of this API changes anything, except for subscriptions. */
+function guardedPort(config: RestConfig): GuardedPort {
+  return {
+    kindOfGet: (url) => (url.startsWith('/ce/') ? 'action' : 'read'),
+    cors: {
+      origins: config.corsAllowOrigins,
+      methods: config.corsAllowMethods,
+      headers: config.corsAllowHeaders,
+      exposedHeaders: config.corsExposeHeaders,
+      credentials: config.corsAllowCredentials,
+      maxAgeSeconds: config.corsMaxAge,
+    },
+  };
 }

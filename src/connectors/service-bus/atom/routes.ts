@@ -1,10 +1,10 @@
 /** Finds the operation of a request to the management API, and checks its token and its rights. */
 import { allows, unauthorized } from '../access/keys.js';
 import { scopeOfPath } from '../access/scopes.js';
-import { findEntity, subscriptionPath } from '../entities/entity.js';
-import { ServiceBusError } from '../errors.js';
-import type { Answer, Call } from './call.js';
-import { writeEntry } from './documents.js';
+import { findEntity, subscriptionPath, type Entity } from '../entities/entity.js';
+import { ServiceBusError, entityNotFound } from '../errors.js';
+import { type Answer, type Call, isUpdate } from './call.js';
+import { writeEntry, readDescription, writePage, type Entry } from './documents.js';
 import {
   deleteEntity,
   getEntity,
@@ -13,10 +13,12 @@ import {
   noSuchEntity,
   putEntity,
 } from './entity-requests.js';
-import { deleteRule, getRule, listRules, putRule } from './rule-requests.js';
-import { badRequest, element, elements, SERVICE_BUS_NAMESPACES, timeText } from './xml.js';
+import { badRequest, element, elements, SERVICE_BUS_NAMESPACES, timeText, nameOf } from './xml.js';
 import { authorize } from '../../kit/access/declarations.js';
 import { ATOM_RIGHTS, type EntityRights } from '../access/rights.js';
+import { requireRule, sortedRules, withoutRule, withRule, withRuleReplaced } from '../entities/rule-lists.js';
+import type { Rule } from '../rules/rule.js';
+import { readRule, writeRule } from './rule-description.js';
 
 /** The emulator's name for its only namespace. */
 const NAMESPACE_NAME = 'sbemulatorns';
@@ -136,4 +138,53 @@ export function operationOf(
   if (isLookUp && findEntity(client.broker.registry, path) === undefined)
     return async (call) => noSuchEntity(call);
   throw unauthorized(route.denial);
+}
+
+function entryOf({ path }: Entity, rule: Rule): Entry {
+  const { name, createdAt } = rule;
+  return {
+    path: `${path}/Rules/${name}`,
+    title: name,
+    createdAt,
+    updatedAt: createdAt,
+    description: writeRule(rule),
+  };
+}
+
+function subscriptionOf(call: Call, path: string): Entity {
+  const subscription = findEntity(call.client.broker.registry, path);
+  if (subscription === undefined) throw entityNotFound(path);
+  return subscription;
+}
+
+function answer(call: Call, status: number, subscription: Entity, name: string): Answer {
+  return { status, xml: writeEntry(call, entryOf(subscription, requireRule(subscription, name))) };
+}
+
+async function getRule(call: Call, path: string, name: string): Promise<Answer> {
+  return answer(call, 200, subscriptionOf(call, path), name);
+}
+
+async function listRules(call: Call, path: string): Promise<Answer> {
+  const subscription = subscriptionOf(call, path);
+  const xml = await writePage(call, 'Rules', sortedRules(subscription), (page) =>
+    page.map((rule) => entryOf(subscription, rule)),
+  );
+  return { status: 200, xml };
+}
+
+async function putRule(call: Call, path: string, name: string): Promise<Answer> {
+  const description = readDescription(call.body);
+  if (nameOf(description) !== 'RuleDescription') throw badRequest('A rule needs a RuleDescription.');
+  const rule = readRule(description, name, call.now);
+  const change = isUpdate(call) ? withRuleReplaced : withRule;
+  const subscription = await call.shared.entities.update(call.client, path, (entity) => ({
+    rules: change(entity, rule),
+  }));
+  return answer(call, isUpdate(call) ? 200 : 201, subscription, name);
+}
+
+async function deleteRule({ shared, client }: Call, path: string, name: string): Promise<Answer> {
+  await shared.entities.update(client, path, (entity) => ({ rules: withoutRule(entity, name) }));
+  return { status: 200 };
 }

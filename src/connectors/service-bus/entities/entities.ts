@@ -28,10 +28,10 @@ import {
 } from './entity.js';
 import { channelOf, ENTITY_KIND } from './names.js';
 import { DEAD_LETTER_QUEUE_SETTINGS, queueSettingsOf } from './queue-settings.js';
-import { topicInternalSubscriptions } from './internal-subscriptions.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { ENTITY_CHANGE } from '../access/rights.js';
-import { untilSubscribed } from '../../kit/resources/attach-subscriptions.js';
+import { untilSubscribed, attachInternalSubscriptions } from '../../kit/resources/attach-subscriptions.js';
+import type { Change } from '../../../core/registry/types.js';
 
 const SUBSCRIPTIONS_PER_TOPIC_MAX = 2_000;
 /** How many subscriptions of a topic are deleted in one change. */
@@ -264,4 +264,30 @@ export class Entities {
       ]);
     });
   }
+}
+
+/** Subscribes the routes that wait for a new topic. */
+function topicInternalSubscriptions(
+  { ownBroker: broker, clock, ids }: ServerContext,
+  topic: Entity,
+): readonly Change[] {
+  const source = { kind: 'servicebus-topic', id: topic.key, channel: topic.channel };
+  return attachInternalSubscriptions({ broker, ids }, source, (name) => {
+    const now = clock.now();
+    const value: EntityRecord = {
+      kind: 'subscription',
+      path: subscriptionPath(topic.path, name),
+      id: ids.uuid(),
+      settings: DEFAULT_SETTINGS,
+      rules: [defaultRule(now)],
+      createdAt: now,
+      updatedAt: now,
+    };
+    const entity = entityOf({ key: value.path.toLowerCase(), value, version: 1 });
+    // The batch writes the topic already.
+    const changes = creationOf(entity, value, topic).filter(
+      (one) => one.do !== 'put' || one.key !== topic.key,
+    );
+    return { queue: entity.channel, changes };
+  });
 }

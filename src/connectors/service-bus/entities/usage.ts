@@ -1,5 +1,5 @@
 import { expiryTime } from '../../../base/expiry.js';
-import { periodOf, type Timer } from '../../../base/clock.js';
+import { periodOf, type Timer, type Clock } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { RegistryIndex } from '../../../core/registry/types.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
@@ -16,12 +16,42 @@ import {
 } from './entity.js';
 import { ENTITY_KIND } from './names.js';
 import { isInUse, lastUsedAt } from '../../../core/queue-state.js';
-import { UseReports } from './use-reports.js';
+import { LeaderCall, TEXT_CODEC } from '../../kit/forwarding/leader-call.js';
 
 /** How often idle entities are looked for. */
 export const SWEEP_MS = 10_000;
 /** In a cluster, a use that only another node has seen is stored or reported at most this often. */
 const STORE_EVERY_MS = 60_000;
+
+/** Tells an entity's leader of a use that only another node has seen. Nothing is stored, because a new leader counts as a use. */
+class UseReports {
+  /** By entity key: when this node last sent or received a report. */
+  readonly times = new Map<string, number>();
+  readonly #clock: Clock;
+  readonly #report: LeaderCall<string, void>;
+
+  constructor({ placement, ownBroker, clock }: ServerContext) {
+    this.#clock = clock;
+    this.#report = new LeaderCall(placement, {
+      name: 'servicebus-use',
+      request: TEXT_CODEC,
+      run: (key) => {
+        const entity = findEntity(ownBroker.registry, key);
+        if (entity !== undefined) this.times.set(entity.key, clock.now());
+      },
+    });
+  }
+
+  send({ key, channel }: Entity): void {
+    this.times.set(key, this.#clock.now());
+    // The next use tries again.
+    this.#report.call({ queue: channel }, key).catch(() => this.times.delete(key));
+  }
+
+  stop(): void {
+    this.#report.stop();
+  }
+}
 
 const idleMsOf = ({ settings }: EntityRecord): number => millisecondsOf(settings.autoDeleteOnIdle);
 

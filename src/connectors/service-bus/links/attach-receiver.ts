@@ -1,6 +1,6 @@
 import type { AcquiredLock } from '../../../core/lock-types.js';
 import type { AttachAnswer, OutgoingLink } from '../../../transport/amqp10/dialect.js';
-import { as, of, type Value } from '../../../transport/amqp10/types/value.js';
+import { as, of, type Value, type Fields } from '../../../transport/amqp10/types/value.js';
 import { SESSION_ID_CHARS_MAX, sessionChannel } from '../../kit/session-groups.js';
 import { ServiceBusError } from '../errors.js';
 import { ticksOfMs, TIME_MIN } from '../rules/ticks.js';
@@ -8,14 +8,20 @@ import type { Peer } from '../session/peer.js';
 import { notAllowed } from '../session/refusals.js';
 import type { Address } from './address.js';
 import { bindLink, Endpoint, holdGrant } from './endpoint.js';
-import { readSelector, SESSION_FILTER } from './filters.js';
 import { isDurableSubscriber } from './jms.js';
 import { Receiver } from './receiver.js';
 import { SessionLock } from './session-lock.js';
 import { LINK_RIGHTS } from '../access/rights.js';
+import type { MessageSelector } from '../../../core/queue-types.js';
+import { readSelectable, refuseSelector, selectorOf } from '../../../transport/amqp10/jms-selector.js';
+import { splitMessage } from '../../../transport/amqp10/message/sections.js';
+import { ServiceBusMessage } from '../messages/message.js';
+import { checkSelectorStrictly } from '../strict/receiver-rules.js';
 
 /** How long an attach waits for a free session if the client names no time, and at most. */
 const SESSION_WAIT = { defaultMs: 60_000, maxMs: 600_000 } as const;
+
+const SESSION_FILTER = 'com.microsoft:session-filter';
 
 /** Accepts a link on which the client receives, or throws. */
 export async function attachReceiver(peer: Peer, link: OutgoingLink, address: Address): Promise<void> {
@@ -114,4 +120,31 @@ function answerOf({ link, sessionId, lockedUntil }: SessionLock): AttachAnswer {
     source: { ...link.request.source, filter: new Map([[SESSION_FILTER, filter]]) },
     properties: { 'com.microsoft:locked-until-utc': of.long(ticksOfMs(lockedUntil) - TIME_MIN) },
   };
+}
+
+/** A receiver's JMS selector, and the filter that confirms it. Throws if it is malformed or cannot be applied. */
+function readSelector(
+  peer: Peer,
+  { request }: OutgoingLink,
+  { hasSessions, address }: Endpoint,
+): { readonly selector?: MessageSelector; readonly filter?: Fields } {
+  if (hasSessions) refuseSelector(request, 'with sessions, whose messages are delivered in order');
+  if (peer.shared.isClustered) refuseSelector(request, 'in a cluster. Use a subscription with a SQL rule');
+  const jms = selectorOf(request);
+  const ignored = [...(request.source?.filter?.keys() ?? [])].find(
+    (name) => name !== SESSION_FILTER && jms?.filter.has(name) !== true,
+  );
+  if (ignored !== undefined)
+    peer.warnOnce("A Service Bus receiver's filter is accepted but has no effect in Polymq", {
+      entity: address.path,
+      filter: ignored.slice(0, 100),
+    });
+  if (jms === undefined) return {};
+  checkSelectorStrictly(peer.shared.strict, address.path, jms.expression);
+  const selector: MessageSelector = ({ message, channel, sequence, enqueuedAt, expiresAt, receiveCount }) => {
+    const place = { sequence, enqueuedAt, expiresAt, deliveryCount: receiveCount, state: 'active' } as const;
+    const pieces = ServiceBusMessage.fromStored(message, channel).encode({ ...place, omitsBody: true });
+    return jms.matches(readSelectable(splitMessage(Buffer.concat(pieces))), peer.context.clock.now());
+  };
+  return { selector, filter: jms.filter };
 }

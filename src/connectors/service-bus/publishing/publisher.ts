@@ -1,6 +1,5 @@
 import { SESSION_SEPARATOR } from '../../kit/session-groups.js';
-import { TopicOrder } from './topic-order.js';
-import { runAtOnce, type Slice, type Steps } from '../../../base/slices.js';
+import { runAtOnce, Slice, type Steps } from '../../../base/slices.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Commit } from '../../../core/commit-types.js';
@@ -57,6 +56,32 @@ interface Begun {
   readonly earlier?: readonly Sent[];
   readonly routed: readonly Routed[];
   readonly writes: readonly Promise<readonly Sent[]>[];
+}
+
+/** Runs sends in slices. One that has paused is not overtaken by a later send to the same topic. */
+class TopicOrder {
+  /** For each topic with a paused send, the end of its last send. */
+  readonly #last = new Map<string, Promise<unknown>>();
+
+  /** Returns a promise only if the send had to wait. */
+  run<T>(topics: readonly string[], send: (slice: Slice) => T | Promise<T>): T | Promise<T> {
+    const slice = new Slice();
+    const earlier = topics.flatMap((topic) => this.#last.get(topic) ?? []);
+    const result =
+      earlier.length === 0
+        ? send(slice)
+        : Promise.all(earlier).then(async () => {
+            if (slice.isSpent()) await slice.next();
+            return send(slice);
+          });
+    if (!(result instanceof Promise)) return result;
+    const forget = (): void => {
+      for (const topic of topics) if (this.#last.get(topic) === ended) this.#last.delete(topic);
+    };
+    const ended: Promise<void> = result.then(forget, forget);
+    for (const topic of topics) this.#last.set(topic, ended);
+    return result;
+  }
 }
 
 /** Stores what clients send. Sends to one entity are stored in the order in which they began. Every refusal is reported to the trace. */

@@ -25,8 +25,9 @@ import { keyOfId, ruleId, storedResources } from './collections.js';
 import { QUEUE, RULE, SUBSCRIPTION, TOPIC } from './kinds.js';
 import { previewing, publishing } from './publish.js';
 import { ruleOf } from './rule-definitions.js';
-import { withServiceBusRouteEnds } from './route-endpoints.js';
-import { portableWriter } from './portable.js';
+import { portableWriter, readPortable } from './portable.js';
+import { withRouteEndpoints } from '../../kit/resources/resource-subscription.js';
+import type { RouteEndpoint } from '../../kit/resources/route-endpoints.js';
 
 interface EntityDefinition extends Definition {
   readonly name: string;
@@ -130,4 +131,25 @@ export function declarationsOf({ queues, topics, subscriptions }: ServiceBusConf
     definition: { ...one.definition, forwardTo: undefined, forwardDeadLetteredMessagesTo: undefined },
   });
   return [...all.map(withoutForwarding), ...all.filter(forwards)];
+}
+
+/** A route reads a topic through a subscription. */
+function withServiceBusRouteEnds(
+  resources: ConnectorResources,
+  writer: NonNullable<RouteEndpoint['writer']>,
+): ConnectorResources {
+  const reader = async () => readPortable;
+  return withRouteEndpoints(resources, {
+    ...Object.fromEntries(resources.collections.map(({ kind }) => [kind, { reader }])),
+    [QUEUE]: { reader, writer },
+    [TOPIC]: {
+      reader,
+      writer,
+      internalSubscription: {
+        partsOf: ({ source: topic, name }) => ({
+          queue: { kind: SUBSCRIPTION, definition: { topic, name } },
+        }),
+      },
+    },
+  });
 }

@@ -1,6 +1,6 @@
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
 import type { MessageEventKind } from '../../../core/ports/observer.js';
-import { decodeBody } from '../../messages/decode/decode-body.js';
+import { decodeBody, type DecodedBody } from '../../messages/decode/decode-body.js';
 import { keyValue } from '../../messages/decode/key-values.js';
 import { withoutPauses, type WaitingSteps } from '../../messages/decode/waiting-steps.js';
 import { matcherOf, type Filter } from '../../messages/filter.js';
@@ -9,8 +9,7 @@ import { NO_EVENT } from '../slot.js';
 import type { OwnContent, TraceEntry } from '../store.js';
 import type { Tracer } from '../tracer.js';
 import type { Families } from './families.js';
-import { previewOf } from './preview.js';
-import type { Findings, Hit, SearchQuestion } from './question.js';
+import type { Findings, Hit, SearchQuestion, Preview } from './question.js';
 import type { Scan } from './scan.js';
 import { attributeValues } from '../attribute-values.js';
 
@@ -22,6 +21,14 @@ const ID_PREFIX_LENGTH_MIN = 12;
 const UNPAUSED_BYTES_MAX = 4096;
 /** The events that bring a message's content, if it is kept. */
 const WITH_CONTENT: readonly MessageEventKind[] = ['published', 'enqueued', 'delivered', 'refused'];
+
+const PREVIEW_LENGTH_MAX = 200;
+/** A match that begins later than this is moved to the front, where a table's column still shows it. */
+const MATCH_OFFSET_MAX = 40;
+/** How much of the text before such a match is shown. */
+const LEAD_LENGTH = 20;
+/** The match is looked for in this much of a body. */
+const READ_BYTES_MAX = 256 * 1024;
 
 export function hasConditions({ text = '', fields, attributes }: Filter): boolean {
   return text !== '' || Object.keys({ ...fields, ...attributes }).length > 0;
@@ -148,4 +155,16 @@ export class Matches {
     }
     return this.#hits.size <= this.#question.max;
   }
+}
+
+/** One line of a decoded body: its beginning, or the part around `wanted`. `bytes` is the size of the whole body. */
+function previewOf({ body, layers }: DecodedBody, bytes: number, wanted = ''): Preview {
+  const line = body.toString('utf8', 0, READ_BYTES_MAX).replaceAll(/\s+/g, ' ').trim();
+  const matchAt = line.toLowerCase().indexOf(wanted.toLowerCase());
+  const start = matchAt > MATCH_OFFSET_MAX ? matchAt - LEAD_LENGTH : 0;
+  const end = start + PREVIEW_LENGTH_MAX;
+  // The copy lets go of the long text, and replaces half a surrogate pair.
+  const part = Buffer.from(line.slice(start, end)).toString();
+  const encodings = layers.length === 0 ? undefined : layers.map(({ encoding }) => encoding);
+  return { encodings, text: `${start > 0 ? '…' : ''}${part}${end < line.length ? '…' : ''}`, bytes };
 }

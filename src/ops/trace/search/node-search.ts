@@ -4,9 +4,18 @@ import { runWaiting, type WaitingSteps } from '../../messages/decode/waiting-ste
 import type { Tracer } from '../tracer.js';
 import { Families } from './families.js';
 import { Matches } from './matches.js';
-import { placeKey, type Findings, type Place, type SearchAnswer, type SearchQuestion } from './question.js';
+import {
+  placeKey,
+  type Findings,
+  type Place,
+  type SearchAnswer,
+  type SearchQuestion,
+  type Hit,
+} from './question.js';
 import { Scan } from './scan.js';
-import { suspectsIn } from './suspects.js';
+import { isAside, isFailure, leavesInQueue } from './outcome.js';
+
+type Suspect = Hit & { readonly resource: string };
 
 /** Searches the trace store of one node. There is no index, so recording costs nothing more, and a search reads every event. */
 export class NodeSearch {
@@ -48,4 +57,60 @@ function* placesIn(scan: Scan): Steps<readonly Place[]> {
     return undefined;
   });
   return [...places.values()];
+}
+
+/**
+ * The messages that may have a problem, as far as one node's events tell. Failures have a limit of their own, so that a backlog
+ * cannot hide them. Of the others, those that have waited longest are the likeliest to be stuck.
+ */
+function* suspectsIn(
+  scan: Scan,
+  families: Families,
+  max: number,
+  tracer: Pick<Tracer, 'viewOf'>,
+): Steps<Findings> {
+  const failed = new Map<string, Suspect>();
+  const filtered = new Map<string, Suspect>();
+  const waiting = new Map<string, Suspect>();
+  const arrived = new Set<string>();
+  const copies = new Set<string>();
+  yield* scan.each((entry) => {
+    const { event, resource, messageId, at, sequence } = entry;
+    if (event === 'published' || !scan.isInScope(entry)) return undefined;
+    const family = families.messageOf(entry);
+    const slot = families.isShared(messageId) ? entry.queueSlot : undefined;
+    const isLastOfCopy =
+      isAside(entry) || copies.size < copies.add(`${resource} ${messageId} ${slot ?? ''}`).size;
+    const add = (hits: Map<string, Suspect>): void => {
+      if (!hits.has(family)) hits.set(family, { messageId, at, sequence, resource });
+    };
+    if (isFailure(entry)) add(failed);
+    else if (!isLastOfCopy) return undefined;
+    else if (event === 'filtered' || event === 'fault') add(filtered);
+    else {
+      arrived.add(family);
+      const mayWaitInLog =
+        entry.resourceKind === 'log' && event !== 'acked' && tracer.viewOf(resource).readers !== undefined;
+      if (leavesInQueue(entry) || mayWaitInLog) add(waiting);
+    }
+    return undefined;
+  });
+  const newest = [...failed.values()];
+  const unrouted = [...filtered].flatMap(([family, hit]) => (arrived.has(family) ? [] : hit));
+  const lists = [newest, unrouted, [...waiting.values()].reverse()];
+  return {
+    hits: lists.flatMap((hits) => ranked(hits).slice(0, max)),
+    hasMore: lists.some((hits) => hits.length > max),
+  };
+}
+
+function ranked(suspects: readonly Suspect[]): Hit[] {
+  const counts = new Map<string, number>();
+  const ranks: Hit[][] = [];
+  for (const { messageId, at, sequence, resource } of suspects) {
+    const rank = counts.get(resource) ?? 0;
+    counts.set(resource, rank + 1);
+    (ranks[rank] ??= []).push({ messageId, at, sequence, rank });
+  }
+  return ranks.flat();
 }

@@ -5,6 +5,7 @@ import type {
   OutgoingDelivery,
   OutgoingLink,
   Sender,
+  Terminus,
 } from '../../../../transport/amqp10/dialect.js';
 import { refuseSelector } from '../../../../transport/amqp10/jms-selector.js';
 import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
@@ -22,16 +23,24 @@ import type { TranslatedConnection } from '../../translated/connection.js';
 import { EMPTY_TABLE, type FieldTable, type FieldValue } from '../../wire/field-table.js';
 import { decodeProperties } from '../../wire/properties.js';
 import { VOLATILE_QUEUE } from '../descriptor.js';
-import { endLink } from '../errors.js';
+import { endLink, notFound } from '../errors.js';
 import { Presenter } from '../messages/delivered.js';
 import { shortText } from '../messages/field-values.js';
 import { settleAnnotated } from './annotated-outcomes.js';
 import { readFilters, type Filters } from './filters.js';
-import { dynamicTerminus } from './nodes.js';
+import {
+  dynamicTerminus,
+  addressOf,
+  bind,
+  declareForLink,
+  declareNamed,
+  requireTemporary,
+  TEMPORARY_QUEUE,
+} from './nodes.js';
 import { decodeSelector, encodeSelector } from './queue-selector.js';
-import { resolveSource } from './source.js';
 import { AMQP_POINTS } from '../../strict-points.js';
 import { LINK_RIGHTS } from '../rights.js';
+import { addRecheck } from './rechecks.js';
 
 /** While a client drains, the pause between two looks at whether the queue has more for it. */
 const DRAIN_POLL_MS = 2;
@@ -305,4 +314,47 @@ class ConsumerLink {
       `The consumer of ${subject} was cancelled. It may have exceeded its consumer timeout`,
     );
   }
+}
+
+/** Finds or declares the queue that a link reads, and gives the source for the answer. A private queue holds only this link's copies. */
+async function resolveSource(
+  connection: TranslatedConnection,
+  channel: TranslatedChannel,
+  link: OutgoingLink,
+): Promise<{ readonly queue: Queue; readonly source: Terminus; readonly isPrivate: boolean }> {
+  const { session, context } = connection;
+  const { vhost } = session;
+  let source = link.request.source ?? {};
+  let name: string;
+  let isPrivate = false;
+  if (source.dynamic === true) {
+    requireTemporary(source);
+    name = await declareForLink(channel, link, context.supervise);
+    source = { ...dynamicTerminus(name, TEMPORARY_QUEUE), distributionMode: 'move' };
+  } else {
+    const address = addressOf(context, source);
+    if (
+      address.queue === undefined &&
+      (address.exchange === '' || source.address?.startsWith('/exchanges/') === true)
+    )
+      throw new AmqpError(
+        CONDITIONS.invalidField,
+        `Attach refused: '${source.address ?? ''}' is not a source. Use /queues/{queue}`,
+      );
+    await declareNamed(channel, address, source);
+    name = address.queue ?? (await declareForLink(channel, link, context.supervise));
+    isPrivate = address.queue === undefined;
+    if (address.queue === undefined) await bind(channel, name, address);
+  }
+  LINK_RIGHTS.receiver.needs(session, name);
+  addRecheck(connection, link, () => LINK_RIGHTS.receiver.needs(session, name));
+  const queue = vhost.queues.get(name);
+  if (queue === undefined) throw notFound('queue', name, vhost.name);
+  // A browser would take the messages that it only wants to look at.
+  if (source.distributionMode === 'copy' && queue.type !== 'stream')
+    throw new AmqpError(
+      CONDITIONS.notImplemented,
+      `Queue '${name}' cannot be browsed. Only a stream keeps what is read`,
+    );
+  return { queue, source, isPrivate };
 }
