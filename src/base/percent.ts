@@ -25,3 +25,20 @@ export function percentDecode(text: string): string | undefined {
     return undefined;
   }
 }
+
+/** Percent-encodes all but the unreserved characters of RFC 3986. Throws for a lone surrogate, which no HTTP header has. */
+export function encodeUriStrictly(text: string): string {
+  return encodeURIComponent(text).replace(
+    /[!'()*]/g,
+    (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}
+
+/** Like `decodeURIComponent`, but malformed text stays as it is. */
+export function decodeUriLeniently(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}

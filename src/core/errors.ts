@@ -91,3 +91,12 @@ export class TooLarge extends BrokerError {
     super('limit', message, options);
   }
 }
+
+export function invalidArgument(message: string): BrokerError {
+  return new BrokerError('invalid-argument', message);
+}
+
+/** The message of whatever was caught. */
+export function describeError(caught: unknown): string {
+  return caught instanceof Error ? caught.message : String(caught);
+}

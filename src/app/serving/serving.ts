@@ -38,6 +38,7 @@ import { RelaxedSettings } from '../../connectors/kit/relaxed-settings.js';
 import { deferred } from '../../base/deferred.js';
 import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.js';
 import type { StorageQuotaHost } from '../../ops/storage-quota-host.js';
+import { describeError } from '../../core/errors.js';
 
 interface Served {
   readonly broker: OwnBroker;
@@ -418,8 +419,4 @@ function cannotStart({ name }: Pick<Connector, 'name'>): (error: unknown) => nev
   return (error) => {
     throw new Error(`${name} cannot start: ${describeError(error)}`, { cause: error });
   };
-}
-
-function describeError(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -73,3 +73,7 @@ export function entityNotFound(path: string): ServiceBusError {
     `The messaging entity '${path.slice(0, 300)}' could not be found.`,
   );
 }
+
+export function badArgument(message: string): ServiceBusError {
+  return new ServiceBusError('com.microsoft:argument-error', message);
+}

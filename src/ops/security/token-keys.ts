@@ -2,6 +2,7 @@ import { createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { readSharedSecretFile } from '../../input/files/read-file.js';
 import type { AuthenticationConfig } from '../config/security.js';
 import { pemOf, settingOf } from './secret-text.js';
+import { describeError } from '../../core/errors.js';
 
 const KEY_SETTING = 'AUTHENTICATION_JWT_CONFIG_KEY';
 const FILE_SETTING = 'AUTHENTICATION_JWT_CONFIG_FILE_PATH';
@@ -28,12 +29,12 @@ export function readTokenKeys({
   try {
     pem = pemOf(place);
   } catch (error) {
-    throw new Error(`${reasonIn(error)}. ${advice}`, { cause: error });
+    throw new Error(`${describeError(error)}. ${advice}`, { cause: error });
   }
   try {
     return [createPublicKey(pem)];
   } catch (error) {
-    throw new Error(`${settingOf(place)}: the key cannot be used (${reasonIn(error)}). ${advice}`, {
+    throw new Error(`${settingOf(place)}: the key cannot be used (${describeError(error)}). ${advice}`, {
       cause: error,
     });
   }
@@ -41,8 +42,4 @@ export function readTokenKeys({
 
 export function areSameKeys(a: readonly KeyObject[], b: readonly KeyObject[]): boolean {
   return a.length === b.length && a.every((key, index) => b[index]?.equals(key) === true);
-}
-
-function reasonIn(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -10,7 +10,7 @@ import { MESSAGE_HEAD_BYTES, MessageReader, tooLarge } from './message-reader.js
 import type { Route } from './route.js';
 import type { ConsumerConnection } from '../../core/ports/observer.js';
 import { connectionOf } from '../net/consumer-connection.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, describeError } from '../../core/errors.js';
 
 /** A scratch buffer for the message prefix. The stream copies it during `write`. */
 const messageHead = Buffer.alloc(MESSAGE_HEAD_BYTES);
@@ -249,8 +249,4 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
     if (this.#hasHeaders) this.stream.finish(statusTrailers(end));
     else this.stream.respond(statusOnly(end), true);
   }
-}
-
-function describeError(caught: unknown): string {
-  return caught instanceof Error ? caught.message : String(caught);
 }

@@ -6,6 +6,7 @@ import { realTime, type Clock } from '../../base/clock.js';
 import { nextTurn } from '../../base/turn.js';
 import type { AllowList } from './allow-list.js';
 import { allowedLookup, type Lookup } from './allowed-lookup.js';
+import { decodeUriLeniently } from '../../base/percent.js';
 
 export interface OutgoingHttpOptions {
   readonly clock: Clock;
@@ -239,7 +240,7 @@ export class OutgoingHttp {
       lookup: this.#lookup,
     };
     if (url.username !== '' || url.password !== '') {
-      options.auth = `${decoded(url.username)}:${decoded(url.password)}`;
+      options.auth = `${decodeUriLeniently(url.username)}:${decodeUriLeniently(url.password)}`;
     }
     const bare = new URL(url);
     bare.username = '';
@@ -286,14 +287,6 @@ function readAnswer(
   });
   answer.on('error', (error) => end({ kind: 'failed', reason: reasonOf(error), allowed: true }));
   answer.on('aborted', () => end({ kind: 'failed', reason: 'the response was truncated', allowed: true }));
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }
 
 function reasonOf(error: NodeJS.ErrnoException): string {

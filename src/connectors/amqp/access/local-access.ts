@@ -9,6 +9,7 @@ import type { AccessPolicy, Credentials, Permission, Topic } from './access-poli
 import type { Identity } from '../model/clients.js';
 import { fitsPassword } from './password.js';
 import { TopicPermissions } from './topic-permissions.js';
+import { resourceKey } from '../topology/records.js';
 
 export const USER_KIND = 'amqp.user';
 const PERMISSION_KIND = 'amqp.permission';
@@ -150,12 +151,12 @@ export class LocalAccess implements Omit<
   }
 
   mayOpen(identity: Identity, vhost: string): boolean {
-    return this.#isFree(identity) || this.#rules.has(permissionKey(identity.user, vhost));
+    return this.#isFree(identity) || this.#rules.has(resourceKey(identity.user, vhost));
   }
 
   allows(identity: Identity, vhost: string, permission: Permission, resource: string): boolean {
     if (this.#isFree(identity)) return true;
-    return this.#rules.get(permissionKey(identity.user, vhost))?.compiled[permission].test(resource) === true;
+    return this.#rules.get(resourceKey(identity.user, vhost))?.compiled[permission].test(resource) === true;
   }
 
   allowsTopic(identity: Identity, vhost: string, permission: 'write' | 'read', topic: Topic): boolean {
@@ -214,7 +215,7 @@ export class LocalAccess implements Omit<
   async removeUser(name: string): Promise<void> {
     if (!this.#users.has(name)) return;
     const changes: Change[] = [{ do: 'remove', kind: USER_KIND, key: percentEncode(name) }];
-    for (const { key } of this.#broker.registry.scan(PERMISSION_KIND, '', permissionKey(name, '')))
+    for (const { key } of this.#broker.registry.scan(PERMISSION_KIND, '', resourceKey(name, '')))
       changes.push({ do: 'remove', kind: PERMISSION_KIND, key });
     await this.#broker.change(changes);
     await this.topics.removeAll(({ user }) => user === name);
@@ -227,7 +228,7 @@ export class LocalAccess implements Omit<
   }
 
   async removePermission(user: string, vhost: string): Promise<void> {
-    const key = permissionKey(user, vhost);
+    const key = resourceKey(user, vhost);
     if (this.#rules.has(key)) await this.#broker.change([{ do: 'remove', kind: PERMISSION_KIND, key }]);
   }
 
@@ -264,12 +265,8 @@ function configuredUser(name: string): UserRecord {
   return { name, passwordHash: '', hashing: '', tags: ['administrator'] };
 }
 
-function permissionKey(user: string, vhost: string): string {
-  return `${percentEncode(user)}/${percentEncode(vhost)}`;
-}
-
 function permissionChange(record: PermissionRecord): Change {
-  return { do: 'put', kind: PERMISSION_KIND, key: permissionKey(record.user, record.vhost), value: record };
+  return { do: 'put', kind: PERMISSION_KIND, key: resourceKey(record.user, record.vhost), value: record };
 }
 
 function rulesOf(record: PermissionRecord, log: Log): Rules {

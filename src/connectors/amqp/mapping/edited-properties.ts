@@ -1,5 +1,5 @@
 import { parseExactJson } from '../../../base/exact-json.js';
-import { BrokerError } from '../../../core/errors.js';
+import { invalidArgument } from '../../../core/errors.js';
 import type { Tags } from '../../../core/message.js';
 import { formerName } from '../../kit/resources/message-format.js';
 import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
@@ -60,7 +60,7 @@ export function editedProperties(
     ...(!hasSameHeaders && { headers: editedTable(properties.headers, before, headers) }),
   });
   if (edited.length <= Math.max(PROPERTIES_BYTES_MAX, bytes.length)) return edited;
-  throw invalid(
+  throw invalidArgument(
     `The headers and properties of an edited AMQP message may have ${PROPERTIES_BYTES_MAX} bytes.`,
   );
 }
@@ -82,14 +82,15 @@ export function withHeaderTypes(bytes: Uint8Array, texts: Tags, types: Tags): Ui
 function typedField(name: string, type: string, text: string): FieldValue {
   const tag = HEADER_TYPES.get(type);
   if (tag === undefined)
-    throw invalid(
+    throw invalidArgument(
       `The header '${name}' cannot have the type '${type}'. The types are: ${[...HEADER_TYPES.keys()].join(', ')}.`,
     );
   if (tag === 'S') return stringField(text);
   if (tag === 'V' && (text === '' || text === 'null')) return { tag, value: null };
   // `fieldLike` reads the value only of a table or an array, for the types of its members.
   const field = fieldLike({ tag, value: tag === 'F' ? new Map() : [] } as FieldValue, text);
-  if (field === undefined) throw invalid(`The value of the header '${name}' is not of the type ${type}.`);
+  if (field === undefined)
+    throw invalidArgument(`The value of the header '${name}' is not of the type ${type}.`);
   return field;
 }
 
@@ -109,7 +110,7 @@ function decodedForEdit(bytes: Uint8Array): Properties {
   try {
     return decodeProperties(bytes);
   } catch (error) {
-    throw invalid(
+    throw invalidArgument(
       `The AMQP headers of this message cannot be changed, because they are malformed: ${(error as Error).message}`,
     );
   }
@@ -119,11 +120,11 @@ function propertyOf({ name, type }: (typeof SCALARS)[number], text: string | und
   if (text === undefined) return undefined;
   if (type === 'shortstr') {
     if (Buffer.byteLength(text) <= SHORT_STRING_BYTES_MAX) return text;
-    throw invalid(`The AMQP property ${name} may have ${SHORT_STRING_BYTES_MAX} bytes.`);
+    throw invalidArgument(`The AMQP property ${name} may have ${SHORT_STRING_BYTES_MAX} bytes.`);
   }
   const field = integerField(type === 'octet' ? 'B' : 'T', text);
   if (field !== undefined) return field.value;
-  throw invalid(
+  throw invalidArgument(
     `The AMQP property ${name} must be a whole number from 0${type === 'octet' ? ' to 255' : ''}.`,
   );
 }
@@ -134,7 +135,7 @@ function editedTable(table: FieldTable | undefined, before: Tags, after: Tags): 
     const text = after.get(name);
     if (text === undefined) continue;
     if (Buffer.byteLength(name) > SHORT_STRING_BYTES_MAX)
-      throw invalid(`The name of an AMQP header may have ${SHORT_STRING_BYTES_MAX} bytes.`);
+      throw invalidArgument(`The name of an AMQP header may have ${SHORT_STRING_BYTES_MAX} bytes.`);
     const former = formerName(name, before, after);
     const field = table?.get(former);
     edited.set(
@@ -200,8 +201,4 @@ function integerField(tag: FieldValue['tag'], text: string): FieldValue | undefi
   if ((isSigned === true ? BigInt.asIntN(bits, value) : BigInt.asUintN(bits, value)) !== value)
     return undefined;
   return { tag, value: bits === 64 ? value : Number(value) } as FieldValue;
-}
-
-function invalid(text: string): BrokerError {
-  return new BrokerError('invalid-argument', text);
 }

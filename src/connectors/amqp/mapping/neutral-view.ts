@@ -1,6 +1,6 @@
 import { NO_TAGS, type NeutralView, type Tags } from '../../../core/message.js';
 import { attributeTags, type PortableMessage } from '../../kit/portable/message.js';
-import { decodeProperties, type Properties } from '../wire/properties.js';
+import { type Properties, readableProperties } from '../wire/properties.js';
 import { headersToMetadata } from './json-headers.js';
 import { decodeRoute, splitOrigin } from './message-origin.js';
 
@@ -35,7 +35,7 @@ export const ROUTING_KEY_TAG = 'amqp.routing-key';
 export function neutralView(origin: Uint8Array): NeutralView {
   const parts = splitOrigin(origin);
   if (parts === undefined) return { tags: NO_TAGS };
-  const properties = readable(parts.properties);
+  const properties = readableProperties(parts.properties);
   const tags = new Map<string, string>();
   for (const [tag, property] of PROPERTY_TAGS) {
     const value = properties[property];
@@ -63,20 +63,11 @@ export function tagsOfPortable({ attributes, properties }: PortableMessage): Tag
 
 /** The properties other than the headers as text, by their names in the specification. */
 export function propertiesByName(bytes: Uint8Array): Record<string, string | undefined> {
-  const properties = readable(bytes);
+  const properties = readableProperties(bytes);
   return Object.fromEntries(
     PROPERTY_TAGS.map(([tag, property]) => [
       tag.slice(tag.indexOf('.') + 1),
       properties[property]?.toString(),
     ]),
   );
-}
-
-function readable(bytes: Uint8Array): Properties {
-  try {
-    return decodeProperties(bytes);
-  } catch {
-    // A nested header value is malformed. The publish did not parse it.
-    return {};
-  }
 }

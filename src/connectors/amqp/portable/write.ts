@@ -25,7 +25,7 @@ import {
 } from '../mapping/publish-properties.js';
 import { forStream, isAppended } from '../topology/stream-delays.js';
 import type { Queue } from '../model/types.js';
-import { BrokerError } from '../../../core/errors.js';
+import { invalidArgument } from '../../../core/errors.js';
 import { readable } from '../mapping/edited-properties.js';
 import { formatField } from '../mapping/json-headers.js';
 import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
@@ -63,7 +63,9 @@ export function portableWriter(client: InProcessClient, request: WriterRequest):
 function convert({ config, ids }: InProcessClient, message: PortableMessage, note: string): Converted {
   const body = message.body ?? NO_BODY;
   if (body.length > config.maxMessageSize)
-    throw invalid(`A body may have ${config.maxMessageSize} bytes (CONNECTORS_AMQP_MAX_MESSAGE_SIZE).`);
+    throw invalidArgument(
+      `A body may have ${config.maxMessageSize} bytes (CONNECTORS_AMQP_MAX_MESSAGE_SIZE).`,
+    );
   const own = message.own && splitOrigin(message.own.bytes);
   const newId = ids.uuid();
   const read = readPublishProperties(writeProperties(message, own, newId));
@@ -99,7 +101,7 @@ function toExchange(client: InProcessClient, request: WriterRequest): (message: 
   const events = new PublishEvents(client);
   return ({ id, note, body, key, read }) => {
     const routingKey = formatBytes(key ?? NO_BODY);
-    if (!isShortString(routingKey)) throw invalid('A routing key may have 255 bytes.');
+    if (!isShortString(routingKey)) throw invalidArgument('A routing key may have 255 bytes.');
     const args = { ticket: 0, exchange: resource.name, routingKey, mandatory: false, immediate: false };
     const publish = { args, route: encodeRoute(resource.name, routingKey) };
     const routed = router.route(publish, read);
@@ -184,7 +186,9 @@ function writeProperties(message: PortableMessage, own: MessageParts | undefined
   } satisfies Record<keyof Properties, unknown>;
   const bytes = encodeProperties(properties);
   if (bytes.length > Math.max(PROPERTIES_BYTES_MAX, (own?.properties.length ?? 0) + ID_BYTES))
-    throw invalid(`The headers and properties of an AMQP message may have ${PROPERTIES_BYTES_MAX} bytes.`);
+    throw invalidArgument(
+      `The headers and properties of an AMQP message may have ${PROPERTIES_BYTES_MAX} bytes.`,
+    );
   return own?.sections === undefined ? bytes : Object.assign(bytes, { sections: own.sections });
 }
 
@@ -194,7 +198,7 @@ function headersOf(attributes: readonly Attribute[], before: FieldTable | undefi
   for (const attribute of attributes) {
     const { name, value } = attribute;
     if (!isShortString(name))
-      throw invalid(`The name of an AMQP header may have ${SHORT_STRING_BYTES_MAX} bytes.`);
+      throw invalidArgument(`The name of an AMQP header may have ${SHORT_STRING_BYTES_MAX} bytes.`);
     const field = before?.get(name);
     headers.set(name, field !== undefined && formatField(field) === value ? field : fieldOf(attribute));
   }
@@ -214,8 +218,4 @@ function fieldOf({ value, type }: Attribute): FieldValue {
     default:
       return stringField(value);
   }
-}
-
-function invalid(text: string): BrokerError {
-  return new BrokerError('invalid-argument', text);
 }

@@ -15,7 +15,7 @@ import type { MessageParts } from '../mapping/message-origin.js';
 import { decodeRoute, encodeOrigin, encodeRoute, partsOf, withSections } from '../mapping/message-origin.js';
 import type { DeadLetterRoute } from '../mapping/queue-arguments.js';
 import { type FieldTable, EMPTY_TABLE } from '../wire/field-table.js';
-import { type Properties, decodeProperties, encodeProperties } from '../wire/properties.js';
+import { encodeProperties, readableProperties } from '../wire/properties.js';
 import type { Topology } from './topology.js';
 import type { Queue } from '../model/types.js';
 import type { Vhost } from './vhost.js';
@@ -62,7 +62,7 @@ function routed(
 ): Routed {
   const vhost = topology.vhosts.known(route.vhost);
   if (vhost === undefined) return { queues: [], origin: NO_ORIGIN };
-  const properties = readable(parts.properties);
+  const properties = readableProperties(parts.properties);
   const headers = properties.headers ?? EMPTY_TABLE;
   const original = decodeRoute(parts.route);
   const ownKeys = [original.routingKey, ...keysOf(headers)];
@@ -98,16 +98,6 @@ function historyOf(vhost: Vhost, { reRoutedFrom }: DeadLetter, headers: FieldTab
   const deaths = deathsOf(headers);
   const previous = vhost.queues.get(lastQueueOf(deaths) ?? '');
   return previous === undefined || previous.channel === reRoutedFrom ? deaths : [];
-}
-
-function readable(bytes: Uint8Array): Properties {
-  try {
-    return decodeProperties(bytes);
-  } catch {
-    // A nested header value is malformed. It is better to dead-letter the message without
-    // properties than to lose it.
-    return {};
-  }
 }
 
 function keysOf(headers: FieldTable): readonly string[] {

@@ -114,3 +114,12 @@ function writeProperty(writer: WireWriter, type: PropertyType, value: unknown): 
       return;
   }
 }
+
+/** No properties if a nested header value is malformed, which a publish does not parse. That is better than losing the message. */
+export function readableProperties(bytes: Uint8Array): Properties {
+  try {
+    return decodeProperties(bytes);
+  } catch {
+    return {};
+  }
+}

@@ -1,5 +1,6 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import type { SigningKey } from './signing-key.js';
+import { encodeUriStrictly } from '../../../base/percent.js';
 
 /*
  * AWS Signature Version 4, the server's side: header and presigned forms. Source: "Create a signed AWS API request" of the
@@ -246,7 +247,7 @@ function canonicalPath(path: string): string {
   for (const segment of path.split('/')) {
     if (segment === '' || segment === '.') continue;
     if (segment === '..') segments.pop();
-    else segments.push(escaped(segment));
+    else segments.push(encodeUriStrictly(segment));
   }
   return `/${segments.join('/')}${segments.length > 0 && path.endsWith('/') ? '/' : ''}`;
 }
@@ -254,7 +255,10 @@ function canonicalPath(path: string): string {
 function canonicalQuery(url: string): string {
   const pairs = queryPairs(url)
     .filter(({ name }) => name !== 'X-Amz-Signature')
-    .map(({ name, value }) => ({ name: escaped(decoded(name)), value: escaped(decoded(value)) }));
+    .map(({ name, value }) => ({
+      name: encodeUriStrictly(decoded(name)),
+      value: encodeUriStrictly(decoded(value)),
+    }));
   pairs.sort((a, b) => compare(a.name, b.name) || compare(a.value, b.value));
   return pairs.map(({ name, value }) => `${name}=${value}`).join('&');
 }
@@ -288,12 +292,4 @@ function decoded(text: string): string {
   } catch {
     return spaced;
   }
-}
-
-/** Escapes everything but A–Z a–z 0–9 - . _ ~ as %XX. A lone surrogate would throw, but HTTP headers cannot contain one. */
-function escaped(text: string): string {
-  return encodeURIComponent(text).replace(
-    /[!'()*]/g,
-    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
-  );
 }

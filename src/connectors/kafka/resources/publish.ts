@@ -1,7 +1,7 @@
 // Publishing for the admin API, which stores what a producer would.
 import type { Clock } from '../../../base/clock.js';
 import { NO_PRODUCER, type NewBatch } from '../../../core/batch-types.js';
-import { BrokerError } from '../../../core/errors.js';
+import { BrokerError, invalidArgument } from '../../../core/errors.js';
 import {
   rejectGroups,
   type AdminMessage,
@@ -166,7 +166,7 @@ function placed(target: Target, message: AdminMessage): Placed {
   const record = { ...plain, key, value };
   const bytes = admittedBytes(topic.name, rules, record);
   if (chosen !== undefined && !/^\d{1,9}$/.test(chosen))
-    throw invalid('The partition must be a whole number.');
+    throw invalidArgument('The partition must be a whole number.');
   const named = own['partition'] === undefined ? (target.partition ?? chosen) : chosen;
   if (named === undefined)
     return { record, bytes, partition: key === null ? undefined : partitionOfKey(key, topic.partitions) };
@@ -176,33 +176,31 @@ function placed(target: Target, message: AdminMessage): Placed {
 
 function keyOf(text: string | undefined, base64: string | undefined): Uint8Array | undefined {
   if (base64 === undefined) return text === undefined ? undefined : Buffer.from(text);
-  if (text !== undefined) throw invalid('Set either key or key-base64, not both.');
+  if (text !== undefined) throw invalidArgument('Set either key or key-base64, not both.');
   const key = fromBase64(base64);
-  if (key === undefined) throw invalid('key-base64 is not valid Base64.');
+  if (key === undefined) throw invalidArgument('key-base64 is not valid Base64.');
   return key;
 }
 
 function isTombstone(text: string, body: Uint8Array): boolean {
-  if (text !== 'true' && text !== 'false') throw invalid('tombstone must be true or false.');
+  if (text !== 'true' && text !== 'false') throw invalidArgument('tombstone must be true or false.');
   if (text === 'true' && body.length > 0)
-    throw invalid('A tombstone has no value, so the body must be empty.');
+    throw invalidArgument('A tombstone has no value, so the body must be empty.');
   return text === 'true';
 }
 
 function timestampOf(text: string | undefined, { rules, clock }: Target): number {
   if (text === undefined) return clock.now();
   if (rules.usesLogAppendTime)
-    throw invalid('The topic sets timestamps itself, because its message.timestamp.type is LogAppendTime.');
+    throw invalidArgument(
+      'The topic sets timestamps itself, because its message.timestamp.type is LogAppendTime.',
+    );
   const time = /^\d+$/.test(text) ? Number(text) : /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : NaN;
   if (!(time >= 0 && time <= TIME_MAX))
-    throw invalid('The timestamp must be Unix milliseconds or an ISO 8601 time.');
+    throw invalidArgument('The timestamp must be Unix milliseconds or an ISO 8601 time.');
   const { timestampMin = 0, timestampMax = TIME_MAX } = timestampRangeOf(rules, clock);
   if (time >= timestampMin && time <= timestampMax) return time;
-  throw invalid(
+  throw invalidArgument(
     `The timestamp is further from the present than the topic's message.timestamp.${time < timestampMin ? 'before' : 'after'}.max.ms allows.`,
   );
-}
-
-function invalid(text: string): BrokerError {
-  return new BrokerError('invalid-argument', text);
 }

@@ -1,4 +1,4 @@
-import { BrokerError } from '../../../core/errors.js';
+import { BrokerError, invalidArgument } from '../../../core/errors.js';
 import type { PortableMessage } from '../../kit/portable/message.js';
 import {
   rejectGroups,
@@ -18,10 +18,6 @@ import type { Qos } from '../wire/packets.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
 
-function invalid(text: string): BrokerError {
-  return new BrokerError('invalid-argument', text);
-}
-
 /** Converts a message, with the checks of a client's publish. `seconds` is its expiry interval. Throws `invalid-argument`. */
 export function checkedMessage(
   { parts }: Services,
@@ -34,12 +30,12 @@ export function checkedMessage(
   const attributes = given.attributes.filter(({ name }) => name !== TOPIC_TAG);
   const isTooLong = (text: string): boolean => Buffer.byteLength(text) > FIELD_BYTES_MAX;
   if (attributes.some(({ name, value }) => isTooLong(name) || isTooLong(value)))
-    throw invalid(
+    throw invalidArgument(
       `The name and the value of a user property can each have at most ${FIELD_BYTES_MAX} bytes.`,
     );
   const message = fromPortable(topic, { ...given, attributes });
   if (message.payload.length + message.forwarded.length + Buffer.byteLength(topic) > maxPacketSizeBytes)
-    throw invalid(
+    throw invalidArgument(
       `The message exceeds ${maxPacketSizeBytes} bytes (CONNECTORS_MQTT_CAPABILITIES_MAX_PACKET_SIZE_BYTES).`,
     );
   const now = parts.context.clock.now();
@@ -65,17 +61,18 @@ export function messageOf(services: Services, topic: string, given: AdminMessage
   rejectGroups('MQTT topics', given);
   if (responseTopic !== undefined)
     refuseProblem('response topic', responseTopic, textProblem(responseTopic, topicProblem));
-  if (!/^[012]$/.test(qos)) throw invalid('qos must be 0, 1 or 2.');
-  if (retain !== 'true' && retain !== 'false') throw invalid('retain must be true or false.');
+  if (!/^[012]$/.test(qos)) throw invalidArgument('qos must be 0, 1 or 2.');
+  if (retain !== 'true' && retain !== 'false') throw invalidArgument('retain must be true or false.');
   if (expiry !== undefined && !/^\d{1,9}$/.test(expiry))
-    throw invalid('messageExpiryInterval must be a whole number of seconds.');
-  if (!isValidText(contentType ?? '')) throw invalid('contentType has control characters or is too long.');
+    throw invalidArgument('messageExpiryInterval must be a whole number of seconds.');
+  if (!isValidText(contentType ?? ''))
+    throw invalidArgument('contentType has control characters or is too long.');
   const correlation = correlationData === undefined ? undefined : Buffer.from(correlationData, 'base64');
   if (
     correlation !== undefined &&
     (correlation.toString('base64') !== correlationData || correlation.length > FIELD_BYTES_MAX)
   )
-    throw invalid(`correlationData must be at most ${FIELD_BYTES_MAX} bytes in Base64.`);
+    throw invalidArgument(`correlationData must be at most ${FIELD_BYTES_MAX} bytes in Base64.`);
   const properties = { ...given.properties, 'content-type': contentType, 'reply-to': responseTopic };
   const portable = { ...given, properties, correlationData: correlation };
   const message = checkedMessage(

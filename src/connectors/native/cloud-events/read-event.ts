@@ -4,6 +4,7 @@ import { tryParseObject } from '../../../base/json.js';
 import { fromBase64 } from '../wire/base64.js';
 import { DECODING_LIMITS } from '../wire/limits.js';
 import { Refusal } from './refusal.js';
+import { decodeUriLeniently } from '../../../base/percent.js';
 
 /** A CloudEvent. Its attributes are text, as in the HTTP headers of the binary mode. */
 export interface CloudEvent {
@@ -65,16 +66,8 @@ function binaryEvent(headers: Headers, data: Buffer): CloudEvent {
 /** Section 3.1.3.2 of the HTTP binding: a quoted string is unescaped first, and then percent-decoded once. */
 function headerText(value: string): string {
   const unquoted = QUOTED_STRING.test(value) ? value.slice(1, -1).replace(/\\(.)/gs, '$1') : value;
-  return percentDecoded(unquoted);
-}
-
-/** The HTTP binding asks for percent-encoding, but several SDKs send values as they are. */
-function percentDecoded(value: string): string {
-  try {
-    return decodeURIComponent(value);
-  } catch {
-    return value;
-  }
+  // The HTTP binding asks for percent-encoding, but several SDKs send values as they are.
+  return decodeUriLeniently(unquoted);
 }
 
 function structuredEvent(body: Buffer): CloudEvent {

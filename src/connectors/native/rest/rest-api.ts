@@ -30,7 +30,7 @@ import { ROUTES, type Route, type SocketRoute, type UnaryRoute } from './routes.
 import { SocketCall } from './socket-call.js';
 import { RestUnaryCall } from './unary-call.js';
 import { originOfSocket, connectionOfRequest } from '../../../transport/net/consumer-connection.js';
-import { BrokerError } from '../../../core/errors.js';
+import { BrokerError, describeError } from '../../../core/errors.js';
 import { Http1Server } from '../../../transport/http1/server.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import { acceptWebSocket } from '../../../transport/web-socket/acceptor.js';
@@ -385,10 +385,6 @@ function subscription(route: SocketRoute, query: URLSearchParams): unknown {
     EventsStoreTypeData: value('events_store_type_data') || 0,
     EventsStoreTypeValue: value('events_store_type_value') || 0,
   });
-}
-
-function describeError(caught: unknown): string {
-  return caught instanceof Error ? caught.message : String(caught);
 }
 
 /** The `REST_CORS_*` settings, for the browser guard. No GET of this API changes anything, except for subscriptions. */

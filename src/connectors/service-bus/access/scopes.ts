@@ -1,12 +1,6 @@
-/** A scope is a path in lower case, without slashes at its ends. The empty scope is the whole namespace. */
+import { decodeUriLeniently } from '../../../base/percent.js';
 
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
+/** A scope is a path in lower case, without slashes at its ends. The empty scope is the whole namespace. */
 
 /** An entity's management node has the scope of the entity. */
 export function scopeOfPath(path: string): string {
@@ -22,7 +16,7 @@ export function scopeOfPath(path: string): string {
 export function scopeOfUri(uri: string): string {
   const [address = ''] = uri.replace(/^[a-z]+:\/\//i, '').split('?', 1);
   const slash = address.indexOf('/');
-  return slash < 0 ? '' : scopeOfPath(decoded(address.slice(slash)));
+  return slash < 0 ? '' : scopeOfPath(decodeUriLeniently(address.slice(slash)));
 }
 
 export function isWithin(path: string, scope: string): boolean {

@@ -1,15 +1,6 @@
 /** The Atom entries and feeds around descriptions. */
-import {
-  badRequest,
-  childOf,
-  childrenOf,
-  element,
-  elements,
-  nameOf,
-  readXml,
-  timeText,
-  type XmlElement,
-} from './xml.js';
+import { childOf, childrenOf, element, elements, nameOf, readXml, timeText, type XmlElement } from './xml.js';
+import { badArgument } from '../errors.js';
 
 const ATOM = { xmlns: 'http://www.w3.org/2005/Atom' };
 const TEXT = { type: 'text' };
@@ -38,7 +29,7 @@ export function readDescription(body: Buffer): XmlElement {
   const root = readXml(body);
   const [description] = root && nameOf(root) === 'entry' ? childrenOf(childOf(root, 'content')) : [];
   if (description !== undefined) return description;
-  throw badRequest("The request's body must be an Atom entry whose content is a description.");
+  throw badArgument("The request's body must be an Atom entry whose content is a description.");
 }
 
 function urlOf({ scheme, host, query }: Place, path: string, paging = ''): string {
@@ -79,7 +70,7 @@ function countIn(query: URLSearchParams, name: string, least: number): number | 
   const text = query.get(name);
   if (text === null) return undefined;
   if (/^\d{1,10}$/.test(text) && Number(text) >= least) return Number(text);
-  throw badRequest(`The query parameter ${name} must be a whole number of at least ${least}.`);
+  throw badArgument(`The query parameter ${name} must be a whole number of at least ${least}.`);
 }
 
 /** The page of `all` that `$skip` and `$top` select. `entriesOf` describes only that page. */

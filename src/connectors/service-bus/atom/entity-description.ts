@@ -12,7 +12,6 @@ import {
 } from '../entities/entity.js';
 import { formatIsoDuration, parseIsoDuration } from '../rules/ticks.js';
 import {
-  badRequest,
   childOf,
   childrenOf,
   element,
@@ -24,6 +23,7 @@ import {
   type Content,
   type XmlElement,
 } from './xml.js';
+import { badArgument } from '../errors.js';
 
 const names = (text: string): readonly string[] => text.trim().split(/\s+/);
 
@@ -81,7 +81,7 @@ export function kindOf(description: XmlElement): EntityKind | undefined {
 }
 
 function invalid(name: string, text: string, expected: string): Error {
-  return badRequest(`${name} is '${text.slice(0, 100)}', but must be ${expected}.`);
+  return badArgument(`${name} is '${text.slice(0, 100)}', but must be ${expected}.`);
 }
 
 function oneOf<T extends string>(name: string, text: string, choices: readonly T[]): T {

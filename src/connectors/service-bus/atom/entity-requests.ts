@@ -15,13 +15,13 @@ import {
   type EntityRecord,
   type EntitySettings,
 } from '../entities/entity.js';
-import { entityNotFound } from '../errors.js';
+import { entityNotFound, badArgument } from '../errors.js';
 import { DEFAULT_RULE_NAME } from '../rules/rule.js';
 import { isUpdate, type Answer, type Call } from './call.js';
 import { readDescription, writeEntry, writeFeed, writePage, type Entry } from './documents.js';
 import { kindOf, readSettings, writeEntity } from './entity-description.js';
 import { readRule } from './rule-description.js';
-import { badRequest, childOf, nameOf, readChildText } from './xml.js';
+import { childOf, nameOf, readChildText } from './xml.js';
 
 /** The headers with a token for each forwarding target. */
 const TARGET_TOKENS = {
@@ -99,9 +99,9 @@ async function requireTargetTokens(call: Call, given: Partial<EntitySettings>): 
 function messageKilobytesOf({ shared, query }: Call, given: number | undefined, before: number): number {
   if (given === undefined || given === (before || shared.config.maxMessageKilobytes)) return before;
   if (query.get('api-version') === '2017-04')
-    throw badRequest('MaxMessageSizeInKilobytes needs the api-version 2021-05 or a later one.');
+    throw badArgument('MaxMessageSizeInKilobytes needs the api-version 2021-05 or a later one.');
   if (given === STANDARD_MESSAGE_KILOBYTES || given >= PREMIUM_MESSAGE_KILOBYTES_MIN) return given;
-  throw badRequest(
+  throw badArgument(
     `MaxMessageSizeInKilobytes is ${given}, but must be ${STANDARD_MESSAGE_KILOBYTES} or at least ${PREMIUM_MESSAGE_KILOBYTES_MIN}.`,
   );
 }
@@ -137,13 +137,13 @@ export async function putEntity(call: Call): Promise<Answer> {
   const description = readDescription(call.body);
   const kind = kindOf(description);
   if (kind === undefined || (kind === 'subscription') !== (splitSubscriptionPath(path) !== undefined))
-    throw badRequest(`A ${nameOf(description).slice(0, 100)} cannot be put at '${path.slice(0, 300)}'.`);
+    throw badArgument(`A ${nameOf(description).slice(0, 100)} cannot be put at '${path.slice(0, 300)}'.`);
   const given = readSettings(kind, description, call.ids);
   await requireTargetTokens(call, given);
   if (isUpdate(call)) {
     const updated = await shared.entities.update(client, path, (entity) => {
       if (entity.kind !== kind)
-        throw badRequest(`'${entity.path}' is a ${entity.kind}, and cannot become a ${kind}.`);
+        throw badArgument(`'${entity.path}' is a ${entity.kind}, and cannot become a ${kind}.`);
       return { settings: updatedSettings(call, entity, given) };
     });
     return { status: 200, xml: writeEntry(call, await entryOf(call, updated)) };

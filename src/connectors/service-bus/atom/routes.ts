@@ -2,7 +2,7 @@
 import { allows, unauthorized } from '../access/keys.js';
 import { scopeOfPath } from '../access/scopes.js';
 import { findEntity, subscriptionPath, type Entity } from '../entities/entity.js';
-import { ServiceBusError, entityNotFound } from '../errors.js';
+import { ServiceBusError, entityNotFound, badArgument } from '../errors.js';
 import { type Answer, type Call, isUpdate } from './call.js';
 import { writeEntry, readDescription, writePage, type Entry } from './documents.js';
 import {
@@ -13,7 +13,7 @@ import {
   noSuchEntity,
   putEntity,
 } from './entity-requests.js';
-import { badRequest, element, elements, SERVICE_BUS_NAMESPACES, timeText, nameOf } from './xml.js';
+import { element, elements, SERVICE_BUS_NAMESPACES, timeText, nameOf } from './xml.js';
 import { authorize } from '../../kit/access/declarations.js';
 import { ATOM_RIGHTS, type EntityRights } from '../access/rights.js';
 import { requireRule, sortedRules, withoutRule, withRule, withRuleReplaced } from '../entities/rule-lists.js';
@@ -83,7 +83,7 @@ async function getNamespace(call: Call): Promise<Answer> {
 
 function routesOf(path: string): Routes {
   const key = path.toLowerCase();
-  if (key === '') throw badRequest('The path must name a queue, a topic, a subscription or a rule.');
+  if (key === '') throw badArgument('The path must name a queue, a topic, a subscription or a rule.');
   if (key === '$namespaceinfo') return readOnly('GET Namespace', getNamespace, READ_DENIED);
   if (key === '$resources/queues')
     return readOnly('GET Queues', (call) => listEntities(call, 'queue'), READ_DENIED);
@@ -175,7 +175,7 @@ async function listRules(call: Call, path: string): Promise<Answer> {
 
 async function putRule(call: Call, path: string, name: string): Promise<Answer> {
   const description = readDescription(call.body);
-  if (nameOf(description) !== 'RuleDescription') throw badRequest('A rule needs a RuleDescription.');
+  if (nameOf(description) !== 'RuleDescription') throw badArgument('A rule needs a RuleDescription.');
   const rule = readRule(description, name, call.now);
   const change = isUpdate(call) ? withRuleReplaced : withRule;
   const subscription = await call.shared.entities.update(call.client, path, (entity) => ({

@@ -7,7 +7,6 @@ import {
   type SqlText,
 } from '../rules/rule.js';
 import {
-  badRequest,
   childOf,
   childrenOf,
   element,
@@ -18,6 +17,7 @@ import {
   typeOf,
   type XmlElement,
 } from './xml.js';
+import { badArgument } from '../errors.js';
 
 const VALUE_TYPES: readonly RuleValue['type'][] = [
   'string',
@@ -39,11 +39,11 @@ function readValues(parent: XmlElement | undefined): RuleValues {
     const name = childOf(pair, 'Key')?.text;
     const value = childOf(pair, 'Value');
     if (name === undefined || value === undefined)
-      throw badRequest(`Each ${PAIR} of a rule needs a Key and a Value.`);
+      throw badArgument(`Each ${PAIR} of a rule needs a Key and a Value.`);
     const given = typeOf(value) || 'string';
     const type = VALUE_TYPES.find((one) => one === given);
     if (type === undefined)
-      throw badRequest(
+      throw badArgument(
         `The value of '${name.slice(0, 100)}' has the type '${given.slice(0, 100)}'. Use one of ${VALUE_TYPES.join(', ')}.`,
       );
     if (type === 'string') return { name, type, value: value.text };
@@ -72,7 +72,7 @@ function readFilter(filter: XmlElement | undefined): RuleFilter {
   if (type === 'TrueFilter' || type === 'FalseFilter')
     return { kind: type === 'TrueFilter' ? 'true' : 'false' };
   if (type !== 'CorrelationFilter')
-    throw badRequest(
+    throw badArgument(
       `A Filter has the type '${type.slice(0, 100)}'. Use SqlFilter, CorrelationFilter, TrueFilter or FalseFilter.`,
     );
   const fields = CORRELATION_FIELDS.map(
@@ -90,7 +90,7 @@ function readAction(action: XmlElement | undefined): SqlText | undefined {
   const type = typeOf(action);
   if (type === 'SqlRuleAction') return readSql(action);
   if (type === 'EmptyRuleAction' || (type === '' && childrenOf(action).length === 0)) return undefined;
-  throw badRequest(`An Action has the type '${type.slice(0, 100)}'. Use SqlRuleAction or EmptyRuleAction.`);
+  throw badArgument(`An Action has the type '${type.slice(0, 100)}'. Use SqlRuleAction or EmptyRuleAction.`);
 }
 
 export function readRule(description: XmlElement, name: string, createdAt: number): Rule {

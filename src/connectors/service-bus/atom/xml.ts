@@ -1,6 +1,6 @@
 /** Reads XML by local names, because each SDK uses other prefixes, and writes it. */
 import { parseXml, XmlElement } from '@rgrove/parse-xml';
-import { ServiceBusError } from '../errors.js';
+import { badArgument } from '../errors.js';
 
 export type { XmlElement };
 
@@ -22,10 +22,6 @@ const ESCAPES: Readonly<Record<string, string>> = {
 /** What must be escaped, and what XML cannot hold at all. */
 const SPECIAL = /[&<>"]|[^\t\n\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu;
 
-export function badRequest(message: string): ServiceBusError {
-  return new ServiceBusError('com.microsoft:argument-error', message);
-}
-
 export function readXml(body: Buffer): XmlElement | undefined {
   try {
     const text = new TextDecoder('utf-8', { fatal: true }).decode(body);
@@ -34,7 +30,7 @@ export function readXml(body: Buffer): XmlElement | undefined {
     return parseXml(text).root ?? undefined;
   } catch (error) {
     const [reason = ''] = (error as Error).message.split('\n', 1);
-    throw badRequest(`The request's body cannot be read as XML: ${reason.slice(0, 300)}`);
+    throw badArgument(`The request's body cannot be read as XML: ${reason.slice(0, 300)}`);
   }
 }
 

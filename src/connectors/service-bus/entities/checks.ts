@@ -1,4 +1,4 @@
-import { ServiceBusError } from '../errors.js';
+import { ServiceBusError, badArgument } from '../errors.js';
 import { RIGHTS } from './definitions.js';
 import {
   millisecondsOf,
@@ -37,42 +37,40 @@ const KEY = /^[a-z\d+/]{43}[a-z\d+/=]$/i;
 
 const FIXED_SETTINGS = ['requiresSession', 'requiresDuplicateDetection', 'enablePartitioning'] as const;
 
-function invalid(message: string): ServiceBusError {
-  return new ServiceBusError('com.microsoft:argument-error', message);
-}
-
 export function checkPath(kind: EntityKind, path: string): void {
   const shown = path.slice(0, 300);
   if (kind === 'subscription') {
     const name = splitSubscriptionPath(path)?.name ?? '';
     if (name.length > SUBSCRIPTION_NAME_LENGTH_MAX || !SUBSCRIPTION_NAME.test(name))
-      throw invalid(
+      throw badArgument(
         `Cannot create '${shown}': a subscription's name has 1 to ${SUBSCRIPTION_NAME_LENGTH_MAX} letters, digits, dots, underscores and hyphens.`,
       );
     return;
   }
   if (path.length > PATH_LENGTH_MAX || !PATH.test(path) || path.includes('//'))
-    throw invalid(
+    throw badArgument(
       `Cannot create '${shown}': a ${kind}'s name has 1 to ${PATH_LENGTH_MAX} letters, digits, dots, underscores, hyphens and slashes, ` +
         'begins with a letter or digit, and does not end with a dot or slash.',
     );
   if (/\/subscriptions(\/|$)/i.test(path))
-    throw invalid(`Cannot create '${shown}': the segment 'Subscriptions' is reserved.`);
+    throw badArgument(`Cannot create '${shown}': the segment 'Subscriptions' is reserved.`);
 }
 
 function checkKeys(path: string, rules: readonly AuthorizationRule[]): void {
   if (rules.length > KEYS_PER_ENTITY_MAX)
-    throw invalid(`'${path}' cannot have more than ${KEYS_PER_ENTITY_MAX} authorization rules.`);
+    throw badArgument(`'${path}' cannot have more than ${KEYS_PER_ENTITY_MAX} authorization rules.`);
   if (new Set(rules.map(({ keyName }) => keyName.toLowerCase())).size < rules.length)
-    throw invalid(`Two authorization rules of '${path}' have the same name.`);
+    throw badArgument(`Two authorization rules of '${path}' have the same name.`);
   for (const { keyName, primaryKey, secondaryKey, rights } of rules) {
     const subject = `The authorization rule '${keyName.slice(0, 100)}' of '${path}'`;
     if (!KEY_NAME.test(keyName))
-      throw invalid(`${subject} needs a name of 1 to 256 letters, digits, dots, underscores and hyphens.`);
+      throw badArgument(
+        `${subject} needs a name of 1 to 256 letters, digits, dots, underscores and hyphens.`,
+      );
     if (!KEY.test(primaryKey) || !KEY.test(secondaryKey))
-      throw invalid(`${subject} needs keys of 44 characters in base64.`);
+      throw badArgument(`${subject} needs keys of 44 characters in base64.`);
     if (rights.length === 0 || (rights.includes('Manage') && rights.length < RIGHTS.length))
-      throw invalid(`${subject} needs the right Send or Listen, and both of them with Manage.`);
+      throw badArgument(`${subject} needs the right Send or Listen, and both of them with Manage.`);
   }
 }
 
@@ -108,8 +106,8 @@ export function checkSettings(
       );
   }
   if (settings.userMetadata.length > USER_METADATA_LENGTH_MAX)
-    throw invalid(`The userMetadata of '${path}' is longer than ${USER_METADATA_LENGTH_MAX} characters.`);
+    throw badArgument(`The userMetadata of '${path}' is longer than ${USER_METADATA_LENGTH_MAX} characters.`);
   const changed = FIXED_SETTINGS.find((name) => before !== undefined && before[name] !== settings[name]);
   if (changed !== undefined)
-    throw invalid(`${fixedSetting(kind, changed)} Delete '${path}' and create it again.`);
+    throw badArgument(`${fixedSetting(kind, changed)} Delete '${path}' and create it again.`);
 }

@@ -12,8 +12,8 @@ import { isSecure } from '../../../transport/net/tls-gate.js';
 import { grantOf } from '../access/grants.js';
 import type { Answer } from '../atom/call.js';
 import { operationOf } from '../atom/routes.js';
-import { badRequest, element, elements } from '../atom/xml.js';
-import { ServiceBusError, serviceBusErrorOf } from '../errors.js';
+import { element, elements } from '../atom/xml.js';
+import { ServiceBusError, serviceBusErrorOf, badArgument } from '../errors.js';
 import type { Shared } from '../shared.js';
 
 export const BODY_BYTES_MAX = 256 * 1024;
@@ -37,7 +37,7 @@ function partsOf(url: string): { readonly path: string; readonly query: URLSearc
       query: new URLSearchParams(url.slice(mark)),
     };
   } catch {
-    throw badRequest("The request's path has an invalid percent-encoding.");
+    throw badArgument("The request's path has an invalid percent-encoding.");
   }
 }
 
@@ -62,7 +62,7 @@ export class HttpServer {
       ),
       handle: (exchange) => this.#answer(exchange).catch((error: unknown) => this.#refuse(exchange, error)),
       refuseOversize: (exchange) =>
-        this.#refuse(exchange, badRequest(`The request's body is larger than ${BODY_BYTES_MAX} bytes.`)),
+        this.#refuse(exchange, badArgument(`The request's body is larger than ${BODY_BYTES_MAX} bytes.`)),
       refuseOverBudget: (exchange) =>
         this.#refuse(exchange, new ServiceBusError('com.microsoft:server-busy', OVER_BUDGET_TEXT)),
     });
@@ -78,7 +78,9 @@ export class HttpServer {
   async #admit(exchange: HttpExchange): Promise<void> {
     const { shared, logIn, upgrade } = this.#peers.get(exchange.socket) as HttpPeer;
     if (WEB_SOCKET_PATH.test(exchange.url)) {
-      exchange.refuseAbove(0, () => this.#refuse(exchange, badRequest('A WebSocket handshake has no body.')));
+      exchange.refuseAbove(0, () =>
+        this.#refuse(exchange, badArgument('A WebSocket handshake has no body.')),
+      );
       this.#admitted.set(exchange, () => {
         upgrade(exchange);
         return undefined;

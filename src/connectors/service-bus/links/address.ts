@@ -1,4 +1,5 @@
 import { DEAD_LETTERS, TRANSFER_DEAD_LETTERS } from '../entities/names.js';
+import { decodeUriLeniently } from '../../../base/percent.js';
 
 /** What a link's address names. */
 export interface Address {
@@ -14,21 +15,13 @@ export interface Address {
 /** Longer than any entity's address, so that cutting an address to it never makes it valid. */
 const ADDRESS_CHARS_MAX = 2_048;
 
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
-
 function without(suffix: string, path: string): string | undefined {
   return path.slice(-suffix.length).toLowerCase() === suffix ? path.slice(0, -suffix.length) : undefined;
 }
 
 /** .NET puts a slash before the path, and Python a scheme and a host. */
 export function parseAddress(address: string): Address {
-  const whole = decoded(address.slice(0, ADDRESS_CHARS_MAX).replace(/^[a-z]+:\/\/[^/]*/i, ''))
+  const whole = decodeUriLeniently(address.slice(0, ADDRESS_CHARS_MAX).replace(/^[a-z]+:\/\/[^/]*/i, ''))
     .split('/')
     .filter((segment) => segment !== '')
     .join('/');

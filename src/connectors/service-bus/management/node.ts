@@ -2,12 +2,12 @@
 import type { Link } from '../../../transport/amqp10/dialect.js';
 import type { NodeReply, NodeRequest, RequestNodes } from '../../../transport/amqp10/request-nodes.js';
 import { as, NO_FIELDS, of, type FieldsInput } from '../../../transport/amqp10/types/value.js';
-import { ServiceBusError } from '../errors.js';
+import { ServiceBusError, badArgument } from '../errors.js';
 import type { Address } from '../links/address.js';
 import { Endpoint, holdGrant } from '../links/endpoint.js';
 import type { Peer } from '../session/peer.js';
 import { OPERATIONS } from './operations/index.js';
-import { Arguments, badArgument } from './request.js';
+import { Arguments } from './request.js';
 import { LINK_RIGHTS, NODE_RIGHTS, type EntityRights } from '../access/rights.js';
 import { authorize } from '../../kit/access/declarations.js';
 

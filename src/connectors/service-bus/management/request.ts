@@ -1,7 +1,7 @@
 import type { LeaseToken } from '../../../core/queue-types.js';
 import { as, type Fields, type FieldsInput, type Value } from '../../../transport/amqp10/types/value.js';
 import { sessionChannel } from '../../kit/session-groups.js';
-import { ServiceBusError } from '../errors.js';
+import { ServiceBusError, badArgument } from '../errors.js';
 import type { Endpoint } from '../links/endpoint.js';
 import { LockTokens } from '../links/lock-tokens.js';
 import type { SessionLock } from '../links/session-lock.js';
@@ -27,10 +27,6 @@ export interface ManagementOperation {
   readonly transactional?: boolean;
   /** Resolves with the body of the reply, or with undefined for the status 204. */
   run(context: ManagementContext, request: Arguments): Promise<FieldsInput | undefined>;
-}
-
-export function badArgument(message: string): ServiceBusError {
-  return new ServiceBusError('com.microsoft:argument-error', message);
 }
 
 type Access<T> = (value: Value) => T | undefined;

@@ -14,7 +14,8 @@ import {
 import { fits, isInteger, isReal, isTemporal } from '../rules/sql/values.js';
 import { formatIsoDuration, formatTime } from '../rules/ticks.js';
 import { notAllowed } from '../session/refusals.js';
-import { Arguments, badArgument } from './request.js';
+import { Arguments } from './request.js';
+import { badArgument } from '../errors.js';
 
 /** The codes of filters are one digit shorter than the others. */
 const DESCRIPTORS = {

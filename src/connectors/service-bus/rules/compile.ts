@@ -1,5 +1,5 @@
 /** Checks rules and turns them into the form that is evaluated. */
-import { BrokerError } from '../../../core/errors.js';
+import { invalidArgument } from '../../../core/errors.js';
 import type { CorrelationField, CorrelationFilter, Rule, RuleValues, SqlText } from './rule.js';
 import { CORRELATION_FIELDS } from './rule.js';
 import { SqlParser } from './sql/parser.js';
@@ -24,7 +24,6 @@ export interface CompiledRule {
   readonly action: readonly Statement[] | undefined;
 }
 
-const invalid = (message: string): BrokerError => new BrokerError('invalid-argument', message);
 const DOUBLE = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$|^(-?INF|NaN)$/i;
 
 function parseValue({ type, value }: RuleValues[number]): Present | undefined {
@@ -56,7 +55,7 @@ function parseValue({ type, value }: RuleValues[number]): Present | undefined {
 export function compileValue(stored: RuleValues[number]): Present {
   const value = parseValue(stored);
   if (value !== undefined) return value;
-  throw invalid(
+  throw invalidArgument(
     `The value '${stored.value.slice(0, 80)}' of '${stored.name}' is not a valid ${stored.type}.`,
   );
 }
@@ -65,13 +64,14 @@ function compileValues(values: RuleValues, otherChars = 0): Correlation['propert
   if (
     values.reduce((sum, { name, value }) => sum + name.length + value.length, otherChars) > VALUES_CHARS_MAX
   )
-    throw invalid(
+    throw invalidArgument(
       `The values of a filter or an action cannot have more than ${VALUES_CHARS_MAX} characters together.`,
     );
   const keys = new Set<string>();
   return values.map((stored) => {
     const key = stored.name.toLowerCase();
-    if (keys.has(key)) throw invalid(`The name '${stored.name}' is given twice. Names in rules ignore case.`);
+    if (keys.has(key))
+      throw invalidArgument(`The name '${stored.name}' is given twice. Names in rules ignore case.`);
     keys.add(key);
     return { name: stored.name, key, value: compileValue(stored) };
   });
@@ -79,7 +79,7 @@ function compileValues(values: RuleValues, otherChars = 0): Correlation['propert
 
 function compileSql<T>({ expression, parameters = [] }: SqlText, parse: (parser: SqlParser) => T): T {
   if (expression.length > EXPRESSION_CHARS_MAX)
-    throw invalid(
+    throw invalidArgument(
       `The SQL expression has ${expression.length} characters, and the limit is ${EXPRESSION_CHARS_MAX}.`,
     );
   const given = compileValues(parameters);
@@ -88,7 +88,7 @@ function compileSql<T>({ expression, parameters = [] }: SqlText, parse: (parser:
     new SqlParser(expression, (name) => {
       const parameter = given.find(({ key }) => key === name.toLowerCase());
       if (parameter === undefined)
-        throw invalid(
+        throw invalidArgument(
           `A parameter (${name}) used in the expression specified in SqlExpression is missing from the Parameters property.`,
         );
       unused.delete(parameter);
@@ -97,7 +97,7 @@ function compileSql<T>({ expression, parameters = [] }: SqlText, parse: (parser:
   );
   const [first] = unused;
   if (first === undefined) return result;
-  throw invalid(
+  throw invalidArgument(
     `The specified parameter (${first.name}) in Parameters property was not used in the expression specified in SqlExpression.`,
   );
 }
@@ -112,7 +112,7 @@ function compileCorrelation(filter: CorrelationFilter): Correlation {
     fields.reduce((sum, [, value]) => sum + value.length, 0),
   );
   if (fields.length + properties.length === 0)
-    throw invalid('At least one system or user property must be set for a correlation filter.');
+    throw invalidArgument('At least one system or user property must be set for a correlation filter.');
   return { kind: 'correlation', fields, properties };
 }
 

@@ -2,7 +2,7 @@ import { unescape } from 'node:querystring';
 import * as v from 'valibot';
 import { keepingNumbers } from '../../../../base/exact-json.js';
 import { isObject, tryParseJson } from '../../../../base/json.js';
-import { BrokerError } from '../../../../core/errors.js';
+import { BrokerError, invalidArgument } from '../../../../core/errors.js';
 import type { Environment } from '../../../../input/files/variables.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import { reasonOf } from '../../shovels/session.js';
@@ -67,12 +67,12 @@ export class SourceApi {
 
   constructor(given: string, environment: Environment) {
     if (!/^https?:\/\/[^/?#\\]+@[^@]+$/i.test(given) || !URL.canParse(given))
-      throw usage(
+      throw invalidArgument(
         "Write RabbitMQ's address as http[s]://user[:password]@host:15672, and percent-encode the user and the password.",
       );
     const url = new URL(given);
     const password = unescape(url.password) || environment['RABBITMQ_PASSWORD'];
-    if (!password) throw usage("Give RabbitMQ's password in the URL or in RABBITMQ_PASSWORD.");
+    if (!password) throw invalidArgument("Give RabbitMQ's password in the URL or in RABBITMQ_PASSWORD.");
     this.#url = url;
     this.#login = { user: unescape(url.username), password };
     this.shown = url.origin + url.pathname.replace(/(\/api)?\/?$/, '');
@@ -164,7 +164,7 @@ export class SourceApi {
     const plain = protocol === 'http:' ? listeners.find((one) => one.protocol === 'amqp') : undefined;
     const listener = plain ?? listeners.find((one) => one.protocol === 'amqp/ssl');
     if (listener === undefined)
-      throw usage(
+      throw invalidArgument(
         'RabbitMQ reports no suitable AMQP port. Check that the user is an administrator, or give the address with --amqp.',
       );
     return `${plain ? 'amqp' : 'amqps'}://${hostname}:${listener.port}`;
@@ -209,11 +209,7 @@ function readAmqpUri(uri: string): RemoteBroker {
     const { remote, vhost } = parseUri(uri);
     if (remote !== undefined && vhost === '/') return remote;
   } catch (caught) {
-    throw usage(`--amqp ${reasonOf(caught)}`);
+    throw invalidArgument(`--amqp ${reasonOf(caught)}`);
   }
-  throw usage('--amqp needs a host, and takes no virtual host, because all of them move.');
-}
-
-function usage(message: string): BrokerError {
-  return new BrokerError('invalid-argument', message);
+  throw invalidArgument('--amqp needs a host, and takes no virtual host, because all of them move.');
 }

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { signingKey } from '../../wire/signing-key.js';
 import type { Upstream } from '../upstream.js';
+import { encodeUriStrictly } from '../../../../base/percent.js';
 
 const ALGORITHM = 'AWS4-HMAC-SHA256';
 const EMPTY_HASH = hash('sha256', '', 'hex');
@@ -25,8 +26,8 @@ export async function lookUp(
     versionId,
   }: { readonly bucket: string; readonly key?: string; readonly versionId?: string | undefined },
 ): Promise<IncomingMessage> {
-  const path = `/${[bucket, ...(key?.split('/') ?? [])].map(escaped).join('/')}`;
-  const query = versionId === undefined ? '' : `versionId=${escaped(versionId)}`;
+  const path = `/${[bucket, ...(key?.split('/') ?? [])].map(encodeUriStrictly).join('/')}`;
+  const query = versionId === undefined ? '' : `versionId=${encodeUriStrictly(versionId)}`;
   const time = new Date(now).toISOString().replace(/[-:]|\.\d+/g, '');
   const date = time.slice(0, 8);
   const scope = `${date}/${region}/s3/aws4_request`;
@@ -45,11 +46,4 @@ export async function lookUp(
   const url = query === '' ? path : `${path}?${query}`;
   const headers = [...signed.flat(), 'authorization', authorization];
   return (await upstream.call({ method: 'HEAD', url, headers })).response;
-}
-
-function escaped(text: string): string {
-  return encodeURIComponent(text).replace(
-    /[!'()*]/g,
-    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
-  );
 }

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { BrokerError } from '../../../../core/errors.js';
+import { invalidArgument } from '../../../../core/errors.js';
 import type { Tags } from '../../../../core/message.js';
 import { attributeTags } from '../../../kit/portable/message.js';
 import type { AdminMessage } from '../../../kit/resources/resources.js';
@@ -14,11 +14,12 @@ export function publishInput(topic: Topic, message: AdminMessage): Input {
   const { metadata = '', subject } = message.properties;
   const tags = attributeTags(message.attributes);
   if (!isUtf8(body))
-    throw invalid('SNS accepts only UTF-8 text. Encode a binary body, for example as base64.');
+    throw invalidArgument('SNS accepts only UTF-8 text. Encode a binary body, for example as base64.');
   if (metadata !== '' && message.moveId === undefined)
-    throw invalid('SNS messages have no metadata (--metadata). Use a tag instead.');
+    throw invalidArgument('SNS messages have no metadata (--metadata). Use a tag instead.');
   const groupId = message.groupId ?? tags.get(SYSTEM_TAGS.groupId) ?? groupIdOf(message);
-  if (groupId === undefined && topic.fifo) throw invalid('A FIFO topic requires a MessageGroupId (--group).');
+  if (groupId === undefined && topic.fifo)
+    throw invalidArgument('A FIFO topic requires a MessageGroupId (--group).');
   return {
     Message: decodeBody(message),
     Subject: fields?.['Subject'] ?? tags.get(SYSTEM_TAGS.subject) ?? subject,
@@ -36,15 +37,11 @@ function deduplicationIdOf(
 ): string | undefined {
   if (!topic.fifo) {
     if (deduplicationId === undefined) return undefined;
-    throw invalid('Only FIFO topics take a MessageDeduplicationId (--dedup-id).');
+    throw invalidArgument('Only FIFO topics take a MessageDeduplicationId (--dedup-id).');
   }
   const id = deduplicationId ?? moveId ?? tags.get(SYSTEM_TAGS.dedupId);
   if (id !== undefined || topic.contentBasedDedup) return id;
-  throw invalid(
+  throw invalidArgument(
     'A FIFO topic without ContentBasedDeduplication requires a MessageDeduplicationId (--dedup-id).',
   );
-}
-
-function invalid(reason: string): BrokerError {
-  return new BrokerError('invalid-argument', reason);
 }

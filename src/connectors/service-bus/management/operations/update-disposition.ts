@@ -8,7 +8,8 @@ import {
   type Disposition,
 } from '../../links/settlement.js';
 import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../../messages/dead-letters.js';
-import { badArgument, leasesIn, type Arguments, type ManagementOperation } from '../request.js';
+import { leasesIn, type Arguments, type ManagementOperation } from '../request.js';
+import { badArgument } from '../../errors.js';
 
 /** `defered` is Azure's spelling. */
 const OUTCOMES = new Map<string, Disposition['outcome']>([
