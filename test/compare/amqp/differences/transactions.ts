@@ -1,6 +1,8 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Difference } from '../../suite.js';
+import { differingObservers } from '../../views.js';
 import { stepsOf, type Step } from '../steps.js';
-import { hasMet, isConfinedTo } from './situation.js';
+import { hasMet, isConfinedTo, readyOf } from './situation.js';
 
 /** The index of the first publish that the last step, a commit, belongs to. -1 if there is none. */
 function firstUncommitted(steps: readonly Step[], channel: number): number {
@@ -41,14 +43,27 @@ export const TRANSACTION_DIFFERENCES: readonly Difference<Step>[] = [
     name: 'a commit routes again what has lost its queue',
     reason: 'RabbitMQ drops the message, even a mandatory one whose queue was deleted with if-empty.',
     documented: 'Without one, the message is routed again',
-    explains({ steps, reference, polymq }) {
+    explains(seen) {
+      const { steps, reference, polymq } = seen;
       const last = steps.at(-1)!;
       if (last.do !== 'commit') return false;
       const first = firstUncommitted(steps, last.channel);
-      const isCommitted = [reference, polymq].every((view) =>
-        view[`channel ${last.channel}`]?.includes('tx.commit-ok'),
-      );
-      return isCommitted && first >= 0 && stepsOf(steps.slice(first), 'delete').length > 0;
+      if (first < 0 || stepsOf(steps.slice(first), 'delete').length === 0) return false;
+      const bodies = stepsOf(steps.slice(first), 'publish')
+        .filter(({ channel }) => channel === last.channel)
+        .flatMap(({ messages }) => messages.map(({ body }) => `"${body}"`));
+      const isCommitted = (line: string): boolean => bodies.some((body) => line.includes(body));
+      // Polymq shows all that RabbitMQ does, and besides that only the transaction's own messages.
+      return differingObservers(seen).every((name) => {
+        const [theirs = [], ours = []] = [reference[name], polymq[name]];
+        if (name.startsWith('queue ')) {
+          const added =
+            readyOf(polymq, name.slice('queue '.length)) - readyOf(reference, name.slice('queue '.length));
+          return added > 0 && added <= bodies.length && isDeepStrictEqual(theirs.slice(1), ours.slice(1));
+        }
+        const shared = ours.filter((line) => theirs.includes(line) || !isCommitted(line));
+        return (name.endsWith('returns') || name.includes(' from ')) && isDeepStrictEqual(shared, theirs);
+      });
     },
   },
   {
