@@ -16,7 +16,7 @@ import { Supervisor } from '../../connectors/kit/delivery/supervisor.js';
 import type { Worker } from '../../connectors/kit/delivery/worker-kind.js';
 import { placeOf } from './place.js';
 
-export interface RunningRoute extends Worker<RouteRecord>, OwnRoute {
+interface RunningRoute extends Worker<RouteRecord>, OwnRoute {
   /** Resolves when its internal subscription is open and it takes messages. */
   readonly started: Promise<void>;
 }

@@ -143,7 +143,7 @@ interface TopicChanges {
   readonly configs?: TopicConfigs | undefined;
 }
 
-export interface NewTopic extends TopicChanges {
+interface NewTopic extends TopicChanges {
   readonly name: string;
 }
 
