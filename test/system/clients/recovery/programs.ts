@@ -122,6 +122,7 @@ export const PROGRAMS: readonly ClientProgram[] = [
     command: java(SERVICE_BUS_JARS, 'ServiceBus.java'),
     clients: signed('servicebusjava'),
   },
+  { name: 'Pub/Sub for Go', command: go(GO_PROGRAMS.pubsub), clients: both('pubsubgo') },
   { name: 'franz-go', command: go(GO_PROGRAMS.kafka), clients: both('franzgo') },
   { name: 'kafka-go', command: go(GO_PROGRAMS.kafkaGo), clients: both('kafkago') },
   { name: 'AMQP 1.0 for Go', command: go(GO_PROGRAMS.amqp10), clients: both('amqp10go') },
