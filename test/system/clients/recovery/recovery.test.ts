@@ -132,7 +132,7 @@ describe.skipIf(clusterMissing !== undefined)('client libraries', () => {
       const nats = cluster.servers[0]!;
       const untilReady = (node: BrokerNode, isReady = true) =>
         cluster.until(
-          `${node.name} to be ready: ${isReady}`,
+          `${node.name} to be ready: ${String(isReady)}`,
           async () => ((await node.get('/ready')) !== undefined) === isReady,
         );
       await cluster.store();
