@@ -11,8 +11,7 @@ import type { Instance, RunningBroker } from '../../start.js';
 import { VERSION } from '../../version.js';
 import { releaseMemoryAfterBursts } from '../../process/memory-release.js';
 import { growWithUse } from '../../process/v8-settings.js';
-import { addSettings, configOf, warningsOf } from '../options.js';
-import { shortenHelp } from '../short-help.js';
+import { addSettings, configOf, warningsOf, shortenHelp } from '../options.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 import { stopOnSignal } from '../terminal/stop-signals.js';
 

@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
-import { addSettings } from '../options.js';
-import { shortenHelp } from '../short-help.js';
+import { addSettings, shortenHelp } from '../options.js';
 import type { Terminal } from '../terminal/output.js';
 
 /** `polymq exec`. */

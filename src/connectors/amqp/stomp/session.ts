@@ -1,5 +1,5 @@
 import type { SettleHow } from '../channel/host.js';
-import type { ChannelDelivery, TranslatedChannel } from '../translated/channel.js';
+import { type ChannelDelivery, type TranslatedChannel, publishTarget } from '../translated/channel.js';
 import type { TranslatedConnection } from '../translated/connection.js';
 import type { Queue } from '../model/types.js';
 import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.js';
@@ -7,12 +7,15 @@ import type { MethodArgs } from '../wire/methods.js';
 import { STOMP_LIMITS } from './config.js';
 import { StompError } from './errors.js';
 import type { Output } from './output.js';
-import { SendCache } from './send-cache.js';
 import { ID_SEPARATOR, Subscription, type SubscriptionOptions } from './subscription.js';
 import { Transactions } from './transactions.js';
-import type { Frame, Version } from './wire/frame.js';
+import type { Frame, Version, Headers } from './wire/frame.js';
 import { announcedRules } from '../rabbitmq-versions.js';
 import { AMQP_POINTS } from '../strict-points.js';
+import type { PublishMethod } from '../wire/command-reader.js';
+import { encodeProperties } from '../wire/properties.js';
+import { destinationOf, type Destination } from './destination.js';
+import { FRAME_HEADERS, propertiesOf } from './properties.js';
 
 export interface SessionParts {
   readonly amqp: TranslatedConnection;
@@ -24,6 +27,41 @@ export interface SessionParts {
   readonly isRunning: () => boolean;
   /** Closes the connection after the frames that have been queued. */
   readonly close: () => void;
+}
+
+export interface SendRoute {
+  readonly destination: Destination;
+  readonly target: PublishMethod;
+}
+
+/** Translates SEND frames. It returns the same objects while the headers stay the same, because the AMQP model caches by their identity. */
+class SendCache {
+  readonly #topicExchange: string;
+  #route: (SendRoute & { readonly text: string | undefined }) | undefined;
+  #properties:
+    { readonly headers: Headers; readonly replyTo: string | undefined; readonly bytes: Buffer } | undefined;
+
+  constructor(topicExchange: string) {
+    this.#topicExchange = topicExchange;
+  }
+
+  routeOf(frame: Frame): SendRoute {
+    const text = frame.headers.get('destination');
+    if (this.#route !== undefined && this.#route.text === text) return this.#route;
+    const destination = destinationOf(frame, this.#topicExchange);
+    this.#route = { text, destination, target: publishTarget(destination.exchange, destination.key) };
+    return this.#route;
+  }
+
+  /** `replyTo` is the queue that stands for a `/temp-queue/` in the `reply-to` header. */
+  propertiesOf(headers: Headers, replyTo: string | undefined): Buffer {
+    const last = this.#properties;
+    if (last !== undefined && last.replyTo === replyTo && isSameMessage(last.headers, headers))
+      return last.bytes;
+    const bytes = encodeProperties(propertiesOf(headers, replyTo));
+    this.#properties = { headers, replyTo, bytes };
+    return bytes;
+  }
 }
 
 /** The state of a connection after CONNECT. The operations in `operations/` work on it. */
@@ -155,4 +193,13 @@ export class StompSession {
       this.parts.onError(caught);
     }
   }
+}
+
+function isSameMessage(earlier: Headers, headers: Headers): boolean {
+  if (earlier.size !== headers.size) return false;
+  for (const [name, value] of headers) {
+    const before = earlier.get(name);
+    if (before !== value && (before === undefined || !FRAME_HEADERS.has(name))) return false;
+  }
+  return true;
 }

@@ -6,8 +6,7 @@ import { postDetails, waitDetails } from '../../../transport/outgoing/post-event
 import { inProcessCall } from '../shared/calls/in-process-call.js';
 import type { Call } from '../shared/calls/operation.js';
 import type { Queue } from '../sqs/queues/queue-registry.js';
-import { deleteAll } from '../sqs/receiving/deletion.js';
-import { readReceipt, type Receipt } from '../sqs/receiving/receipt.js';
+import { deleteAll, readReceipt, type Receipt } from '../sqs/receiving/receipt.js';
 import { changeAll } from '../sqs/receiving/visibility.js';
 import type { RecordFilter } from './filter-criteria.js';
 import {

@@ -1,5 +1,5 @@
 import { fromBinary, toBinary, type DescMessage, type DescService, type Message } from '@bufbuild/protobuf';
-import { responseJson } from './response-json.js';
+import { responseJson, replyError, replyJson } from './responses.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { Slice, type Steps } from '../../../base/slices.js';
 import type { ServiceHandlers, UnaryHandler, UnaryCall } from '../../../transport/grpc/service-calls.js';
@@ -12,7 +12,6 @@ import { brokerErrorOf, statusOf } from '../errors.js';
 import { decodedBody, isEncoded, payloadTooLarge, type BodyOptions } from './request-body.js';
 import { Conversions } from './conversions.js';
 import { readRestRequest, type RestRequest } from './request-reader.js';
-import { replyError, replyJson } from './responses.js';
 import { RouteMatcher, variableField } from './route-matcher.js';
 import { REST_ROUTES, type RestRoute } from './routes.js';
 import type { BrokerError } from '../../../core/errors.js';

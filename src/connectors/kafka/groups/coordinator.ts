@@ -2,7 +2,7 @@ import { expiryTime } from '../../../base/expiry.js';
 import { periodOf, realTime, type Timer } from '../../../base/clock.js';
 import type { PartitionStore } from '../../../core/ports/partition-state.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { RegistryView } from '../../../core/registry/types.js';
+import type { RegistryView, RegistryIndex } from '../../../core/registry/types.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { KafkaConfig } from '../config.js';
 import { TOPIC_KIND } from '../topics/names.js';
@@ -34,7 +34,7 @@ import {
 import { RegistryWriter, type Batch, type EntryChange } from './writer.js';
 import { AbsentMembers } from './absent-members.js';
 import { ActiveGroups } from './active-groups.js';
-import { StaleOffsets } from './stale-offsets.js';
+import { runInTurns, type Steps } from '../../../base/slices.js';
 
 /** As Kafka's `offsets.retention.check.interval.ms`. An empty group without offsets also stays this long. */
 const EXPIRY_PERIOD_MS = 10 * 60_000;
@@ -49,6 +49,67 @@ export type CoordinatorContext = Pick<ServerContext, 'clock' | 'ids' | 'log' | '
 export interface CommitEvent extends CommittedOffset {
   /** Undefined for the group's first commit in this partition. */
   readonly previous: number | undefined;
+}
+
+const OFFSETS_PER_TURN = 2_000;
+
+const BY_TOPIC: RegistryIndex = {
+  kind: OFFSETS_KIND,
+  groupOf: ({ value }) => (value as CommittedOffset).topic,
+};
+
+interface StaleOffsetsParts {
+  readonly registry: RegistryView;
+  readonly write: (fill: (batch: Batch) => void) => void;
+  /** Present if the registry may lack a new topic until this resolves. */
+  readonly caughtUp: (() => Promise<void>) | undefined;
+}
+
+/** Removes the offsets that deleted topics have left. No client sees them meanwhile. */
+class StaleOffsets {
+  readonly #parts: StaleOffsetsParts;
+
+  constructor(parts: StaleOffsetsParts) {
+    this.#parts = parts;
+  }
+
+  removeOf(topic: string): void {
+    const { write, caughtUp } = this.#parts;
+    if (caughtUp === undefined) {
+      write((batch) => batch.remove(OFFSETS_KIND, this.#keysOf(topic)));
+      return;
+    }
+    const suspects = new Set(this.#keysOf(topic));
+    const confirmed = (): string[] => this.#keysOf(topic).filter((key) => suspects.has(key));
+    if (suspects.size > 0)
+      void caughtUp().then(() => write((batch) => batch.remove(OFFSETS_KIND, confirmed())));
+  }
+
+  removeAll(): Promise<void> {
+    return runInTurns(this.#search());
+  }
+
+  *#search(): Steps {
+    const { registry } = this.#parts;
+    const topics = new Set<string>();
+    for (let from = ''; ; yield) {
+      let read = 0;
+      for (const { key, value } of registry.scan<CommittedOffset>(OFFSETS_KIND, from)) {
+        if (!isOfCurrentTopic(registry, value)) topics.add(value.topic);
+        from = key;
+        if (++read === OFFSETS_PER_TURN) break;
+      }
+      if (read < OFFSETS_PER_TURN) break;
+    }
+    for (const topic of topics) this.removeOf(topic);
+  }
+
+  #keysOf(topic: string): string[] {
+    const { registry } = this.#parts;
+    return [...registry.scanGroup<CommittedOffset>(BY_TOPIC, topic)]
+      .filter(({ value }) => !isOfCurrentTopic(registry, value))
+      .map(({ key }) => key);
+  }
 }
 
 /** Holds the groups of one registry, on the node that writes it. Requests from any node reach it through `groupOperations`. */

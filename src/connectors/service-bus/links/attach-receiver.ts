@@ -1,14 +1,13 @@
 import type { AcquiredLock } from '../../../core/lock-types.js';
-import type { AttachAnswer, OutgoingLink } from '../../../transport/amqp10/dialect.js';
+import type { AttachAnswer, OutgoingLink, Link } from '../../../transport/amqp10/dialect.js';
 import { as, of, type Value, type Fields } from '../../../transport/amqp10/types/value.js';
 import { SESSION_ID_CHARS_MAX, sessionChannel } from '../../kit/session-groups.js';
 import { ServiceBusError } from '../errors.js';
 import { ticksOfMs, TIME_MIN } from '../rules/ticks.js';
 import type { Peer } from '../session/peer.js';
 import { notAllowed } from '../session/refusals.js';
-import type { Address } from './address.js';
+import { type Address, parseAddress } from './address.js';
 import { bindLink, Endpoint, holdGrant } from './endpoint.js';
-import { isDurableSubscriber } from './jms.js';
 import { Receiver } from './receiver.js';
 import { SessionLock } from './session-lock.js';
 import { LINK_RIGHTS } from '../access/rights.js';
@@ -17,11 +16,15 @@ import { readSelectable, refuseSelector, selectorOf } from '../../../transport/a
 import { splitMessage } from '../../../transport/amqp10/message/sections.js';
 import { ServiceBusMessage } from '../messages/message.js';
 import { checkSelectorStrictly } from '../strict/receiver-rules.js';
+import { splitSubscriptionPath, subscriptionPath } from '../entities/entity.js';
 
 /** How long an attach waits for a free session if the client names no time, and at most. */
 const SESSION_WAIT = { defaultMs: 60_000, maxMs: 600_000 } as const;
 
 const SESSION_FILTER = 'com.microsoft:session-filter';
+
+/** What follows it in a link's name tells the consumers of a shared subscription apart. */
+const CONSUMER_SEPARATOR = '|';
 
 /** Accepts a link on which the client receives, or throws. */
 export async function attachReceiver(peer: Peer, link: OutgoingLink, address: Address): Promise<void> {
@@ -147,4 +150,36 @@ function readSelector(
     return jms.matches(readSelectable(splitMessage(Buffer.concat(pieces))), peer.context.clock.now());
   };
   return { selector, filter: jms.filter };
+}
+
+// How JMS clients name what they attach to.
+
+/** Whether the link consumes a durable subscription of a topic. */
+function isDurableSubscriber({ direction, request: { source } }: Link): boolean {
+  return (
+    direction === 'outgoing' && source?.capabilities?.includes('topic') === true && (source.durable ?? 0) > 0
+  );
+}
+
+/** The node at the broker's end of a link. A durable subscriber names the topic as its source, and the subscription as its link. */
+export function addressOf(link: Link): Address {
+  const { name, source, target } = link.request;
+  const address = parseAddress((link.direction === 'incoming' ? target : source)?.address ?? '');
+  if (!isDurableSubscriber(link) || splitSubscriptionPath(address.path) !== undefined) return address;
+  const [subscription = ''] = name.split(CONSUMER_SEPARATOR, 1);
+  return parseAddress(subscriptionPath(address.path, subscription));
+}
+
+/** Throws for the links with which a JMS client creates or deletes an entity. */
+export function requireNamedNode({ direction, request: { source, target } }: Link): void {
+  if ((direction === 'incoming' ? target : source)?.dynamic === true)
+    throw new ServiceBusError(
+      'amqp:not-implemented',
+      'Temporary queues and topics are not supported. Create an entity with AutoDeleteOnIdle instead.',
+    );
+  if (direction === 'outgoing' && source === undefined)
+    throw new ServiceBusError(
+      'amqp:not-implemented',
+      'A receiver must name its source. To unsubscribe, delete the subscription with an administration client.',
+    );
 }

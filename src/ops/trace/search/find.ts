@@ -6,9 +6,8 @@ import type { TracedEvent } from '../store.js';
 import type { Traces } from '../traces.js';
 import type { CopyWaiting } from '../waiting.js';
 import type { Json } from '../../api/responses/json.js';
-import { Families } from './families.js';
+import { Families, hasConditions } from './matches.js';
 import { SearchGaps } from './gaps.js';
-import { hasConditions } from './matches.js';
 import { outcomeSeenIn, type Outcome } from './outcome.js';
 import { placeKey, type Hit, type Place, type Preview, type Scope, type SearchQuestion } from './question.js';
 

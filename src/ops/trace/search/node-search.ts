@@ -2,8 +2,7 @@ import type { Steps } from '../../../base/slices.js';
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
 import { runWaiting, type WaitingSteps } from '../../messages/decode/waiting-steps.js';
 import type { Tracer } from '../tracer.js';
-import { Families } from './families.js';
-import { Matches } from './matches.js';
+import { Families, Matches } from './matches.js';
 import {
   placeKey,
   type Findings,

@@ -7,8 +7,7 @@ import type { Api } from '../api.js';
 import { read, tagList, text } from '../json-input.js';
 import { SALT_BYTES, storeCaller, type Caller } from '../known-users.js';
 import { limitValues } from '../routes/limits.js';
-import { TOPIC_PATTERNS } from '../routes/topic-permissions.js';
-import { userOf } from '../routes/users.js';
+import { TOPIC_PATTERNS, userOf } from '../routes/users.js';
 import { PATTERNS } from '../routes/vhosts.js';
 import { entriesOf, readText, type ImportStep, type Skipped } from './entries.js';
 

@@ -10,8 +10,7 @@ import { policyRoutes } from './policies.js';
 import { queueRoutes } from './queues.js';
 import type { Route } from './route.js';
 import { shovelRoutes } from './shovels.js';
-import { topicPermissionRoutes } from './topic-permissions.js';
-import { userRoutes } from './users.js';
+import { topicPermissionRoutes, userRoutes } from './users.js';
 import { permissionRoutes, vhostRoutes } from './vhosts.js';
 
 /** Every route of the management API. */

@@ -8,15 +8,17 @@ import { entriesOf, readText } from '../../management/definitions/entries.js';
 import type { Caller } from '../../management/known-users.js';
 import { planOf } from '../../shovels/plan.js';
 import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.js';
-import { type Answers, type Requests, labelOf } from '../steps.js';
+import { type Answers, type Requests, labelOf, type MigratedUser } from '../steps.js';
 import { differencesOf } from './differences.js';
 import { reviewHeldMessages } from './held-messages.js';
-import { describeAddedUsers, migratedUsers, rememberUsers, removedUsers } from './users.js';
 import { inSlices } from '../../../../base/slices.js';
 import { isDeepStrictEqual } from 'node:util';
 import { globalParameters, parametersOf } from '../../management/routes/parameters.js';
 import { policiesOf } from '../../management/routes/policies.js';
 import { aboutOf } from '../../management/routes/vhosts.js';
+import { percentEncode } from '../../../../base/percent.js';
+import { ownBrokerOf } from '../../../../core/access/own-authority.js';
+import type { Change } from '../../../../core/registry/types.js';
 
 /** The sections whose entries an import would replace, with their name in the singular and the fields that identify an entry. */
 const SECTIONS = {
@@ -29,6 +31,9 @@ const SECTIONS = {
 } as const;
 
 type Section = keyof typeof SECTIONS;
+
+/** Has the name of each migrated user, and outlives that user. */
+const MIGRATED_KIND = 'amqp.migrated-user';
 
 /** Says what an import would do, and changes nothing. */
 export async function planImport(
@@ -197,4 +202,41 @@ function entriesHere(api: Api): Readonly<Record<Section, readonly Table[]>> {
     parameters: topology.vhosts.all.flatMap((vhost) => parametersOf(api, vhost)),
     global_parameters: globalParameters(api),
   };
+}
+
+async function rememberUsers(api: Api, file: Table): Promise<void> {
+  const changes = namesIn(file)
+    .filter((name) => api.users.needsPermissions(name) && !wasMigrated(api, name))
+    .map((name): Change => ({ do: 'put', kind: MIGRATED_KIND, key: percentEncode(name), value: true }));
+  if (changes.length > 0) await ownBrokerOf(api.context).change(changes);
+}
+
+/** The users of `file` that were removed here after a migration had brought them. */
+function removedUsers(api: Api, file: Table): ReadonlySet<string> {
+  return new Set(
+    namesIn(file).filter((name) => api.users.user(name) === undefined && wasMigrated(api, name)),
+  );
+}
+
+function migratedUsers(api: Api): readonly MigratedUser[] {
+  const byName = new Map<string, string[]>();
+  for (const { name } of api.users.users) if (wasMigrated(api, name)) byName.set(name, []);
+  for (const { user, vhost } of api.users.permissions) byName.get(user)?.push(vhost);
+  return Array.from(byName, ([name, vhosts]) => ({ name, vhosts }));
+}
+
+/** `after` is the broker as the import of `file` would leave it. */
+function describeAddedUsers(after: Api, file: Table): readonly string[] {
+  return namesIn(file)
+    .filter((name) => after.context.importedUsers.obstacle(name, undefined) === undefined)
+    .flatMap((name) => after.users.user(name) ?? [])
+    .map(({ name, tags }) => `'${name}'${tags.length > 0 ? ` (${tags.join(', ')})` : ''}`);
+}
+
+function wasMigrated({ context }: Api, name: string): boolean {
+  return context.broker.registry.get(MIGRATED_KIND, percentEncode(name)) !== undefined;
+}
+
+function namesIn(file: Table): readonly string[] {
+  return entriesOf(file, 'users').map((one) => readText(one, 'name'));
 }

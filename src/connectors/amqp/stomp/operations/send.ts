@@ -3,9 +3,8 @@ import { TEMP_QUEUE } from '../destination.js';
 import { StompError } from '../errors.js';
 import { declarationOf } from '../queue-headers.js';
 import { reportRefusedSend } from '../refusals.js';
-import type { SendRoute } from '../send-cache.js';
+import type { SendRoute, StompSession } from '../session.js';
 import { nameWithId } from '../subscription.js';
-import type { StompSession } from '../session.js';
 import type { Frame } from '../wire/frame.js';
 
 const NOT_STORED =

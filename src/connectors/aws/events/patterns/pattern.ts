@@ -1,8 +1,7 @@
 import type { StepBudget } from '../../../../base/step-budget.js';
 import { AttributeError } from '../../sns/attribute-error.js';
-import { mismatchOf } from '../../sns/filters/filter-mismatch.js';
+import { mismatchOf, conditionHolds, type Condition, type Group } from '../../sns/filters/filter-policy.js';
 import { checkFilterPolicy, EVENT_PATTERNS } from '../../sns/filters/filter-policy-check.js';
-import { conditionHolds, type Condition, type Group } from '../../sns/filters/filter-policy.js';
 import { AwsError } from '../../wire/error.js';
 import { EVENTS_ERRORS } from '../../shared/events-errors.js';
 import type { EventPattern } from './compile-pattern.js';

@@ -4,8 +4,7 @@ import { isObject } from '../../../../base/json.js';
 import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
 import { invalidSnsParameter } from '../../shared/errors.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { mismatchOf } from './filter-mismatch.js';
-import { satisfies, type FilterPolicy } from './filter-policy.js';
+import { mismatchOf, satisfies, type FilterPolicy } from './filter-policy.js';
 import { comparableLeaf, type Leaf } from './filter-rules.js';
 
 /** Steps for all filter policies of a topic on one message: a base, and an allowance for each character of the message. */

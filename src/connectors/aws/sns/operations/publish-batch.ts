@@ -8,10 +8,9 @@ import { AwsError } from '../../wire/error.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { onTopic } from '../access.js';
 import { topicOf } from '../arn.js';
-import { deliver } from '../publishing/fan-out.js';
+import { deliver, partialFaultOf, publishWithFaults } from '../publishing/fan-out.js';
 import { checkBatch, publicationFields, readPublication } from '../publishing/publication.js';
 import type { Publication } from '../publishing/publication.js';
-import { partialFaultOf, publishWithFaults } from '../publishing/publish-faults.js';
 import type { PublishContext } from '../publishing/context.js';
 
 const ID_CHARS_MAX = 80;

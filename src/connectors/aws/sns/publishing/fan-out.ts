@@ -15,6 +15,7 @@ import { topicResource } from '../../shared/access/requirements.js';
 import { addCopies, buildCopies, contentOf, written, type Planned } from './copies.js';
 import { handleRefused, storeCopies } from './store-copies.js';
 import type { PublishContext } from './context.js';
+import type { InjectedFault } from '../../../../core/ports/faults.js';
 
 const NO_BODY = Buffer.alloc(0);
 
@@ -142,4 +143,25 @@ async function deliverInOrder(
     if (outcome.duplicate) reportDuplicate(services, topic.name, publications[i] as Publication, outcome.id);
     return { MessageId: outcome.id, SequenceNumber: sequenceNumber(createdAt, outcome.sequence) };
   });
+}
+
+/** Runs a client's Publish or PublishBatch under the faults of its topic. Rejects with `InjectedFault`. */
+export function publishWithFaults<T>(
+  { services: { faults } }: Call,
+  { topic, publications }: { readonly topic: Topic; readonly publications: readonly Publication[] },
+  publish: () => Promise<T>,
+): Promise<T> {
+  if (faults?.isActive !== true) return publish();
+  const resource = topicResource(topic.name);
+  const subjects = publications.map(({ messageId }) => ({ resource, messageId }));
+  return faults.calls.run({ operation: 'send', subjects }, publish);
+}
+
+/** The `partial` fault that refuses one message. */
+export function partialFaultOf(
+  { services }: Call,
+  topic: Topic,
+  { messageId }: Publication,
+): InjectedFault | undefined {
+  return services.faults?.calls.failEntry('send', { resource: topicResource(topic.name), messageId });
 }

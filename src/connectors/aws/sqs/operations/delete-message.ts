@@ -1,9 +1,8 @@
 import { operation } from '../../shared/calls/operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { onQueue } from '../access.js';
-import { deleteAll } from '../receiving/deletion.js';
+import { deleteAll, readReceipt } from '../receiving/receipt.js';
 import { queueOf } from '../queues/queue-registry.js';
-import { readReceipt } from '../receiving/receipt.js';
 import type { SqsContext } from '../context.js';
 
 /** DeleteMessage: waits for the disk only on FIFO queues. Elsewhere a lost deletion causes a redelivery. */

@@ -10,6 +10,7 @@ import {
   tooLarge,
   type Candidate,
   type SubmittedSchema,
+  invalidSchema,
 } from './candidate.js';
 import {
   isLive,
@@ -25,7 +26,9 @@ import {
 } from './records.js';
 import type { SchemaStore, Transaction } from './schema-store.js';
 import { requireWritable } from './settings.js';
-import { validateNew } from './validate-new.js';
+import { defaultProblem, nameProblem, namespaceProblem } from '../formats/avro/validate.js';
+import type { ParsedSchema } from '../formats/parse-schema.js';
+import { REGISTRY_POINTS } from '../strict-points.js';
 
 /** With the soft-deleted ones. A request's work grows with the versions of its subject. */
 const SUBJECT_VERSIONS_MAX = 10_000;
@@ -201,4 +204,22 @@ class Registrar {
     this.#transaction.put(VERSION_KIND, versionKey(record), record);
     return { record, schema, isNew: true };
   }
+}
+
+/** The checks that Confluent's server leaves out for a schema that is stored, imported or looked up. Throws RegistryError. */
+export function validateNew({ schemas, strict }: SchemaStore, subject: string, parsed: ParsedSchema): void {
+  if (parsed.type !== 'AVRO' || schemas.settings(subject).validateNewSchemas === false) return;
+  const invalidName = nameProblem(parsed.nodes);
+  if (invalidName !== undefined) throw invalidSchema('AVRO', invalidName);
+  for (const [point, problem] of [
+    [REGISTRY_POINTS['kafka-avro-namespace'], namespaceProblem(parsed.nodes)],
+    [REGISTRY_POINTS['kafka-avro-default'], defaultProblem(parsed.nodes)],
+  ] as const)
+    if (problem !== undefined)
+      strict.hit(
+        point,
+        subject,
+        `Invalid schema for subject '${subject}': ${problem}.`,
+        (text) => new RegistryError(RegistryCode.INVALID_SCHEMA, text),
+      );
 }

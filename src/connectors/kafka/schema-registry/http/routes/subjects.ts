@@ -4,8 +4,7 @@ import { schemaNotFound, subjectNotFound, versionNotFound } from '../../errors.j
 import { findVersion, parseCandidate } from '../../store/candidate.js';
 import { deleteSubject, deleteVersion } from '../../store/delete.js';
 import { isLive, type VersionRecord } from '../../store/records.js';
-import { register } from '../../store/register.js';
-import { validateNew } from '../../store/validate-new.js';
+import { register, validateNew } from '../../store/register.js';
 import { ANY_CONTEXT, contextName, contextOf } from '../../subject-names.js';
 import { formattedText, versionJson } from '../answers.js';
 import { schemaBody } from '../bodies.js';
