@@ -19,6 +19,8 @@ export interface Clock {
   readonly aheadMs?: number;
   /** Set while a cluster cannot confirm this clock: since when nothing expires. See `expiryTime`. */
   readonly expirySuspendedAt?: number | undefined;
+  /** While a cluster's node only guesses the time: how far its guess may be ahead. See `storedLeaseEnd`. */
+  readonly doubtMs?: number;
 }
 
 /**
@@ -35,6 +37,11 @@ export function realTime(clock: Clock): Clock {
  */
 export function afterJump(clock: Clock): number {
   return clock.jumpEnd ?? clock.now();
+}
+
+/** The end of a lease as the next leader should read it. If this clock turns out to be hours ahead, the lease must not last that long. 0 means no end. */
+export function storedLeaseEnd({ doubtMs = 0 }: Clock, endsAt: number): number {
+  return endsAt > 0 ? Math.max(endsAt - doubtMs, 1) : endsAt;
 }
 
 /** Converts a deadline from message time to the time of a client, whose clock has not jumped. Use it for every deadline that a client sets a timer by. */

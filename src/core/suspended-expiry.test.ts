@@ -11,6 +11,7 @@ const MINUTE = 60_000;
 
 class SuspendableClock extends ManualClock {
   expirySuspendedAt: number | undefined;
+  doubtMs = 0;
 }
 
 /** Stores one message, and opens the store again under a clock that is an hour ahead and unconfirmed. */
@@ -80,4 +81,35 @@ describe('while expiry is suspended', () => {
     clock.advance(1);
     expect(broker.remembers(channel, 'a')).toBe(false);
   });
+});
+
+describe('a lease that was granted by a clock which may be ahead', () => {
+  it.each(['granted', 'extended', 'in a checkpoint'])(
+    'ends in time under the right clock: %s',
+    async (how) => {
+      const clock = new ManualClock();
+      const guess = new SuspendableClock(clock.now() + 120 * MINUTE);
+      guess.doubtMs = 120 * MINUTE;
+      const journal = new MemoryJournal();
+      const first = await openBroker({ journal, clock: guess, log: silentLog });
+      onTestFinished(() => first.close());
+      await first.change([{ do: 'create-queue', channel }]);
+      await first.send([{ channel, body: Buffer.from('x') }]);
+      const dispatchMode = { kind: 'lease', leaseMs: MINUTE } as const;
+      const tokens = await first.receive({ channel, max: 1, waitMs: 0, dispatchMode });
+      if (how === 'extended') await first.settle({ tokens, settlement: { kind: 'extend', leaseMs: MINUTE } });
+      if (how === 'in a checkpoint') await first.checkpoint();
+      await first.flush();
+      const next = await openBroker({
+        journal: new MemoryJournal({ image: journal.image() }),
+        clock,
+        log: silentLog,
+      });
+      onTestFinished(() => next.close());
+      clock.advance(MINUTE - 1);
+      expect(next.queueStats(channel)?.ready).toBe(0);
+      clock.advance(1_000);
+      expect(next.queueStats(channel)?.ready).toBe(1);
+    },
+  );
 });

@@ -103,6 +103,7 @@ describe.each([HOURS, -HOURS])('a clock that is wrong by %i ms', (offsetMs) => {
     await hosts.member('older');
     const wrong = await hosts.node(offsetMs);
     expect(wrong.state()).toEqual({ ...NO_MAJORITY, errorSeconds: Math.max(offsetMs / 1000, 0) });
+    expect(wrong.guard.clock.doubtMs / HOURS).toBeCloseTo(1);
   });
 
   it('expires nothing when it starts first after a power cut, with NATS on its host', async () => {

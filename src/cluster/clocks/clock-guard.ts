@@ -85,6 +85,7 @@ export class ClockGuard {
     const problem = this.#problem;
     const { correctionMs } = this.clock;
     this.#vote(offsets);
+    this.clock.doubtMs = this.#isAgreed ? 0 : this.#doubtOf(offsets);
     if (this.#isAgreed || this.#problem !== undefined || this.#aloneSince !== undefined)
       this.#voted.resolve();
     if (this.#problem !== problem) this.#report(parts);
@@ -167,6 +168,12 @@ export class ClockGuard {
     this.#awaitsPeers = false;
     this.#correct(offset);
     this.clock.expirySuspendedAt = undefined;
+  }
+
+  /** How far the guess is ahead of the earliest time that any clock suggests. */
+  #doubtOf({ peers, nats = 0, floor }: Offsets): number {
+    const doubtMs = Math.round(this.clock.correctionMs - Math.max(floor, Math.min(0, nats, ...peers)));
+    return doubtMs > CLOCK_TOLERANCE_MS ? doubtMs : 0;
   }
 
   /** A guess only moves time forward, because a message whose timestamp is too early would expire too early. */

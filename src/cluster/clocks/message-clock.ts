@@ -9,6 +9,7 @@ export const JUMP_MS = 1_000;
  */
 export class MessageClock implements Clock {
   expirySuspendedAt: number | undefined;
+  doubtMs = 0;
   readonly machine: Clock;
   readonly monotonicMs: () => number;
   /** How often the machine's clock has jumped, or the machine has slept. */

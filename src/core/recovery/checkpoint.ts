@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter } from '../../base/bytes.js';
+import { storedLeaseEnd } from '../../base/clock.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
@@ -147,7 +148,7 @@ function writeExtras(w: ByteWriter, core: CoreContext): void {
   w.varint(deadlines.size);
   deadlines.forEach((slot, deadline) => {
     w.varint(slot);
-    w.u64(deadline);
+    w.u64(table.state(slot) === State.inFlight ? storedLeaseEnd(core.clock, deadline) : deadline);
   });
 }
 

@@ -1,4 +1,4 @@
-import { afterJump } from '../../../base/clock.js';
+import { afterJump, storedLeaseEnd } from '../../../base/clock.js';
 import type { CoreContext } from '../../core-context.js';
 import type { GrantContent } from '../fault-hooks.js';
 import { MessageOut } from './delivery.js';
@@ -72,7 +72,7 @@ export class Leases {
       groupedQueue.acknowledged += out.length;
       this.#effects.remove(groupedQueue, sequences);
     } else {
-      this.#effects.deliver(groupedQueue, now, leaseEndsAt, sequences);
+      this.#effects.deliver(groupedQueue, now, storedLeaseEnd(this.#core.clock, leaseEndsAt), sequences);
     }
     return out;
   }

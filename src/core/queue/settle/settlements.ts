@@ -1,3 +1,4 @@
+import { storedLeaseEnd } from '../../../base/clock.js';
 import { deferred } from '../../../base/deferred.js';
 import type { CoreContext } from '../../core-context.js';
 import type { BrokerError } from '../../errors.js';
@@ -262,7 +263,7 @@ export class Settlements {
     for (const slot of slots) store.extend(slot, leaseEndsAt);
     this.#effects.extend(
       groupedQueue,
-      leaseEndsAt,
+      storedLeaseEnd(this.#core.clock, leaseEndsAt),
       slots.map((slot) => store.table.sequence(slot)),
     );
   }
