@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { repeatAlone, scaled, seedOr } from '../../../support/harness/switches.js';
 import { withoutStacks } from '../../stacks.js';
-import { RARE_STATES, type Rule } from './rules.js';
+import { RARE_STATES } from './rules.js';
 import { AmqpWorld } from './world.js';
 
 /** Each takes about two seconds. */
@@ -12,16 +12,6 @@ const FIRST_SEED = seedOr(1);
 /** A seed that runs alone prints its events. */
 const tell = SEEDS === 1 ? (line: string): void => void process.stdout.write(`${line}\n`) : undefined;
 
-/** The cluster does not keep these rules yet. */
-const unchecked: readonly Rule[] = [
-  'held',
-  'acknowledged',
-  'count',
-  'active',
-  'order with a shared prefetch',
-  'loss at a deletion',
-];
-
 describe(
   'AMQP in a cluster whose nodes restart, fail and return',
   { timeout: 60_000 + SEEDS * 20_000 },
@@ -31,7 +21,7 @@ describe(
       const unreached = new Set(RARE_STATES);
       for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
         try {
-          const { reached } = await new AmqpWorld({ seed, tell, unchecked }).run();
+          const { reached } = await new AmqpWorld({ seed, tell }).run();
           for (const state of reached.keys()) unreached.delete(state);
         } catch (error) {
           throw new Error(`seed ${seed} (${repeatAlone(seed)} runs it alone)`, { cause: error });
@@ -43,7 +33,7 @@ describe(
     it.skipIf(SEEDS === 1)('gives the same history for the same seed', async () => {
       const historyOf = async (seed: number): Promise<readonly string[]> => {
         const lines: string[] = [];
-        await new AmqpWorld({ seed, tell: (line) => lines.push(line), unchecked }).run();
+        await new AmqpWorld({ seed, tell: (line) => lines.push(line) }).run();
         return lines;
       };
       expect(await historyOf(FIRST_SEED)).toEqual(await historyOf(FIRST_SEED));

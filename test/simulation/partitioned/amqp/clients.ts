@@ -7,6 +7,8 @@ import type { Rule } from './rules.js';
 import type { AmqpWorld } from './world.js';
 
 const RECONNECT_MS = 40;
+/** In virtual time, a hand-over takes longer only if a node waits for a timeout. */
+const PLANNED_PAUSE_MS_MAX = 1_000;
 
 export interface Publish extends Args<'basic.publish'> {
   readonly routes: Routes;
@@ -27,6 +29,14 @@ export interface Subscription {
   readonly onCancel?: () => void;
 }
 
+interface Where {
+  /** Default: any that serves. */
+  readonly host?: Host;
+  readonly vhost?: string;
+  /** The code with which the broker may refuse the connection. */
+  readonly refusal?: number;
+}
+
 type Use<T> = (connection: Connection) => Promise<T>;
 
 /** What the workloads' clients have in common: they connect, reconnect, publish and consume, and tell the ledger. */
@@ -40,10 +50,7 @@ export class Clients {
   }
 
   /** Uses a new connection, and closes it. Resolves with undefined if the broker closes it or a channel first. */
-  async attempt<T>(
-    use: Use<T>,
-    { host, vhost = '/' }: { host?: Host; vhost?: string } = {},
-  ): Promise<T | undefined> {
+  async attempt<T>(use: Use<T>, { host, vhost = '/', refusal }: Where = {}): Promise<T | undefined> {
     const world = this.#world;
     const connection = new Connection(world, host ?? (await world.anyHost()), ++this.#numbers);
     this.connections.add(connection);
@@ -52,7 +59,7 @@ export class Clients {
       return await use(connection);
     } catch (error) {
       if (!(error instanceof Closed)) throw error;
-      if (error.code !== 200 && error.connection.isSafe)
+      if (error.code !== 200 && error.code !== refusal && error.connection.isSafe)
         world.violate('clients', `${error.connection.name} is closed with ${error.message}`);
       return undefined;
     } finally {
@@ -62,7 +69,7 @@ export class Clients {
   }
 
   /** Repeats the attempt until it succeeds. */
-  async insist<T>(use: Use<T>, where?: { host?: Host; vhost?: string }): Promise<T> {
+  async insist<T>(use: Use<T>, where?: Where): Promise<T> {
     for (;;) {
       const result = await this.attempt(async (connection) => ({ value: await use(connection) }), where);
       if (result !== undefined) return result.value;
@@ -103,6 +110,15 @@ export class Clients {
     world.messages.answered(message, outcome);
     if (outcome === 'refused' && channel.connection.isSafe)
       world.violate('clients', `${message.id} is refused`);
+    if (
+      world.isPlanned &&
+      (message.answeredAt ?? 0) - message.sentAt > PLANNED_PAUSE_MS_MAX &&
+      channel.connection.isSafe
+    )
+      world.violate(
+        'clients',
+        `${message.id} has waited ${(world.time.now - message.sentAt).toFixed()} ms for its confirm`,
+      );
     if (outcome === 'returned') world.reach('a publish is returned');
     if (outcome === 'returned' && routes.length > 0 && lossRule === undefined)
       world.violate('routing', `${message.id} is returned although it has a queue`);

@@ -15,6 +15,8 @@ export type Weather = 'planned' | 'failures' | 'chaos';
 const POLL_MS = 20;
 const STALL_MS_MAX = 8;
 const STOP_MS_MAX = 15_000;
+/** Less than a node must be silent to be taken off the list. */
+const UNLIST_MS_MAX = 1_800;
 /** How long the other nodes may go on dispatching to a failed one after they have taken over its partitions. */
 const AFTERMATH_MS = 600;
 
@@ -74,7 +76,7 @@ export class Faults {
       const first = this.#strike(await this.#nextVictim());
       const second = world.weather === 'failures' && random.chance(0.25) ? this.#strikeAgain() : undefined;
       await Promise.all([first, second]);
-      while (world.unhealthy() !== undefined) await calls.pause(POLL_MS);
+      await world.recovered();
       if (this.#struck.size === 0) continue;
       await calls.pause(AFTERMATH_MS);
       for (const { member } of world.hosts)
@@ -146,6 +148,13 @@ export class Faults {
       if (world.time.now > endsAt) throw new Violation(`${process.name} does not stop`);
       await world.calls.pause(POLL_MS);
     }
+    const ids = world.hosts.filter(({ member }) => member.process === process).map(({ id }) => id);
+    const isListed = async (): Promise<string | undefined> =>
+      world
+        .leaderOf(CONTROLLER)
+        ?.listed.find((id) => ids.includes(id))
+        ?.concat(' is still listed after its stop');
+    if (world.isPlanned) world.calls.supervise(world.eventually('definitions', UNLIST_MS_MAX, isListed));
     await this.#startAgain(process);
   }
 

@@ -9,6 +9,7 @@ import { Serving } from '../../../../src/app/serving/serving.js';
 import { settingsSchema } from '../../../../src/app/settings.js';
 import { SeededIds } from '../../../../src/base/ids.js';
 import type { Log } from '../../../../src/base/log.js';
+import type { AdminContext } from '../../../../src/connectors/amqp/shovels/running.js';
 import { MEMBERSHIP } from '../../../../src/connectors/amqp/topology/sharing.js';
 import type { ChannelName } from '../../../../src/core/channel-name.js';
 import { loadConfig } from '../../../../src/ops/config/load.js';
@@ -35,6 +36,8 @@ export class Host implements Connectors {
   readonly workers: { drain(graceMs: number): Promise<void>; stop(): Promise<void> }[] = [];
   /** Until when a fault has affected it. Its clients are promised less about that time. */
   troubledUntil = -Infinity;
+  /** The state of its AMQP connector, once that has been created. */
+  amqp: AdminContext | undefined;
   readonly #world: AmqpWorld;
   readonly #departure: Parameters<typeof handOverController>[0];
   #takingOver: Promise<void> | undefined;

@@ -1,10 +1,12 @@
 // The connector imports these when it first needs them, which must not take real time.
 import '../../../../src/connectors/amqp/cluster/cluster-sharing.js';
 import '../../../../src/connectors/amqp/delays/due-messages.js';
-import '../../../../src/connectors/amqp/management/server.js';
+import '../../../../src/connectors/amqp/management/api.js';
 import '../../../../src/connectors/amqp/protocol.js';
 import '../../../../src/connectors/amqp/shovels/shovel.js';
 import { CLUSTER_LIMITS } from '../../../../src/connectors/amqp/cluster/limits.js';
+import { AmqpServer } from '../../../../src/connectors/amqp/server.js';
+import type { AdminContext } from '../../../../src/connectors/amqp/shovels/running.js';
 import type { Broker } from '../../../../src/core/broker-api.js';
 import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.js';
 import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../../src/core/ports/store-features.js';
@@ -13,6 +15,7 @@ import { TIMES } from '../../base-process.js';
 import type { BaseWorldOptions } from '../../base-world.js';
 import { Violation } from '../../history.js';
 import { orRefusal } from '../calls.js';
+import type { Member } from '../member.js';
 import type { MemberParts } from '../node.js';
 import { loadOutbox, PartitionedWorld } from '../world.js';
 import { Clients, signal } from './clients.js';
@@ -39,6 +42,8 @@ export interface AmqpWorldOptions extends BaseWorldOptions {
 export class AmqpWorld extends PartitionedWorld {
   readonly weather = WEATHERS[this.seed % WEATHERS.length] as Weather;
   readonly isPlanned = this.weather === 'planned';
+  /** Whether the definitions are made before the cluster is finalized, so that their queues are in the controller partition. */
+  readonly isUpgraded = this.seed % 11 === 6;
   readonly messages = new Ledger(this);
   readonly clients = new Clients(this);
   readonly faults = new Faults(this);
@@ -84,6 +89,7 @@ export class AmqpWorld extends PartitionedWorld {
     await this.#runtime.install();
     // It is four node leases in the product too.
     this.#runtime.replace(CLUSTER_LIMITS, 'silenceMs', 4 * TIMES.leaseMs);
+    this.#watchServers();
     try {
       this.tell(`${this.weather}: ${this.#workloads.map(({ constructor }) => constructor.name).join(', ')}`);
       await this.#setUp();
@@ -135,13 +141,28 @@ export class AmqpWorld extends PartitionedWorld {
   async change(change: Change): Promise<void> {
     for (;;) {
       const member = await this.calls.anyMember();
-      // The call needs an event of its own, so that the timers which it starts belong to that member's process.
-      await this.calls.pause(0);
-      this.time.running = member.process.clock;
+      await this.#enter(member);
       const ask = (broker: Broker) => orRefusal(broker.change([change]), 'precondition');
       if (Array.isArray(await this.calls.make(member, JSON.stringify(change), ask))) return;
       await this.calls.pause(POLL_MS);
     }
+  }
+
+  /** Runs what the management API would run on that node. No fault may strike meanwhile. */
+  async on<T>(host: Host, work: (amqp: AdminContext) => Promise<T>): Promise<T> {
+    await this.#enter(host.member);
+    if (host.amqp === undefined) throw new Error(`${host.id} has no AMQP connector`);
+    return work(host.amqp);
+  }
+
+  /** Resolves in an event of its own, whose timers belong to that member's process. */
+  async #enter({ process }: Member): Promise<void> {
+    await this.calls.pause(0);
+    this.time.running = process.clock;
+  }
+
+  async recovered(): Promise<void> {
+    while (this.unhealthy() !== undefined) await this.calls.pause(POLL_MS);
   }
 
   pick<T>(items: readonly T[]): T {
@@ -198,7 +219,7 @@ export class AmqpWorld extends PartitionedWorld {
 
   unhealthy(): string | undefined {
     const ready = this.serving.filter(
-      ({ isStopping, member }) => !isStopping && member.node.access.isCurrent,
+      ({ isStopping, member }) => !isStopping && !member.process.isSevered && member.node.access.isCurrent,
     );
     if (ready.length < this.machines.length) return 'a node does not serve';
     if (this.journals.some((_, partition) => this.leaderOf(partition) === undefined))
@@ -221,16 +242,31 @@ export class AmqpWorld extends PartitionedWorld {
     this.#change = signal();
   }
 
+  #watchServers(): void {
+    const restore = Reflect.get(AmqpServer.prototype, 'restore');
+    const hostNow = (): Host | undefined =>
+      this.hosts.findLast(({ member }) => member.process.clock === this.time.running);
+    this.#runtime.replace(AmqpServer.prototype, 'restore', function (this: AmqpServer) {
+      const host = hostNow();
+      if (host !== undefined) host.amqp = this.shared.amqp as AdminContext;
+      return restore.call(this);
+    });
+  }
+
   async #setUp(): Promise<void> {
     this.machines.forEach((_, i) => this.start(i));
     await this.#until(() =>
       this.members.filter(({ answers }) => answers).length < 3 ? 'a node does not start' : undefined,
     );
-    await this.#complete('finalizing', () => this.change(useStoreFeature(INDEPENDENT_PARTITIONS)));
-    await this.#until(() => this.unhealthy());
+    const finalize = async (): Promise<void> => {
+      await this.#complete('finalizing', () => this.change(useStoreFeature(INDEPENDENT_PARTITIONS)));
+      await this.#until(() => this.unhealthy());
+    };
+    if (!this.isUpgraded) await finalize();
     await this.#complete('the set-up', () =>
       Promise.all(this.#workloads.map((one) => this.clients.insist((connection) => one.setUp(connection)))),
     );
+    if (this.isUpgraded) await finalize();
     for (const workload of this.#workloads) workload.start();
     await this.passMs(200);
   }
@@ -256,6 +292,20 @@ export class AmqpWorld extends PartitionedWorld {
     );
     await this.#until(() => this.unhealthy() ?? leftBehind(this));
     this.messages.checkReturned();
+    if (this.seed % 4 === 0) await this.#cutPower();
+  }
+
+  /** Transient definitions last until all nodes have stopped. */
+  async #cutPower(): Promise<void> {
+    await this.#complete('the last declaration', () =>
+      this.clients.insist((connection) => connection.ask('queue.declare', { queue: 'transient' })),
+    );
+    this.tell('all nodes crash');
+    for (const [i, { process }] of this.machines.entries()) {
+      process?.kill();
+      this.start(i);
+    }
+    await this.#until(() => this.unhealthy() ?? leftBehind(this));
   }
 
   /** Waits until every confirmed message has been acknowledged, and no queue has another. */

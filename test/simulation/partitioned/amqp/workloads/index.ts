@@ -6,11 +6,13 @@ import { Conflicts } from './conflicts.js';
 import { Delays } from './delays.js';
 import { Deletions } from './deletions.js';
 import { Jobs } from './jobs.js';
+import { Management } from './management.js';
 import { Replies } from './replies.js';
 import { SharedPrefetch } from './shared-prefetch.js';
 import { Shovels } from './shovels.js';
 import { SingleConsumers } from './single-consumers.js';
 import { SoleConsumers } from './sole-consumers.js';
+import { Streams } from './streams.js';
 import { TemporaryQueues } from './temporary-queues.js';
 import { Transactions } from './transactions.js';
 import { Workers } from './workers.js';
@@ -43,17 +45,17 @@ const WORKLOADS = [
   Conflicts,
   Delays,
   Replies,
+  Streams,
+  Management,
 ];
-const PER_SEED = 5;
+/** It has no factor in common with the number of workloads, so successive seeds give each of them the same share. */
+const STRIDE = 7;
 
-/** A few at a time keep a seed short and its history readable. Successive seeds take turns, so that each workload meets each weather. */
+/** A few at a time keep a seed short and its history readable. */
 export function workloadsOf(world: AmqpWorld): readonly Workload[] {
-  const chosen = new Set(
-    Array.from(
-      { length: PER_SEED - 1 },
-      (_, i) => WORKLOADS[(world.seed * (PER_SEED - 1) + i) % WORKLOADS.length],
-    ),
+  const start = (world.seed % WORKLOADS.length) * STRIDE;
+  const chosen = new Set([0, 1, 2, 3, 4].map((i) => WORKLOADS[(start + i) % WORKLOADS.length]));
+  return [...chosen.add(world.pick(WORKLOADS))].flatMap((Kind) =>
+    Kind === undefined ? [] : new Kind(world),
   );
-  while (chosen.size < PER_SEED) chosen.add(world.pick(WORKLOADS));
-  return [...chosen].flatMap((Kind) => (Kind === undefined ? [] : new Kind(world)));
 }

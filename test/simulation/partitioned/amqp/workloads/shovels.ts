@@ -8,6 +8,7 @@ import type { Workload } from './index.js';
 
 const SOURCE = 'shovel-source';
 const NAME = 'mover';
+const KEY = resourceKey('/', NAME);
 const SETTLE_MS = 10_000;
 
 /** A shovel moves messages between two local queues, and an operator replaces and deletes its definition. */
@@ -47,6 +48,8 @@ export class Shovels implements Workload {
         if (metrics.length > 0 !== (host === leader))
           return `${host.id} ${host === leader ? 'lacks' : 'runs'} the shovel`;
       }
+      const unaware = world.serving.find(({ amqp }) => amqp?.shovels.statusOf(KEY)?.state !== 'running');
+      if (unaware !== undefined) return `${unaware.id} does not show the shovel as running`;
       const consumers = leader?.member.node.broker.queueStats(channelOf(SOURCE))?.consumers;
       return consumers === 1 ? undefined : `the shovel's source has ${consumers ?? 0} consumers`;
     };
@@ -76,7 +79,7 @@ export class Shovels implements Workload {
       'reconnect-delay': 0.2,
     };
     const record: ShovelRecord = { vhost: '/', name: NAME, value };
-    const entry = { kind: SHOVEL_KIND, key: resourceKey('/', NAME) };
+    const entry = { kind: SHOVEL_KIND, key: KEY };
     return world.change(exists ? { do: 'put', ...entry, value: record } : { do: 'remove', ...entry });
   }
 }

@@ -20,8 +20,13 @@ export class SoleConsumers implements Workload {
     this.#world = world;
   }
 
+  /** A transient exchange lasts as long as one node does. */
   async setUp(connection: Connection): Promise<void> {
-    await connection.ask('exchange.declare', { exchange: 'all', type: 'fanout', durable: true });
+    await connection.ask('exchange.declare', {
+      exchange: 'all',
+      type: 'fanout',
+      durable: this.#world.weather === 'chaos',
+    });
     for (const { name: queue } of QUEUES) {
       await this.#world.clients.declare(connection, queue);
       await connection.ask('queue.bind', { queue, exchange: 'all' });

@@ -1,4 +1,5 @@
 import { Closed, table, type Connection } from '../client.js';
+import type { Subscription } from '../clients.js';
 import type { QueueModel } from '../ledger.js';
 import type { AmqpWorld } from '../world.js';
 import type { Workload } from './index.js';
@@ -6,6 +7,7 @@ import type { Workload } from './index.js';
 const EXPIRES_MS = 400;
 /** In this time without a fault, a node has recorded that it has a consumer of an auto-delete queue. */
 const RECORD_MS = 150;
+const NOTICE_MS = 200;
 const UNUSED: QueueModel = { name: 'a temporary queue' };
 
 /** Exclusive, auto-delete and expiring queues stay while they are used on any node, and go afterwards, also if their client's node fails. */
@@ -48,8 +50,10 @@ export class TemporaryQueues implements Workload {
     await channel.during(world.nap(random.below(3_000))).finally(() => {
       if (!owner.isUntroubled) world.reach('the node of an exclusive queue fails');
     });
+    if (!owner.isUntroubled) await channel.during(world.recovered());
     await clients.attempt(async (other) => {
       const before = await clients.inspect(other, queue);
+      if (before === 404) await this.#requireClosed(owner, queue);
       if (before !== 405 && owner.isSafe)
         world.violate('definitions', `${queue} is not locked, and has the answer ${JSON.stringify(before)}`);
       if (random.chance(0.5)) return owner.abort();
@@ -69,14 +73,21 @@ export class TemporaryQueues implements Workload {
     const world = this.#world;
     const { clients, random } = world;
     const queue = `auto-delete-${++this.#queues}`;
-    const subscription = { model: UNUSED, queue, prefetch: 1 };
+    const subscription = (connection: Connection): Subscription => ({
+      model: UNUSED,
+      queue,
+      prefetch: 1,
+      onCancel: () => world.calls.supervise(this.#requireClosed(connection, queue)),
+    });
     this.#doubtful.add(queue);
     await one.ask('queue.declare', { queue, autoDelete: true });
-    const first = await clients.consume(await one.channel(), subscription);
-    const second = await clients.consume(await other.channel(), subscription).catch((error: unknown) => {
-      if (error instanceof Closed && error.code === 404 && !one.isSafe) return undefined;
-      throw error;
-    });
+    const first = await clients.consume(await one.channel(), subscription(one));
+    const second = await clients
+      .consume(await other.channel(), subscription(other))
+      .catch((error: unknown) => {
+        if (error instanceof Closed && error.code === 404 && !one.isSafe) return undefined;
+        throw error;
+      });
     if (second === undefined) return;
     const wasHealthy = world.unhealthy() === undefined;
     await world.calls.pause(RECORD_MS);
@@ -89,6 +100,17 @@ export class TemporaryQueues implements Workload {
     if (typeof counts === 'number' && other.isSafe)
       world.violate('definitions', `${queue} is deleted although it has a consumer`);
     await clients.leave(second);
+  }
+
+  /** A client loses its queue only if its node has been taken off the list, and that node must then close its connection. */
+  async #requireClosed(connection: Connection, queue: string): Promise<void> {
+    const world = this.#world;
+    if (!connection.isSafe) {
+      await world.recovered();
+      await world.calls.pause(NOTICE_MS);
+      if (!connection.isOpen || world.unhealthy() !== undefined) return;
+    }
+    world.violate('definitions', `${queue} is deleted although ${connection.name} uses it`);
   }
 
   /** The broker's cancellation of the consumer would be the violation. */

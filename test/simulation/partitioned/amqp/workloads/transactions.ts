@@ -34,6 +34,44 @@ export class Transactions implements Workload {
   }
 
   async check(): Promise<void> {
+    this.#checkAttempts();
+    await this.#world.clients.insist((connection) => this.#checkRefusals(connection));
+  }
+
+  /** A commit stores nothing if one of its queues is full, or if it acknowledges in two partitions. */
+  async #checkRefusals(connection: Connection): Promise<void> {
+    const world = this.#world;
+    const { clients } = world;
+    const [full, other] = ['tx-full', 'tx-other'] as const;
+    const commit = async (prepare: (channel: Channel) => Promise<void>): Promise<boolean> => {
+      const channel = await connection.channel();
+      channel.subscribers.set('', {
+        onDelivery: ({ tag }) => channel.send('basic.ack', { deliveryTag: tag }),
+        onCancel: () => undefined,
+      });
+      await channel.call('tx.select', {});
+      await prepare(channel);
+      return (await channel.ask('tx.commit', {}, 406)) !== 406;
+    };
+    const fill = async (channel: Channel): Promise<void> => {
+      for (const routingKey of [other, full]) channel.post({ routingKey }, routingKey);
+    };
+    const take = async (channel: Channel): Promise<void> => {
+      for (const queue of [other, full]) await channel.call('basic.get', { queue });
+    };
+    await clients.declare(connection, full, { 'x-max-length': 1, 'x-overflow': 'reject-publish' });
+    await clients.declare(connection, other);
+    const outcomes = [await commit(fill)];
+    // A commit's messages reach other partitions a moment later.
+    await world.calls.pause(200);
+    outcomes.push(await commit(fill), await commit(take));
+    const wanted = [true, false, world.partitionOf(full) === world.partitionOf(other)];
+    if (outcomes.join() !== wanted.join())
+      world.violate('transaction', `the commits end as ${outcomes.join()}, not ${wanted.join()}`);
+    for (const queue of [full, other]) await connection.ask('queue.delete', { queue });
+  }
+
+  #checkAttempts(): void {
     const world = this.#world;
     const applied = new Set<Message>();
     for (const { input, outputs, outcome } of this.#attempts) {
