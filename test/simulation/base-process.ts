@@ -46,6 +46,7 @@ export abstract class BaseProcess {
   readonly #world: BaseWorld;
   readonly #journals: readonly Connected[];
   readonly #bucket: SimulatedBucketClient;
+  readonly #witness: SimulatedBucketClient | undefined;
 
   constructor(world: BaseWorld, name: string, faults: ClockFaults) {
     const { time, random } = world;
@@ -58,6 +59,8 @@ export abstract class BaseProcess {
       checkpoints: this.#connect(checkpoints, CHECKPOINT_PART_BYTES, () => this.onCheckpoint?.()),
     }));
     this.#bucket = new SimulatedBucketClient(world.bucket, { time, own: this.clock, random });
+    this.#witness =
+      world.witness && new SimulatedBucketClient(world.witness, { time, own: this.clock, random });
   }
 
   /** Stops the process gracefully, and resolves when it has ended. */
@@ -82,6 +85,7 @@ export abstract class BaseProcess {
   /** Disconnects the process from NATS, or reconnects it. */
   sever(isSevered: boolean): void {
     for (const one of [...this.#connections(), this.#bucket]) one.isSevered = isSevered;
+    if (this.#witness !== undefined) this.#witness.isSevered = isSevered;
   }
 
   setFaults(share: number, slowMs: number): void {
@@ -89,6 +93,7 @@ export abstract class BaseProcess {
     for (const connection of this.#connections()) connection.faults = faults;
     for (const { stream } of this.#journals) stream.slowMs = slowMs;
     this.#bucket.lost = share;
+    if (this.#witness !== undefined) this.#witness.lost = share;
   }
 
   protected streamsOf(partition: number): Streams {
@@ -112,7 +117,8 @@ export abstract class BaseProcess {
     const { clock } = this;
     const id = `${this.name}-${this.#world.nextMember()}`;
     const options = { id, times: TIMES, ...(about && { about }), clock, monotonicMs: clock.monotonicMs };
-    return joinWithRetries(() => startCoordinator(this.#bucket.access, { ...options, log: silentLog }), {
+    const access = { ...this.#bucket.access, witnesses: this.#witness?.witnesses };
+    return joinWithRetries(() => startCoordinator(access, { ...options, log: silentLog }), {
       isPatient: true,
       isCancelled: () => election.isCancelled,
       clock,

@@ -48,6 +48,8 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
   readonly time = new SimulatedTime();
   readonly random: Random;
   readonly bucket = new SimulatedBucket(this.time);
+  /** Stands for the streams that witness node leases. Without it, the nodes have no witnesses. */
+  readonly witness: SimulatedBucket | undefined;
   /** Indexed by partition. */
   readonly journals: readonly StoredJournal[];
   readonly nodeNames = Array.from({ length: NODES }, (_, i) => `n${i}`);

@@ -2,7 +2,6 @@ import { silentLog } from '../../../src/base/log.js';
 import type { AcquiredLeadership, Coordinator } from '../../../src/cluster/contract.js';
 import { withFeatures } from '../../../src/cluster/features.js';
 import { startCoordinator } from '../../../src/cluster/nats/coordinator.js';
-import type { WitnessStreams } from '../../../src/cluster/nats/witness.js';
 import { NodeProblems } from '../../../src/cluster/problems.js';
 import { randomFrom } from '../harness/random.js';
 import { SimulatedBucket, SimulatedBucketClient } from '../simulated/bucket.js';
@@ -26,7 +25,7 @@ export class Rig {
     const parts = { time: this.time, own: clock, random: randomFrom(1) };
     const client = new SimulatedBucketClient(this.bucket, parts);
     const witnessClient = new SimulatedBucketClient(this.witness, { ...parts, random: randomFrom(2) });
-    const witnesses = this.hasWitnesses ? witnessesOn(witnessClient) : undefined;
+    const witnesses = this.hasWitnesses ? witnessClient.witnesses : undefined;
     const { monotonicMs } = clock;
     const coordinator = await this.finish(
       startCoordinator(
@@ -79,11 +78,4 @@ export interface Member {
   readonly witnessClient: SimulatedBucketClient;
   readonly coordinator: Coordinator;
   readonly faults: ClockFaults;
-}
-
-function witnessesOn(client: SimulatedBucketClient): WitnessStreams {
-  return {
-    choose: () => Promise.resolve('witness'),
-    write: (subject, lastSeq) => client.update(subject, '', lastSeq),
-  };
 }

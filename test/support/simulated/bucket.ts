@@ -4,6 +4,7 @@ import type { QueuedIterator } from '@nats-io/transport-node';
 import type { LeaseBucket } from '../../../src/cluster/nats/bucket.js';
 import type { BucketAccess } from '../../../src/cluster/nats/coordinator.js';
 import type { Reach } from '../../../src/cluster/nats/isolation.js';
+import type { WitnessStreams } from '../../../src/cluster/nats/witness.js';
 import type { Random } from '../harness/random.js';
 import { EPOCH_MS, type ProcessClock, type SimulatedTime } from './time.js';
 
@@ -89,6 +90,14 @@ export class SimulatedBucketClient implements LeaseBucket {
     const ping = (): Promise<void> => (this.isSevered ? new Promise(() => undefined) : Promise.resolve());
     const server = { ping, reach: () => Promise.resolve(this.reach), leave: () => this.serversLeft++ };
     return { kv: this, server, bucketLeader: () => Promise.resolve('n0') };
+  }
+
+  /** Lets this connection's bucket stand for the streams that witness node leases. */
+  get witnesses(): WitnessStreams {
+    return {
+      choose: () => Promise.resolve('witness'),
+      write: (subject, lastSeq) => this.update(subject, '', lastSeq),
+    };
   }
 
   get(key: string): Promise<KvEntry | null> {

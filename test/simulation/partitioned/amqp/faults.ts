@@ -75,7 +75,9 @@ export class Faults {
       await calls.pause(random.below(400));
       const first = this.#strike(await this.#nextVictim());
       const second = world.weather === 'failures' && random.chance(0.25) ? this.#strikeAgain() : undefined;
-      await Promise.all([first, second]);
+      const election =
+        world.weather === 'failures' && random.chance(0.25) ? this.#electBucketLeader() : undefined;
+      await Promise.all([first, second, election]);
       await world.recovered();
       if (this.#struck.size === 0) continue;
       await calls.pause(AFTERMATH_MS);
@@ -124,6 +126,16 @@ export class Faults {
     if (others.length < 2) return;
     world.reach('a second fault before the recovery');
     await this.#strike(world.pick(others));
+  }
+
+  /** The failed host has led the bucket too. The other nodes keep their leases at their witnesses. */
+  async #electBucketLeader(): Promise<void> {
+    const world = this.#world;
+    world.tell('the bucket has no leader');
+    world.reach('the bucket has no leader');
+    world.bucket.hasNoLeader = true;
+    await world.calls.pause(300 + world.random.below(1_500));
+    world.bucket.hasNoLeader = false;
   }
 
   async #strike(host: Host | undefined): Promise<void> {

@@ -51,6 +51,7 @@ export const RARE_STATES = [
   'a worker follows another on its node',
   'a direct reply crosses nodes',
   'a silent host returns',
+  'the bucket has no leader',
   'a second fault before the recovery',
 ] as const;
 

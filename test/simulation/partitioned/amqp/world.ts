@@ -11,6 +11,7 @@ import type { Broker } from '../../../../src/core/broker-api.js';
 import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.js';
 import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../../src/core/ports/store-features.js';
 import type { Change } from '../../../../src/core/registry/types.js';
+import { SimulatedBucket } from '../../../support/simulated/bucket.js';
 import { TIMES } from '../../base-process.js';
 import type { BaseWorldOptions } from '../../base-world.js';
 import { Violation } from '../../history.js';
@@ -44,6 +45,7 @@ export class AmqpWorld extends PartitionedWorld {
   readonly isPlanned = this.weather === 'planned';
   /** Whether the definitions are made before the cluster is finalized, so that their queues are in the controller partition. */
   readonly isUpgraded = this.seed % 11 === 6;
+  override readonly witness = new SimulatedBucket(this.time);
   readonly messages = new Ledger(this);
   readonly clients = new Clients(this);
   readonly faults = new Faults(this);

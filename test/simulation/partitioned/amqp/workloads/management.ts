@@ -5,6 +5,7 @@ import type { AmqpWorld } from '../world.js';
 import type { Workload } from './index.js';
 
 const TENANT = 'tenant';
+const EXCHANGE = 'counted';
 const COUNTED: QueueModel = { name: 'counted' };
 const CLOSE_MS = 1_000;
 
@@ -19,10 +20,12 @@ export class Management implements Workload {
   async setUp(connection: Connection): Promise<void> {
     const world = this.#world;
     await world.clients.declare(connection, COUNTED.name);
+    await connection.ask('exchange.declare', { exchange: EXCHANGE, type: 'fanout', durable: true });
+    await connection.ask('queue.bind', { queue: COUNTED.name, exchange: EXCHANGE });
     await world.on(connection.host, ({ limits }) => limits.put('vhost', TENANT, { 'max-connections': 2 }));
   }
 
-  /** Leaves reports and counters on the nodes that a fault makes stale. */
+  /** Leaves reports on the other nodes, which a fault makes stale. */
   start(): void {
     const world = this.#world;
     const { clients, calls, random } = world;
@@ -64,7 +67,7 @@ export class Management implements Workload {
       await clients.insist(
         async (connection) => {
           await clients.publish(await clients.confirming(connection), {
-            routingKey: COUNTED.name,
+            exchange: EXCHANGE,
             routes: [[COUNTED]],
           });
         },
@@ -74,7 +77,7 @@ export class Management implements Workload {
       for (const asked of world.serving) {
         const count = await world.on(asked, async ({ topology }) => {
           await topology.sharing.refreshStats();
-          return topology.vhosts.known('/')?.queues.get(COUNTED.name)?.counts?.published;
+          return topology.vhosts.known('/')?.exchanges.get(EXCHANGE)?.counts?.in;
         });
         if (count !== published)
           world.violate('definitions', `${asked.id} counts ${count ?? 0} publishes, not ${published}`);
