@@ -10,6 +10,9 @@ export const HOLD_LIMITS: { readonly ageMs: number } = {
   ageMs: 5_000,
 };
 
+/** The pause after a release has failed. */
+const RETRY_MS = 100;
+
 interface HeldNamesParts {
   readonly access: CatalogAccess;
   readonly clock: Clock;
@@ -62,17 +65,19 @@ export class HeldNames {
   }
 
   async #release(key: string): Promise<void> {
-    if (this.#byKey.has(key))
-      await this.#parts.access.change([{ do: 'remove', kind: HOLD_KIND, key }]).catch(() => undefined);
+    if (!this.#byKey.has(key)) return;
+    await this.#parts.access.change([{ do: 'remove', kind: HOLD_KIND, key }]).catch(() => undefined);
+    const hold = this.#byKey.get(key);
+    hold?.timer.cancel();
+    if (hold !== undefined) hold.timer = this.#releaseAfter(RETRY_MS, key);
+  }
+
+  #releaseAfter(ms: number, key: string): Timer {
+    return this.#parts.clock.after(ms, () => void this.#release(key));
   }
 
   #add(key: string, names: readonly string[]): void {
-    const releaseLater = (): Timer =>
-      this.#parts.clock.after(HOLD_LIMITS.ageMs, () => {
-        hold.timer = releaseLater();
-        void this.#release(key);
-      });
-    const hold: Hold = { names, ended: deferred(), timer: releaseLater() };
+    const hold: Hold = { names, ended: deferred(), timer: this.#releaseAfter(HOLD_LIMITS.ageMs, key) };
     this.#byKey.set(key, hold);
     for (const name of names) this.#byName.set(name, [...(this.#byName.get(name) ?? []), hold]);
   }

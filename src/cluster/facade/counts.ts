@@ -100,7 +100,9 @@ export class Counts {
     for (const name of names) {
       for (const kind of CHANNEL_KINDS) {
         const record = access.catalog.find(kind, name);
-        if (record === undefined || ledPartitionOf(kind, name)?.leadership.held === true) continue;
+        const own = ledPartitionOf(kind, name);
+        // During a take-over, a queue's consumers have yet to return.
+        if (record === undefined || (own?.leadership.held === true && !own.isTakingOver)) continue;
         const some = found.get(record.partition) ?? new Set();
         found.set(record.partition, some.add(access.catalog.resolve(name)));
       }

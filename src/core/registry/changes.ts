@@ -5,6 +5,7 @@ import { BrokerError } from '../errors.js';
 import { ChangeSteps, type ChangedParts, type Step } from './change-steps.js';
 import { Touched } from './touched.js';
 import { CHANNEL_NAMES, type Change } from './types.js';
+import { UNCONTESTED } from '../ports/leadership.js';
 import { STORE_FEATURE_KIND } from '../ports/store-features.js';
 import type { ChannelName } from '../channel-name.js';
 
@@ -64,7 +65,7 @@ export class Changes {
   }
 
   change(changes: readonly Change[]): Promise<readonly number[]> {
-    this.#parts.queues.admission.checkChange(additionOf(changes));
+    if (!this.#passesDrain(changes)) this.#parts.queues.admission.checkChange(additionOf(changes));
     // Count the batch towards the write backlog while it waits, since it is in no entry yet.
     const release = this.#core.pipeline.setAside(JSON.stringify(changes).length);
     const done = new Promise<readonly number[]>((resolve, reject) => {
@@ -81,6 +82,12 @@ export class Changes {
    */
   pause(): Promise<void> | undefined {
     return this.pending === 0 ? undefined : (this.#pause ??= deferred()).promise;
+  }
+
+  /** A cluster's draining leader still removes entries, because the publishes that it waits for may wait for a deletion hold to end. */
+  #passesDrain(changes: readonly Change[]): boolean {
+    const isLeaving = this.#parts.queues.admission.draining && this.#core.leadership !== UNCONTESTED;
+    return isLeaving && changes.length > 0 && changes.every((change) => change.do === 'remove');
   }
 
   #onBatchEnded(): void {
@@ -131,7 +138,7 @@ export class Changes {
   #run(batch: Waiting): void {
     let steps: readonly Step[];
     try {
-      if (this.#parts.queues.admission.draining) {
+      if (this.#parts.queues.admission.draining && !this.#passesDrain(batch.changes)) {
         throw new BrokerError('draining', 'The broker is shutting down');
       }
       steps = this.#steps.of(batch.changes);

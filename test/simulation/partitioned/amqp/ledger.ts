@@ -39,6 +39,8 @@ export interface Message {
   answeredAt?: number;
   /** Its latest delivery from each queue. */
   readonly latest: Map<QueueModel, Holding>;
+  /** How often it was delivered through a node in trouble, which `latest` does not follow. */
+  doubtfulDeliveries: number;
   /** The queues whose copy a client has acknowledged. */
   readonly done: Set<QueueModel>;
 }
@@ -93,6 +95,7 @@ export class Ledger {
       routes,
       sentAt,
       lossRule,
+      doubtfulDeliveries: 0,
       latest: new Map(),
       done: new Set<QueueModel>(),
     };
@@ -156,6 +159,7 @@ export class Ledger {
     // A node that is cut off may pass on a delivery long after the message has been given to another consumer.
     if (channel.connection.host.wasTroubledSince(holding.at)) {
       if (!message.latest.has(model)) message.latest.set(model, holding);
+      message.doubtfulDeliveries++;
       return holding;
     }
     if (!this.mayBeStoredTwice(message) && (model.mayRepeat !== true || world.isPlanned))
@@ -236,7 +240,7 @@ export class Ledger {
       const { host, isAborted } = reader.channel.connection;
       return host.wasTroubledSince(since) || (isAborted && leftAt(reader) + NOTICE_MS > since);
     });
-    return (before === undefined ? 0 : before.count + 1) + unseen.length;
+    return (before === undefined ? 0 : before.count + 1) + unseen.length + message.doubtfulDeliveries;
   }
 
   #checkReleased(before: Holding, what: string): void {

@@ -32,7 +32,8 @@ export function basicConsume(channel: AmqpChannel, args: Args): void | Promise<v
   }
   const options = optionsOf(channel, tag, args);
   const { queue } = options;
-  if (isRemote(host, queue))
+  // This node's own partition refuses asynchronously too, while it takes over.
+  if (isRemote(host, queue) || (host.sharing.isShared && queue.type !== 'stream'))
     return (queue.type === 'stream' ? readRemote : consumeRemote)(channel, options, args);
   const first = firstSequence(host, options, (time) => options.grant.sequenceAt(queue.channel, time));
   if (typeof first !== 'number')
