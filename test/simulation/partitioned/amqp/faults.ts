@@ -76,7 +76,7 @@ export class Faults {
       const first = this.#strike(await this.#nextVictim());
       const second = world.weather === 'failures' && random.chance(0.25) ? this.#strikeAgain() : undefined;
       const election =
-        world.weather === 'failures' && random.chance(0.25) ? this.#electBucketLeader() : undefined;
+        world.weather === 'failures' && random.chance(0.5) ? this.#electBucketLeader() : undefined;
       await Promise.all([first, second, election]);
       await world.recovered();
       if (this.#struck.size === 0) continue;

@@ -35,7 +35,7 @@ const CALM_MS = 40_000;
 const POLL_MS = 25;
 
 export interface AmqpWorldOptions extends BaseWorldOptions {
-  /** The rules whose violations do not fail the run. */
+  /** The rules whose violations do not fail the run, for a look at what else a failing seed breaks. */
   readonly unchecked?: readonly Rule[];
 }
 

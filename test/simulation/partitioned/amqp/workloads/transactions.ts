@@ -28,7 +28,7 @@ export class Transactions implements Workload {
 
   start(): void {
     const { clients } = this.#world;
-    clients.produce(() => ({ routingKey: INPUT.name, routes: [[INPUT]] }), { pauseMs: 130, burst: 2 });
+    clients.produce(() => ({ routingKey: INPUT.name, routes: [[INPUT]] }), { pauseMs: 180, burst: 2 });
     for (const model of OUTPUTS) clients.drain({ model, prefetch: 10 });
     for (let i = 0; i < 2; i++) clients.keep((connection) => this.#work(connection));
   }
@@ -117,7 +117,8 @@ export class Transactions implements Workload {
     const world = this.#world;
     const { messages } = world;
     await world.faults.provoke(world.partitionOf(INPUT.name));
-    if (world.random.chance(0.5)) while (world.lacksLeader(INPUT.name)) await world.calls.pause(20);
+    if (!world.isEnding && world.random.chance(0.4)) await world.untilChange(1_000);
+    if (world.random.chance(0.4)) while (world.lacksLeader(INPUT.name)) await world.calls.pause(20);
     const outputs = OUTPUTS.map((model) => {
       const message = messages.add(channel, [[model]]);
       channel.post({ routingKey: model.name }, message.id);
