@@ -241,7 +241,8 @@ export class OwnLease {
 
   /** Records that no other node had taken over at this moment. */
   #prove(askedAt: Moment): void {
-    const wasDoubted = !this.held;
+    this.#checkClocks();
+    const wasDoubted = this.#isDoubted;
     this.#proven = askedAt;
     // If the wall clock was set back meanwhile, the age of the proof is unknown, so the doubt remains.
     if (this.#setBacks === askedAt.setBacks) this.#isDoubted = false;
