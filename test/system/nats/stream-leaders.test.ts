@@ -11,7 +11,7 @@ import {
   startNats,
   type NatsServers,
 } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
+import { balanced, partitionsOf } from '../../support/cluster/test-cluster.js';
 
 const PATIENTLY = { timeout: 60_000, interval: 100 };
 const PARTITIONS = 3;
@@ -43,8 +43,8 @@ describe.skipIf(natsMissing !== undefined || !natsIsAtLeast(12))('a node on thre
     const nodes = [await startOn(0, 'placed'), await startOn(1, 'placed')];
     await balanced(nodes);
     await vi.waitFor(async () => {
-      for (const [server, { partitions = [] }] of nodes.entries())
-        for (const stream of partitions.flatMap((one) => [`journal-${one}`, `checkpoint-${one}`]))
+      for (const [server, node] of nodes.entries())
+        for (const stream of partitionsOf(node).flatMap((one) => [`journal-${one}`, `checkpoint-${one}`]))
           expect(await leaderOf(`placed-${stream}`), stream).toBe(nats.names[server]);
     }, PATIENTLY);
   });
