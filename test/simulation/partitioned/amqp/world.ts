@@ -5,6 +5,7 @@ import '../../../../src/connectors/amqp/management/api.js';
 import '../../../../src/connectors/amqp/protocol.js';
 import '../../../../src/connectors/amqp/shovels/shovel.js';
 import { CLUSTER_LIMITS } from '../../../../src/connectors/amqp/cluster/limits.js';
+import { AMQP_LIMITS } from '../../../../src/connectors/amqp/config.js';
 import { AmqpServer } from '../../../../src/connectors/amqp/server.js';
 import type { AdminContext } from '../../../../src/connectors/amqp/shovels/running.js';
 import type { Broker } from '../../../../src/core/broker-api.js';
@@ -91,6 +92,8 @@ export class AmqpWorld extends PartitionedWorld {
     await this.#runtime.install();
     // It is four node leases in the product too.
     this.#runtime.replace(CLUSTER_LIMITS, 'silenceMs', 4 * TIMES.leaseMs);
+    // Small, so that several batches wait for a partition's next leader.
+    this.#runtime.replace(AMQP_LIMITS, 'batchMessages', 2 + (this.seed % 7));
     this.#watchServers();
     try {
       this.tell(`${this.weather}: ${this.#workloads.map(({ constructor }) => constructor.name).join(', ')}`);

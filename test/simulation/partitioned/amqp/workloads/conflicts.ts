@@ -1,5 +1,7 @@
+import { pause } from '../../../../../src/cluster/held-calls.js';
 import { CONTROLLER } from '../../../../../src/core/ports/peer-partitions.js';
 import { table, type Connection } from '../client.js';
+import type { Host } from '../host.js';
 import type { AmqpWorld } from '../world.js';
 import type { Workload } from './index.js';
 
@@ -21,6 +23,7 @@ export class Conflicts implements Workload {
   start(): void {
     const world = this.#world;
     const { clients } = world;
+    if (world.isPlanned) world.calls.supervise(this.#takeLocks());
     const races: readonly Race[] = [
       (...race) => this.#declareExclusive(...race),
       (...race) => this.#declareDifferently(...race),
@@ -38,6 +41,26 @@ export class Conflicts implements Workload {
       (one) => clients.attempt((other) => run(one, other)),
       () => world.isEnding,
     );
+  }
+
+  /** A compare-and-set hides most races, so the locks are also tried directly. They end with the controller's leader. */
+  async #takeLocks(): Promise<void> {
+    const world = this.#world;
+    const holders = new Map<Host, number>();
+    const hold = async (host: Host): Promise<void> => {
+      const epoch = world.epochOfPartition(CONTROLLER);
+      for (const [other, otherEpoch] of holders)
+        if (otherEpoch === epoch && other.isAlive && world.unhealthy() === undefined)
+          world.violate('definitions', `${host.id} and ${other.id} hold the same lock`);
+      holders.set(host, epoch);
+      await pause(host.member.process.clock, 15);
+      holders.delete(host);
+    };
+    for (; !world.isEnding; await world.calls.pause(100 + world.random.below(200)))
+      for (const host of world.serving)
+        world
+          .on(host, ({ topology }) => topology.sharing.locks.run({ exclusive: ['probe'] }, () => hold(host)))
+          .catch(() => undefined);
   }
 
   /** Starts both within a few milliseconds, and resolves with whether each has succeeded. */
