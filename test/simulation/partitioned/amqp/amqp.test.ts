@@ -8,18 +8,20 @@ import { AmqpWorld } from './world.js';
 const SEEDS = scaled(75);
 /** Fewer seeds need not reach every rare state. */
 const SEEDS_MIN = 15;
+/** Any change of the product gives the seeds other histories, so a few more run while a rare state is missing. */
+const SEEDS_MAX = SEEDS < SEEDS_MIN ? SEEDS : SEEDS + 45;
 const FIRST_SEED = seedOr(1);
 /** A seed that runs alone prints its events. */
 const tell = SEEDS === 1 ? (line: string): void => void process.stdout.write(`${line}\n`) : undefined;
 
 describe(
   'AMQP in a cluster whose nodes restart, fail and return',
-  { timeout: 60_000 + SEEDS * 20_000 },
+  { timeout: 60_000 + SEEDS_MAX * 20_000 },
   () => {
     it(`keeps its guarantees, ${SEEDS} seeds`, async () => {
       if (SEEDS > 1) withoutStacks();
       const unreached = new Set(RARE_STATES);
-      for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+      for (let seed = FIRST_SEED; seed < FIRST_SEED + (unreached.size > 0 ? SEEDS_MAX : SEEDS); seed++) {
         try {
           const { reached } = await new AmqpWorld({ seed, tell }).run();
           for (const state of reached.keys()) unreached.delete(state);
