@@ -25,7 +25,7 @@ import {
 } from './log-types.js';
 import type { OutgoingMessage, Translator } from './message.js';
 import type { OutboxRouter } from './outbox/outbox-router.js';
-import { notLeader } from './ports/leadership.js';
+import { notLeader, UNCONTESTED } from './ports/leadership.js';
 import { COMMITS, requireFeatureInUse } from './ports/store-features.js';
 import type { QueueService } from './queue/queue-service.js';
 import type { DeadLetterRouter } from './dead-letter-types.js';
@@ -54,6 +54,7 @@ import type { Inspection, InspectRequest } from './waiting-types.js';
 import { inspectGroups } from './queue/inspect/groups.js';
 import { inspect } from './queue/inspect/inspector.js';
 import type { InheritedLeases } from './reclaim-types.js';
+import { asInterrupted } from './queue-types.js';
 
 /**
  * The broker of one partition that this process leads. Every method that changes something, or whose answer a client acts on, first
@@ -132,7 +133,9 @@ export class LocalBroker implements OpenBroker {
 
   settle(request: SettleRequest): Promise<SettleResult> {
     if (!this.#core.leadership.held) return this.#queues.refuseToSettle(request);
-    return (this.#outboxPort ?? this.#queues).settle(request);
+    if (this.#outboxPort !== undefined) return this.#outboxPort.settle(request);
+    const isHandingOver = this.#queues.admission.draining && this.#core.leadership !== UNCONTESTED;
+    return this.#queues.settle(isHandingOver ? asInterrupted(request) : request);
   }
 
   commit(commit: Commit): Promise<CommitResult> {

@@ -376,6 +376,13 @@ export type Settlement =
 /** Requeues messages whose holder was lost in a failure of the cluster. That never counts towards a delivery limit. */
 export const INTERRUPTED = { kind: 'nack', to: 'origin', uncounted: true, wasInterrupted: true } as const;
 
+/** A node of a cluster that stops closes its connections, and what their clients held must not count as delivered either. */
+export function asInterrupted(request: SettleRequest): SettleRequest {
+  const { settlement } = request;
+  if (settlement.kind !== 'nack' || settlement.uncounted === true) return request;
+  return { ...request, settlement: { ...INTERRUPTED, ...settlement, uncounted: true } };
+}
+
 /** What a settlement means, where that is more than its kind says. It goes into the settlement's message events. */
 export type SettleReport = SettleDetails & (Removal | { readonly event?: undefined });
 

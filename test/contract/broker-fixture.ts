@@ -8,6 +8,8 @@ import { expect } from 'vitest';
 
 /** A broker over one store, opened as often as a test likes. */
 export interface BrokerHarness {
+  /** A crash is a change of leader, which does not count as a delivery. */
+  readonly isCluster?: boolean;
   readonly clock: ManualClock;
   open(): Promise<OpenBroker>;
   /** Crashes the broker and reopens the store, with everything that was confirmed as durable. */

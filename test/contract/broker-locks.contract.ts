@@ -64,7 +64,8 @@ export function locksContract(f: Fixture): void {
       await f.broker.commit({ sends: [message('a3', { channel: group('a') })] });
       f.broker = await f.harness.crash();
       await expect(f.receive({ lock: third })).rejects.toMatchObject(LOST);
-      expect(await counts(await lockOf('a'))).toEqual(['a1 3', 'a2 3', 'a3 1']);
+      const count = f.harness.isCluster === true ? 2 : 3;
+      expect(await counts(await lockOf('a'))).toEqual([`a1 ${count}`, `a2 ${count}`, 'a3 1']);
     });
 
     it('serves those who wait for a group or a message, and forgets those who abort', async () => {

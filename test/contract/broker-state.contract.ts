@@ -221,15 +221,15 @@ export function stateContract(f: Fixture): void {
       ]);
     });
 
-    it('requeues messages whose leases have no expiry, and counts the delivery', async () => {
+    it('requeues messages whose leases have no expiry, and counts the delivery unless a leader has changed', async () => {
       await f.create(queue);
       await f.send('1');
       await f.receive({ dispatchMode: { kind: 'lease', leaseMs: 0 } });
       await f.send('2');
       f.broker = await f.harness.crash();
-      expect((await f.receive()).map((d) => [text(d), d.receiveCount])).toEqual([
-        ['1', 2],
-        ['2', 1],
+      expect((await f.receive()).map((d) => [text(d), d.receiveCount, d.redelivered])).toEqual([
+        ['1', f.harness.isCluster === true ? 1 : 2, true],
+        ['2', 1, false],
       ]);
     });
 

@@ -23,6 +23,7 @@ async function threeNodes(): Promise<BrokerHarness> {
     get clock() {
       return clock;
     },
+    isCluster: true,
     open,
     crash: () => {
       clock = new ManualClock(clock.now());

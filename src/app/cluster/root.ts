@@ -202,6 +202,7 @@ export class ClusterRoot implements Instance, RunningBroker {
       clock: this.#clock,
       log: this.#log,
     };
+    if (this.#node !== undefined) this.#node.broker.isClosingConnections = true;
     if (isServing) await handOverController(departure, graceMs);
     if (isServing && graceMs === 0) await answerWaitingClients(departure);
     const stopped = this.#life.stop(clientGraceMs(this.#election, graceMs));

@@ -33,6 +33,7 @@ import { Holdings } from './holdings.js';
 import { ClusterConsumers } from './cluster-consumers.js';
 import type { Coordinator } from '../contract.js';
 import type { GroupLocks } from '../../core/lock-types.js';
+import { asInterrupted } from '../../core/queue-types.js';
 
 /** The partitions that this node serves. */
 export interface OwnPartitions {
@@ -57,6 +58,8 @@ export interface ClusterBrokerParts {
  * of the channel's partition.
  */
 export class ClusterBroker extends ChannelCalls implements OwnBroker {
+  /** Set before a stopping node closes its clients' connections. */
+  isClosingConnections = false;
   readonly live: LiveTraffic;
   readonly registry: RegistryView;
   readonly batches: BatchLogs;
@@ -170,7 +173,8 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     return this.consumers.consume(request, record);
   }
 
-  settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
+  settle(asked: queues.SettleRequest): Promise<queues.SettleResult> {
+    const request = this.isClosingConnections ? asInterrupted(asked) : asked;
     const answer = settleEventually(
       (call) => this.#access.pass(call),
       () => settle(this.#dispatcher, request),

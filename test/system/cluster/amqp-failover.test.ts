@@ -130,6 +130,23 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     expect([sender.closed, reader.closed]).toEqual([undefined, undefined]);
   });
 
+  it.each(['4', '1'])(
+    "does not count what a stopping node's own clients hold towards a delivery limit, with %s partitions",
+    async (NATS_PARTITIONS) => {
+      const stopping = await nodes.start({ NATS_PARTITIONS });
+      const worker = await clientOf(stopping);
+      await worker.channel.assertQueue('failed');
+      await worker.channel.assertQueue('once', {
+        arguments: { ...RUNS_ONCE, 'x-single-active-consumer': false },
+      });
+      await publish(worker, '', 'once', 'job');
+      await worker.channel.get('once');
+      await stopping.kill('SIGTERM');
+      const { channel } = await clientOf(await nodes.start({ NATS_PARTITIONS }));
+      expect(await channel.get('once')).toMatchObject({ fields: { redelivered: true } });
+    },
+  );
+
   it('routes by a binding that was confirmed while its node was frozen', async () => {
     const a = await nodes.start();
     const frozen = await nodes.start({ NATS_GATEWAY: 'true' });
