@@ -44,7 +44,7 @@ export interface Delivery {
   readonly properties: Properties;
 }
 
-export interface Subscriber {
+interface Subscriber {
   onDelivery(delivery: Delivery): void;
   /** The broker has cancelled it. */
   onCancel(): void;
@@ -328,17 +328,21 @@ export class Channel {
         return;
       case 'basic.ack':
       case 'basic.nack':
-        return this.#onConfirm(method.args.deliveryTag, method.args.multiple, method.name === 'basic.ack');
+        this.#onConfirm(method.args.deliveryTag, method.args.multiple, method.name === 'basic.ack');
+        return;
       case 'basic.cancel':
         world.tell(`${this.name} is told of the cancellation of ${method.args.consumerTag}`);
-        return this.subscribers.get(method.args.consumerTag)?.onCancel();
+        this.subscribers.get(method.args.consumerTag)?.onCancel();
+        return;
       case 'channel.close':
         world.tell(`${this.name} is closed: ${method.args.replyText}`);
         this.send('channel.close-ok', {});
-        return this.end(method.args.replyCode, method.args.replyText);
+        this.end(method.args.replyCode, method.args.replyText);
+        return;
       case 'connection.close':
         this.send('connection.close-ok', {});
-        return this.connection.end(method.args.replyCode, method.args.replyText);
+        this.connection.end(method.args.replyCode, method.args.replyText);
+        return;
       default:
         if (this.number > 0) world.tell(`${this.name} gets ${method.name}`);
         this.#requests.shift()?.answer.resolve(method);

@@ -173,7 +173,10 @@ export class Clients {
     channel.subscribers.set(consumerTag, {
       onDelivery: (delivery) => {
         const holding = world.messages.delivered(reader, delivery);
-        if (args?.noAck === true) return world.messages.settled(holding, 'acknowledged');
+        if (args?.noAck === true) {
+          world.messages.settled(holding, 'acknowledged');
+          return;
+        }
         if (reader.held.add(holding).size > prefetch && prefetch > 0 && channel.isOpen)
           world.violate('prefetch', `${channel.name} holds ${reader.held.size} messages of ${queue}`);
         handle(holding);

@@ -44,7 +44,10 @@ export class Faults {
   begin(): void {
     const world = this.#world;
     if (world.weather !== 'chaos') this.#supervise(this.#stall());
-    if (world.weather !== 'chaos') return this.#supervise(this.#run());
+    if (world.weather !== 'chaos') {
+      this.#supervise(this.#run());
+      return;
+    }
     const removal: Disaster = (all) => all.remove(world.random.below(world.machines.length));
     this.#disasters = new Disasters(world, [removal, removal]);
     this.#disasters.begin();

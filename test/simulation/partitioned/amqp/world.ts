@@ -35,7 +35,7 @@ const TROUBLE_MS = 5_000;
 const CALM_MS = 40_000;
 const POLL_MS = 25;
 
-export interface AmqpWorldOptions extends BaseWorldOptions {
+interface AmqpWorldOptions extends BaseWorldOptions {
   /** The rules whose violations do not fail the run, for a look at what else a failing seed breaks. */
   readonly unchecked?: readonly Rule[];
 }
@@ -137,7 +137,10 @@ export class AmqpWorld extends PartitionedWorld {
   async eventually(rule: Rule, ms: number, wrong: () => Promise<string | undefined>): Promise<void> {
     const endsAt = this.time.now + ms;
     for (let what = await wrong(); what !== undefined; what = await wrong()) {
-      if (this.time.now > endsAt) return this.violate(rule, what);
+      if (this.time.now > endsAt) {
+        this.violate(rule, what);
+        return;
+      }
       await this.calls.pause(POLL_MS);
     }
   }

@@ -56,7 +56,10 @@ export class TemporaryQueues implements Workload {
       if (before === 404) await this.#requireClosed(owner, queue);
       if (before !== 405 && owner.isSafe)
         world.violate('definitions', `${queue} is not locked, and has the answer ${JSON.stringify(before)}`);
-      if (random.chance(0.5)) return owner.abort();
+      if (random.chance(0.5)) {
+        owner.abort();
+        return;
+      }
       await owner.close();
       const after = await clients.inspect(other, queue);
       if (
