@@ -254,6 +254,8 @@ export class Ledger {
     // The client may not know yet that its channel has ended.
     world.time.after(NOTICE_MS, () => {
       if (host.wasTroubledSince(before.at)) return;
+      // A node that stops while a failed leader has no successor takes its clients' last settlements with it.
+      if (host.isStopping && !world.isPlanned && state !== 'held') return;
       const { endedAt = Infinity, closedBy } = channel;
       const wasTooLate = closedBy !== undefined && closedBy.code !== 200 && settledAt + NOTICE_MS > endedAt;
       if (state === 'held' && channel.isOpen) report('held', 'holds');
