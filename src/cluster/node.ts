@@ -285,7 +285,7 @@ export class ClusterNode {
   drain(): void {
     this.broker.drain();
     this.#live.service.close();
-    for (const { broker } of this.own.all()) broker.drain();
+    for (const partition of this.own.all()) partition.drain();
   }
 
   /** Drains, and rejects the calls that wait for the catalog or for a leader. */

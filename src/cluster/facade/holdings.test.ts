@@ -227,6 +227,18 @@ describe('the leader requeues, without counting the delivery,', () => {
   });
 });
 
+it('a send with acknowledgements that reaches a draining leader waits for the next one', async () => {
+  const { cluster, leader, gateway, fill, counts, events } = await start();
+  await fill('a');
+  const acks = await get(gateway);
+  leader.node.drain();
+  const sent = gateway.broker.send([{ channel, body: Buffer.from('b') }], { acks, needsValidAcks: true });
+  await cluster.arrived();
+  await events['a hand-over']();
+  expect(await sent).toMatchObject([{ ok: true }]);
+  expect(await counts()).toEqual({ ready: 1, inFlight: 0, failed: 0 });
+});
+
 it('a node forgets its settlements once the leader has stored them', async () => {
   const { gateway, fill } = await start();
   await fill('a');

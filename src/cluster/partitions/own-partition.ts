@@ -62,6 +62,7 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
   readonly batches: BatchLogs;
   readonly groupLocks: GroupLocks;
   readonly leadership: AcquiredLeadership;
+  isDraining = false;
   readonly #parts: OwnPartitionParts;
   readonly #reconciler: Reconciler | undefined;
   readonly #gate: AdmissionGate;
@@ -137,6 +138,11 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     const problem = problemIn(failure);
     if (problem === undefined) problems?.clear(subject);
     else if (problems?.set(subject, problem) === true) log.error(problem.message);
+  }
+
+  drain(): void {
+    this.isDraining = true;
+    this.broker.drain();
   }
 
   /** Stops accepting calls. The code that opened the broker closes it. */

@@ -65,6 +65,8 @@ export interface Partition extends Pick<Broker, Operations> {
   consume(request: PlacedConsumeRequest): Consumer;
   /** A node's first call claims all that it holds. Resolves when all settlements so far are stored. */
   reclaim(claim: Claim): Promise<void>;
+  /** On its leader: the node is stopping, and stores no more messages. */
+  readonly isDraining?: boolean;
   /** Ends the session with a leader on another node without waiting for its answers. */
   abandon?(): void;
   /** Stats of the named queues and logs, taken after the partition's pending dead letters have arrived. */

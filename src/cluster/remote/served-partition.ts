@@ -166,7 +166,11 @@ export class ServedPartition implements SessionListener, ConsumerHost {
         const events = readMessages(r, this.#names);
         const createMissing = r.u8() === 1;
         readProvenance(r, events);
-        this.#answer(id, partition.append(events, { createMissing }), answers.writeAppended);
+        this.#answer(
+          id,
+          this.#store(() => partition.append(events, { createMissing })),
+          answers.writeAppended,
+        );
         return;
       }
       case Ask.acceptOutboxMessages:
@@ -198,7 +202,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
 
   #commit(r: ByteReader): Promise<CommitResult> {
     const commit = readCommit(r, this.#names);
-    return this.partition.commit(commit).then((result) => {
+    return this.#store(() => this.partition.commit(commit)).then((result) => {
       this.leases.forget(commit.settlements?.map(({ token }) => token) ?? []);
       return result;
     });
@@ -229,6 +233,12 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     }
   }
 
+  /** A draining leader would refuse the call, and its caller could not tell that it had no effect. So it waits for the next leader. */
+  #store<T>(call: () => Promise<T>): Promise<T> {
+    const { isDraining, ended } = this.partition;
+    return isDraining === true ? ended.then(() => Promise.reject(new NotHere())) : call();
+  }
+
   #consume(id: number, request: RemoteConsumeRequest): void {
     const { place } = request;
     const suspended =
@@ -256,7 +266,9 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     const options = readSendOptions(r, this.#names);
     readProvenance(r, options.append === undefined ? messages : [...messages, ...options.append]);
     const transfer = readTransfer(r);
-    const sent = this.partition.send(messages, transfer === undefined ? options : { ...options, transfer });
+    const sent = this.#store(() =>
+      this.partition.send(messages, transfer === undefined ? options : { ...options, transfer }),
+    );
     const { acks } = options;
     if (acks === undefined) return sent;
     return sent.then((outcomes) => {

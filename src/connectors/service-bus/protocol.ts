@@ -57,6 +57,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     promisedSequences: new PromisedSequences(context.ownBroker),
     strict: context.strict,
     isClustered: context.placement.isPartitioned,
+    leads: (queue) => context.placement.isHere({ queue }),
     current: () => context.placement.current(),
   };
   const resources = runningResources(context, shared, router);

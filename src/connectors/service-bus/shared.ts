@@ -7,6 +7,7 @@ import type { EntityWatch } from './links/entity-watch.js';
 import type { DeadLetterNumbers } from './management/dead-letter-numbers.js';
 import type { Publisher } from './publishing/publisher.js';
 import type { PromisedSequences } from './transactions/promised-sequences.js';
+import type { ChannelName } from '../../core/channel-name.js';
 
 /** What all sessions have in common. Each part that changes something takes the client, and checks its access rules. */
 export interface Shared {
@@ -21,6 +22,7 @@ export interface Shared {
   readonly promisedSequences: PromisedSequences;
   readonly strict: StrictMode;
   readonly isClustered: boolean;
+  readonly leads: (queue: ChannelName) => boolean;
   /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
   readonly current: () => Promise<void> | undefined;
 }

@@ -17,6 +17,7 @@ import {
   PATIENTLY,
   publish,
   startLocalNode,
+  transactional,
   type AmqpClient,
   type LocalNode,
 } from '../../support/cluster/amqp-nodes.js';
@@ -193,6 +194,19 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
       await vi.waitFor(() => expect(bodies).toEqual(['rerouted']), PATIENTLY);
     },
   );
+
+  it('routes a commit again whose queue was deleted on its way', async () => {
+    const queue = await queueIn(1);
+    const { exchange, bodies } = await exchangeWithAlternate(queue);
+    const { channel, commit } = await transactional(await clientOf(gateway));
+    channel.publish(exchange, '', Buffer.from('rerouted'));
+    const pause = pauseNext(ClusterBroker.prototype, 'send');
+    const committed = commit();
+    await pause.reached;
+    await deleteIfEmpty(queue);
+    await Promise.all([pause.resume(), committed]);
+    await vi.waitFor(() => expect(bodies).toEqual(['rerouted']), PATIENTLY);
+  });
 
   /** Rejects a message of `source` between the check and the deletion of `queue`. */
   async function rejectDuringDeletion(source: string, queue: string): Promise<void> {

@@ -147,6 +147,28 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     },
   );
 
+  it('does not count what a shovel holds when it moves to another node', async () => {
+    const staying = await nodes.start();
+    const stopping = await nodes.start();
+    const client = await clientOf(staying);
+    await expect
+      .poll(async () => (await statusOf(stopping)).partitions?.map(({ owner }) => owner), PATIENTLY)
+      .toContain((await statusOf(stopping)).node);
+    await client.channel.assertQueue('failed');
+    await client.channel.assertQueue('full', {
+      arguments: { 'x-max-length': 0, 'x-overflow': 'reject-publish' },
+    });
+    const source = await nodes.queueAt(stopping, client, { arguments: RUNS_ONCE });
+    await publish(client, '', source, 'job');
+    const value = { 'src-uri': 'amqp://', 'src-queue': source, 'dest-uri': 'amqp://', 'dest-queue': 'full' };
+    await manage(staying, 'parameters/shovel/%2F/waiting', 'PUT', { value });
+    const held = async () => (await manage(staying, `queues/%2F/${source}`)).body.messages_unacknowledged;
+    await expect.poll(held, PATIENTLY).toBe(1);
+    await stopping.kill('SIGTERM');
+    await expect.poll(held, PATIENTLY).toBe(1);
+    expect((await client.channel.checkQueue('failed')).messageCount).toBe(0);
+  });
+
   it('routes by a binding that was confirmed while its node was frozen', async () => {
     const a = await nodes.start();
     const frozen = await nodes.start({ NATS_GATEWAY: 'true' });

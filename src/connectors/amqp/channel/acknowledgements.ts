@@ -218,11 +218,13 @@ export class Acknowledgements {
 
   /** Requeues all unacknowledged deliveries, at the client's request or because the channel has closed. */
   requeueAll(): void {
+    // A shovel that stops, or moves to another node, must not use up the delivery limit of its messages.
+    const how = this.#channel.host.isMoving === undefined ? 'requeue' : 'return-uncounted';
     for (const tag of this.#unacked.upTo(0)) {
       // A stream keeps its messages after delivery, so there is nothing to requeue.
       if (isStreamDelivery(this.#unacked.find(tag) as Unacked)) continue;
       const unacked = this.#unacked.take(tag);
-      this.#pass(unacked, 'requeue', !this.#channel.closed);
+      this.#pass(unacked, how, !this.#channel.closed);
       this.#settled(unacked);
     }
   }

@@ -51,6 +51,8 @@ export interface SessionServices {
 
 /** What a channel needs of its connection. */
 export interface ChannelHost extends SessionServices {
+  /** Defined only for the session of a shovel. */
+  readonly isMoving?: (() => boolean) | undefined;
   readonly sharing: Sharing;
   /** Absent without the test API, and for clients inside the broker. */
   readonly faults?: Faults | undefined;

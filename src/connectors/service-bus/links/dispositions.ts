@@ -20,6 +20,7 @@ import {
   plainSettlementOf,
   prepareSettlement,
   RELEASE,
+  throughFailover,
   type Disposition,
 } from './settlement.js';
 
@@ -111,11 +112,9 @@ export class Dispositions {
       await Promise.resolve();
       this.#batches.delete(kind);
       const tokens = deliveries.map(({ context }) => context);
-      const result = await this.#endpoint.client.broker.settle({
-        tokens,
-        settlement,
-        durable: kind === 'ack',
-      });
+      const result = await throughFailover(this.#peer, this.#endpoint, () =>
+        this.#endpoint.client.broker.settle({ tokens, settlement, durable: kind === 'ack' }),
+      );
       if (kind === 'release') {
         for (const one of deliveries) one.settle(RELEASED);
         return;
@@ -131,7 +130,9 @@ export class Dispositions {
   }
 
   async #commit(delivery: Locked, disposition: Disposition): Promise<void> {
-    await commitSettlements(this.#endpoint, [delivery.context], disposition);
+    await throughFailover(this.#peer, this.#endpoint, () =>
+      commitSettlements(this.#endpoint, [delivery.context], disposition),
+    );
     countSettled(this.#peer.shared, disposition.outcome);
     delivery.settle(CONFIRMATIONS[disposition.outcome]);
   }

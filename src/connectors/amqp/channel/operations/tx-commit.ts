@@ -5,7 +5,7 @@ import type { Queue } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import type { HeldPublish } from '../transaction.js';
+import type { HeldPublish, HeldSettlement } from '../transaction.js';
 import { isStreamDelivery, isOfDeletedQueue } from '../unacked.js';
 import { transactionOf } from '../checks.js';
 
@@ -14,15 +14,21 @@ import { transactionOf } from '../checks.js';
  * journal entry. If a queue refuses a message, the commit fails with 406, and closing the channel
  * requeues the deliveries that were to be acknowledged.
  */
-export async function txCommit(channel: AmqpChannel): Promise<void> {
+export function txCommit(channel: AmqpChannel): Promise<void> {
+  const { publishes, settlements } = transactionOf(channel).take();
+  return commit(channel, publishes, settlements);
+}
+
+async function commit(
+  channel: AmqpChannel,
+  held: readonly HeldPublish[],
+  settlements: readonly HeldSettlement[],
+): Promise<void> {
   const { host } = channel;
-  const transaction = transactionOf(channel);
-  const { publishes: held, settlements } = transaction.take();
-  const deleting = host.topology.deletionsSettle(host.vhost, [
-    ...new Set(held.flatMap(({ queues }) => queues)),
-  ]);
+  const deleting = host.topology.deletionsSettle(host.vhost, queuesOf(held));
   if (deleting !== undefined) await deleting;
   const publishes = held.map((publish) => withCurrentQueues(host.vhost, publish));
+  const targets = queuesOf(publishes).filter(({ alive }) => alive);
   const acks = settlements.flatMap(({ how, unacked }) =>
     how === 'ack' && !isStreamDelivery(unacked) && !isOfDeletedQueue(unacked) && unacked.late !== true
       ? [unacked]
@@ -40,7 +46,7 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
     messages.filter((_, i) => queues[i]?.alive !== true),
   );
   channel.publishesInFlight++;
-  let stored = false;
+  let stored: boolean;
   try {
     stored = await host.commit({
       messages: messagesOf(publishes, false),
@@ -48,12 +54,20 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
       acks,
     });
   } catch (caught) {
+    channel.acknowledgements.restore(settlements);
     throw host.sharing.commits.errorFor(caught, 'the outcome of the transaction is unknown');
   } finally {
     channel.publishEnded();
-    if (!stored) channel.acknowledgements.restore(settlements);
   }
-  if (!stored) throw new ReplyError(406, 'partial tx completion');
+  if (!stored) {
+    // Another node may have deleted a queue meanwhile. Nothing was stored, so the commit can be routed again.
+    const settling = host.topology.deletionsSettle(host.vhost, targets);
+    if (settling !== undefined) await settling;
+    if (!channel.closed && targets.some(({ alive }) => !alive))
+      return commit(channel, publishes, settlements);
+    channel.acknowledgements.restore(settlements);
+    throw new ReplyError(406, 'partial tx completion');
+  }
   channel.acknowledgements.committed(settlements);
   for (const copy of orphans) dropCopy(host, copy, QUEUE_DELETED);
   for (const { committed } of publishes) committed();
@@ -62,6 +76,10 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
     if (returned !== undefined) channel.returnUnroutable(returned);
   }
   channel.answer('tx.commit-ok', {});
+}
+
+function queuesOf(publishes: readonly HeldPublish[]): readonly Queue[] {
+  return [...new Set(publishes.flatMap(({ queues }) => queues))];
 }
 
 /** A publish is routed again if one of its queues has been deleted. */
