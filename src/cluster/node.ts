@@ -129,20 +129,7 @@ export class ClusterNode {
     const heldNames = new HeldNames({ ...shared, access, onEnded: () => this.#onHoldEnded() });
     this.#heldNames = heldNames;
     access.catalog.aliasesChanged = () => this.placement.changed();
-    this.#balancer = new Balancer({
-      ...shared,
-      pollMs: leaseMs / POLLS_PER_LEASE,
-      openBroker: (request) => this.open(request),
-      reachesController: () => access.reachesLeader,
-      serve: (opened) => {
-        log.info('This node is now the leader of a partition', {
-          partition: opened.number,
-          epoch: opened.leadership.epoch,
-        });
-        return this.#serve(opened);
-      },
-      changed: () => this.#changed(),
-    });
+    this.#balancer = this.#createBalancer();
     const extensions = this.#extensions;
     const partitionOf = (partition: number): OwnPartition | undefined => own.get(partition);
     const routes = new Routes({ ...shared, links, own: partitionOf, translators: extensions.translators });
@@ -181,6 +168,25 @@ export class ClusterNode {
     this.#unwatch = coordinator.watchLeaderships(() => {
       access.releaseIfCurrent();
       this.placement.changed();
+    });
+  }
+
+  #createBalancer(): Balancer {
+    const { clusterClock, leaseMs, log } = this.#parts;
+    return new Balancer({
+      ...this.#parts,
+      clock: clusterClock,
+      pollMs: leaseMs / POLLS_PER_LEASE,
+      openBroker: (request) => this.open(request),
+      reachesController: () => this.access.reachesLeader,
+      serve: (opened) => {
+        log.info('This node is now the leader of a partition', {
+          partition: opened.number,
+          epoch: opened.leadership.epoch,
+        });
+        return this.#serve(opened);
+      },
+      changed: () => this.#changed(),
     });
   }
 

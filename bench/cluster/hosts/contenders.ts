@@ -123,7 +123,9 @@ export function rabbitmqHosts(): ThreeHosts {
       server.start();
     },
     silence: (host) => network.detach(network.hosts[host]!),
-    settled: async () => void (await Promise.all(hosts.map((_, at) => serves(at)))),
+    settled: async () => {
+      await Promise.all(hosts.map((_, at) => serves(at)));
+    },
     close: async () => {
       // The start script passes this signal on to Erlang, which SIGKILL would leave running.
       await Promise.all(programs.map((program) => program.end('SIGTERM')));

@@ -53,7 +53,8 @@ export class OwnServer {
   async #wait(): Promise<void> {
     const { nc, coordinator, clock, monotonicMs } = this.#parts;
     this.#isWaiting = true;
-    for (let since = monotonicMs(); !nc.isClosed(); await pause(clock, POLL_MS)) {
+    let since = monotonicMs();
+    while (!nc.isClosed()) {
       const { term } = coordinator.leaseTerm;
       if (coordinator.hasLease === false) since = monotonicMs();
       else if (await this.#check(monotonicMs() - since < PATIENCE_MS)) {
@@ -62,6 +63,7 @@ export class OwnServer {
         coordinator.announce();
         return;
       }
+      await pause(clock, POLL_MS);
     }
   }
 

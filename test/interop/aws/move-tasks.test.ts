@@ -290,7 +290,9 @@ describe('after a restart', () => {
     await deadLetters(sqs, ['1', '2', '3']);
     let stopped: Promise<void> | undefined;
     vi.spyOn(QueueService.prototype, 'settle').mockImplementationOnce(function (this: QueueService, request) {
-      setImmediate(() => (stopped = first.stop(10_000)));
+      setImmediate(() => {
+        stopped = first.stop(10_000);
+      });
       return this.settle(request);
     });
     const task = new StartMessageMoveTaskCommand({ SourceArn: `${ARN}dead`, DestinationArn: `${ARN}work` });

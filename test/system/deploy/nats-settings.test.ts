@@ -47,7 +47,7 @@ async function setUp() {
   return {
     ask,
     /** Restarts the servers with these settings, and those that the page leaves to the operator. */
-    async configure(settings: string): Promise<void> {
+    configure: async (settings: string): Promise<void> => {
       await stop();
       for (const i of SERVERS) {
         const completed = settings

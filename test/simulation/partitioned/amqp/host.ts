@@ -50,6 +50,7 @@ export class Host implements Connectors {
     const log = world.logOf(coordinator.self.id);
     const serving = new Serving({ config, clock, ids: new SeededIds(world.random.below(2 ** 32)), log });
     // Clients connect only where they are served, so no connection is forwarded.
+    // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- only its cluster is used
     const membership = { cluster: { coordinator, bus } } as Membership;
     serving.nodes = clusterNodes(membership, election, () => node);
     this.#world = world;

@@ -199,7 +199,7 @@ export class AmqpWorld extends PartitionedWorld {
     const { catalog } = (
       this.leaderOf(CONTROLLER) ??
       this.hosts.findLast(({ member }) => member.isServing) ??
-      (this.hosts[0] as Host)
+      this.hosts[0]!
     ).member.node.access;
     return catalog.partitionOf({ queue: channelOf(queue) });
   }

@@ -56,11 +56,13 @@ export class Conflicts implements Workload {
       await pause(host.member.process.clock, 15);
       holders.delete(host);
     };
-    for (; !world.isEnding; await world.calls.pause(100 + world.random.below(200)))
+    while (!world.isEnding) {
       for (const host of world.serving)
         world
           .on(host, ({ topology }) => topology.sharing.locks.run({ exclusive: ['probe'] }, () => hold(host)))
           .catch(() => undefined);
+      await world.calls.pause(100 + world.random.below(200));
+    }
   }
 
   /** Starts both within a few milliseconds, and resolves with whether each has succeeded. */

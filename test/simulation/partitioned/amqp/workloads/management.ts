@@ -33,8 +33,10 @@ export class Management implements Workload {
       await (await connection.channel()).during(world.nap(random.below(1_500)));
     };
     const run = async (): Promise<void> => {
-      for (; !world.isEnding; await calls.pause(50))
+      while (!world.isEnding) {
         await clients.attempt(visit, { vhost: TENANT, refusal: 530 });
+        await calls.pause(50);
+      }
     };
     calls.supervise(run());
     clients.drain({ model: COUNTED, prefetch: 10 });

@@ -62,9 +62,11 @@ export class Shovels implements Workload {
 
   async #redefine(): Promise<void> {
     const world = this.#world;
-    for (await world.nap(1_000); !world.isEnding; await world.nap(world.random.below(3_000))) {
+    await world.nap(1_000);
+    while (!world.isEnding) {
       if (world.random.chance(0.3)) await this.#define(false);
       await this.#define(true);
+      await world.nap(world.random.below(3_000));
     }
   }
 

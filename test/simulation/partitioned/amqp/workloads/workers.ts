@@ -126,8 +126,10 @@ export class Workers implements Workload {
   start(): void {
     const world = this.#world;
     const run = async (): Promise<void> => {
-      for (; !world.isEnding; await world.nap(world.random.below(world.random.chance(0.5) ? 50 : 700)))
+      while (!world.isEnding) {
         await this.#change(world.pick(KEYS));
+        await world.nap(world.random.below(world.random.chance(0.5) ? 50 : 700));
+      }
     };
     world.calls.supervise(run());
   }
