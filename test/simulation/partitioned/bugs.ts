@@ -179,7 +179,8 @@ export const OUTAGE_BUGS: readonly (readonly [string, RegExp, () => Undo])[] = [
   ],
   [
     'a new leader forgets the term-scoped leases',
-    /is current with version/,
+    // A client may meet the stale catalog before the check does.
+    /is current with version|Queue 'made-\d+' does not exist/,
     () => patch(LeaseHolders, 'inherit', () => () => undefined),
   ],
   [

@@ -270,7 +270,7 @@ describe('early deliveries, which are dispatched before they are durable', () =>
     await commit();
     await sent;
     await restart();
-    expect(await receive()).toMatchObject([{ receiveCount: 2 }]);
+    expect(await receive()).toMatchObject([{ attempt: 2, redelivered: true }]);
   });
 
   it.each<[string, Settlement, ChannelName]>([
