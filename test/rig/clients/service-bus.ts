@@ -26,7 +26,11 @@ const LOCK_MS_MIN = 5_000;
 const LOCK_MS_MAX = 300_000;
 const RAW = { skipParsingBodyAsJson: true, skipConvertingDate: true, maxAutoLockRenewalDurationInMs: 0 };
 
-/** A change of a partition's leader ends its locks. */
+/** The last of these is the SDK's own error for a receive that begins just after its link has ended. */
+const LINK_ENDED =
+  /connection|link|session|detach|ECONN|EPIPE|UNREACH|receiver since it is (not open|undefined)/i;
+
+/** Locks end with their node. */
 const RETRYABLE_CODES = [
   'ServiceBusy',
   'ServiceTimeout',
@@ -255,10 +259,7 @@ export const serviceBus: Protocol<ServiceBusClient> = {
     if (statusCode !== undefined) return statusCode === 503;
     if (name !== 'ServiceBusError') return true;
     // The SDK has no code for a connection or a link that has ended.
-    return (
-      RETRYABLE_CODES.includes(code) ||
-      (code === 'GeneralError' && /connection|link|session|detach|ECONN|EPIPE|UNREACH/i.test(message))
-    );
+    return RETRYABLE_CODES.includes(code) || (code === 'GeneralError' && LINK_ENDED.test(message));
   },
 };
 
