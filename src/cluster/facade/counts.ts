@@ -101,8 +101,7 @@ export class Counts {
       for (const kind of CHANNEL_KINDS) {
         const record = access.catalog.find(kind, name);
         const own = ledPartitionOf(kind, name);
-        // During a take-over, a queue's consumers have yet to return.
-        if (record === undefined || (own?.leadership.held === true && !own.isTakingOver)) continue;
+        if (record === undefined || (own?.leadership.held === true && !own.awaitsConsumers(name))) continue;
         const some = found.get(record.partition) ?? new Set();
         found.set(record.partition, some.add(access.catalog.resolve(name)));
       }

@@ -19,8 +19,8 @@ const bodies = (list: readonly Pick<Delivery, 'message'>[]) =>
   list.map(({ message }) => Buffer.from(message.body).toString());
 
 /** The leader has the queue. The controller's leader, which the tests use as its successor, and two gateways have none. */
-async function start(settings: Partial<QueueSettings> = RUNS_ONCE) {
-  const cluster = new MemoryCluster({ partitions: 2, grantMs: 200 });
+async function start(settings: Partial<QueueSettings> = RUNS_ONCE, grantMs = 200) {
+  const cluster = new MemoryCluster({ partitions: 2, grantMs });
   onTestFinished(() => cluster.stop());
   const successor = await cluster.join('starting');
   const leader = await cluster.join();
@@ -237,6 +237,21 @@ it('a send with acknowledgements that reaches a draining leader waits for the ne
   await events['a hand-over']();
   expect(await sent).toMatchObject([{ ok: true }]);
   expect(await counts()).toEqual({ ready: 1, inFlight: 0, failed: 0 });
+});
+
+it("a leader's own refresh follows a consumer that waits at its gate, so that a refusal comes first", async () => {
+  const { leader, gateway } = await start({}, 60_000);
+  consume(gateway, { exclusive: true });
+  await gateway.broker.refresh([channel]);
+  // A call for a queue that the catalog does not have holds up the later ones until the controller has answered.
+  const unknown = leader.node.own
+    .get(1)!
+    .peek('unknown' as ChannelName, 1)
+    .catch(() => undefined);
+  const { ends } = consume(leader);
+  await leader.broker.refresh([channel]);
+  expect(ends).toEqual(['forbidden']);
+  await unknown;
 });
 
 it('a node forgets its settlements once the leader has stored them', async () => {

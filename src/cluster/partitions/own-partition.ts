@@ -23,7 +23,7 @@ import { problemIn } from './unknown-channels.js';
 import { Reconciler, type ReconcilerParts } from './reconciler.js';
 import { AdmissionGate, type Need } from './admission-gate.js';
 import type { Extensions } from './extensions.js';
-import { LateConsumer, LateSubscription } from './late-readers.js';
+import { LateConsumer, LateSubscription, type Reach } from './late-readers.js';
 import { outboxTargetsOf } from './outbox-targets.js';
 import {
   NotHere,
@@ -67,6 +67,7 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
   readonly #reconciler: Reconciler | undefined;
   readonly #gate: AdmissionGate;
   readonly #takeOver: TakeOver;
+  readonly #waitingConsumers = new Set<queues.ConsumeRequest>();
   /** Each consumer, with the callback that tells it that this node has stopped serving the partition. */
   readonly #consumers = new Map<queues.Consumer, (wasActive: boolean) => void>();
   readonly #ended: Deferred<void> = deferred();
@@ -201,10 +202,19 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
   consume(request: PlacedConsumeRequest): queues.Consumer {
     const need: Need = { kind: 'queue', of: [request] };
     if (this.#isOpen(need)) return this.#consume(request);
-    return new LateConsumer(request, {
-      reach: (begin) => this.#pass(need, async () => begin((late) => this.#consume(late)), request.place),
-      goesOn: () => false,
-    });
+    this.#waitingConsumers.add(request);
+    const reach: Reach<(late: queues.ConsumeRequest) => queues.Consumer> = (begin) =>
+      this.#pass(need, async () => begin((late) => this.#consume(late)), request.place).finally(() =>
+        this.#waitingConsumers.delete(request),
+      );
+    return new LateConsumer(request, { reach, goesOn: () => false });
+  }
+
+  /** Whether the queue's stats lack consumers that have yet to be accepted or refused. */
+  awaitsConsumers(queue: ChannelName): boolean {
+    if (this.isTakingOver) return true;
+    for (const { channel } of this.#waitingConsumers) if (channel === queue) return true;
+    return false;
   }
 
   #selectorOf({ selector, selectorSource }: queues.ConsumeRequest): queues.MessageSelector | undefined {
