@@ -33,6 +33,7 @@ import { needsReconnect } from '../../kit/reconnect.js';
 import { admitToVhost } from './admission.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
 import { FRAMING_BYTES } from './publish-scheduler.js';
+import { ProtocolHeader } from '../wire/protocol-header.js';
 
 /** header → handshake → running → closing (we sent connection.close) → closed. */
 type Phase = 'header' | 'handshake' | 'running' | 'closing' | 'closed';
@@ -471,32 +472,5 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.#heartbeat?.stop();
     this.#session?.onSocketClosed();
     this.#endSession();
-  }
-}
-
-/** Versions that are answered with 0-9-1: itself, and how older clients ask for 0-9 and 0-8. */
-const VERSIONS: readonly string[] = ['\x00\x00\x09\x01', '\x01\x01\x00\x09', '\x01\x01\x08\x00'];
-
-const NAME_BYTES = 4;
-const NAME = PROTOCOL_HEADER.subarray(0, NAME_BYTES);
-
-/** The first eight bytes of a connection, which may come in parts. */
-class ProtocolHeader {
-  #bytes: Buffer = Buffer.alloc(0);
-
-  /**
-   * Consumes a chunk. Returns the bytes after a complete, supported header, `refused` for any other
-   * header, or undefined while it is incomplete.
-   */
-  take(chunk: Buffer): Buffer | 'refused' | undefined {
-    const before = this.#bytes.length;
-    const bytes = Buffer.concat([this.#bytes, chunk.subarray(0, PROTOCOL_HEADER.length - before)]);
-    this.#bytes = bytes;
-    const name = bytes.subarray(0, NAME_BYTES);
-    // Refuse at the first wrong byte, without waiting for the rest of, for example, a TLS hello.
-    if (!name.equals(NAME.subarray(0, name.length))) return 'refused';
-    if (bytes.length < PROTOCOL_HEADER.length) return undefined;
-    if (!VERSIONS.includes(bytes.toString('latin1', NAME_BYTES))) return 'refused';
-    return chunk.subarray(PROTOCOL_HEADER.length - before);
   }
 }
