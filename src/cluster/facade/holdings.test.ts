@@ -180,6 +180,21 @@ describe('after a crash of the leader', () => {
     10 * HOLD_MS,
   );
 
+  it('keeps what was received through an alias, and from a message group', async () => {
+    const { gateway, other, events, stallJournal } = await start({ subChannelMarks: ['.g.'] });
+    const alias = 'alias' as ChannelName;
+    const group = `${channel}.g.a` as ChannelName;
+    await gateway.broker.change([{ do: 'set-alias', alias, channel }]);
+    await gateway.broker.send(['a1', 'a2'].map((text) => ({ channel: group, body: Buffer.from(text) })));
+    stallJournal();
+    const { got, has } = consume(gateway, { channel: alias, credit: 1 });
+    await has('a1');
+    await events['a crash']();
+    expect(await get(other)).toEqual([]);
+    expect(await gateway.broker.settle({ tokens: got, settlement: ACK })).toEqual({ refused: [] });
+    expect(bodies(await get(other))).toEqual(['a2']);
+  });
+
   it('does not apply what was held in a deleted queue to its successor', async () => {
     const { gateway, fill, events } = await start();
     await fill('old');

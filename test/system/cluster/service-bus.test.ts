@@ -165,23 +165,31 @@ describe.skipIf(natsMissing !== undefined)('Service Bus in a cluster', () => {
     await expect.poll(existing).toEqual([]);
   });
 
-  it('repeats a completion that has lost its link to the leader', async () => {
-    const client = clientOn(0);
-    const settle = vi.spyOn(ClusterBroker.prototype, 'settle');
-    onTestFinished(() => settle.mockRestore());
-    for (let i = 0; i < PARTITIONS; i++) {
-      await adminOn(0).createQueue(`repeated-${i}`);
-      await client.createSender(`repeated-${i}`).sendMessages({ body: i });
-      const receiver = client.createReceiver(`repeated-${i}`);
-      const [message] = await receiver.receiveMessages(1);
-      const queue = nodes[0]!.broker.queues('').find((name) => name.endsWith(`repeated-${i}`))!;
-      if (!nodes[0]!.placement!.isHere({ queue }))
-        settle.mockRejectedValueOnce(new BrokerError('unavailable', 'The link to another node was lost'));
-      await receiver.completeMessage(message!);
-      expect(await receiver.peekMessages(1)).toEqual([]);
-    }
-    expect(settle.mock.settledResults.map(({ type }) => type)).toContain('rejected');
-  });
+  // The SDK settles a deferred message through the management link.
+  it.each(['received', 'deferred'])(
+    'repeats the completion of a %s message that has lost its link to the leader',
+    async (kind) => {
+      const client = clientOn(0);
+      const settle = vi.spyOn(ClusterBroker.prototype, 'settle');
+      onTestFinished(() => settle.mockRestore());
+      for (let i = 0; i < PARTITIONS; i++) {
+        await adminOn(0).createQueue(`${kind}-${i}`);
+        await client.createSender(`${kind}-${i}`).sendMessages({ body: i });
+        const receiver = client.createReceiver(`${kind}-${i}`);
+        let [message] = await receiver.receiveMessages(1);
+        if (kind === 'deferred') {
+          await receiver.deferMessage(message!);
+          [message] = await receiver.receiveDeferredMessages(message!.sequenceNumber!);
+        }
+        const queue = nodes[0]!.broker.queues('').find((name) => name.endsWith(`${kind}-${i}`))!;
+        if (!nodes[0]!.placement!.isHere({ queue }))
+          settle.mockRejectedValueOnce(new BrokerError('unavailable', 'The link to another node was lost'));
+        await receiver.completeMessage(message!);
+        expect(await receiver.peekMessages(1)).toEqual([]);
+      }
+      expect(settle.mock.settledResults.map(({ type }) => type)).toContain('rejected');
+    },
+  );
 
   // This test comes last, because it stops a node.
   it('leaves a session and its messages with their receiver when another node stops', async () => {
