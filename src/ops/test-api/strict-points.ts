@@ -4,12 +4,12 @@ export const TEST_KIT_POINTS = strictPoints('Test kit', {
   'unknown-channel': {
     rule: '`expectNoMessage`, `waitUntilIdle` and `trace` must name a channel that exists, or has had a message since the last reset.',
     otherwise: 'The check passes, and the trace is empty.',
-    source: '[Channel names](testing.md#channel-names)',
+    source: '[Channel names](test-reference.md#channel-names)',
   },
   'untraced-property': {
     rule: '`expectNoMessage` must not depend on a property that the trace lacks, such as `deliveryCount`.',
     otherwise: 'The property matches no value, so the check passes.',
-    source: '[Properties](testing.md#properties)',
+    source: '[Properties](test-reference.md#properties)',
   },
   'text-without-schema': {
     rule: "`expectNoMessage` must not compare `text` or a `key` with a record whose schema is not in the broker's registry.",
