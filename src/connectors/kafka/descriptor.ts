@@ -3,7 +3,7 @@ import { settings, type KafkaConfig } from './config.js';
 import { listenerProblems, listenersOf } from './network/listeners.js';
 import { REGISTRY_LISTENER, registryListener } from './schema-registry/config.js';
 import { shownAddress } from './schema-registry/records/config.js';
-import { PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
+import { encodeId, PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
 import { encodePattern } from '../kit/access/right-patterns.js';
 
 const LISTENER = { scheme: '', alpn: [], tryAgain: 'close' } as const;
@@ -107,7 +107,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
       listenersOf(connectors.kafka).flatMap(({ name, protocol }) =>
         protocol === 'PLAINTEXT' || protocol === 'SSL' ? name : [],
       ),
-    ownChannels: (user) => [`kafka.~group.${user}`, `kafka.~transaction.${user}`],
+    ownChannels: (user) => [`kafka.~group.${encodeId(user)}`, `kafka.~transaction.${encodeId(user)}`],
     clientSettings: ({ name, password }, urlOf) => ({
       Kafka:
         `bootstrap.servers=${urlOf('kafka-tls') ?? urlOf('kafka') ?? ''} security.protocol=${urlOf('kafka-tls') === undefined ? 'SASL_PLAINTEXT' : 'SASL_SSL'} ` +

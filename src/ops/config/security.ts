@@ -10,7 +10,7 @@ import {
   listSetting,
 } from '../../input/schemas/settings.js';
 import { filledText } from '../../input/schemas/shapes.js';
-import { declaredUser } from './users.js';
+import { declaredUser, secretProblem } from './users.js';
 import { isLoopbackHost } from '../../transport/net/loopback.js';
 
 const seconds = (what: string) => wholeSetting([0, 86_400], 30, what);
@@ -199,6 +199,11 @@ export function authenticationProblems({
     problems.push(
       'AUTHENTICATION_USERS: two users have the same name. For a second password, use previousPassword',
     );
+  for (const { name, password, previousPassword, verifier, previousVerifier } of users) {
+    const hasSecret = (password ?? previousPassword ?? verifier ?? previousVerifier) !== undefined;
+    const problem = hasSecret ? secretProblem(name) : undefined;
+    if (problem !== undefined) problems.push(`AUTHENTICATION_USERS: ${problem}`);
+  }
   if (hasProvider && !isTrustedUrl(oidc.issuer))
     problems.push('AUTHENTICATION_OIDC_ISSUER: must be an https:// URL, or an http:// URL on loopback');
   if (hasProvider && jwtAudience + oidc.clientId === '')

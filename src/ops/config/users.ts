@@ -4,11 +4,22 @@ import { structure, textLike } from '../../input/schemas/shapes.js';
 /** Most patterns for each right of a user. */
 const PATTERNS_MAX = 200;
 
-/** Wide enough for the subjects and groups of identity providers. A Kubernetes service account has up to 339 characters. */
+/**
+ * Wide enough for the subjects and groups of identity providers. A Kubernetes service account has up to 339 characters. A `*` would look like
+ * a wildcard, and a name that is only dots cannot be part of a URL's path.
+ */
 export const userName = textLike(
-  /^(?!anonymous$)([\w-][\w.@+:|'-]{0,383}|group:[\w.@+:|'/%-]{1,378})$/,
-  "up to 384 letters, digits and _ . @ + : | ' -, beginning with a letter, a digit, _ or -, and not anonymous. After group:, it may have / and percent-encoding, such as %20",
+  /^(?!anonymous$|\.+$)((?!group:.| |.* $)[ -)+-~]{1,384}|group:[\w.@+:|'/%-]{1,378})$/,
+  "up to 384 ASCII characters without *, and not anonymous. After group:, percent-encode all but letters, digits and _ . @ + : | ' / -",
 );
+
+/** Why a user of this name can have no secret, if it cannot. Such a name is part of tokens, URLs and AWS's signatures. */
+export function secretProblem(name: string): string | undefined {
+  return /^([\w-][\w.@+:|'-]*|group:.*)$/.test(name)
+    ? undefined
+    : `The user '${name}' can have no secret, only an identity provider's tokens (--no-secret). ` +
+        "With a secret, a name has only letters, digits and _ . @ + : | ' -, and begins with a letter, a digit, _ or -";
+}
 
 const pattern = textLike(
   /^[^\s\\]{1,512}$/,

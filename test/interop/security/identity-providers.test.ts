@@ -1,5 +1,6 @@
 import { connect } from 'amqplib';
 import { SignJWT } from 'jose';
+import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
 import { runCli } from '../../support/broker/cli.js';
@@ -75,6 +76,42 @@ describe("a provider's client with a local name", () => {
     await users('rotate app');
     await closed;
     expect(await statusOf(token)).toBe(401);
+  });
+});
+
+describe("a provider's subject", () => {
+  it('can be given rights, but no secret, whatever characters it has', async () => {
+    const { running, sign, statusWith } = await start({});
+    const users = (verb: string, ...rest: string[]) =>
+      runCli(running, ['users', verb, '--token', ADMIN, ...rest]);
+    for (const sub of [
+      'repo:example/shop:ref:refs/heads/fix/#12',
+      'repo:example/shop:environment:EU%3A live',
+      'spiffe://example.org/ns/shop/sa/orders',
+      '/3Zk8mWv/xYb0nT5uHc7dLr2sEo9aPj4gFi6tKwB+AM=',
+      'EXAMPLE\\ann~1',
+    ]) {
+      expect((await users('add', sub)).error).toContain('--no-secret');
+      expect((await users('add', sub, '--no-secret', '--read', 'kafka.prices')).error).toBe('');
+      const kafka = new Kafka({
+        brokers: [`127.0.0.1:${running.address('kafka').port}`],
+        sasl: { mechanism: 'plain', username: 'any', password: await sign({ sub }) },
+        logLevel: logLevel.NOTHING,
+      }).admin();
+      await kafka.connect();
+      onTestFinished(() => kafka.disconnect());
+      expect(await kafka.fetchOffsets({ groupId: sub })).toEqual([]);
+      await expect(kafka.fetchOffsets({ groupId: `${sub}2` })).rejects.toThrow('group coordinator');
+      expect(await statusWith({ sub })).toBe(403);
+      await users('grant', sub, '--admin');
+      expect(await statusWith({ sub })).toBe(200);
+      expect((await users('rotate', sub)).error).toContain('can have no secret');
+      await users('remove', sub);
+      expect(await statusWith({ sub })).toBe(403);
+    }
+    for (const name of ['repo:example/*', '..', ' ann', 'ann ', 'group:MQ Admins', 'a\0b'])
+      expect((await users('add', name, '--no-secret')).error, name).toContain('384');
+    await expect(start({ users: [{ name: 'a/b', password: 'long-enough' }] })).rejects.toThrow('no secret');
   });
 });
 

@@ -2,7 +2,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import * as v from 'valibot';
 import { ACCESSES } from '../../../core/access/resource.js';
 import type { Json } from '../../../ops/api/responses/json.js';
-import { userName, type Rights } from '../../../ops/config/users.js';
+import { secretProblem, userName, type Rights } from '../../../ops/config/users.js';
 import { issueSecret, type IssuedSecret } from '../../../ops/security/users/verifier.js';
 import { addApi, ApiClient, inPath } from '../client/api-client.js';
 import { repeated } from '../broker/import-options.js';
@@ -117,6 +117,8 @@ function removalText(name: string, deliveries: Deliveries): string {
 async function printVerifier(name: string, terminal: Terminal): Promise<void> {
   const [issue] = v.safeParse(userName, name).issues ?? [];
   if (issue !== undefined) throw new CommandFailure(EXIT.usage, [`The name ${issue.message}.`]);
+  const problem = secretProblem(name);
+  if (problem !== undefined) throw new CommandFailure(EXIT.usage, [`${problem}.`]);
   const { issued, verifier } = await issueSecret(name);
   terminal.out(
     `${labelled(secretFields(issued))}\nPut this under authentication.users:\n  - name: '${name.replaceAll("'", "''")}'\n    verifier: ${verifier}\n`,

@@ -1,7 +1,7 @@
 import { AccessDenied, ANY_ACCESS } from '../../../core/access/resource.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import { channelOf, PREFIX } from '../topics/names.js';
+import { channelOf, encodeId, PREFIX } from '../topics/names.js';
 import { findTopic, findTopicById, requireNotInternal, unknownTopic, type Topic } from '../topics/topics.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import { requireNeeds, type Declaration, type Needs } from '../../kit/access/declarations.js';
@@ -69,22 +69,15 @@ export function requireTopicById(caller: Caller, id: string): Topic {
 
 /** A consumer group's name in access rules. No topic has such a name. */
 export function groupChannelOf(groupId: string): ChannelName {
-  return `${PREFIX}~group.${encoded(groupId)}` as ChannelName;
+  return `${PREFIX}~group.${encodeId(groupId)}` as ChannelName;
 }
 
 /** A transactional id's name in access rules. */
 export function transactionChannelOf(transactionalId: string): ChannelName {
-  return `${PREFIX}~transaction.${encoded(transactionalId)}` as ChannelName;
+  return `${PREFIX}~transaction.${encodeId(transactionalId)}` as ChannelName;
 }
 
 /** The name in access rules of a schema registry's subject that belongs to no topic. */
 export function subjectChannelOf(subject: string): ChannelName {
-  return `${PREFIX}~subject.${encoded(subject)}` as ChannelName;
-}
-
-/** Percent-encodes what a channel name cannot hold. */
-function encoded(id: string): string {
-  return id.replace(/[\s\p{Cc}%*>;]|\.$/gu, (character) =>
-    Buffer.from(character).toString('hex').toUpperCase().replace(/../g, '%$&'),
-  );
+  return `${PREFIX}~subject.${encodeId(subject)}` as ChannelName;
 }

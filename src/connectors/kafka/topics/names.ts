@@ -39,3 +39,10 @@ export function topicOfChannel(channel: string): { readonly topic: string; reado
 export function recordIdOf(topic: string, partition: number, offset: number): string {
   return `${topic}-${partition}@${offset}`;
 }
+
+/** Percent-encodes what a channel name cannot hold. */
+export function encodeId(id: string): string {
+  return id.replace(/[\s\p{Cc}%*>;]|\.$/gu, (character) =>
+    Buffer.from(character).toString('hex').toUpperCase().replace(/../g, '%$&'),
+  );
+}

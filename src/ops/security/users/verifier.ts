@@ -1,6 +1,8 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { TOKEN_SEPARATOR } from '../../../connectors/kit/access/identity.js';
 import { deriveScramKeys, digestOf, type Secret } from '../../../connectors/kit/access/secrets.js';
+import { BrokerError } from '../../../core/errors.js';
+import { secretProblem } from '../../config/users.js';
 
 /** What a user's clients need. It is shown once. */
 export interface IssuedSecret {
@@ -17,6 +19,8 @@ export interface IssuedSecret {
 export async function issueSecret(
   name: string,
 ): Promise<{ readonly issued: IssuedSecret; readonly verifier: string }> {
+  const problem = secretProblem(name);
+  if (problem !== undefined) throw new BrokerError('invalid-argument', `${problem}.`);
   const password = randomBytes(24).toString('hex');
   const signingKey = randomBytes(32);
   const parts = [digestOf('sha256', password), signingKey];
