@@ -233,6 +233,8 @@ export const AMQP_LIMITS = {
    * The maximum number of virtual hosts. One is created whenever a client connects to a new name.
    */
   vhosts: 10_000,
+  /** The policies of a virtual host, to which only an administrator or a user with the tag `policymaker` can add more. */
+  teamPolicies: 250,
   /** Consumers on one channel. */
   consumersPerChannel: 10_000,
   /** Publishes of one read are handed over in batches of at most this many messages and body bytes. */

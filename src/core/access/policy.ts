@@ -19,8 +19,8 @@ interface CompiledRule {
   readonly client: BoundedRegex;
   readonly channel: BoundedRegex;
   readonly grants: number;
-  /** Every channel that the rule matches starts with this. */
-  readonly start: string;
+  /** Every channel that the rule matches starts with one of these. */
+  readonly starts: readonly string[];
 }
 
 /** The bit of one access to one kind. */
@@ -44,7 +44,8 @@ export class ClientGrants {
   /** False if the client certainly has no right to any channel with this prefix. */
   reaches(prefix: string): boolean {
     return this.#rules.some(
-      ({ grants, start }) => grants !== 0 && (start.startsWith(prefix) || prefix.startsWith(start)),
+      ({ grants, starts }) =>
+        grants !== 0 && starts.some((start) => start.startsWith(prefix) || prefix.startsWith(start)),
     );
   }
 
@@ -74,7 +75,7 @@ export class AccessPolicy implements Policy {
     this.#rules = rules.map(({ clientId, channel, kinds, accesses }) => ({
       client: compilePattern(clientId),
       channel: compilePattern(channel),
-      start: literalStart(channel),
+      starts: splitAlternatives(channel).map(literalStart),
       grants: kinds
         .flatMap((kind) => accesses.map((access) => grantBit(kind, access)))
         .reduce((all, bit) => all | bit, 0),
@@ -112,7 +113,23 @@ export function compilePattern(pattern: string): BoundedRegex {
   return new BoundedRegex(`^(?:${pattern.replace(/(?<=[\p{L}\p{N}_-])\*/gu, '.*')})$`, 'su');
 }
 
+/** Splits a valid regular expression at each `|` outside its groups and classes. */
+function splitAlternatives(pattern: string): readonly string[] {
+  const alternatives: string[] = [];
+  let depth = 0;
+  let from = 0;
+  for (const { 0: token, index } of pattern.matchAll(/\\.|\[(?:\\.|[^\\\]])*\]|[()|]/gs)) {
+    if (token === '(') depth++;
+    else if (token === ')') depth--;
+    // Such a pattern closes the group that `compilePattern` puts around it, and so can match in the middle of a name.
+    if (depth < 0) return [''];
+    if (token !== '|' || depth > 0) continue;
+    alternatives.push(pattern.slice(from, index));
+    from = index + 1;
+  }
+  return [...alternatives, pattern.slice(from)];
+}
+
 function literalStart(pattern: string): string {
-  if (pattern.includes('|')) return '';
-  return /^(?:(?:[\w/-]|\\\.)(?![?*{]))*/.exec(pattern)?.[0].replaceAll('\\', '') ?? '';
+  return /^\^?((?:(?:[\w/-]|\\\.)(?![?*{]))*)/.exec(pattern)?.[1]?.replaceAll('\\', '') ?? '';
 }

@@ -4,6 +4,7 @@ import type { Clock, Timer } from '../../base/clock.js';
 import type { Identity } from '../../connectors/kit/access/identity.js';
 import { isPlainName, nameOf, principalOf } from '../../core/access/principal.js';
 import { BrokerError } from '../../core/errors.js';
+import { TOKEN_CHARS_MAX } from '../../transport/net/credentials.js';
 import { splitAudiences, type AuthenticationConfig } from '../config/security.js';
 import { groupsInClaim, isGroupName } from './groups.js';
 import { areSameKeys, readTokenKeys } from './token-keys.js';
@@ -11,8 +12,6 @@ import type { OidcProvider } from './oidc.js';
 
 /** The size of the cache of verified tokens. The oldest entry is evicted first. */
 const KNOWN_TOKENS_MAX = 10_000;
-/** Longer tokens are rejected without being parsed. */
-const TOKEN_CHARS_MAX = 16_384;
 /** The allowed clock skew between the issuer and the broker. */
 const CLOCK_TOLERANCE_SECONDS = 5;
 

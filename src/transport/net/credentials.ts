@@ -10,6 +10,12 @@ export interface Shown {
   readonly origin?: Origin | undefined;
 }
 
+/** Longer tokens are rejected without being parsed. */
+export const TOKEN_CHARS_MAX = 16_384;
+
+/** The least that a protocol reads of a login: the longest token, and room for a name and the client's properties. */
+export const LOGIN_FRAME_BYTES = 2 * TOKEN_CHARS_MAX;
+
 /** With authentication on, the largest body that is read from a client that has shown no valid credentials. */
 export const ANONYMOUS_BODY_BYTES_MAX = 16 * 1024;
 

@@ -12,7 +12,11 @@ describe("RabbitMQ's users on a broker with its own", { timeout: 60_000 }, () =>
     connectors: ['amqp'],
     config: {
       connectors: {
-        amqp: { managementEnable: true, managementPort: 0, inlineDefinitions: [fileOf('dormant')] },
+        amqp: {
+          managementEnable: true,
+          managementPort: 0,
+          inlineDefinitions: ['dormant', 'asleep'].map(fileOf),
+        },
       },
       authorization: { isolateUsers: true },
       authentication: {
@@ -145,6 +149,39 @@ describe("RabbitMQ's users on a broker with its own", { timeout: 60_000 }, () =>
     });
     await setAdministrator(true);
     await shows({ forwarded: 1 });
+  });
+
+  it('can log in when an administrator of the whole broker has created them one by one', async () => {
+    const user = { password: 'made-secret', tags: '' };
+    const refused = await call('deputy', 'PUT', 'users/made', user);
+    expect([refused.status, await refused.text()]).toEqual([401, expect.stringContaining('whole broker')]);
+    expect((await call('root', 'GET', 'users/made')).status).toBe(404);
+    expect((await call('root', 'PUT', 'users/made', user)).status).toBe(201);
+    await expect(open('made')).rejects.toThrow();
+    expect((await call('deputy', 'PUT', 'permissions/%2F/made', ALL)).status).toBe(401);
+    await call('root', 'PUT', 'permissions/%2F/made', { ...ALL, configure: '^made' });
+    expect(await may('made', (one) => one.assertQueue('made-orders'))).toBe(true);
+    expect(await may('made', (one) => one.assertQueue('other'))).toBe(false);
+    expect((await call('root', 'PUT', 'users/made', user)).status).toBe(204);
+    expect(await may('made', (one) => one.assertQueue('made-orders'))).toBe(true);
+  });
+
+  it('are refused with the reason where a request would have no effect', async () => {
+    const topic = { exchange: 'amq.topic', ...ALL };
+    for (const [path, body, reason] of [
+      ['users/deputy', { password: 'other', tags: '' }, 'its own user of this name'],
+      ['permissions/%2F/deputy', ALL, 'its own user of this name'],
+      ['topic-permissions/%2F/deputy', topic, 'its own user of this name'],
+      ['users/root%00group%3Aops', { password: 'other', tags: '' }, 'NUL'],
+      ['permissions/%2F/asleep', ALL, 'cannot log in'],
+      ['topic-permissions/%2F/asleep', topic, 'cannot log in'],
+    ] as const) {
+      const answer = await call('root', 'PUT', path, body);
+      expect([answer.status, await answer.text()], path).toEqual([400, expect.stringContaining(reason)]);
+    }
+    const created = await call('root', 'PUT', 'users/asleep', { password: 'asleep-secret', tags: '' });
+    expect(created.status).toBe(201);
+    expect(await (await call('root', 'GET', 'users/asleep/permissions')).json()).toEqual([]);
   });
 
   it('get no login from the configuration alone', async () => {

@@ -1,9 +1,11 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { SignJWT } from 'jose';
 import { describe, expect, it } from 'vitest';
 import { runProgram } from '../../../src/app/cli/program.js';
 import { SystemClock } from '../../../src/base/clock.js';
+import { TOKEN_CHARS_MAX } from '../../../src/transport/net/credentials.js';
 import { loginOf } from '../../conformance/support/logins.js';
 import { runCli } from '../../support/broker/cli.js';
 import { folderWith, startDev, type DevBroker } from '../../support/broker/dev.js';
@@ -121,6 +123,14 @@ async function withTokens(
   };
 }
 
+async function longestToken(name: string): Promise<string> {
+  const sign = (padding: number) =>
+    new SignJWT({ ClientID: name, padding: 'x'.repeat(padding) })
+      .setProtectedHeader({ alg: 'HS256' })
+      .sign(Buffer.from(KEY));
+  return sign(Math.floor(((TOKEN_CHARS_MAX - (await sign(0)).length) * 3) / 4));
+}
+
 const WAYS: readonly Way[] = [
   { name: 'AWS keys', guards: /aws/, start: configured({ CONNECTORS_AWS_CREDENTIALS: LIST }) },
   {
@@ -172,6 +182,20 @@ const WAYS: readonly Way[] = [
     closes: /SCRAM/,
     start: () =>
       withTokens({ AUTHENTICATION_JWT_CONFIG_KEY: KEY }, async (name) => (await loginOf(name, KEY)).token),
+  },
+  {
+    name: 'the longest tokens, and the smallest frames',
+    guards: /./,
+    closes: /SCRAM/,
+    start: () =>
+      withTokens(
+        {
+          AUTHENTICATION_JWT_CONFIG_KEY: KEY,
+          CONNECTORS_AMQP_MAX_FRAME_SIZE: '8192',
+          CONNECTORS_AMQP10_MAX_FRAME_SIZE: '8192',
+        },
+        longestToken,
+      ),
   },
   {
     name: 'OpenID Connect',

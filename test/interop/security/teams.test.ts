@@ -1,9 +1,13 @@
+import { once } from 'node:events';
+import { connect as connectTcp } from 'node:net';
 import { connect } from 'amqplib';
 import { Kafka, logLevel } from 'kafkajs';
 import { connectAsync } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Json } from '../../../src/ops/api/responses/json.js';
 import { urlOf, useServer } from '../../support/broker/server.js';
+import { LinkClient, plainLogin } from '../../support/clients/amqp10-links.js';
+import { AMQP_LIMITS } from '../../../src/connectors/amqp/config.js';
 import { resourceKey } from '../../../src/connectors/amqp/topology/records.js';
 
 const SOON = { timeout: 30_000 };
@@ -25,7 +29,7 @@ function useTeams(isolateUsers: boolean) {
         users: users.map((one) => ({ ...one, password: `${one.name}-secret` })),
       },
       authorization: { isolateUsers },
-      connectors: { amqp: { managementEnable: true, managementPort: 0 } },
+      connectors: { amqp: { managementEnable: true, managementPort: 0 }, stomp: { enable: true } },
       trace: { enable: true, content: true },
     },
   });
@@ -266,5 +270,96 @@ describe('the audit log', { timeout: 60_000 }, () => {
       'POST /api/v1/resources/kafka-group/books/reset-offsets to=earliest',
       'OffsetCommit books',
     ]);
+  });
+});
+
+describe.each([
+  ['shared', usual],
+  ['isolated', isolated],
+])("a team's virtual host on a broker with %s users", { timeout: 60_000 }, (_, { api, management, amqp }) => {
+  const policy = (pattern: string, definition: object = { 'max-length': 5 }) => ({ pattern, definition });
+
+  it("takes that team's policies, and nothing else that an administrator sets", async () => {
+    await (await amqp('shop', 'shop')).assertQueue('orders');
+    await management('root', 'PUT vhosts/payroll', {});
+    await (await amqp('root', 'shop')).assertQueue('', { exclusive: true });
+    expect((await management('shop', 'PUT policies/shop/all', policy('.*'))).status).toBe(201);
+    expect((await management('shop', 'GET queues/shop/orders')).text).toContain('"policy":"all"');
+    const deadLetters = policy('^later', { 'dead-letter-exchange': 'amq.fanout' });
+    expect((await management('shop', 'PUT policies/shop/later', deadLetters)).status).toBe(201);
+    expect(JSON.parse((await management('shop', 'GET policies/shop')).text)).toHaveLength(2);
+    const shovel = { 'src-uri': 'amqp:///payroll', 'src-queue': 'a', 'dest-uri': 'amqp:///shop' };
+    for (const [user, line, channel, body] of [
+      ['payroll', 'PUT policies/shop/all', 'amqp.shop.*', policy('.*')],
+      ['payroll', 'DELETE policies/shop/all', 'amqp.shop.*'],
+      ['shop', 'PUT policies/%2F/part', 'amqp.default.*', policy('^shop')],
+      ['shop', 'PUT policies/shop.eu/all', 'amqp.shop%2Eeu.*', policy('.*')],
+      ['shop', 'PUT operator-policies/shop/all', 'amqp', policy('.*')],
+      ['shop', 'PUT parameters/operator_policy/shop/all', 'amqp', { value: policy('.*') }],
+      ['shop', 'PUT parameters/shovel/shop/tap', 'amqp', { value: shovel }],
+      ['shop', 'PUT vhost-limits/shop/max-queues', 'amqp', { value: -1 }],
+      ['shop', 'PUT users/mine', 'amqp', { password: 'p', tags: 'administrator' }],
+      ['shop', 'PUT permissions/shop/shop', 'amqp', { configure: '.*', write: '.*', read: '.*' }],
+      ['shop', 'POST definitions/shop', 'amqp', {}],
+      ['shop', 'DELETE vhosts/shop', 'amqp'],
+    ] as const)
+      expect(await management(user, line, body), line).toEqual({
+        status: 401,
+        text: expect.stringContaining(`read, write and manage on '${channel}'`),
+      });
+    for (const name of ['all', 'later'])
+      expect((await management('shop', `DELETE policies/shop/${name}`)).status).toBe(204);
+  });
+
+  it("takes no policy of the team's on another team's queue behind an alias", async () => {
+    await api('root', 'POST resources/native-queue', { name: 'payroll-runs' });
+    await api('root', 'POST aliases', { alias: 'amqp.shop.runs', channel: 'payroll-runs' });
+    await (await amqp('root', 'shop')).assertQueue('runs');
+    await management('root', 'PUT policies/shop/theirs', policy('^runs'));
+    for (const [line, body] of [
+      ['PUT policies/shop/mine', policy('.*')],
+      ['PUT policies/shop/theirs', policy('^orders')],
+      ['DELETE policies/shop/theirs'],
+    ] as const)
+      expect((await management('shop', line, body)).text, line).toContain("access to queue 'runs'");
+  });
+});
+
+it("limits the number of a team's policies", { timeout: 60_000 }, async () => {
+  const { management } = usual;
+  const policy = { vhost: 'payroll', pattern: '^none', definition: { 'max-length': 5 } };
+  const policies = Array.from({ length: AMQP_LIMITS.teamPolicies }, (_, i) => ({ ...policy, name: `p${i}` }));
+  await management('root', 'POST definitions', { policies });
+  expect((await management('payroll', 'PUT policies/payroll/more', policy)).text).toContain('its limit of');
+  expect((await management('payroll', 'PUT policies/payroll/p0', policy)).status).toBe(204);
+  expect((await management('root', 'PUT policies/payroll/more', policy)).status).toBe(201);
+});
+
+describe('a user without a right in a virtual host', { timeout: 60_000 }, () => {
+  const { api, management, hostOf } = usual;
+
+  it('connects to it in any protocol without creating it, and must reconnect when it gets one', async () => {
+    const added = await api('root', 'POST users', { name: 'late', read: ['sqs.a|b'] });
+    const { password } = (JSON.parse(added.text) as Json<'UserWithSecret'>).secret!;
+    const connection = await connect(`amqp://late:${password}@${hostOf('amqp')}/typo`);
+    const closed = new Promise((resolve) => connection.on('error', () => undefined).once('close', resolve));
+    const portOf = (listener: string) => Number(hostOf(listener).split(':')[1]);
+    const links = await LinkClient.connect(portOf('amqp'), {
+      ...plainLogin('late', password),
+      hostname: 'vhost:typo10',
+    });
+    const stomp = connectTcp(portOf('stomp'), '127.0.0.1');
+    onTestFinished(() => [links.wire.stream, stomp].forEach((stream) => stream.destroy()));
+    stomp.write(`CONNECT\naccept-version:1.2\nhost:typo-stomp\nlogin:late\npasscode:${password}\n\n\0`);
+    expect(String(await once(stomp, 'data'))).toMatch(/^CONNECTED/);
+    await management('nobody', 'PUT queues/typo-http/any', {});
+    await api('nobody', 'POST resources/amqp-queue', { vhost: 'typo-api', name: 'any' });
+    expect((await management('root', 'GET connections')).text).toContain('"vhost":"typo10"');
+    expect((await management('root', 'GET vhosts')).text).not.toContain('typo');
+
+    await api('root', 'PATCH users/late', { grant: { manage: ['amqp.typo.*'] } });
+    await closed;
+    await (await connect(`amqp://late:${password}@${hostOf('amqp')}/typo`)).close();
+    expect((await management('root', 'GET vhosts')).text).toContain('"name":"typo"');
   });
 });

@@ -31,6 +31,18 @@ const take = (name: string) =>
   call(`POST queues/%2F/${name}/get`, { count: 1, ackmode: 'ack_requeue_false', encoding: 'auto' });
 const message = { properties: {}, routing_key: '$a', payload: 'x', payload_encoding: 'string' };
 const user = call('PUT users/$a', { password: '$secret', tags: '' });
+const WHOLE_BROKER = 'all amqp, all polymq.admin';
+
+/** The same for RabbitMQ's users and their permissions, which the access rules do not limit. */
+function ofUsers(path: string, body: object, lists: string) {
+  const put = call(`PUT ${path}`, body);
+  return [
+    guarded(WHOLE_BROKER, put, user),
+    ...administered(gets(lists), user, put),
+    guarded(WHOLE_BROKER, call(`DELETE ${path}`), user, put),
+  ];
+}
+
 const vhost = call('PUT vhosts/$b', {});
 const topicPermission = { exchange: 'x', write: '', read: '' };
 const consuming = [
@@ -170,21 +182,17 @@ export const RABBITMQ_MANAGEMENT: Protocol = {
       ],
       ...shovel,
     ),
-    ...lifeCycle(
-      'users/$b',
-      { password: '$secret', tags: '' },
-      'users users/$b users/without-permissions',
-      user,
-    ),
+    ...ofUsers('users/$b', { password: '$secret', tags: '' }, 'users users/$b users/without-permissions'),
     ...lifeCycle('user-limits/$a/max-channels', { value: 5 }, 'user-limits user-limits/$a', user),
     ...Object.entries({
       permissions: { configure: '', write: '', read: '' },
       'topic-permissions': topicPermission,
     }).flatMap(([list, body]) =>
-      lifeCycle(`${list}/%2F/$a`, body, `${list} users/$a/${list} vhosts/%2F/${list} ${list}/%2F/$a`, user),
+      ofUsers(`${list}/%2F/$a`, body, `${list} users/$a/${list} vhosts/%2F/${list} ${list}/%2F/$a`),
     ),
-    ...administered(
-      [call('DELETE topic-permissions/%2F/$a/x')],
+    guarded(
+      WHOLE_BROKER,
+      call('DELETE topic-permissions/%2F/$a/x'),
       user,
       call('PUT topic-permissions/%2F/$a', topicPermission),
     ),

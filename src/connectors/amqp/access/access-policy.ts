@@ -57,15 +57,17 @@ export interface AccessPolicy {
    */
   watch(identity: Identity, secret: string | undefined, over: (reason: string) => void): () => void;
   mayOpen(identity: Identity, vhost: string): boolean;
+  /** False if the broker's access rules give the user no right to anything in the virtual host. */
+  hasRightIn(identity: Identity, vhost: string): boolean;
   /** Whether `AUTHORIZATION_ISOLATE_USERS` applies to the user. Absent: it does not. */
   isolates?(identity: Identity): boolean;
   /** `resource`: name of a queue or exchange; the default exchange is `amq.default`. */
   allows(identity: Identity, vhost: string, permission: Asked, resource: string): boolean;
   /**
    * The user's tags in the management API: those stored with the user, or those derived from the
-   * broker's access rules.
+   * broker's access rules. With `vhost`, the tags that hold in that virtual host.
    */
-  managementTags(identity: Identity): readonly string[];
+  managementTags(identity: Identity, vhost?: string): readonly string[];
   /** Whether the broker's rules allow it, whatever the user's RabbitMQ permissions say. */
   rulesAllow(identity: Identity, vhost: string, permission: Asked, resource: string): boolean;
   /**
@@ -103,6 +105,7 @@ export const FREE_ACCESS: AccessPolicy = {
   refresh: () => true,
   watch: () => () => undefined,
   mayOpen: () => true,
+  hasRightIn: () => true,
   allows: () => true,
   rulesAllow: () => true,
   managementTags: ({ tags }) => tags,

@@ -81,12 +81,15 @@ export class ConnectorAccess implements AccessPolicy {
   }
 
   mayOpen(identity: Identity, vhost: string): boolean {
-    const { clients, mapping } = this.#options;
-    // Opening a virtual host creates it.
-    const needsRight = vhost !== '/' && this.isolates(identity);
-    if (needsRight && !clients.clientOf(principalIn(identity)).reaches(mapping.ruleChannel(vhost, '')))
-      return false;
+    if (vhost !== '/' && this.isolates(identity) && !this.hasRightIn(identity, vhost)) return false;
     return !this.#hasPermissions(identity) || this.#options.local.mayOpen(identity, vhost);
+  }
+
+  hasRightIn(identity: Identity, vhost: string): boolean {
+    const { clients, mapping } = this.#options;
+    return (
+      isImported(identity) || clients.clientOf(principalIn(identity)).reaches(mapping.ruleChannel(vhost, ''))
+    );
   }
 
   allows(identity: Identity, vhost: string, asked: Asked, resource: string): boolean {
@@ -130,15 +133,16 @@ export class ConnectorAccess implements AccessPolicy {
 
   /**
    * A stored user has the tags that an administrator gave them. Without users, or with tokens, the
-   * access rules decide who is an administrator.
+   * access rules decide who is an administrator, and who sets the policies of a virtual host.
    */
-  managementTags(identity: Identity): readonly string[] {
-    const { clients, local } = this.#options;
+  managementTags(identity: Identity, vhost?: string): readonly string[] {
+    const { clients, local, mapping } = this.#options;
     if (local.enforced && this.#hasPermissions(identity)) return identity.tags;
-    const channel = 'amqp' as ChannelName;
     const client = clients.clientOf(principalIn(identity));
-    const all = ACCESSES.every((access) => client.may({ kind: 'queue', access, channel }));
-    return [all ? 'administrator' : 'management'];
+    const hasAll = (channel: ChannelName): boolean =>
+      ACCESSES.every((access) => client.may({ kind: 'queue', access, channel }));
+    if (hasAll('amqp' as ChannelName)) return ['administrator'];
+    return [vhost !== undefined && hasAll(mapping.wholeVhost(vhost)) ? 'policymaker' : 'management'];
   }
 
   allowsAnyQueue(identity: Identity, vhost: string): boolean {

@@ -13,7 +13,7 @@ export function importedUserList(broker: Broker): ImportedUserList {
   }
   return {
     howToChange:
-      "was imported from RabbitMQ. Change it in RabbitMQ's management API on this broker, or replace it with `polymq users add`",
+      "is a RabbitMQ user. Change it in RabbitMQ's management API on this broker, or replace it with `polymq users add`",
     list() {
       const vhosts = new Map<string, string[]>();
       for (const { user, vhost } of local.permissions)

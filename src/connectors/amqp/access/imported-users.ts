@@ -11,7 +11,7 @@ import { isPlainName, nameOf } from '../../../core/access/principal.js';
 
 /** Ends the principal of an imported user. No token gives it, because a token's groups do not repeat. */
 const MARK = '\0\0';
-const WHOLE_BROKER = 'polymq.admin' as ChannelName;
+export const WHOLE_BROKER = 'polymq.admin' as ChannelName;
 
 interface Parts {
   readonly local: LocalAccess;
@@ -26,7 +26,7 @@ export function isImported({ principal }: Pick<Identity, 'principal'>): boolean 
   return principal?.endsWith(MARK) === true;
 }
 
-/** The users that came from RabbitMQ's definitions. See ADR-0080. */
+/** The users that came from RabbitMQ's definitions or through its management API. See ADR-0080. */
 export class ImportedUsers {
   readonly #parts: Parts;
 
@@ -95,7 +95,7 @@ export class ImportedUsers {
       return 'the broker has its own user of this name, which keeps its password and rights';
     return caller === undefined || this.#administers(caller)
       ? undefined
-      : 'only an administrator of the whole broker can import or change it';
+      : 'only an administrator of the whole broker can create or change it';
   }
 
   #administers(caller: Identity): boolean {

@@ -24,7 +24,7 @@ export interface UserRecord {
   readonly passwordHash: string;
   readonly hashing: string;
   readonly tags: readonly string[];
-  /** Set by an upload of definitions (`open`) or a migration, and `secured` if the broker had its own users then. See `ImportedUsers`. */
+  /** Set by an upload of definitions (`open`) or a migration, and `secured` by these or a request if the broker had its own users then. See `ImportedUsers`. */
   readonly imported?: 'open' | 'migrated' | 'secured' | undefined;
 }
 
@@ -63,6 +63,7 @@ export class LocalAccess implements Omit<
   AccessPolicy,
   | 'asksAlways'
   | 'watch'
+  | 'hasRightIn'
   | 'whileReadable'
   | 'managementTags'
   | 'sees'

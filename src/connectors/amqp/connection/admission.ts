@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Identity } from '../model/clients.js';
-import type { Vhost } from '../topology/vhost.js';
+import { Vhost } from '../topology/vhost.js';
 import { ReplyError } from '../wire/reply.js';
 import type { ConnectionContext } from './context.js';
 import { QuotaExceeded } from '../../kit/quotas/quota.js';
@@ -15,7 +15,8 @@ export function admitToVhost(
 ): Vhost {
   if (!access.mayOpen(identity, name))
     throw new ReplyError(530, `access to vhost '${name}' refused for user '${identity.user}'`);
-  if (name !== '/' && topology.vhosts.known(name) === undefined) {
+  const isNew = name !== '/' && topology.vhosts.known(name) === undefined;
+  if (isNew) {
     // A name that is refused anyway is no point of strict mode.
     topology.mapping.vhostSegment(name);
     strict.hit(
@@ -31,6 +32,8 @@ export function admitToVhost(
   } catch (caught) {
     throw caught instanceof QuotaExceeded ? new ReplyError(530, caught.message) : caught;
   }
+  // Unless users are isolated, every login may connect. One that can do nothing there gets an empty stand-in, which is not kept.
+  if (isNew && !access.hasRightIn(identity, name)) return new Vhost(name);
   // This creates the virtual host, so it comes after the checks.
   return topology.vhosts.open(name);
 }

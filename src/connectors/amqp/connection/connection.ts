@@ -21,6 +21,7 @@ import { Handshake } from './handshake.js';
 import { type HeartbeatLine, Heartbeat } from './heartbeat.js';
 import { type ConnectionEndpoints, type ConnectionInfo, endpointsOf } from './connection-info.js';
 import { type SessionLine, OpenSession } from './open-session.js';
+import { LOGIN_FRAME_BYTES } from '../../../transport/net/credentials.js';
 import { LoginLease } from './login-lease.js';
 import { Outbound } from './outbound.js';
 import type { PeerSocket } from './peer-socket.js';
@@ -102,6 +103,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       new ContentBudget(context.bodies, this),
     );
     this.#parser = new FrameParser(this.#reader);
+    this.#parser.setFrameMax(LOGIN_FRAME_BYTES);
     this.#handshake = new Handshake({
       config: context.config,
       strict: context.strict,
@@ -408,7 +410,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       this.#phase = 'running';
       this.context.connections.set(this.connectionId, this);
       this.#loginDeadline.end();
-      this.#login = new LoginLease(this.context.access, session.identity, (reason) =>
+      this.#login = new LoginLease(this.#session, (reason) =>
         this.closeConnection(new ReplyError(320, reason), undefined),
       );
       this.#login.begin(session.secret);

@@ -1,5 +1,6 @@
 import type { AccessPolicy } from '../access/access-policy.js';
 import type { Identity } from '../model/clients.js';
+import type { SessionBase } from './session-base.js';
 
 /**
  * Watches the credentials that a client sent last, and calls `onOver` with the reason when they are
@@ -9,13 +10,19 @@ export class LoginLease {
   readonly #access: AccessPolicy;
   readonly #identity: Identity;
   readonly #onOver: (reason: string) => void;
+  readonly #forgetRights: (() => void) | undefined;
   #forget: () => void = () => undefined;
   #ended = false;
 
-  constructor(access: AccessPolicy, identity: Identity, onOver: (reason: string) => void) {
+  constructor({ access, clients, identity, topology, vhost }: SessionBase, onOver: (reason: string) => void) {
     this.#access = access;
     this.#identity = identity;
     this.#onOver = onOver;
+    if (topology.vhosts.known(vhost.name) === vhost) return;
+    // Nothing may be declared in the stand-in that `admitToVhost` gives a user without rights.
+    this.#forgetRights = clients.watch(() => {
+      if (access.hasRightIn(identity, vhost.name)) onOver("the user's rights have changed");
+    });
   }
 
   /** `secret` is undefined when the client sent none (EXTERNAL). */
@@ -38,6 +45,7 @@ export class LoginLease {
 
   end(): void {
     this.#ended = true;
+    this.#forgetRights?.();
     this.#forget();
   }
 }

@@ -1,6 +1,7 @@
 import type { Table } from '../../../input/schemas/read.js';
 import { principalIn } from '../access/access-policy.js';
 import type { Identity, ListedClient, Wants, Suffice } from '../model/clients.js';
+import { isImported } from '../access/imported-users.js';
 import type { LocalAccess } from '../access/local-access.js';
 import { recount } from '../channel/remote-queue.js';
 import type { Binding } from '../model/types.js';
@@ -87,13 +88,24 @@ export class Api {
     return tags.some((tag) => TAGS.includes(tag)) ? { ...identity, tags } : undefined;
   }
 
-  /** Throws 401 unless the user has the tag, or is an administrator. */
-  requireTag(identity: Identity, tag: Tag): void {
-    if (identity.tags.includes(tag) || identity.tags.includes('administrator')) return;
-    this.context.clients
+  /** Whether the user has the tag or is an administrator. Without `vhost`, a tag counts only if it holds everywhere. */
+  hasTag(identity: Identity, tag: Tag, vhost?: string): boolean {
+    const tags = vhost === undefined ? identity.tags : this.context.access.managementTags(identity, vhost);
+    return tags.includes(tag) || tags.includes('administrator');
+  }
+
+  /** Throws 401 unless the user `hasTag`. */
+  requireTag(identity: Identity, tag: Tag, vhost?: string): void {
+    if (this.hasTag(identity, tag, vhost)) return;
+    const { clients, importedUsers, topology } = this.context;
+    const channel = vhost === undefined ? channelName('amqp') : topology.mapping.wholeVhost(vhost);
+    clients
       .clientOf(principalIn(identity), identity.origin)
-      .noteRefusal({ kind: 'queue', access: 'manage', channel: channelName('amqp') });
-    throw notAuthorised(NOT_AUTHORISED);
+      .noteRefusal({ kind: 'queue', access: 'manage', channel });
+    const hasRights = importedUsers.standing === 'secured' && !isImported(identity);
+    throw notAuthorised(
+      hasRights ? `${NOT_AUTHORISED}: this needs read, write and manage on '${channel}'` : NOT_AUTHORISED,
+    );
   }
 
   /** Whether the user may see other users' connections, channels and consumers. */

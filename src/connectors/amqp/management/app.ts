@@ -58,7 +58,10 @@ export async function managementApp(api: Api): Promise<{ readonly app: FastifyIn
       url: `/api/${route.path.map((part, i) => (part === ':' ? `:part${i}` : part)).join('/')}`,
       onRequest: (request, _, done) => {
         const { needs } = route.rights;
-        if (typeof needs === 'string') api.requireTag(request.getDecorator<Login>('login').identity, needs);
+        // The path of a policy begins with its virtual host.
+        const [vhost] = needs === 'policymaker' ? parametersOf(request) : [];
+        if (typeof needs === 'string')
+          api.requireTag(request.getDecorator<Login>('login').identity, needs, vhost);
         done();
       },
       handler: async (request, reply) => {
@@ -103,7 +106,7 @@ async function callOf(
   request: FastifyRequest,
 ): Promise<ApiCall> {
   const login = request.getDecorator<Login>('login');
-  const parameters = Object.values(request.params as Record<string, string>);
+  const parameters = parametersOf(request);
   if (method === 'GET') await api.recount([path[0] ?? '', ...parameters], login.identity);
   const { headers } = request.raw;
   return {
@@ -116,6 +119,10 @@ async function callOf(
     ),
     headers: { reason: headers['x-reason']?.toString() },
   };
+}
+
+function parametersOf({ params }: FastifyRequest): readonly string[] {
+  return Object.values(params as Record<string, string>);
 }
 
 function noRoute(app: FastifyInstance, url: string): HttpError {

@@ -5,8 +5,9 @@ import type { VhostRecord } from '../topology/records.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Api } from './api.js';
 import type { ApiCall } from './routes/route.js';
-import { notAuthorised } from './http-error.js';
-import { isImported } from '../access/imported-users.js';
+import { badRequest, notAuthorised, notFound } from './http-error.js';
+import { principalIn } from '../access/access-policy.js';
+import { isImported, WHOLE_BROKER } from '../access/imported-users.js';
 
 export const SALT_BYTES = 4;
 
@@ -61,18 +62,45 @@ export function permissionsSeenBy(api: Api, { identity }: Caller): readonly Perm
 export async function keepUser(api: Api, call: ApiCall, user: UserRecord): Promise<void> {
   if (!api.context.access.enforced) await storeCaller(api, call);
   requireChangeable(api, call, user.name);
-  await api.users.putUser({ ...user, imported: api.users.user(user.name)?.imported });
+  const { context, users } = api;
+  // A stored user who cannot log in must not pass its permissions on to this one.
+  if (isDormant(api, user.name)) await users.removeUser(user.name);
+  const isSecured = context.importedUsers.standing === 'secured';
+  await users.putUser({ ...user, imported: isSecured ? 'secured' : users.user(user.name)?.imported });
 }
 
-/** The access rules do not limit an imported user, so whoever they limit must not change one. Throws 401. */
-export function requireChangeable(
-  { context: { importedUsers }, users }: Api,
-  { identity }: ApiCall,
-  name = '',
-): void {
-  const obstacle =
-    users.user(name)?.imported === 'secured' ? importedUsers.obstacle(name, identity) : undefined;
-  if (obstacle !== undefined) throw notAuthorised(`Cannot change user '${name}': ${obstacle}`);
+/** Whether the broker has authentication of its own, and no user of RabbitMQ's can log in with this name. */
+export function isDormant({ context: { importedUsers } }: Api, name: string): boolean {
+  return importedUsers.standing === 'secured' && !importedUsers.isAdmitted(name);
+}
+
+/**
+ * The access rules do not limit RabbitMQ's users, so whoever they limit must not change one. Throws 401 then, and 400 if such a user could
+ * not log in. RabbitMQ's tools show the reason of a 400, but not that of a 401.
+ */
+function requireChangeable({ context }: Api, { identity }: ApiCall, name: string): void {
+  const { clients, importedUsers } = context;
+  const obstacle = importedUsers.obstacle(name, identity);
+  if (obstacle === undefined) return;
+  const reason = `Cannot create or change user '${name}': ${obstacle}`;
+  if (importedUsers.obstacle(name, undefined) !== undefined) throw badRequest(reason);
+  clients
+    .clientOf(principalIn(identity), identity.origin)
+    .noteRefusal({ kind: 'queue', access: 'manage', channel: WHOLE_BROKER });
+  throw notAuthorised(reason);
+}
+
+/** For deleting a user or its permissions. Any administrator may clear away what was never in force. */
+export function requireRevocable(api: Api, call: ApiCall, name = ''): void {
+  if (api.users.user(name)?.imported === 'secured') requireChangeable(api, call, name);
+}
+
+/** Throws unless the caller can give this user a permission that takes effect. */
+export function requireGrantable(api: Api, call: ApiCall, name: string): void {
+  requireChangeable(api, call, name);
+  if (!knowsUser(api, call, name)) throw notFound();
+  if (isDormant(api, name))
+    throw badRequest(`User '${name}' cannot log in to this secured broker. Create it again first`);
 }
 
 /** Stores the caller as a user who keeps all permissions. */

@@ -85,6 +85,11 @@ export class QueueChannelMapping {
     }
   }
 
+  /** Stands for every name in a virtual host. No channel has a `*`, so a right matches this only with a final wildcard. */
+  wholeVhost(vhost: string): ChannelName {
+    return `${this.ruleChannel(vhost, '')}*` as ChannelName;
+  }
+
   /** Tells `onRelaxed` if strict names would refuse this new virtual host or queue. */
   noteNew(vhost: string, queue?: string): void {
     const { strict, defaultVhost, onRelaxed } = this.#rules;

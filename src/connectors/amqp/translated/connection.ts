@@ -102,9 +102,7 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
     const settings = { vhost, capabilities: CAPABILITIES, channelMax: CHANNEL_NUMBER_MAX };
     this.session = new OpenSession(this, { ...login, ...settings });
     context.connections.set(this.connectionId, this);
-    this.#login = new LoginLease(context.access, login.identity, (reason) =>
-      this.closeConnection(new ReplyError(320, reason)),
-    );
+    this.#login = new LoginLease(this.session, (reason) => this.closeConnection(new ReplyError(320, reason)));
     this.#login.begin(login.secret);
   }
 

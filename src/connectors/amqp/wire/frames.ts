@@ -14,10 +14,7 @@ export const FRAME_OVERHEAD = FRAME_HEADER_BYTES + 1;
 /** The smallest maximum a peer may ask for. */
 export const FRAME_MIN_SIZE = 4096;
 
-/**
- * The largest frame before tuning. The standard's 4096 bytes are too few for a login with a large
- * token, so RabbitMQ 4.1 allows 8192.
- */
+/** The largest frame until `setFrameMax` is called, as in RabbitMQ 4.1. */
 export const FRAME_START_SIZE = 8192;
 
 /** Class and method id at the beginning of a method frame's payload. */

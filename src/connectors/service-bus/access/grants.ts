@@ -1,4 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
+import { TOKEN_CHARS_MAX } from '../../../transport/net/credentials.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
 import { tokenOf } from '../../kit/access/identity.js';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
@@ -15,7 +16,6 @@ import {
 } from './keys.js';
 import { scopeOfPath, scopeOfUri } from './scopes.js';
 
-export const TOKEN_CHARS_MAX = 16_384;
 /** The scopes and keys for which one connection may hold a token at a time. */
 export const GRANTS_MAX = 10_000;
 

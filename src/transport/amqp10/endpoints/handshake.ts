@@ -1,3 +1,4 @@
+import { LOGIN_FRAME_BYTES } from '../../net/credentials.js';
 import { isOutage } from '../../../core/errors.js';
 import type { Sasl } from '../dialect.js';
 import {
@@ -37,7 +38,7 @@ export class Handshake {
   /** Takes one header or frame. False: it has not arrived. After a promise, nothing may be read until that resolves. */
   step(reader: FrameReader, frameBytesMax: number): boolean | Promise<void> {
     if (this.#expects === 'init' || this.#expects === 'response') {
-      const frame = reader.frame(frameBytesMax);
+      const frame = reader.frame(Math.max(frameBytesMax, LOGIN_FRAME_BYTES));
       return frame !== undefined && this.#onFrame(frame);
     }
     const header = reader.protocolHeader();

@@ -5,7 +5,7 @@ import { principalIn } from '../../access/access-policy.js';
 import type { UserRecord } from '../../access/local-access.js';
 import type { Api } from '../api.js';
 import { read, tagList, text } from '../json-input.js';
-import { SALT_BYTES, storeCaller, type Caller } from '../known-users.js';
+import { SALT_BYTES, isDormant, storeCaller, type Caller } from '../known-users.js';
 import { limitValues } from '../routes/limits.js';
 import { TOPIC_PATTERNS, userOf } from '../routes/users.js';
 import { PATTERNS } from '../routes/vhosts.js';
@@ -46,7 +46,8 @@ export class UsersImport {
   async #prepare(name: string): Promise<void> {
     this.#names.add(name);
     if (this.#caller.via === 'configuration') return;
-    if (this.#cannotLogIn(name) && this.#obstacle(name) === undefined) await this.#api.users.removeUser(name);
+    if (isDormant(this.#api, name) && this.#obstacle(name) === undefined)
+      await this.#api.users.removeUser(name);
   }
 
   async #permission(item: Table): Promise<void> {
@@ -110,14 +111,9 @@ export class UsersImport {
   #accepts(kind: Skipped['kind'], item: Table, name: string): boolean {
     const obstacle = this.#obstacle(name);
     if (obstacle !== undefined) this.#skip(kind, item, name, obstacle);
-    else if (!this.#names.has(name) && this.#cannotLogIn(name))
+    else if (!this.#names.has(name) && isDormant(this.#api, name))
       this.#skip(kind, item, name, 'it has no effect until a user of this name is imported');
     return obstacle === undefined;
-  }
-
-  #cannotLogIn(name: string): boolean {
-    const { importedUsers } = this.#api.context;
-    return importedUsers.standing === 'secured' && !importedUsers.isAdmitted(name);
   }
 
   #obstacle(name: string): string | undefined {

@@ -3,8 +3,12 @@ import { isJsonTooDeep } from '../../../../base/json-depth.js';
 import { isObject } from '../../../../base/json.js';
 import { requireRegex } from '../../../../base/regex/bounded-regex.js';
 import { readShape, type Table } from '../../../../input/schemas/read.js';
+import { inSlices } from '../../../../base/slices.js';
+import { requirePermission } from '../../access/permissions.js';
+import { belongsToAnother } from '../../channel/private-queues.js';
+import { AMQP_LIMITS } from '../../config.js';
 import { definitionProblem, erlangTerm } from '../../mapping/policy-definition.js';
-import { type Policy, type PolicySide, APPLY_TO } from '../../topology/policy-set.js';
+import { type Policy, type PolicySide, APPLY_TO, PolicySet } from '../../topology/policy-set.js';
 import type { PolicyDefinition } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import type { Api } from '../api.js';
@@ -40,19 +44,45 @@ function routesOf(api: Api, path: string, side: PolicySide): readonly Route[] {
     route('PUT', `${path}/:/:`, change, async (call) => {
       const [vhostName, name = ''] = call.parameters;
       const vhost = api.vhost(vhostName, call.identity);
-      const status = vhost.policies.get(side, name) === undefined ? 201 : 204;
+      const before = vhost.policies.get(side, name);
       const policy = policyOf(name, call.body, side);
+      await checkTeamChange(api, call, vhost, [before, policy]);
       CHANGE_POLICY.each.redirection(api.context.access, call.identity, vhost, policy);
       checkMirroring(api, policy);
       await api.context.topology.policies.put(vhost, side, policy);
-      return { status };
+      return { status: before === undefined ? 201 : 204 };
     }),
     route('DELETE', `${path}/:/:`, change, async (call) => {
       const { vhost, policy } = known(api, side, call);
+      await checkTeamChange(api, call, vhost, [policy, undefined]);
       await api.context.topology.policies.remove(vhost, side, policy.name);
       return {};
     }),
   ];
+}
+
+/** For a user who sets policies through its rights to the virtual host. An alias there may lead to another team's queue. */
+async function checkTeamChange(
+  api: Api,
+  { identity }: ApiCall,
+  vhost: Vhost,
+  [before, after]: readonly [Policy | undefined, Policy | undefined],
+): Promise<void> {
+  if (api.hasTag(identity, 'policymaker')) return;
+  if (before === undefined && vhost.policies.all('user').length >= AMQP_LIMITS.teamPolicies)
+    throw badRequest(`vhost '${vhost.name}' has reached its limit of ${AMQP_LIMITS.teamPolicies} policies`);
+  const changed = new PolicySet();
+  if (before !== undefined) changed.put('user', { ...before, name: 'before' });
+  if (after !== undefined) changed.put('user', { ...after, name: 'after' });
+  const client = api.client(vhost, identity);
+  await inSlices([...vhost.queues.values()], ({ name, type }) => {
+    // The private queues of the team's applications count as its own.
+    if (changed.ofQueue(name, type).user !== undefined && !belongsToAnother(client, name))
+      requirePermission(client, 'configure', 'queue', name);
+  });
+  await inSlices([...vhost.exchanges.keys()], (name) => {
+    if (changed.ofExchange(name).user !== undefined) requirePermission(client, 'configure', 'exchange', name);
+  });
 }
 
 function checkMirroring(api: Api, { name, definition }: Policy): void {
@@ -77,7 +107,7 @@ function known(
   const policy = vhost.policies.get(side, name);
   if (policy === undefined) throw notFound();
   if (!policiesSeen(api, call, vhost, side).some((one) => one.name === name))
-    api.requireTag(call.identity, 'policymaker');
+    api.requireTag(call.identity, 'policymaker', vhost.name);
   return { vhost, policy };
 }
 
@@ -85,7 +115,8 @@ function known(
 function policiesSeen(api: Api, { identity }: ApiCall, vhost: Vhost, side: PolicySide): readonly Policy[] {
   const { access } = api.context;
   const all = vhost.policies.all(side);
-  if (!access.asksAlways || api.monitors(identity) || identity.tags.includes('policymaker')) return all;
+  if (!access.asksAlways || api.monitors(identity) || api.hasTag(identity, 'policymaker', vhost.name))
+    return all;
   const applied = new Set(
     [...vhost.queues.values(), ...vhost.exchanges.values()]
       .filter(({ name }) => access.sees(identity, vhost.name, name))

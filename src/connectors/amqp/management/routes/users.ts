@@ -8,10 +8,12 @@ import { listed, listedPermissions } from '../views/lists.js';
 import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.js';
 import {
   SALT_BYTES,
+  isDormant,
   keepUser,
   knowsUser,
   permissionsSeenBy,
-  requireChangeable,
+  requireGrantable,
+  requireRevocable,
   userSeenBy,
   usersSeenBy,
 } from '../known-users.js';
@@ -86,7 +88,7 @@ export function userOf(name: string, values: Table, salt: Uint8Array): UserRecor
 
 async function putUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const [name = ''] = call.parameters;
-  const known = knowsUser(api, call, name);
+  const known = knowsUser(api, call, name) && !isDormant(api, name);
   api.warnIgnored(call.body, 'limits');
   if (call.body['password'] && call.body['password_hash'])
     api.context.strict.hit(
@@ -103,7 +105,7 @@ async function putUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
 async function removeUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const { name } = userNamed(api, call);
   const { access, importedUsers } = api.context;
-  if (importedUsers.isAdmitted(name)) requireChangeable(api, call, name);
+  if (importedUsers.isAdmitted(name)) requireRevocable(api, call, name);
   if (!access.enforced || (api.users.userCount === 1 && importedUsers.standing === 'open'))
     throw badRequest(
       'the last user cannot be removed: without any user, passwords would no longer be checked',
@@ -141,18 +143,17 @@ export function topicPermissionRoutes(api: Api): readonly Route[] {
     adminRoute('PUT', 'topic-permissions/:/:', async (call) => {
       const [vhost = '', user = ''] = call.parameters;
       api.vhost(vhost, call.identity);
-      if (!knowsUser(api, call, user)) throw notFound();
-      requireChangeable(api, call, user);
+      requireGrantable(api, call, user);
       await topics.put({ user, vhost, ...read(call.body, TOPIC_PATTERNS) });
       return { status: 201 };
     }),
     adminRoute('DELETE', 'topic-permissions/:/:', async (call) => {
-      requireChangeable(api, call, call.parameters[1]);
+      requireRevocable(api, call, call.parameters[1]);
       await topics.removeAll(isNamed(call.parameters));
       return {};
     }),
     adminRoute('DELETE', 'topic-permissions/:/:/:', async (call) => {
-      requireChangeable(api, call, call.parameters[1]);
+      requireRevocable(api, call, call.parameters[1]);
       const isMeant = isNamed(call.parameters);
       await topics.removeAll((of) => isMeant(of) && of.exchange === call.parameters[2]);
       return {};

@@ -8,7 +8,7 @@ import type { Api } from '../api.js';
 import { Firehose } from '../firehose.js';
 import { badRequest, notFound } from '../http-error.js';
 import { flagOr, read, tagList, text, textOr } from '../json-input.js';
-import { keepVhost, knowsUser, requireChangeable, permissionsSeenBy } from '../known-users.js';
+import { keepVhost, permissionsSeenBy, requireGrantable, requireRevocable } from '../known-users.js';
 import { listedPermissions, paged } from '../views/lists.js';
 import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.js';
 import { CLIENT_STATS, LENGTHS } from '../views/stats.js';
@@ -75,14 +75,13 @@ export function permissionRoutes(api: Api): readonly Route[] {
     adminRoute('PUT', 'permissions/:/:', async (call) => {
       const [vhost = '', user = ''] = call.parameters;
       api.vhost(vhost, call.identity);
-      if (!knowsUser(api, call, user)) throw notFound();
-      requireChangeable(api, call, user);
+      requireGrantable(api, call, user);
       await users.putPermission({ user, vhost, ...read(call.body, PATTERNS) });
       return { status: 201 };
     }),
     adminRoute('DELETE', 'permissions/:/:', async (call) => {
       const [vhost = '', user = ''] = call.parameters;
-      requireChangeable(api, call, user);
+      requireRevocable(api, call, user);
       await users.removePermission(user, vhost);
       return {};
     }),
