@@ -35,11 +35,12 @@ export interface RabbitMq {
   stop(): Promise<void>;
 }
 
-/** Starts the RabbitMQ that is installed under `prefix`, in a temporary folder and on free loopback ports. With `stompPort`, it serves STOMP too. */
+/** Starts the RabbitMQ that is installed under `prefix`, in a temporary folder and on free loopback ports. With `stompPort`, it serves STOMP too. `config` has further lines of rabbitmq.conf. */
 export async function startRabbitMq(
   prefix = SYSTEM_PREFIX,
   stompPort?: number,
   plugins: readonly string[] = [],
+  config: readonly string[] = [],
 ): Promise<RabbitMq> {
   const scripts = scriptsFolder(prefix);
   if (scripts === undefined) {
@@ -59,7 +60,7 @@ export async function startRabbitMq(
   const http = { ip: '127.0.0.1', port: String(managementPort) };
   const settings = Object.entries(http).map(([key, value]) => `management.tcp.${key} = ${value}\n`);
   if (stompPort !== undefined) settings.push(`stomp.listeners.tcp.1 = 127.0.0.1:${stompPort}\n`);
-  writeFileSync(join(folder.path, 'rabbitmq.conf'), settings.join(''));
+  writeFileSync(join(folder.path, 'rabbitmq.conf'), settings.join('') + config.join('\n'));
   const env = {
     PATH: [join(prefix, 'bin'), process.env['PATH'] ?? ''].join(delimiter),
     HOME: join(folder.path, 'home'),
