@@ -32,7 +32,7 @@ export const SLOW_CLIENTS = files([
 export const HEAVY = files([
   'install/{git,windows}',
   'system/browser/users',
-  'system/clients/amqp/{management-lists,migration/obstacles,rabbitmq,rabbitmqadmin,shovels}',
+  'system/clients/amqp/{going-back,management-lists,metrics,migration/obstacles,rabbitmq,rabbitmqadmin,shovels}',
   'system/clients/amqp10/clients',
   'system/clients/aws/{event-ruler,other-sdks,other-services}',
   'system/clients/gcp/*',

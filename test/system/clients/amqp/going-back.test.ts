@@ -1,0 +1,117 @@
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { Message } from 'amqplib';
+import { expect, it, onTestFinished } from 'vitest';
+import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../../interop/amqp/rabbitmq.js';
+import { spawnBroker } from '../../../support/broker/process.js';
+import { temporaryFolder } from '../../../support/harness/folder.js';
+import {
+  bodiesOf,
+  EVERYTHING,
+  fill,
+  manage,
+  numbers,
+  openChannel,
+  QUORUM,
+  startCommand,
+  takeAll,
+} from './migration/parties.js';
+
+const PAGE = join(import.meta.dirname, '../../../../docs/migrate/rabbitmq-back.md');
+const VHOST = 'eu/shop 1.ü';
+const AWKWARD = 'Orders: a/b %2F*.';
+const PROPERTIES = {
+  deliveryMode: 2,
+  userId: 'shop',
+  correlationId: 'c',
+  expiration: '3600000',
+  headers: { at: { '!': 'timestamp', value: 5 }, raw: Buffer.of(255), CC: ['copies'] },
+};
+
+it.skipIf(!rabbitMq4Installed)(
+  "the manual's commands go back to RabbitMQ from a secured broker",
+  { timeout: 600_000 },
+  async () => {
+    const folder = temporaryFolder();
+    onTestFinished(() => folder.remove());
+    const inFolder = (name: string) => join(folder.path, name);
+    await startCommand(['secure', folder.path]).exitsWith(0);
+    const polymq = await spawnBroker({
+      folder: inFolder('store'),
+      args: ['--config', inFolder('polymq.yaml')],
+      environment: {
+        CONNECTORS_AMQP_TLS_PORT: '0',
+        CONNECTORS_AMQP_DEFAULT_QUEUE_TYPE: 'quorum',
+        CONNECTORS_AMQP_MANAGEMENT_ENABLE: 'true',
+        CONNECTORS_AMQP_MANAGEMENT_PORT: '0',
+      },
+    });
+    onTestFinished(async () => void (await polymq.kill()));
+    const rabbit = await startRabbitMq(RABBITMQ_4, undefined, ['rabbitmq_shovel']);
+    onTestFinished(() => rabbit.stop(), 120_000);
+    await manage(rabbit, 'PUT', 'users/ops', { password: 'secret', tags: 'administrator' });
+
+    const password = /POLYMQ_TOKEN=admin~(\S+)/.exec(readFileSync(inFolder('admin.env'), 'utf8'))![1]!;
+    const [settings = '', ...steps] = [...readFileSync(PAGE, 'utf8').matchAll(/```sh\n(.*?)```/gs)].map(
+      ([, block]) => block!,
+    );
+    const local = settings
+      .replaceAll('admin:secret', `admin:${password}`)
+      .replace('mq.example.com:15672', `localhost:${polymq.port('amqp-management')}`)
+      .replace('mq.example.com:5671', `localhost:${polymq.port('amqps')}`)
+      .replace('old.example.com:15672', `127.0.0.1:${rabbit.managementPort}`)
+      .replace('/etc/rabbitmq', folder.path);
+    expect(local).not.toContain('example.com');
+    const run = (script: string) =>
+      promisify(execFile)('sh', ['-ec', local + script], {
+        cwd: folder.path,
+        env: { PATH: process.env['PATH'] },
+        timeout: 120_000,
+      });
+
+    const definitions = {
+      vhosts: [{ name: VHOST, default_queue_type: 'classic' }, { name: 'safe' }],
+      users: [{ name: 'shop', password: 'secret', tags: [] }],
+      permissions: ['/', VHOST].map((vhost) => ({ user: 'shop', vhost, ...EVERYTHING })),
+      policies: [{ vhost: VHOST, name: 'cap', pattern: '^quorum', definition: { 'max-length': 5000 } }],
+      queues: [{ vhost: 'safe', name: 'by-default', durable: true }],
+    };
+    await run(`curl -fsS $POLYMQ_HTTP/api/definitions -d '${JSON.stringify(definitions)}'`);
+    const ca = readFileSync(inFolder('ca.pem'));
+    const here = await openChannel(`amqps://shop:secret@127.0.0.1:${polymq.port('amqps')}`, VHOST, { ca });
+    await here.assertExchange('events', 'topic');
+    await here.assertQueue(AWKWARD);
+    await here.bindQueue(AWKWARD, 'events', 'order.*');
+    await here.assertQueue('copies');
+    await here.assertQueue('transient', { durable: false });
+    await fill(here, 'transient', numbers(2));
+    await here.assertQueue('quorum', { arguments: QUORUM });
+    await here.assertQueue('stream', { arguments: { 'x-queue-type': 'stream' } });
+    here.publish('events', 'order.paid', Buffer.from('paid'), PROPERTIES);
+    await fill(here, 'quorum', numbers(2000));
+    await fill(here, 'stream', numbers(3));
+    here.reject((await here.get('quorum')) as Message, true);
+    await here.close();
+
+    await run(steps.join(''));
+
+    const there = await openChannel(`amqp://shop:secret@127.0.0.1:${rabbit.port}`, VHOST);
+    expect(await takeAll(there, AWKWARD)).toMatchObject([
+      { fields: { exchange: '', routingKey: AWKWARD }, properties: PROPERTIES },
+    ]);
+    expect(bodiesOf(await takeAll(there, 'copies'))).toEqual(['paid']);
+    expect(bodiesOf(await takeAll(there, 'transient'))).toEqual(numbers(2));
+    const backlog = await takeAll(there, 'quorum');
+    expect(bodiesOf(backlog)).toEqual([...numbers(2000).slice(1), '0']);
+    expect(backlog.at(-1)).toMatchObject({ fields: { redelivered: false } });
+    expect(await there.checkQueue('stream')).toMatchObject({ messageCount: 0 });
+    there.publish('events', 'order.new', Buffer.from('new'));
+    await there.waitForConfirms();
+    expect(bodiesOf(await takeAll(there, AWKWARD))).toEqual(['new']);
+    expect(await manage(rabbit, 'GET', 'queues/safe/by-default')).toMatchObject({ type: 'quorum' });
+    expect(await manage(rabbit, 'GET', 'policies')).toMatchObject(definitions.policies);
+    expect(await manage(rabbit, 'GET', 'parameters/shovel')).toEqual([]);
+  },
+);
