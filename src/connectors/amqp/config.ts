@@ -131,6 +131,11 @@ export const amqpConfigSchema = v.object({
     true,
   ),
   managementPort: portSetting(15_672, 'Port of the management API.'),
+  rabbitmqMetrics: choiceSetting(
+    ['off', 'aggregated', 'per-object', 'detailed'],
+    'off',
+    "Add [RabbitMQ's metrics](monitoring.md#rabbitmqs-metrics) to `/metrics`, in the form of that endpoint of its Prometheus plug-in.",
+  ),
   definitionsFile: setting(
     v.string(),
     '',
@@ -235,6 +240,8 @@ export const AMQP_LIMITS = {
   vhosts: 10_000,
   /** The policies of a virtual host, to which only an administrator or a user with the tag `policymaker` can add more. */
   teamPolicies: 250,
+  /** The queues of one node that have series of their own among RabbitMQ's metrics. */
+  queuesWithSeries: 5_000,
   /** Consumers on one channel. */
   consumersPerChannel: 10_000,
   /** Publishes of one read are handed over in batches of at most this many messages and body bytes. */

@@ -292,7 +292,10 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async slowMetrics(): Promise<readonly MetricFamily[]> {
-    return this.#shared.shovels.metrics();
+    const own = this.#shared.shovels.metrics();
+    if (this.#shared.config.rabbitmqMetrics === 'off') return own;
+    const { rabbitMqMetrics } = await import('./management/prometheus.js');
+    return [...own, ...(await rabbitMqMetrics(this.#shared, this.#context))];
   }
 
   *#occupants(): Iterable<Occupant> {

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { of } from '../../../src/transport/amqp10/types/value.js';
+import { scrape } from '../../interop/amqp/metrics-traffic.js';
 import type { BrokerProcess } from '../../support/broker/process.js';
 import { LinkClient } from '../../support/clients/amqp10-links.js';
 import {
@@ -20,7 +21,10 @@ describe.skipIf(natsMissing !== undefined)('AMQP clients of three nodes', () => 
   let a: BrokerProcess, b: BrokerProcess, c: BrokerProcess;
   beforeAll(async () => {
     nodes = new AmqpNodes(await startNats());
-    [a, b, c] = await nodes.startThree({ NATS_LEASE_MS: '10000' });
+    [a, b, c] = await nodes.startThree({
+      NATS_LEASE_MS: '10000',
+      CONNECTORS_AMQP_RABBITMQ_METRICS: 'per-object',
+    });
   });
   afterAll(() => nodes.stop());
   const three = (vhost = '') => Promise.all([clientOf(a, vhost), clientOf(b, vhost), clientOf(c, vhost)]);
@@ -57,6 +61,30 @@ describe.skipIf(natsMissing !== undefined)('AMQP clients of three nodes', () => 
     await z.channel.close();
     expect(await hasQueue(a, 'brief')).toBe(false);
     expect((await manage(b, 'exchanges/%2F/brief')).status).toBe(404);
+  });
+
+  it("appear once in RabbitMQ's metrics, with a queue on the node that leads it", async () => {
+    const [x, y] = await three();
+    const queue = await nodes.queueAt(c, x);
+    const read = async () => {
+      const all = await Promise.all(
+        [a, b, c].map((node) => scrape(`http://127.0.0.1:${node.port('api')}/metrics`)),
+      );
+      return (key: string) => all.map((series) => series[`rabbitmq_${key}`]);
+    };
+    const received = 'global_messages_received_total{protocol="amqp091"}';
+    const [onA = 0, ...others] = (await read())(received);
+    await publish(x, '', queue, 'm');
+    await collect(y, queue);
+    await vi.waitFor(
+      async () => {
+        const valuesOf = await read();
+        for (const name of ['consumers', 'exchange_messages_published_total'])
+          expect(valuesOf(`queue_${name}{vhost="/",queue="${queue}"}`)).toEqual([undefined, undefined, 1]);
+        expect(valuesOf(received)).toEqual([onA + 1, ...others]);
+      },
+      { timeout: 20_000, interval: 100 },
+    );
   });
 
   it('delete a spread queue with if-empty only if it is', async () => {

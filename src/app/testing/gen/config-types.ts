@@ -956,6 +956,7 @@ export interface TestBrokerConfig {
               readonly consumerTimeoutMs?: number | undefined;
               readonly managementEnable?: boolean | undefined;
               readonly managementPort?: number | undefined;
+              readonly rabbitmqMetrics?: 'off' | 'aggregated' | 'per-object' | 'detailed' | undefined;
               readonly definitionsFile?: string | undefined;
               readonly definitions?: string | undefined;
               readonly guestLoopbackOnly?: boolean | undefined;

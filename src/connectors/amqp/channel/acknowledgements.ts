@@ -123,6 +123,7 @@ export class Acknowledgements {
   #countAck({ queue }: Unacked): void {
     this.#channel.counts.acknowledged++;
     this.#channel.host.vhost.counts.acknowledged++;
+    this.#channel.host.traffic.receiving[queue.type].acknowledged++;
     countsOf(queue).acknowledged++;
   }
 

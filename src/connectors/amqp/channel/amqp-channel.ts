@@ -265,6 +265,7 @@ export class AmqpChannel implements AckedChannel {
     const redelivered = isRedelivery(delivery, queue, config);
     this.counts.countDelivery(noAck, redelivered);
     this.host.vhost.counts.countDelivery(noAck, redelivered);
+    this.host.traffic.receiving[queue.type].countDelivery(noAck, redelivered);
     countsOf(queue).countDelivery(noAck, redelivered);
     this.host.writer.deliver(this.number, consumer.tagBytes, tag, redelivered, content);
     this.host.vhost.tracer?.delivered(this, content, queue, redelivered);

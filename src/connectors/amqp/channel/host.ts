@@ -21,6 +21,7 @@ import type { Grants } from '../../../core/access/grants.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { Retry } from '../mapping/delayed-retry.js';
 import type { Clients } from '../../kit/access/clients.js';
+import type { Traffic } from '../model/message-counts.js';
 import type { Sharing } from '../topology/sharing.js';
 
 /** The capabilities that a client announced. */
@@ -61,6 +62,7 @@ export interface ChannelHost extends SessionServices {
   /** Logs the setting that caused a refusal. Absent for clients inside the broker. */
   logRefusal?(setting: string, reason: string): void;
   readonly vhost: Vhost;
+  readonly traffic: Traffic;
   readonly writer: ClientWriter;
   /** Bytes the socket has not taken yet. */
   readonly bufferedBytes: number;

@@ -185,6 +185,7 @@ export class Channels {
 
   #admit(number: number): void {
     this.#host.vhost.churn.channels++;
+    this.#host.traffic.channels++;
     this.#host.sharing.reports.sendSoon();
     this.#host.writer.method(number, 'channel.open-ok', { reserved1: Buffer.alloc(0) });
   }

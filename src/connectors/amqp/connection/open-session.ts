@@ -36,6 +36,7 @@ export interface SessionLine {
   readonly connectionId: number;
   /** The listener under which the admin API lists the connection. Default: `amqp`. */
   readonly listener?: string;
+  readonly isAmqp10?: boolean;
   /** The client's address and port. */
   readonly address: string;
   readonly memory: Holder;
@@ -86,11 +87,12 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
 
   constructor(line: SessionLine, session: Session) {
     const { context } = line;
-    super(context, session.vhost, session.identity);
+    super(context, session.vhost, session.identity, line.isAmqp10);
     this.#line = line;
     this.faults = context.faults;
     this.strict = context.strict;
     this.vhost.churn.connections++;
+    this.traffic.connections++;
     this.sharing.reports.sendSoon();
     this.quota = context.clients.quotas?.of(session.identity.user);
     this.capabilities = session.capabilities;

@@ -1,6 +1,7 @@
 import type { SessionServices } from '../channel/host.js';
 import type { Sharing } from '../topology/sharing.js';
 import type { Vhost } from '../topology/vhost.js';
+import type { Traffic } from '../model/message-counts.js';
 import type { Identity } from '../model/clients.js';
 
 /** A user's session in one virtual host, with or without a connection. */
@@ -20,8 +21,9 @@ export abstract class SessionBase implements SessionServices {
   readonly sharing: Sharing;
   readonly vhost: Vhost;
   readonly identity: Identity;
+  readonly traffic: Traffic;
 
-  constructor(services: SessionServices, vhost: Vhost, identity: Identity) {
+  constructor(services: SessionServices, vhost: Vhost, identity: Identity, isAmqp10 = false) {
     this.broker = services.broker;
     this.grants = services.grants;
     this.clients = services.clients;
@@ -37,5 +39,6 @@ export abstract class SessionBase implements SessionServices {
     this.sharing = services.topology.sharing;
     this.vhost = vhost;
     this.identity = identity;
+    this.traffic = services.topology.traffic[isAmqp10 ? 'amqp10' : 'amqp091'];
   }
 }

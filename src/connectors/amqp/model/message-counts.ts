@@ -39,3 +39,18 @@ export interface ExchangeCounts {
 export function countsOf(queue: { counts?: MessageCounts }): MessageCounts {
   return (queue.counts ??= new MessageCounts());
 }
+
+/** What this node's clients of one protocol have done since the start. Unlike a virtual host's counts, it has nothing of other nodes. */
+export class Traffic {
+  connections = 0;
+  channels = 0;
+  /** The copies of the published messages, one for each queue. */
+  routed = 0;
+  readonly publishing = new MessageCounts();
+  /** By the type of the queue. */
+  readonly receiving = {
+    classic: new MessageCounts(),
+    quorum: new MessageCounts(),
+    stream: new MessageCounts(),
+  };
+}

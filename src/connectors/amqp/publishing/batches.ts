@@ -237,6 +237,7 @@ export class Batches {
       if (number > 0 && isStored) {
         channel.counts.confirmed++;
         this.#host.vhost.counts.confirmed++;
+        channel.host.traffic.publishing.confirmed++;
       }
       if (publishes[i + 1]?.channel !== channel) channel.confirms?.flush();
       channel.publishEnded();

@@ -67,13 +67,15 @@ function wireContent({ publish, read, body }: Published): Content {
 
 /** Counts a publish for the management API. `exchange` is undefined for the default exchange. */
 function countPublish(channel: AmqpChannel, exchange: Exchange | undefined, copies: number): void {
-  const { vhost } = channel.host;
+  const { traffic, vhost } = channel.host;
   const counts =
     exchange === undefined ? vhost.defaultExchangeCounts : (exchange.counts ??= { in: 0, out: 0 });
   counts.in++;
   counts.out += copies;
   channel.counts.published++;
   vhost.counts.published++;
+  traffic.publishing.published++;
+  traffic.routed += copies;
 }
 
 /** Checks and routes the publishes of one connection, and makes a copy for each queue. `Batches` then stores and confirms them. */
@@ -205,6 +207,7 @@ export class Publisher {
     const count = content.publish.args.mandatory ? 'returned' : 'dropped';
     channel.counts[count]++;
     this.#host.vhost.counts[count]++;
+    channel.host.traffic.publishing[count]++;
   }
 
   /** Sends a mandatory publish that nobody took back to its client. During a resource alarm, it is sent afterwards. */

@@ -26,6 +26,7 @@ import {
   isDelayed,
 } from '../model/types.js';
 import type { Vhost } from './vhost.js';
+import { Traffic } from '../model/message-counts.js';
 import { Vhosts } from './vhosts.js';
 import type { InternalSubscriptions } from './internal-subscriptions.js';
 import type { Change } from '../../../core/registry/types.js';
@@ -58,6 +59,8 @@ export class Topology {
   readonly #broker: Broker;
   readonly mapping: QueueChannelMapping;
   readonly vhosts: Vhosts;
+  /** By RabbitMQ's names of the protocols. As there, STOMP counts as AMQP 0-9-1. */
+  readonly traffic = { amqp091: new Traffic(), amqp10: new Traffic() };
   readonly #locks = new NameLocks();
   readonly #unwatch: (() => void)[] = [];
 

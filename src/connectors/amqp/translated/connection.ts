@@ -110,6 +110,10 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
     return this.#line.listener;
   }
 
+  get isAmqp10(): boolean {
+    return this.#line.containerId !== undefined;
+  }
+
   get isMoving(): SessionLine['isMoving'] {
     return this.#line.isMoving;
   }

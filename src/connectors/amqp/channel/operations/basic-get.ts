@@ -17,11 +17,11 @@ import { countsOf } from '../../model/message-counts.js';
  * it.
  */
 export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get'>): Promise<void> {
-  const { broker, faults, identity, topology, writer } = channel.host;
+  const { broker, faults, identity, topology, traffic, vhost, writer } = channel.host;
   const name = queueName(channel, args.queue);
   const grant = grantRead(channel.host, name);
   const queue = usableQueue(channel, name);
-  refuseGet(queue, channel.host.vhost.name);
+  refuseGet(queue, vhost.name);
   topology.touch(queue);
   const request: ReceiveRequest = {
     channel: queue.channel,
@@ -33,7 +33,7 @@ export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get
   };
   const [delivery] = await (faults?.calls.receive(grant, request) ?? grant.receive(request));
   const redelivered = delivery !== undefined && isRedelivery(delivery, queue, channel.host.config);
-  for (const counts of [channel.counts, channel.host.vhost.counts, countsOf(queue)])
+  for (const counts of [channel.counts, vhost.counts, traffic.receiving[queue.type], countsOf(queue)])
     counts.countGet(args.noAck, delivery && redelivered);
   if (delivery === undefined) {
     channel.answer('basic.get-empty', { reserved1: '' });

@@ -170,7 +170,7 @@ async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
     dispatchMode: { kind: 'lease', leaseMs: 0 },
   });
   await recount(broker, [queue.channel]);
-  for (const counts of [vhost.counts, countsOf(queue)]) {
+  for (const counts of [vhost.counts, client.traffic.receiving[queue.type], countsOf(queue)]) {
     for (const { redelivered } of deliveries) counts.countGet(mode === 'ack_requeue_false', redelivered);
     if (deliveries.length < count) counts.countGet(false, undefined);
   }
