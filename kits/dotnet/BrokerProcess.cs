@@ -8,7 +8,33 @@ namespace Polymq.Testing;
 
 /// <summary>The line that the broker prints when it is ready.</summary>
 internal sealed record Ready(
-    Dictionary<string, string> Env, Dictionary<string, string> Endpoints, Dictionary<string, int> Ports);
+    Dictionary<string, string> Env, Dictionary<string, string> Endpoints, Dictionary<string, int> Ports, Pause? KeepOpen);
+
+/// <summary>What POLYMQ_KEEP_OPEN_SECONDS asks for after a failure.</summary>
+internal sealed record Pause(int Seconds, string Notice)
+{
+    private static int _count;
+
+    public async Task WaitOnceAsync(CancellationToken cancellationToken)
+    {
+        if (Interlocked.Increment(ref _count) > 1)
+            return;
+        Console.Error.WriteLine(Notice);
+        try
+        {
+            // `dotnet test` hides the tests' output.
+            var terminal = OperatingSystem.IsWindows() ? @"\\.\CONOUT$" : "/dev/tty";
+            using var stream = new FileStream(terminal, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+            stream.Write(Encoding.UTF8.GetBytes(Notice));
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or NotSupportedException)
+        {
+            // There is no terminal.
+        }
+        await Task.Delay(TimeSpan.FromSeconds(Seconds), cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}
 
 /// <summary>Runs <c>polymq dev --private</c>, which exits when its standard input closes, even after a SIGKILL here.</summary>
 internal sealed class BrokerProcess
@@ -101,5 +127,6 @@ internal sealed class BrokerProcess
     }
 
     private static bool IsIgnoredVariable(string name) =>
-        name == "NODE_OPTIONS" || name.EndsWith("_PROXY", StringComparison.OrdinalIgnoreCase);
+        name.Equals("NODE_OPTIONS", StringComparison.OrdinalIgnoreCase)
+        || name.EndsWith("_PROXY", StringComparison.OrdinalIgnoreCase);
 }

@@ -141,6 +141,13 @@ public sealed class TestBroker : IAsyncDisposable
         _process.ClearLog();
     }
 
+    /// <summary>
+    /// Call it after a failed test, as a failed wait does. With POLYMQ_KEEP_OPEN_SECONDS, the first call prints the link
+    /// to the traces, and waits that long.
+    /// </summary>
+    public Task KeepOpenAsync(CancellationToken cancellationToken = default) =>
+        _stopped || _ready.KeepOpen is null ? Task.CompletedTask : _ready.KeepOpen.WaitOnceAsync(cancellationToken);
+
     /// <summary>Stops the broker. Calling it again does nothing.</summary>
     public ValueTask DisposeAsync() => new(_stop.Value);
 
@@ -164,6 +171,8 @@ public sealed class TestBroker : IAsyncDisposable
             yield return "--strict";
         if (options.StrictPoints.Count > 0)
             yield return $"--strict-points={string.Join(',', options.StrictPoints)}";
+        if (options.StandardPorts)
+            yield return "--standard-ports";
         if (options.SnsCertUrlHost is not null)
             yield return $"--connectors-aws-sns-cert-url-host={options.SnsCertUrlHost}";
     }
@@ -186,6 +195,7 @@ public sealed class TestBroker : IAsyncDisposable
         if (response.StatusCode is HttpStatusCode.RequestTimeout or HttpStatusCode.Conflict)
         {
             var report = await ReportAsync(cancellationToken).ConfigureAwait(false);
+            await KeepOpenAsync(cancellationToken).ConfigureAwait(false);
             throw new ExpectationFailedException($"{answer.GetProperty("message")}\n\n{report}");
         }
         if (!response.IsSuccessStatusCode)

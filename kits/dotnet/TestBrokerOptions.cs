@@ -21,6 +21,9 @@ public sealed record TestBrokerOptions
     /// <summary>Further strict points to enforce. "all" means every point, and "-NAME" turns one off.</summary>
     public IReadOnlyList<string> StrictPoints { get; init; } = [];
 
+    /// <summary>Whether to open the usual ports, such as 5672, in place of free ones. The start fails if one is taken.</summary>
+    public bool StandardPorts { get; init; }
+
     /// <summary>An administrator's token, for a configuration that turns on authentication.</summary>
     public string? Token { get; init; }
 

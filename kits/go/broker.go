@@ -60,6 +60,9 @@ func StrictPoints(names ...string) Option {
 	return withFlag("--strict-points=" + strings.Join(names, ","))
 }
 
+// StandardPorts opens the usual ports, such as 5672, in place of free ones. The start fails if one is taken.
+func StandardPorts() Option { return withFlag("--standard-ports") }
+
 // Token gives an administrator's token, for a configuration that turns on authentication.
 func Token(token string) Option { return func(o *options) { o.token = token } }
 
@@ -138,12 +141,16 @@ func (b *Broker) Setenv(t testing.TB) {
 }
 
 // ReportOnFailure logs the report if the test fails. [Start] does this for its own test.
+// With POLYMQ_KEEP_OPEN_SECONDS, the first failure also prints the link to the traces, and waits that long.
 func (b *Broker) ReportOnFailure(t testing.TB) {
 	t.Helper()
 	t.Cleanup(func() {
 		t.Helper()
 		if t.Failed() {
 			t.Log(b.Report())
+			if !b.stopped.Load() {
+				b.process.keepOpen()
+			}
 		}
 	})
 }

@@ -7,9 +7,12 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -28,15 +31,21 @@ type process struct {
 	input   io.Closer
 	log     logTail
 	once    sync.Once
+	ready   struct{ KeepOpen *pause }
 }
+
+// pause is what POLYMQ_KEEP_OPEN_SECONDS asks for after a failure.
+type pause struct {
+	Seconds int
+	Notice  string
+}
+
+var hasPaused atomic.Bool
 
 // startProcess waits for the line that the broker prints when it is ready, and decodes it into ready.
 func startProcess(flags []string, ready any) (*process, error) {
-	name := os.Getenv("POLYMQ_KIT_COMMAND")
-	if name == "" {
-		name = "polymq"
-	}
-	p := &process{command: exec.Command(name, append([]string{"dev", "--private"}, flags...)...)}
+	words := append(append(brokerCommand(), "dev", "--private"), flags...)
+	p := &process{command: exec.Command(words[0], words[1:]...)}
 	p.command.Env = slices.DeleteFunc(os.Environ(), isIgnoredVariable)
 	p.command.Stderr = &p.log
 	p.command.WaitDelay = stopTimeout
@@ -58,7 +67,7 @@ func startProcess(flags []string, ready any) (*process, error) {
 	var line string
 	select {
 	case line = <-lines:
-		if json.Unmarshal([]byte(line), ready) == nil {
+		if json.Unmarshal([]byte(line), ready) == nil && json.Unmarshal([]byte(line), &p.ready) == nil {
 			return p, nil
 		}
 	case <-time.After(startTimeout):
@@ -66,6 +75,41 @@ func startProcess(flags []string, ready any) (*process, error) {
 	}
 	p.stop()
 	return nil, fmt.Errorf("%s: %v\n%s%s", p.command.Path, p.command.ProcessState, line, &p.log)
+}
+
+// brokerCommand bypasses the batch file of the archive for Windows. cmd.exe would misread paths with spaces
+// or ampersands, and killing it would leave the broker running.
+func brokerCommand() []string {
+	name := os.Getenv("POLYMQ_KIT_COMMAND")
+	if name == "" {
+		name = "polymq"
+	}
+	if path, err := exec.LookPath(name); err == nil && strings.EqualFold(filepath.Ext(path), ".cmd") {
+		root := filepath.Dir(filepath.Dir(path))
+		node := filepath.Join(root, "runtime", "node.exe")
+		if _, err := os.Stat(node); err == nil {
+			return []string{node, filepath.Join(root, "dist", "app", "main.js")}
+		}
+	}
+	return []string{name}
+}
+
+func (p *process) keepOpen() {
+	wanted := p.ready.KeepOpen
+	if wanted == nil || hasPaused.Swap(true) {
+		return
+	}
+	fmt.Fprint(os.Stderr, wanted.Notice)
+	// `go test ./...` holds a package's output back until its tests have ended.
+	name := "/dev/tty"
+	if runtime.GOOS == "windows" {
+		name = "CONOUT$"
+	}
+	if terminal, err := os.OpenFile(name, os.O_WRONLY, 0); err == nil {
+		fmt.Fprint(terminal, wanted.Notice)
+		_ = terminal.Close()
+	}
+	time.Sleep(time.Duration(wanted.Seconds) * time.Second)
 }
 
 func isIgnoredVariable(entry string) bool {

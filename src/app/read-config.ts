@@ -27,6 +27,8 @@ export interface ConfigInput {
   readonly imports?: ImportRequest;
   /** A private broker has its own defaults, and uses `environment` only for the variables that its files name. */
   readonly isPrivate?: boolean;
+  /** A private broker opens the ports of the dev profile, and not free ones. */
+  readonly standardPorts?: boolean;
   /** The command works on the store, and opens no port. */
   readonly isOffline?: boolean;
 }
@@ -56,7 +58,7 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
       : await (
           await import('./import/imports.js')
         ).readImports({ ...input.imports, isOn, isPrivate }, sources);
-  const ownDefaults = new Map(isPrivate ? Object.entries(privateDefaults()) : []);
+  const ownDefaults = new Map(isPrivate ? Object.entries(privateDefaults(input.standardPorts)) : []);
   // The port in another tool's file must not replace a free one.
   const imported = new Map([...(imports?.values ?? [])].filter(([key]) => !ownDefaults.has(key)));
   const defaults = [
@@ -116,6 +118,7 @@ const OTHER_VARIABLES = [
   'CONFIG_DIR',
   'KIT_COMMAND',
   'KIT_CACHE',
+  'KEEP_OPEN_SECONDS',
   'API',
   'TOKEN',
   'CLIENT_ID',

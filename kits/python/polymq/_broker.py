@@ -40,6 +40,7 @@ class Broker:
     `config` is a dict in the shape of polymq.yaml, or the path of such a file. `imports` are files that
     declare resources, such as Terraform's. `token` is an administrator's, if authentication is on.
     `strict_points` are further points to enforce: "all" means every point, and "-NAME" turns one off.
+    `standard_ports` opens the usual ports, such as 5672, in place of free ones.
     """
 
     def __init__(
@@ -50,6 +51,7 @@ class Broker:
         protocols: Sequence[str] = (),
         strict: bool = True,
         strict_points: Sequence[str] = (),
+        standard_ports: bool = False,
         token: str | None = None,
     ) -> None:
         if any(isinstance(names, str) for names in (imports, protocols, strict_points)):
@@ -61,6 +63,8 @@ class Broker:
             flags.append("--strict")
         if strict_points:
             flags.append(f"--strict-points={','.join(strict_points)}")
+        if standard_ports:
+            flags.append("--standard-ports")
         with TemporaryDirectory(prefix="polymq-") as folder:
             if isinstance(config, Mapping):
                 file = Path(folder, "config.json")
@@ -121,6 +125,10 @@ class Broker:
         emit_warnings(self._api.call("POST", "reset", {"keepResources": keep_resources}))
         self._process.log.clear()
 
+    def keep_open(self) -> None:
+        """With POLYMQ_KEEP_OPEN_SECONDS, the first call prints the link to the traces and waits that long."""
+        self._process.keep_open()
+
     def stop(self) -> None:
         """Stops the broker. Calling it again does nothing."""
         self._api.stopped = True
@@ -129,8 +137,12 @@ class Broker:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.stop()
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        try:
+            if isinstance(error, Exception):
+                self.keep_open()
+        finally:
+            self.stop()
 
 
 class Clock:

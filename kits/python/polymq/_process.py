@@ -3,9 +3,11 @@ import os
 import subprocess
 import sys
 import threading
+import time
 import weakref
 from collections import deque
 from collections.abc import Sequence
+from contextlib import suppress
 from importlib.util import find_spec
 from pathlib import Path
 from typing import IO
@@ -15,8 +17,10 @@ from ._types import Json, PolymqError
 START_SECONDS_MAX = 120
 STOP_SECONDS_MAX = 10
 LOG_LINES_MAX = 100
+TERMINAL = "CONOUT$" if sys.platform == "win32" else "/dev/tty"
 
 _inputs: weakref.WeakSet[IO[bytes]] = weakref.WeakSet()
+_first_failure = threading.Lock()
 
 
 def _close_inherited_inputs() -> None:
@@ -68,6 +72,16 @@ class Process:
         self._log_reader.start()
         self.ready = self._read_ready_line()
 
+    def keep_open(self) -> None:
+        wanted = self.ready["keepOpen"]
+        if wanted and self._child.poll() is None and _first_failure.acquire(blocking=False):
+            print(wanted["notice"], file=sys.__stderr__, flush=True)
+            # While a test runs, pytest captures standard error.
+            if not os.isatty(2):
+                with suppress(OSError), open(TERMINAL, "wb", buffering=0) as terminal:
+                    terminal.write(wanted["notice"].encode())
+            time.sleep(wanted["seconds"])
+
     def stop(self) -> None:
         self._input.close()
         try:
@@ -97,7 +111,8 @@ class Process:
         reader.join(START_SECONDS_MAX)
         try:
             ready = json.loads(lines[0])
-            return {name: ready[name] for name in ("env", "endpoints", "ports")}
+            required = {name: ready[name] for name in ("env", "endpoints", "ports")}
+            return {**required, "keepOpen": ready.get("keepOpen")}
         except IndexError:
             reason = f"It was not ready within {START_SECONDS_MAX} seconds.\n"
         except (ValueError, KeyError, TypeError):

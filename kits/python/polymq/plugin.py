@@ -24,6 +24,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("polymq_token", "an administrator's token, if authentication is on")
     parser.addini("polymq_strict", "fail on likely mistakes", type="bool", default=True)
     parser.addini("polymq_strict_points", "further strict points: all, NAME or -NAME", type="args")
+    parser.addini("polymq_standard_ports", "open the usual ports, such as 5672", type="bool", default=False)
     parser.addini("polymq_keep_resources", "keep queues and topics between tests", type="bool", default=False)
     parser.addini("polymq_env_scope", "how long the variables stay set: test or session", default="session")
     parser.addini("polymq_autostart", "start before conftest.py is imported", type="bool", default=False)
@@ -69,6 +70,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     report: pytest.TestReport = (yield).get_result()
     if report.failed and _USED in item.stash:
         report.sections.append(("Polymq", item.stash[_USED].report()))
+        item.stash[_USED].keep_open()
 
 
 @pytest.fixture(scope="session")
@@ -142,6 +144,7 @@ def _run_broker(settings: pytest.Config, /, **overrides: Any) -> Broker:
         "protocols": settings.getini("polymq_protocols"),
         "strict": settings.getini("polymq_strict"),
         "strict_points": settings.getini("polymq_strict_points"),
+        "standard_ports": settings.getini("polymq_standard_ports"),
         "token": settings.getini("polymq_token"),
     }
     return Broker(**(options | overrides))

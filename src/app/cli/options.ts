@@ -32,6 +32,14 @@ export function addSettings(command: Command): Command {
   return command;
 }
 
+/** For the commands that run a private broker. */
+export function standardPortsOption(): Option {
+  return new Option(
+    '--standard-ports',
+    'open the usual ports, such as 4566, 5672 and 9092, in place of free ones, and fail if one is taken',
+  );
+}
+
 /** The flag may be repeated. */
 function protocolWords(value: string, earlier: readonly string[] | undefined): readonly string[] {
   const words = value.split(/[\s,]+/).filter((word) => word !== '');
@@ -103,6 +111,7 @@ export async function configOf(
       only: given['only'] as readonly string[] | undefined,
       imports: { ...importRequestOf(command, variables), environment: terminal.environment },
       isPrivate,
+      standardPorts: given['standardPorts'] === true,
       isOffline,
     });
   } catch (error) {

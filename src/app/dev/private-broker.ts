@@ -10,9 +10,13 @@ const STOP_GRACE_MS = 1_000;
 /** The settings that a private broker always has, by key. A private broker belongs to one test run. */
 export const PRIVATE_SETTINGS = { profile: 'dev', 'testApi.enable': true } as const;
 
-/** The defaults of a private broker, by key. They rank above those of its profile. */
-export function privateDefaults(): Readonly<Record<string, unknown>> {
-  const ports = SETTINGS.filter(({ key }) => /(\.p|P)ort$/.test(key)).map(({ key }) => [key, 0] as const);
+/**
+ * The defaults of a private broker, by key. They rank above those of its profile. Even with the standard ports, the API gets a free
+ * one, because applications often use 8080 themselves.
+ */
+export function privateDefaults(standardPorts = false): Readonly<Record<string, unknown>> {
+  const isFree = (key: string): boolean => (standardPorts ? key === 'api.port' : /(\.p|P)ort$/.test(key));
+  const ports = SETTINGS.filter(({ key }) => isFree(key)).map(({ key }) => [key, 0] as const);
   return {
     host: '127.0.0.1',
     'log.level': 'warn',

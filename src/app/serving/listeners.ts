@@ -40,14 +40,18 @@ export function plannedListeners(config: Config, source: TlsSource | undefined):
   );
 }
 
+/** The listeners of `plannedListeners`, known before the certificate is read. */
+export function configuredListeners(config: Config): readonly ListenerDescription[] {
+  const { security } = config;
+  const hasCertificate = security.certFilename !== '' || security.certData !== '';
+  return openListeners(config, hasCertificate ? security : undefined);
+}
+
 /** The ports that the broker cannot start without, each with the variable that sets it. */
 export function portSettings(config: Config): readonly PortSetting[] {
-  const { api, security } = config;
-  const hasCertificate = security.certFilename !== '' || security.certData !== '';
-  const listeners = openListeners(config, hasCertificate ? security : undefined);
   return [
-    { setting: 'API_PORT', port: api.port },
-    ...listeners.flatMap(({ variable, port, yieldsPort }) =>
+    { setting: 'API_PORT', port: config.api.port },
+    ...configuredListeners(config).flatMap(({ variable, port, yieldsPort }) =>
       yieldsPort === true ? [] : [{ setting: variable, port }],
     ),
   ];

@@ -10,6 +10,7 @@ import { structure } from '../../input/schemas/shapes.js';
 import { valuesSource } from '../../ops/config/source.js';
 import { yamlSource } from '../../ops/config/yaml-source.js';
 import { connectionDetails, PRIVATE_SETTINGS, privateDefaults } from '../dev/private-broker.js';
+import { startOnStandardPorts } from '../dev/standard-ports.js';
 import { started } from '../instance.js';
 import { chooseProtocols } from '../protocol-choice.js';
 import { configOfSources } from '../read-config.js';
@@ -24,7 +25,10 @@ const optionsShape = structure({
   protocols: v.optional(v.array(v.string('must be the name of a protocol'), 'must be a list of protocols')),
   strict: v.optional(v.boolean('must be true or false')),
   strictPoints: v.optional(v.array(v.string('must be the name of a point'), 'must be a list of points')),
+  standardPorts: v.optional(v.boolean('must be true or false')),
 });
+
+type Options = v.InferOutput<typeof optionsShape>;
 
 export type HostedBroker = Awaited<ReturnType<typeof startHostedBroker>>;
 
@@ -37,9 +41,10 @@ export async function startHostedBroker(options: unknown, warn?: (warning: strin
         warn?.(message);
     },
   };
-  const config = configOf(options);
+  const given = readOptions(options);
+  const config = configOf(given);
   const root = new SingleNodeRoot({ config, clock: new SystemClock(), ids: new SystemIds(), log });
-  await root.start().catch((error: unknown) => {
+  await (given.standardPorts === true ? startOnStandardPorts(root) : root.start()).catch((error: unknown) => {
     throw explainListenFailure(error, config);
   });
   const gate = new OpenGate(root.broker);
@@ -73,17 +78,20 @@ export async function startHostedBroker(options: unknown, warn?: (warning: strin
   };
 }
 
-/** The given settings are read as a configuration file is. They rank above the test defaults, but cannot turn the test API off. */
-function configOf(options: unknown): Config {
+function readOptions(options: unknown): Options {
   const read = readShape(optionsShape, options);
   if (!('value' in read))
     throw new TypeError(`startTestBroker: ${[...read.problems[0].path, read.problems[0].text].join(' ')}`);
-  const { config = {}, protocols, strict, strictPoints } = read.value;
+  return read.value;
+}
+
+/** The given settings are read as a configuration file is. They rank above the test defaults, but cannot turn the test API off. */
+function configOf({ config = {}, protocols, strict, strictPoints, standardPorts }: Options): Config {
   const given =
     typeof config === 'string'
       ? yamlSource(config, readTextFile('config', config), SETTINGS)
       : yamlSource('config', stringifyExactJson(config), SETTINGS);
-  const defaults = { ...privateDefaults(), ...(protocols && switchesFor(protocols)) };
+  const defaults = { ...privateDefaults(standardPorts), ...(protocols && switchesFor(protocols)) };
   return configOfSources([
     valuesSource(
       'flag',

@@ -1,4 +1,7 @@
+import { keepOpenNotice, keepOpenSeconds } from '../dev/keep-open.js';
 import { Connection } from './connection.js';
+import { blockOnce } from './keep-open.js';
+import type { Call } from './thread.js';
 import type { StartTestBroker, TestBroker } from './types.js';
 
 export type * from './types.js';
@@ -9,6 +12,8 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = ((Symbol as { asyncDispose?: s
 
 /** Starts a broker for tests: dev profile, in memory, on free loopback ports. See docs/testing.md. */
 export const startTestBroker: StartTestBroker = async (options = {}) => {
+  // eslint-disable-next-line no-restricted-syntax -- this is the entry point in the tests' process
+  const seconds = keepOpenSeconds(process.env);
   const connection = new Connection();
   const started = await connection
     .call<Pick<TestBroker, 'env' | 'endpoints' | 'ports'>>('start', options)
@@ -19,12 +24,23 @@ export const startTestBroker: StartTestBroker = async (options = {}) => {
   let stopping: Promise<void> | undefined;
   const stop = (): Promise<void> =>
     (stopping ??= connection.call<undefined>('stop').finally(() => connection.close()));
+  const keepOpen = (): void => {
+    if (seconds > 0 && stopping === undefined) blockOnce(keepOpenNotice(seconds, started.endpoints), seconds);
+  };
+  const check = async <Result>(method: Call['method'], query: unknown): Promise<Result> => {
+    try {
+      return await connection.call<Result>(method, query);
+    } catch (error) {
+      keepOpen();
+      throw error;
+    }
+  };
   return {
     ...started,
-    waitForMessage: (query) => connection.call('waitForMessage', query),
-    expectNoMessage: (query) => connection.call('expectNoMessage', query),
-    waitUntilIdle: (query) => connection.call('waitUntilIdle', query),
-    waitForConsumer: (query) => connection.call('waitForConsumer', query),
+    waitForMessage: (query) => check('waitForMessage', query),
+    expectNoMessage: (query) => check('expectNoMessage', query),
+    waitUntilIdle: (query) => check('waitUntilIdle', query),
+    waitForConsumer: (query) => check('waitForConsumer', query),
     startOutage: (mode) => connection.call('startOutage', { mode }),
     endOutage: () => connection.call('endOutage'),
     trace: (query) => connection.call('trace', query),
@@ -39,6 +55,7 @@ export const startTestBroker: StartTestBroker = async (options = {}) => {
       clear: () => connection.call('clearFaults'),
     },
     reset: (how) => connection.call('reset', how),
+    keepOpen,
     stop,
     [ASYNC_DISPOSE]: stop,
   };

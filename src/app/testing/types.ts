@@ -19,6 +19,8 @@ export interface TestBrokerOptions {
   readonly strict?: boolean | undefined;
   /** Further strict points to enforce. `all` means every point, and `-NAME` turns one off. */
   readonly strictPoints?: readonly string[] | undefined;
+  /** Opens the usual ports, such as 5672, in place of free ones. The start fails if one is taken, so test files cannot run in parallel. */
+  readonly standardPorts?: boolean | undefined;
 }
 
 export type MessageEventKind =
@@ -236,11 +238,13 @@ export interface TestBroker {
   };
   /** Removes all messages, traces and faults and, unless `keepResources` is set, returns to the declared resources. Only strict mode returns the clock to real time. */
   reset(options?: { readonly keepResources?: boolean | undefined }): Promise<void>;
+  /** Call it after a failed test, as a failed wait does. With POLYMQ_KEEP_OPEN_SECONDS, the first call prints the link to the traces, and blocks that long. */
+  keepOpen(): void;
   /** Closes the broker's ports and connections. Calling it again does nothing. */
   stop(): Promise<void>;
   /** Calls `stop`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Starts a broker with the dev profile, in memory and on free loopback ports. It reads no environment variables and logs nothing. */
+/** Starts a broker with the dev profile, in memory and on free loopback ports. It takes no setting from the environment, and logs nothing. */
 export type StartTestBroker = (options?: TestBrokerOptions) => Promise<TestBroker>;

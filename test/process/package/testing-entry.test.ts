@@ -1,6 +1,7 @@
+import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { root, run } from '../../install/project.js';
 import { buildInto } from '../../support/broker/built-package.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
@@ -76,6 +77,38 @@ describe('polymq/testing, with fake timers on, works under', () => {
     const source = `${IMPORTS} import { deepStrictEqual as equal } from 'node:assert'; import { mock, test } from 'node:test';
       const fakeTimers = () => mock.timers.enable(); test('it', ${SCENARIO});`;
     expect(await node('node.mjs', source, ['--test-reporter=tap'])).toContain('# pass 1');
+  });
+});
+
+describe('with POLYMQ_KEEP_OPEN_SECONDS', () => {
+  it('a failed wait keeps the broker and its traces', async () => {
+    const file = join(project.path, 'kept.mjs');
+    writeFileSync(
+      file,
+      `${IMPORTS} const mq = await startTestBroker({ config: { connectors: { aws: { queues: ['q'] } } } });
+      await fetch(mq.env.AWS_ENDPOINT_URL + '/000000000000/q?Action=SendMessage&MessageBody=evidence');
+      await mq.waitForMessage({ text: 'other', timeoutMs: 0 }).catch(() => mq.reset());`,
+    );
+    const child = spawn(process.execPath, [file], {
+      env: { POLYMQ_KEEP_OPEN_SECONDS: '600' },
+      detached: true,
+    });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    let printed = '';
+    child.stderr.setEncoding('utf8').on('data', (text: string) => (printed += text));
+    await expect.poll(() => printed, { timeout: 100_000 }).toContain('/#/trace\n');
+    const report = await fetch(new URL('/api/v1/test/report', /http:\S+/.exec(printed)![0]));
+    expect(await report.text()).toContain('evidence');
+  });
+
+  it('only the first failure waits, and the tests then go on', async () => {
+    const source = `${IMPORTS} const mq = await startTestBroker();
+      await mq.expectNoMessage({ timeoutMs: 0 });
+      process.stderr.write('passed');
+      mq.keepOpen();
+      await mq.waitForMessage({ timeoutMs: 0 }).catch(() => mq.stop());`;
+    const output = await node('once.mjs', source, [], { POLYMQ_KEEP_OPEN_SECONDS: '1' });
+    expect(output).toMatch(/^passed\nPolymq stays open for 1 s.*\n$/);
   });
 });
 

@@ -66,6 +66,45 @@ describe('polymq exec', () => {
   });
 });
 
+describe('polymq exec with POLYMQ_KEEP_OPEN_SECONDS', () => {
+  const keepOpen = (seconds: string, source: string) =>
+    launch(node(source), { POLYMQ_KEEP_OPEN_SECONDS: seconds });
+
+  it.skipIf(process.platform === 'win32')('serves the traces of a failure until a signal', async () => {
+    const { child, printed, ended } = keepOpen(
+      '600',
+      `await fetch(process.env.AWS_ENDPOINT_URL + '/?Action=CreateQueue&QueueName=q');
+      await fetch(process.env.AWS_ENDPOINT_URL + '/000000000000/q?Action=SendMessage&MessageBody=evidence');
+      process.exit(7);`,
+    );
+    const link = /http:\S+/.exec(await printed('error', '/#/trace\n'))![0];
+    expect(await (await fetch(new URL('/api/v1/test/report', link))).text()).toContain('evidence');
+    child.kill('SIGINT');
+    expect((await ended).ending).toBe(7);
+  });
+
+  it('ends by itself', async () => {
+    const error = expect.stringContaining('stays open for 1 s');
+    expect(await keepOpen('1', 'process.exit(7)').ended).toEqual({ ending: 7, out: '', error });
+  });
+
+  it('does not wait after a success', async () => {
+    expect(await keepOpen('600', '').ended).toEqual({ ending: 0, out: '', error: '' });
+  });
+
+  it.skipIf(process.platform === 'win32')('does not wait after an interruption', async () => {
+    const { child, printed, ended } = keepOpen('600', 'console.log("waiting"); process.stdin.resume()');
+    await printed('out', 'waiting');
+    child.kill('SIGINT');
+    expect(await ended).toMatchObject({ ending: 'SIGINT', error: '' });
+  });
+
+  it.each(['true', '3601'])('refuses the value %s before it runs the command', async (value) => {
+    const error = expect.stringContaining('POLYMQ_KEEP_OPEN_SECONDS must be');
+    expect(await keepOpen(value, 'console.log("ran")').ended).toEqual({ ending: 2, out: '', error });
+  });
+});
+
 describe.skipIf(process.platform === 'win32')('the command of polymq exec', () => {
   it('reads standard input, and leaves no process behind', async () => {
     const { child, ended } = shell('trap "" TERM; sleep 600 & cat');

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { buildNugetPackage, DOTNET_ENVIRONMENT, NUGET_ID } from '../../../scripts/release/kits/dotnet.js';
 import { VERSION } from '../../../scripts/release/stage.js';
 import { dotnetSdk } from '../../support/harness/foreign.js';
-import { parseResults, testKit } from './scenarios.js';
+import { testKit } from './scenarios.js';
 import { CAN_RUN, useWorkspace } from './workspace.js';
 
 const createProject = useWorkspace();
@@ -24,7 +24,8 @@ describe.runIf(CAN_RUN && dotnetSdk())('the .NET kit', () => {
       await project.build([dotnet, 'build', '--source', output, '--output', 'out'], env);
       return {
         project,
-        runAll: async () => parseResults(await project.run([dotnet, 'out/Scenarios.dll'])),
+        runAll: (more) => project.run([dotnet, 'out/Scenarios.dll'], more),
+        startKept: (more) => project.start([dotnet, 'out/Scenarios.dll', 'kept'], more),
         runKilled: (more) => project.run([dotnet, 'out/Scenarios.dll', 'killed'], more),
       };
     },

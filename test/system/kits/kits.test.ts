@@ -7,7 +7,7 @@ import { ROOT, VERSION } from '../../../scripts/release/stage.js';
 import { goWithModulesOf, javaWith, pythonWithSdk } from '../../support/harness/foreign.js';
 import { GO_PROGRAMS, KIT_JARS, PYTHON_SDKS } from '../../support/harness/sdks.js';
 import { installJar } from './java.js';
-import { parseResults, testKit } from './scenarios.js';
+import { testKit } from './scenarios.js';
 import { CAN_RUN, RUN_MS_MAX, useWorkspace } from './workspace.js';
 
 const createProject = useWorkspace();
@@ -29,7 +29,11 @@ describe.runIf(CAN_RUN && pythonWithSdk(PYTHON_SDKS.kit))('the Python kit', () =
       return {
         project,
         pytest,
-        runAll: async () => parseResults(await project.run([...pytest, '-n2', 'test_scenarios.py'])),
+        runAll: (env) => project.run([...pytest, '-n2', 'test_scenarios.py'], env),
+        startKept: (env) => {
+          const options = ['config=own-host.yaml', 'protocols=sqs', 'standard_ports=true'];
+          return project.start([...pytest, ...options.map((one) => `-opolymq_${one}`), 'test_kept.py'], env);
+        },
         runKilled: (env) =>
           project.run(
             [
@@ -79,7 +83,8 @@ describe.runIf(CAN_RUN && javaWith(KIT_JARS.build, KIT_JARS.scenarios))('the Jav
     return {
       project,
       java,
-      runAll: async () => parseResults(await project.run([...java, 'RunTests', 'Scenarios'])),
+      runAll: (env) => project.run([...java, 'RunTests', 'Scenarios'], env),
+      startKept: (env) => project.start([...java, 'RunTests', 'Kept'], env),
       runKilled: (env) => project.run([...java, 'Killed'], env),
     };
   });
@@ -109,11 +114,13 @@ describe.runIf(CAN_RUN && goWithModulesOf(GO_PROGRAMS.kit))('the Go kit', () => 
       `-replace=${module}=./polymq-go`,
     ]);
     await project.build(['go', 'test', '-c', '-vet=off', '-ldflags=-s -w', '-o', 'tests'], offline);
-    const run = (flag: string, env?: object) =>
-      project.run(['./tests', '-test.v', flag], { PATH: join(project.payload.folder, 'bin'), ...env });
+    const PATH = join(project.payload.folder, 'bin');
+    const run = (flag: string, env?: object) => project.run(['./tests', '-test.v', flag], { PATH, ...env });
     return {
       project,
-      runAll: async () => parseGoResults(await run('-test.skip=Killed')),
+      runAll: (env) => run('-test.skip=Killed|Kept', env),
+      parse: parseGoResults,
+      startKept: (env) => project.start(['./tests', '-test.run=Kept'], { PATH, ...env }),
       runKilled: (env) => run('-test.run=Killed', env),
     };
   });

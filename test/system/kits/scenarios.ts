@@ -39,12 +39,16 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
 };
 
-export type Results = Map<string, { readonly passed: boolean; readonly output: string }>;
+type Results = Map<string, { readonly passed: boolean; readonly output: string }>;
 
 export interface Kit {
   readonly project: Project;
   /** Runs all scenarios, in parallel. */
-  runAll(): Promise<Results>;
+  runAll(env: object): Promise<string>;
+  /** Default: `parseResults`. */
+  readonly parse?: (output: string) => Results;
+  /** Starts the test that has the standard ports with the file own-host.yaml, and fails. */
+  startKept(env: object): () => string;
   /** Runs the test that starts a broker with the file KILLED_CONFIG, and then dies without any cleanup. */
   runKilled(env?: object): Promise<string>;
 }
@@ -69,11 +73,16 @@ export function testKit<K extends Kit>(
   const scenarios = { ...SCENARIOS, ...own };
   let kit: K;
   let results: Results;
+  let output: string;
   let killedOutput: string;
   beforeAll(async () => {
     kit = await install();
     // At the same time, so that two processes find the cache empty.
-    [results, killedOutput] = await Promise.all([kit.runAll(), kit.runKilled()]);
+    [output, killedOutput] = await Promise.all([
+      kit.runAll({ POLYMQ_KEEP_OPEN_SECONDS: '1' }),
+      kit.runKilled(),
+    ]);
+    results = (kit.parse ?? parseResults)(output);
   }, RUN_MS_MAX);
 
   it('has exactly these scenarios', () => {
@@ -86,6 +95,19 @@ export function testKit<K extends Kit>(
       expect(result?.passed, result?.output).toBe(failsWith === undefined);
       if (failsWith !== undefined) expect(result?.output).toMatch(failsWith);
     });
+
+  it('waits only at the first failure of each of at most two processes, and then goes on', () => {
+    expect([1, 2], output).toContain(output.match(/Polymq stays open for 1 s/g)?.length);
+  });
+
+  it("opens the standard ports, and keeps a failed test's broker open", async () => {
+    const printed = kit.startKept({ POLYMQ_KEEP_OPEN_SECONDS: '600' });
+    await expect.poll(printed, { timeout: 100_000 }).toMatch(/stays open for 600 s.*#\/trace\n/);
+    const link = /http:\S+#\/trace/.exec(printed())![0];
+    expect((await fetch(new URL('/ready', link))).status).toBe(200);
+    const queues = await fetch(`http://${kit.project.ownHost}:4566/?Action=ListQueues`);
+    expect(await queues.text()).toContain('/orders');
+  });
 
   it('leaves no broker behind when the tests are killed', async () => {
     expect(killedOutput).toContain('The broker is running');

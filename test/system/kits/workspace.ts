@@ -1,9 +1,10 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { cpSync, mkdirSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { missingPortableNode, stageSelfContained } from '../../../scripts/release/archive.js';
 import { BUILD_ENVIRONMENT } from '../../support/deploy/testing-examples.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
@@ -40,6 +41,11 @@ export function useWorkspace() {
     // Its path identifies one broker in the list of processes.
     const killedConfig = join(path, 'killed.yaml');
     cpSync(join(path, 'polymq.yaml'), killedConfig);
+    // The standard ports are free on an address that no other test has.
+    const ownHost =
+      process.platform === 'linux' ? `127.80.${randomInt(256)}.${randomInt(1, 255)}` : '127.0.0.1';
+    cpSync(join(path, 'polymq.yaml'), join(path, 'own-host.yaml'));
+    appendFileSync(join(path, 'own-host.yaml'), `host: ${ownHost}\n`);
     const proxyUrl = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
     // A user's machine without Node.js, and with variables that would each break the broker or the calls to it.
     const userEnvironment = {
@@ -60,6 +66,7 @@ export function useWorkspace() {
     return {
       path,
       killedConfig,
+      ownHost,
       cache: folder('cache'),
       folders: { output: folder('output'), scratch: folder('scratch') },
       payload: { folder: join(root.path, 'staged'), level: 0 },
@@ -76,6 +83,15 @@ export function useWorkspace() {
       /** Runs tests as a user would. Some of them are meant to fail. */
       async run(command: readonly string[], env: object = {}): Promise<string> {
         return (await execute(path, command, { ...userEnvironment, ...env })).output;
+      },
+      /** Starts tests that are killed when the calling test ends. The result returns their output so far. */
+      start([file, ...args]: readonly string[], env: object): () => string {
+        const child = spawn(file!, args, { cwd: path, env: { ...userEnvironment, ...env }, detached: true });
+        onTestFinished(() => void child.kill('SIGKILL'));
+        let output = '';
+        for (const stream of [child.stdout, child.stderr])
+          stream.setEncoding('utf8').on('data', (text: string) => (output += text));
+        return () => output;
       },
     };
   };

@@ -3,7 +3,9 @@ import { SystemIds } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import { createLog } from '../../../ops/logging.js';
 import { warnIfExposed } from '../../../ops/security/exposure.js';
+import { keepOpenNotice, keepOpenSeconds } from '../../dev/keep-open.js';
 import { connectionDetails } from '../../dev/private-broker.js';
+import { startOnStandardPorts } from '../../dev/standard-ports.js';
 import { crashOnBugs } from '../../process/crash-on-bugs.js';
 import { collectNearLimit } from '../../process/memory-guard.js';
 import { releaseMemoryAfterBursts } from '../../process/memory-release.js';
@@ -16,6 +18,7 @@ import { stopOnSignal } from '../terminal/stop-signals.js';
 
 /** `polymq dev --private`. Whoever holds the other end of standard input owns the broker, so it ends with that process. */
 export async function servePrivately(command: Command, terminal: Terminal): Promise<void> {
+  const seconds = keepOpenSecondsOf(terminal);
   const { root, log } = await createPrivateBroker(command, terminal, () => stopped.ask());
   const stopped = stopOnSignal(() => root.stop(), { clock: terminal.clock, log });
   let isReady = false;
@@ -24,13 +27,27 @@ export async function servePrivately(command: Command, terminal: Terminal): Prom
       log.warn('Stopping, because standard input is closed. Give a private broker a pipe, and keep it open');
     stopped.ask();
   });
-  await startPrivateBroker(root).catch((error: unknown) => {
+  await startPrivateBroker(root, command).catch((error: unknown) => {
     if (!stopped.asked()) throw error;
   });
   isReady = !stopped.asked();
-  if (isReady) terminal.out(`${JSON.stringify(connectionDetails(root))}\n`);
+  if (isReady) {
+    const details = connectionDetails(root);
+    const keepOpen =
+      seconds === 0 ? undefined : { seconds, notice: keepOpenNotice(seconds, details.endpoints) };
+    terminal.out(`${JSON.stringify({ ...details, keepOpen })}\n`);
+  }
   const lost = await Promise.race([root.ended, stopped.done]);
   if (typeof lost === 'string') throw new CommandFailure(EXIT.failed, [`stopped, because ${lost}`]);
+}
+
+/** Throws CommandFailure, so that a wrong value is noticed before the tests run. */
+export function keepOpenSecondsOf({ environment }: Terminal): number {
+  try {
+    return keepOpenSeconds(environment);
+  } catch (error) {
+    throw new CommandFailure(EXIT.usage, [(error as Error).message]);
+  }
 }
 
 /** Sets this process up for a broker that logs to standard error and takes no setting from the environment. */
@@ -52,9 +69,9 @@ export async function createPrivateBroker(
 }
 
 /** Rejects with CommandFailure. A failed init script fails the start, because the tests would miss its resources. */
-export async function startPrivateBroker(root: SingleNodeRoot): Promise<void> {
+export async function startPrivateBroker(root: SingleNodeRoot, command: Command): Promise<void> {
   try {
-    await root.start();
+    await (command.getOptionValue('standardPorts') === true ? startOnStandardPorts(root) : root.start());
     const failed = root.initScripts.find(({ state }) => state === 'failed');
     if (failed !== undefined) {
       await root.stop(0);

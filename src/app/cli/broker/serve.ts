@@ -11,7 +11,7 @@ import type { Instance, RunningBroker } from '../../start.js';
 import { VERSION } from '../../version.js';
 import { releaseMemoryAfterBursts } from '../../process/memory-release.js';
 import { growWithUse } from '../../process/v8-settings.js';
-import { addSettings, configOf, warningsOf, shortenHelp } from '../options.js';
+import { addSettings, configOf, warningsOf, shortenHelp, standardPortsOption } from '../options.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 import { stopOnSignal } from '../terminal/stop-signals.js';
 
@@ -41,12 +41,17 @@ export function devCommand(program: Command, terminal: Terminal): void {
     .option(
       '--private',
       'for one test run: use free ports, ignore the environment, print one line of JSON, and stop when standard input closes',
-    );
+    )
+    .addOption(standardPortsOption());
   shortenHelp(addSettings(command), [...COMMON_SETTINGS, 'initScripts.path'])
     .setOptionValue('profile', 'dev')
     .action(async () => {
       if (command.getOptionValue('private') === true)
         await (await import('./private.js')).servePrivately(command, terminal);
+      else if (command.getOptionValue('standardPorts') === true)
+        throw new CommandFailure(EXIT.usage, [
+          '--standard-ports needs --private. Without it, they are the default',
+        ]);
       else await serve(command, terminal);
     });
 }

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { addSettings, shortenHelp } from '../options.js';
+import { addSettings, shortenHelp, standardPortsOption } from '../options.js';
 import type { Terminal } from '../terminal/output.js';
 
 /** `polymq exec`. */
@@ -11,7 +11,12 @@ export function execCommand(program: Command, terminal: Terminal): void {
     .passThroughOptions()
     .description('run a command, such as your tests, beside a private broker and with its variables set')
     .usage('[options] -- <command...>')
-    .argument('<command...>');
+    .argument('<command...>')
+    .addOption(standardPortsOption())
+    .addHelpText(
+      'after',
+      '\nWith POLYMQ_KEEP_OPEN_SECONDS=300, the broker and its console stay open that long after a failure.',
+    );
   shortenHelp(addSettings(command), ['log.level', 'initScripts.path']).action(async (words: string[]) => {
     await (await import('./run.js')).runBesideBroker(words, command, terminal);
   });

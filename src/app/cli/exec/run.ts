@@ -1,10 +1,12 @@
 import { constants } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { createPrivateBroker, startPrivateBroker } from '../broker/private.js';
+import { createPrivateBroker, keepOpenSecondsOf, startPrivateBroker } from '../broker/private.js';
 import { CommandFailure, type Terminal } from '../terminal/output.js';
 import { whenNpxEnds } from '../terminal/stop-signals.js';
 import { startChild, type Child, type Ending } from './child.js';
 import type { Environment } from '../../../input/files/variables.js';
+import { keepOpenNotice } from '../../dev/keep-open.js';
 import { connectionDetails } from '../../dev/private-broker.js';
 import type { RunningBroker } from '../../instance.js';
 import { enabledConnectors } from '../../serving/connectors.js';
@@ -25,12 +27,15 @@ export async function runBesideBroker(
   command: Command,
   terminal: Terminal,
 ): Promise<void> {
+  const keepOpenSeconds = keepOpenSecondsOf(terminal);
   const { root } = await createPrivateBroker(command, terminal);
   // The lifecycle logs what fails to stop, and the command's result matters more.
   const stop = (): Promise<void> => root.stop(0).catch(() => undefined);
   let child: Child | undefined;
   let ending: Ending | undefined;
+  const interrupted = new AbortController();
   const onSignal = (signal: NodeJS.Signals): void => {
+    if (!signal.startsWith('SIGUSR')) interrupted.abort();
     if (child !== undefined) child.signal(signal);
     else {
       ending = signal;
@@ -40,7 +45,7 @@ export async function runBesideBroker(
   for (const signal of PASSED_SIGNALS) process.on(signal, onSignal);
   whenNpxEnds(terminal, () => onSignal('SIGTERM'));
   try {
-    await startPrivateBroker(root).catch((error: unknown) => {
+    await startPrivateBroker(root, command).catch((error: unknown) => {
       if (ending === undefined) throw error;
     });
     if (ending === undefined) {
@@ -49,6 +54,11 @@ export async function runBesideBroker(
       if (ending !== 0) terminal.error(await (await import('./problem-report.js')).problemReport(root));
       if (root.strictHits.length > 0)
         terminal.error((await import('./strict-report.js')).strictReport(root.strictHits));
+      const { signal } = interrupted;
+      if (ending !== 0 && keepOpenSeconds > 0 && !signal.aborted) {
+        terminal.error(keepOpenNotice(keepOpenSeconds, connectionDetails(root).endpoints));
+        await sleep(keepOpenSeconds * 1_000, undefined, { signal }).catch(() => undefined);
+      }
     }
   } finally {
     await stop();

@@ -17,6 +17,13 @@ if (args is ["killed"])
     Process.GetCurrentProcess().Kill();
 }
 
+if (args is ["kept"])
+{
+    await using var mq = await TestBroker.StartAsync(
+        new() { ConfigFile = "own-host.yaml", Protocols = ["sqs"], StandardPorts = true });
+    await mq.WaitForMessageAsync(new("sqs.orders") { Timeout = TimeSpan.Zero });
+}
+
 var tests = typeof(Scenarios).GetMethods().Where(method => method.ReturnType == typeof(Task));
 await Parallel.ForEachAsync(tests, async (test, _) =>
 {

@@ -204,6 +204,11 @@ func TestMisconfigured(t *testing.T) {
 	polymq.Start(t, polymq.Config("conectors: {}"))
 }
 
+func TestKept(t *testing.T) {
+	polymq.Start(t, polymq.ConfigFile("own-host.yaml"), polymq.Protocols("sqs"), polymq.StandardPorts())
+	t.Error("on purpose")
+}
+
 func TestKilled(t *testing.T) {
 	polymq.Start(t, polymq.ConfigFile(os.Getenv("KILLED_CONFIG")))
 	fmt.Println("The broker is running")

@@ -3,6 +3,8 @@ package polymq.testing;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
+import java.io.File;
+import java.io.FileOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,12 +14,14 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Runs {@code polymq dev --private}, which exits when its standard input closes, even after a SIGKILL here. */
 final class BrokerProcess {
   private static final int START_SECONDS_MAX = 120;
   private static final int STOP_SECONDS_MAX = 10;
   private static final int LOG_LINES_MAX = 100;
+  private static final AtomicBoolean HAS_PAUSED = new AtomicBoolean();
 
   final Map<String, Object> ready;
   private final Queue<String> log = new ArrayBlockingQueue<>(LOG_LINES_MAX);
@@ -41,6 +45,25 @@ final class BrokerProcess {
 
   void clearLog() {
     log.clear();
+  }
+
+  void keepOpen() {
+    if (!(ready.get("keepOpen") instanceof Map<?, ?> wanted) || !child.isAlive() || HAS_PAUSED.getAndSet(true)) {
+      return;
+    }
+    String notice = (String) wanted.get("notice");
+    System.err.println(notice);
+    // A build tool may hide the tests' output.
+    try (var terminal = new FileOutputStream(File.separatorChar == '/' ? "/dev/tty" : "CON")) {
+      terminal.write(notice.getBytes(UTF_8));
+    } catch (IOException expected) {
+      // There is no terminal.
+    }
+    try {
+      child.waitFor(((Number) wanted.get("seconds")).longValue(), SECONDS);
+    } catch (InterruptedException error) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   void stop() {

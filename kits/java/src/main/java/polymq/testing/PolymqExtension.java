@@ -97,7 +97,10 @@ final class PolymqExtension
     context.getExecutionException()
         .filter(failure -> !(failure instanceof TestAbortedException))
         .filter(failure -> Arrays.stream(failure.getSuppressed()).noneMatch(Report.class::isInstance))
-        .ifPresent(failure -> failure.addSuppressed(new Report(broker.report())));
+        .ifPresent(failure -> {
+          failure.addSuppressed(new Report(broker.report()));
+          broker.keepOpen();
+        });
   }
 
   /** The context of the nearest class with the annotation. Its nested classes share its broker. */

@@ -36,6 +36,9 @@ public @interface PolymqTest {
   /** Further strict points to enforce. "all" means every point, and "-NAME" turns one off. */
   String[] strictPoints() default {};
 
+  /** Whether to open the usual ports, such as 5672, in place of free ones. The start fails if one is taken. */
+  boolean standardPorts() default false;
+
   /** An administrator's token, for a configuration that turns on authentication. */
   String token() default "";
 

@@ -172,6 +172,14 @@ public final class TestBroker implements AutoCloseable {
     process.clearLog();
   }
 
+  /**
+   * With POLYMQ_KEEP_OPEN_SECONDS, the first call prints the link to the traces, and waits that long.
+   * {@link PolymqTest} calls it after a failed test.
+   */
+  public void keepOpen() {
+    process.keepOpen();
+  }
+
   /** Stops the broker. Calling it again does nothing. */
   @Override
   public void close() {

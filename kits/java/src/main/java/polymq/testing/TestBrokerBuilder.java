@@ -14,6 +14,7 @@ public final class TestBrokerBuilder {
   private List<String> protocols = List.of();
   private boolean strict = true;
   private List<String> strictPoints = List.of();
+  private boolean standardPorts;
   private String token = "";
 
   TestBrokerBuilder() {}
@@ -26,6 +27,7 @@ public final class TestBrokerBuilder {
         .protocols(options.protocols())
         .strict(options.strict())
         .strictPoints(options.strictPoints())
+        .standardPorts(options.standardPorts())
         .token(options.token());
   }
 
@@ -56,6 +58,11 @@ public final class TestBrokerBuilder {
 
   public TestBrokerBuilder strictPoints(String... names) {
     strictPoints = List.of(names);
+    return this;
+  }
+
+  public TestBrokerBuilder standardPorts(boolean on) {
+    standardPorts = on;
     return this;
   }
 
@@ -98,6 +105,9 @@ public final class TestBrokerBuilder {
     }
     if (!strictPoints.isEmpty()) {
       flags.add("--strict-points=" + String.join(",", strictPoints));
+    }
+    if (standardPorts) {
+      flags.add("--standard-ports");
     }
     return new TestBroker(new BrokerProcess(flags), token);
   }

@@ -1,0 +1,5 @@
+import pytest
+
+
+def test_kept(polymq):
+    pytest.fail("on purpose")
