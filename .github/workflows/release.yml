@@ -18,16 +18,7 @@ jobs:
     uses: ./.github/workflows/test.yml
 
   build:
-    strategy:
-      fail-fast: false
-      matrix:
-        # A package that contains Node.js is built on each system. Naming a package makes a missing toolchain an error.
-        include:
-          - { os: ubuntu-latest, packages: npm archive python java go dotnet }
-          - { os: ubuntu-24.04-arm, packages: archive java dotnet }
-          - { os: macos-latest, packages: archive java dotnet }
-          - { os: windows-latest, packages: archive java dotnet }
-    runs-on: ${{ matrix.os }}
+    runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
@@ -41,14 +32,31 @@ jobs:
         if: github.ref_type == 'tag'
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - run: npm ci
-      - run: npm run release -- ${{ matrix.packages }}
-      - name: Start a broker from the archive
-        run: |
-          mkdir ../unpacked
-          tar xzf release/polymq-[0-9]*-*.tar.gz -C ../unpacked --strip-components 1
-          "$(ls ../unpacked/bin/polymq*)" exec -- node --version
+      # Naming a package makes a missing toolchain an error.
+      - run: npm run release -- npm archive python java go dotnet
       - uses: actions/upload-artifact@v7
         with:
-          name: polymq-${{ runner.os }}-${{ runner.arch }}
+          name: polymq
           path: release/
           if-no-files-found: error
+
+  start:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { os: ubuntu-latest, platform: linux-x64 }
+          - { os: ubuntu-24.04-arm, platform: linux-arm64 }
+          - { os: macos-latest, platform: darwin-arm64 }
+          - { os: windows-latest, platform: win32-x64 }
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 10
+    steps:
+      - uses: actions/download-artifact@v7
+        with: { name: polymq }
+      - name: Start a broker from the archive
+        run: |
+          file=$(ls polymq-*-${{ matrix.platform }}.*)
+          case $file in *.zip) unzip -q "$file" ;; *) tar xzf "$file" ;; esac
+          "$(ls polymq-*/bin/polymq*)" exec -- git --version

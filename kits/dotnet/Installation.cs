@@ -4,13 +4,17 @@ using System.Text.Json;
 
 namespace Polymq.Testing;
 
-/// <summary>Unpacks the package's broker and Node.js into the user's cache, once for each build.</summary>
+/// <summary>Unpacks the package's broker and this platform's Node.js into the user's cache, once for each build.</summary>
 internal static class Installation
 {
     private const string OtherCommand = "set POLYMQ_KIT_COMMAND to the path of a polymq command.";
+    private const int RenameTriesMax = 40;
+    private static readonly TimeSpan RenamePause = TimeSpan.FromMilliseconds(250);
     private static readonly object Unpacking = new();
 
-    private sealed record Manifest(string Platform, string Folder, string Node, string Main);
+    private sealed record Manifest(string Main, Dictionary<string, Runtime> Platforms);
+
+    private sealed record Runtime(string Folder, string Node);
 
     public static string[] Command()
     {
@@ -18,15 +22,18 @@ internal static class Installation
             return [given];
         using var stream = Resource("broker.json");
         var manifest = JsonSerializer.Deserialize<Manifest>(stream, TestBroker.JsonOptions)!;
-        if (manifest.Platform != Platform())
-            throw Failure($"this package is for {manifest.Platform}. Use the one for {Platform()}, or {OtherCommand}");
-        var folder = Path.GetFullPath(Path.Combine(Cache(), manifest.Folder));
+        if (!manifest.Platforms.TryGetValue(Platform(), out var runtime))
+        {
+            throw Failure($"this package has no Node.js for {Platform()}, only for {string.Join(", ", manifest.Platforms.Keys)}. "
+                + $"Build it for this platform, or {OtherCommand}");
+        }
+        var folder = Path.GetFullPath(Path.Combine(Cache(), runtime.Folder));
         lock (Unpacking)
         {
             if (!Directory.Exists(folder))
                 Install(folder);
         }
-        string[] files = [Path.Combine(folder, manifest.Node), Path.Combine(folder, manifest.Main)];
+        string[] files = [Path.Combine(folder, runtime.Node), Path.Combine(folder, manifest.Main)];
         return files.All(File.Exists) ? files : throw Failure($"files are missing in {folder}. Delete that folder.");
     }
 
@@ -36,9 +43,12 @@ internal static class Installation
         var partial = Path.Combine(Cache(), $"partial-{Guid.NewGuid():N}");
         try
         {
-            using var zip = Resource("broker.zip");
-            ZipFile.ExtractToDirectory(zip, partial);
-            Directory.Move(partial, folder);
+            foreach (var name in new[] { "broker.zip", $"node-{Platform()}.zip" })
+            {
+                using var zip = Resource(name);
+                ZipFile.ExtractToDirectory(zip, partial);
+            }
+            Rename(partial, folder);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
@@ -46,6 +56,23 @@ internal static class Installation
                 Directory.Delete(partial, recursive: true);
             if (!Directory.Exists(folder))
                 throw Failure($"cannot unpack it into {folder} ({error.Message}). Set POLYMQ_KIT_CACHE to a writable folder.");
+        }
+    }
+
+    /// <summary>Windows refuses to rename a folder while a virus scanner reads one of its new files.</summary>
+    private static void Rename(string from, string to)
+    {
+        for (var tries = 1; ; tries++)
+        {
+            try
+            {
+                Directory.Move(from, to);
+                return;
+            }
+            catch (IOException) when (OperatingSystem.IsWindows() && tries < RenameTriesMax && !Directory.Exists(to))
+            {
+                Thread.Sleep(RenamePause);
+            }
         }
     }
 
@@ -60,11 +87,12 @@ internal static class Installation
         return Variable("POLYMQ_KIT_CACHE") ?? Path.Combine(caches, "polymq");
     }
 
-    /// <summary>In Node's words, such as linux-x64.</summary>
+    /// <summary>In Node's words, such as linux-x64. Windows on arm64 emulates x64.</summary>
     private static string Platform()
     {
         var system = OperatingSystem.IsWindows() ? "win32" : OperatingSystem.IsMacOS() ? "darwin" : "linux";
-        return $"{system}-{RuntimeInformation.OSArchitecture}".ToLowerInvariant();
+        return $"{system}-{RuntimeInformation.OSArchitecture}".ToLowerInvariant()
+            .Replace("win32-arm64", "win32-x64", StringComparison.Ordinal);
     }
 
     private static string? Variable(string name) =>

@@ -1,14 +1,12 @@
-import { chmodSync, copyFileSync, existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { MAIN, stageBroker, VERSION } from './stage.js';
-import { runTool, type PackageStep } from './step.js';
-
-/** The system that the archive runs on, in Node's words: `linux-x64`, `darwin-arm64`, `win32-x64`. */
-export const PLATFORM = `${process.platform}-${process.arch}`;
-const IS_WINDOWS = process.platform === 'win32';
-
-/** Node.js, relative to the folder that `stageSelfContained` fills. It is outside bin/, so that it never replaces the user's own on the path. */
-export const NODE = IS_WINDOWS ? 'runtime/node.exe' : 'runtime/node';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { readEntries, type Entry } from './entries.js';
+import { isWindows, runtimeEntries } from './node-runtimes.js';
+import { stagePayload, type Payload } from './payload.js';
+import { MAIN, VERSION } from './stage.js';
+import type { NodeRuntime, PackageStep } from './step.js';
+import { tarGz } from './tar.js';
+import { zip } from './zip.js';
 
 const SHELL_LAUNCHER = `#!/bin/sh
 self=$0
@@ -18,50 +16,41 @@ while [ -L "$self" ]; do
   case $target in /*) self=$target ;; *) self=\${self%/*}/$target ;; esac
 done
 root=$(CDPATH='' cd -P -- "\${self%/*}/.." && pwd) || exit
-exec "$root/${NODE}" "$root/${MAIN}" "$@"
+exec "$root/runtime/node" "$root/${MAIN}" "$@"
 `;
-const WINDOWS_LAUNCHER = `@"%~dp0../${NODE}" "%~dp0../${MAIN}" %*\r\n`.replaceAll('/', '\\');
 
-/** Where the official archives, the Windows installer and NodeSource's packages keep the licence, relative to the binary. */
-const NODE_LICENCES = ['../share/doc/nodejs/LICENSE', 'LICENSE', '../LICENSE'];
-
-function nodeLicence(): string | undefined {
-  const folder = dirname(realpathSync(process.execPath));
-  return NODE_LICENCES.map((path) => join(folder, path)).find((path) => existsSync(path));
-}
-
-/** What is missing to ship the running Node.js. Debian's and Homebrew's builds, for example, need their system's libraries. */
-export function missingPortableNode(): string | undefined {
-  const usesSharedLibraries = Object.entries(process.config.variables).some(
-    ([name, value]) => name.startsWith('node_shared') && String(value) === 'true',
-  );
-  if (!usesSharedLibraries && nodeLicence() !== undefined) return undefined;
-  return 'an official build of Node.js, with its LICENSE file';
-}
-
-/** Like `stageBroker`, and adds the running Node.js, its licence and the command `bin/polymq`. */
-export function stageSelfContained(folder: string): void {
-  const missing = missingPortableNode();
-  if (missing !== undefined) throw new Error(`Cannot stage a self-contained broker: it needs ${missing}`);
-  stageBroker(folder);
-  for (const name of ['bin', 'runtime']) mkdirSync(join(folder, name));
-  copyFileSync(process.execPath, join(folder, NODE));
-  chmodSync(join(folder, NODE), 0o755);
-  copyFileSync(nodeLicence()!, join(folder, 'runtime/LICENSE'));
-  if (IS_WINDOWS) writeFileSync(join(folder, 'bin/polymq.cmd'), WINDOWS_LAUNCHER);
-  else writeFileSync(join(folder, 'bin/polymq'), SHELL_LAUNCHER, { mode: 0o755 });
-}
+/** If the command is quoted and found on the path, `%~dp0` is right only inside a subroutine. */
+const WINDOWS_LAUNCHER = [
+  '@setlocal',
+  '@call :locate',
+  `@"%_launcher_folder%..\\runtime\\node.exe" "%_launcher_folder%..\\${MAIN.replaceAll('/', '\\')}" %*`,
+  '@exit /b %errorlevel%',
+  ':locate',
+  '@set "_launcher_folder=%~dp0"',
+  '',
+].join('\r\n');
 
 export const archive: PackageStep = {
   name: 'archive',
-  bundlesNode: true,
-  missing: missingPortableNode,
-  build({ output, scratch }) {
-    const name = `polymq-${VERSION}-${PLATFORM}`;
-    const file = `${name}.tar.gz`;
-    stageSelfContained(join(scratch, name));
-    // The paths are relative, because GNU tar takes a Windows drive letter for a host name.
-    runTool(scratch, ['tar', 'czf', file, name], { COPYFILE_DISABLE: '1' });
-    copyFileSync(join(scratch, file), join(output, file));
+  missing: () => undefined,
+  async build({ output, scratch }, runtimes) {
+    const payload = stagePayload(scratch);
+    for (const runtime of await runtimes()) buildArchive(output, payload, runtime);
   },
 };
+
+/** Returns the path of an archive with the broker, Node.js and the command `bin/polymq`. */
+export function buildArchive(output: string, { folder, level }: Payload, runtime: NodeRuntime): string {
+  const root = `polymq-${VERSION}-${runtime.platform}`;
+  const isZip = isWindows(runtime.platform);
+  const launcher: Entry = isZip
+    ? { name: 'bin/polymq.cmd', bytes: Buffer.from(WINDOWS_LAUNCHER) }
+    : { name: 'bin/polymq', bytes: Buffer.from(SHELL_LAUNCHER), isExecutable: true };
+  const entries = [launcher, ...runtimeEntries(runtime), ...readEntries(folder)].map((entry) => ({
+    ...entry,
+    name: `${root}/${entry.name}`,
+  }));
+  const file = join(output, `${root}.${isZip ? 'zip' : 'tar.gz'}`);
+  writeFileSync(file, (isZip ? zip : tarGz)(entries, level));
+  return file;
+}

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { PackageStep } from './step.js';
+import type { PackageStep, Runtimes } from './step.js';
 
 export interface Outcome {
   readonly skipped: string[];
@@ -13,6 +13,7 @@ export interface Outcome {
 export async function buildPackages(
   steps: readonly PackageStep[],
   folder: string,
+  runtimes: Runtimes,
   print: (line: string) => void,
 ): Promise<Outcome> {
   rmSync(folder, { recursive: true, force: true });
@@ -27,7 +28,7 @@ export async function buildPackages(
       continue;
     }
     try {
-      for (const [name, bytes] of await buildFiles(step)) {
+      for (const [name, bytes] of await buildFiles(step, runtimes)) {
         writeFileSync(join(folder, name), bytes, { flag: 'wx' });
         checksums += `${createHash('sha256').update(bytes).digest('hex')}  ${name}\n`;
         print(`${step.name}: ${name} (${(bytes.length / 1e6).toFixed(2)} MB)`);
@@ -41,14 +42,14 @@ export async function buildPackages(
   return outcome;
 }
 
-async function buildFiles(step: PackageStep): Promise<Map<string, Buffer>> {
+async function buildFiles(step: PackageStep, runtimes: Runtimes): Promise<Map<string, Buffer>> {
   const temporary = mkdtempSync(join(tmpdir(), 'polymq-release-'));
   const output = join(temporary, 'output');
   const scratch = join(temporary, 'scratch');
   try {
     mkdirSync(output);
     mkdirSync(scratch);
-    await step.build({ output, scratch });
+    await step.build({ output, scratch }, runtimes);
     const names = readdirSync(output).sort();
     if (names.length === 0) throw new Error('it produced no file');
     return new Map(names.map((name) => [name, readFileSync(join(output, name))]));

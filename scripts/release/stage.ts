@@ -1,4 +1,4 @@
-import { chmodSync, cpSync, existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 export const ROOT = join(import.meta.dirname, '../..');
@@ -25,7 +25,6 @@ export function stageBroker(folder: string): void {
   if (!existsSync(join(ROOT, MAIN))) throw new Error('Cannot stage the broker: run `npm run build` first');
   for (const path of OWN_FILES) copy(path, folder, []);
   for (const path of productionPackages()) copy(path, folder, UNUSED_LIBRARY_FOLDERS);
-  chmodSync(join(folder, MAIN), 0o755);
 }
 
 function productionPackages(): string[] {

@@ -7,16 +7,26 @@ export interface PackageFolders {
   readonly scratch: string;
 }
 
+/** A Node.js that packages bundle. */
+export interface NodeRuntime {
+  /** As `process.platform` and `process.arch` name it, such as `darwin-arm64`. */
+  readonly platform: string;
+  readonly version: string;
+  readonly binary: Buffer;
+  readonly licence: Buffer;
+}
+
+/** The Node.js of each platform. Only a step that calls it causes a download. */
+export type Runtimes = () => Promise<readonly NodeRuntime[]>;
+
 /** Builds one package of a release from the current dist/. */
 export interface PackageStep {
   /** Its name in `npm run release -- NAME`. */
   readonly name: string;
-  /** Whether the package contains the Node.js that builds it. */
-  readonly bundlesNode?: true;
   /** The toolchain that this machine lacks, such as "Maven". The step is then skipped. */
   missing(): string | undefined;
   /** Throws if the build fails. */
-  build(folders: PackageFolders): void | Promise<void>;
+  build(folders: PackageFolders, runtimes: Runtimes): void | Promise<void>;
 }
 
 const TOOL_MS_MAX = 900_000;
@@ -40,4 +50,14 @@ export function runTool(cwd: string, command: readonly string[], env: NodeJS.Pro
       : spawnSync(program, args, options);
   if (status === 0) return stdout;
   throw new Error(`\`${command.join(' ')}\` failed:\n${error?.message ?? stdout + stderr}`);
+}
+
+/** The tool's `name`, unless its command prints a major version of at least `least`. */
+export function missingTool(name: string, command: string, least: number): string | undefined {
+  try {
+    const major = /(\d+)(\.|\s*$)/.exec(runTool(import.meta.dirname, [command, '--version']))?.[1];
+    return Number(major) >= least ? undefined : name;
+  } catch {
+    return name;
+  }
 }

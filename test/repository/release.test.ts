@@ -1,18 +1,40 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
-import { archive } from '../../scripts/release/archive.js';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { basename, dirname, join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { buildArchive } from '../../scripts/release/archive.js';
 import { buildPackages } from '../../scripts/release/build-packages.js';
-import { dotnetKit } from '../../scripts/release/kits/dotnet.js';
-import { javaKit } from '../../scripts/release/kits/java.js';
-import { pythonKit } from '../../scripts/release/kits/python.js';
-import { nodeSupportWarning } from '../../scripts/release/node-support.js';
+import { textEntry } from '../../scripts/release/entries.js';
+import { officialRuntimes, PLATFORMS } from '../../scripts/release/node-runtimes.js';
+import { nodeSupportProblem } from '../../scripts/release/node-support.js';
 import { ROOT, VERSION } from '../../scripts/release/stage.js';
 import type { PackageStep } from '../../scripts/release/step.js';
+import { tarGz } from '../../scripts/release/tar.js';
+import { unzipFile, zip } from '../../scripts/release/zip.js';
 import { temporaryFolder } from '../support/harness/folder.js';
 
 /** The test vector for "abc" in FIPS 180. */
 const SHA256_OF_ABC = 'ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad';
+
+const NOW = new Date('2026-05-01T00:00Z');
+
+function emptyFolder(): string {
+  const folder = temporaryFolder();
+  onTestFinished(() => folder.remove());
+  return folder.path;
+}
 
 function step(name: string, build: PackageStep['build'], missing?: string): PackageStep {
   return { name, build, missing: () => missing };
@@ -33,7 +55,12 @@ it('a release has only the files of complete steps, with checksums, and names th
   ];
   const lines: string[] = [];
 
-  const outcome = await buildPackages(steps, folder.path, (line) => lines.push(line));
+  const outcome = await buildPackages(
+    steps,
+    folder.path,
+    () => expect.unreachable(),
+    (line) => lines.push(line),
+  );
 
   expect(outcome).toEqual({ skipped: ['java'], failed: ['broken', 'empty'] });
   expect(lines).toContain('java: skipped, because it needs Maven');
@@ -42,15 +69,118 @@ it('a release has only the files of complete steps, with checksums, and names th
   expect(readFileSync(join(folder.path, 'SHA256SUMS'), 'utf8')).toBe(`${SHA256_OF_ABC}  good.tgz\n`);
 });
 
-it('warns of the packages that contain a Node.js without support', () => {
-  const built = [archive, pythonKit, javaKit, dotnetKit];
-  const may = new Date('2026-05-01T00:00Z');
-  expect(nodeSupportWarning(built, '20.20.2', may)).toMatch(/archive, java, dotnet\. .* ended on 2026-04-30/);
-  expect(nodeSupportWarning(built, '23.1.0', may)).toContain('ended on 2025-06-01');
-  expect(nodeSupportWarning(built, '99.0.0', may)).toContain('unknown');
-  expect(nodeSupportWarning(built, '20.20.2', new Date('2026-04-30T23:59Z'))).toBeUndefined();
-  expect(nodeSupportWarning(built, '24.0.0', may)).toBeUndefined();
-  expect(nodeSupportWarning([pythonKit], '20.20.2', may)).toBeUndefined();
+it('knows when the support of a Node.js ends', () => {
+  expect(nodeSupportProblem('20.20.2', NOW)).toContain('ended on 2026-04-30');
+  expect(nodeSupportProblem('23.1.0', NOW)).toContain('ended on 2025-06-01');
+  expect(nodeSupportProblem('99.0.0', NOW)).toContain('unknown');
+  expect(nodeSupportProblem('20.20.2', new Date('2026-04-30T23:59Z'))).toBeUndefined();
+  expect(nodeSupportProblem('24.0.0', NOW)).toBeUndefined();
+});
+
+describe("Node.js's official archives", () => {
+  /** A folder with the names and layout of nodejs.org. Each binary is the name of its archive's platform. */
+  function standIns(version = '24.1.0'): string {
+    const folder = emptyFolder();
+    const names = ['darwin-arm64', 'darwin-x64', 'linux-arm64', 'linux-x64-musl', 'linux-x64', 'win-x64'];
+    const lines = names.map((name) => {
+      const root = `node-v${version}-${name}`;
+      const isZip = name.startsWith('win');
+      const file = `${root}.${isZip ? 'zip' : 'tar.gz'}`;
+      const entries = [
+        textEntry(`${root}/node_modules/npm/LICENSE`, 'of npm'),
+        textEntry(`${root}/${isZip ? 'node.exe' : 'bin/node'}`, name),
+        textEntry(`${root}/LICENSE`, 'of Node.js'),
+      ];
+      const bytes = (isZip ? zip : tarGz)(entries, 1);
+      writeFileSync(join(folder, file), bytes);
+      return `${'0'.repeat(64)}  ${root}.tar.xz\n${createHash('sha256').update(bytes).digest('hex')}  ${file}\n`;
+    });
+    writeFileSync(join(folder, 'SHASUMS256.txt'), lines.join(''));
+    return folder;
+  }
+
+  async function serve(folder: string): Promise<string> {
+    const server = createServer(({ url = '' }, response) => {
+      const file = join(folder, basename(url));
+      if (url.startsWith('/latest/')) response.writeHead(302, { location: `/v24/${basename(url)}` }).end();
+      else if (dirname(url) === '/v24' && existsSync(file)) response.end(readFileSync(file));
+      else response.writeHead(404).end();
+    });
+    onTestFinished(() => server.close().closeAllConnections());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}/latest/`;
+  }
+
+  describe.each([
+    ['a folder', async (folder: string) => folder],
+    ['a server', serve],
+  ])('from %s', (_, sourceOf) => {
+    it("give each platform's binary and licence", async () => {
+      const runtimes = await officialRuntimes(await sourceOf(standIns()), PLATFORMS, NOW);
+      expect(runtimes).toEqual(
+        PLATFORMS.map((platform) => ({
+          platform,
+          version: '24.1.0',
+          binary: Buffer.from(`${platform.replace('win32', 'win')}\n`),
+          licence: Buffer.from('of Node.js\n'),
+        })),
+      );
+    });
+
+    it('are refused if one is changed, missing or not listed', async () => {
+      const folder = standIns();
+      const source = await sourceOf(folder);
+      const take = (platform: string) => officialRuntimes(source, [platform], NOW);
+      writeFileSync(join(folder, 'node-v24.1.0-win-x64.zip'), 'abc');
+      await expect(take('win32-x64')).rejects.toThrow(`has the SHA-256 ${SHA256_OF_ABC}, but`);
+      rmSync(join(folder, 'node-v24.1.0-darwin-x64.tar.gz'));
+      await expect(take('darwin-x64')).rejects.toThrow(/cannot get node-v24.1.0-darwin-x64.*--node local/);
+      writeFileSync(join(folder, 'SHASUMS256.txt'), '<html>');
+      await expect(take('linux-x64')).rejects.toThrow('lists no node-v*-linux-x64.tar.gz');
+    });
+  });
+
+  it('are refused if their version has no support', async () => {
+    await expect(officialRuntimes(standIns('20.20.2'), PLATFORMS, NOW)).rejects.toThrow('ended on');
+  });
+});
+
+describe('an archive', () => {
+  const LONG_PATH = `node_modules/${'folder/'.repeat(20)}file.js`;
+
+  function build(platform: string): string {
+    const folder = join(emptyFolder(), 'staged');
+    mkdirSync(dirname(join(folder, LONG_PATH)), { recursive: true });
+    writeFileSync(join(folder, LONG_PATH), 'long');
+    writeFileSync(join(folder, 'script'), '#!/bin/sh\n', { mode: 0o644 });
+    const binary = Buffer.from('#!/bin/sh\nprintf "%s\\n" "$@"\nexit 7\n');
+    const runtime = { platform, version: '24.1.0', binary, licence: Buffer.from('of Node.js') };
+    return buildArchive(dirname(folder), { folder, level: 1 }, runtime);
+  }
+
+  it.skipIf(process.platform === 'win32')('runs its own Node.js, from any path and through a link', () => {
+    const folder = join(emptyFolder(), 'my tools');
+    mkdirSync(folder);
+    execFileSync('tar', ['xzf', build('darwin-arm64'), '-C', folder]);
+    const root = `polymq-${VERSION}-darwin-arm64`;
+    symlinkSync(`${root}/bin/polymq`, join(folder, 'polymq'));
+    const { status, stdout } = spawnSync(join(folder, 'polymq'), ['a b'], { encoding: 'utf8' });
+    expect([status, stdout]).toEqual([
+      7,
+      expect.stringContaining(`my tools/${root}/dist/app/main.js\na b\n`),
+    ]);
+    expect(readFileSync(join(folder, root, LONG_PATH), 'utf8')).toBe('long');
+    expect(spawnSync(join(folder, root, 'script')).status).toBe(0);
+  });
+
+  it('is a zip with a batch file for Windows, whatever system builds it', () => {
+    const file = build('win32-x64');
+    const root = `polymq-${VERSION}-win32-x64`;
+    const text = (name: string): string => unzipFile(readFileSync(file), `${root}/${name}`).toString();
+    expect(basename(file)).toBe(`${root}.zip`);
+    expect(text('bin/polymq.cmd')).toMatch(/\\runtime\\node\.exe" ".*\\dist\\app\\main\.js" %\*\r\n/);
+    expect(text('runtime/node.exe')).toContain('exit 7');
+  });
 });
 
 it.each([

@@ -1,12 +1,8 @@
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { missingPortableNode, PLATFORM, stageSelfContained } from '../archive.js';
+import { embeddedBroker, stagePayload, type Payload } from '../payload.js';
 import { ROOT, VERSION } from '../stage.js';
-import { runTool, type PackageFolders, type PackageStep } from '../step.js';
-import { embeddedBroker, missingTool, stagePayload, type Payload } from './payload.js';
-
-/** NuGet tells packages apart only by id and version, so the id has the platform. */
-export const NUGET_ID = `Polymq.Testing.${PLATFORM}`;
+import { missingTool, runTool, type NodeRuntime, type PackageFolders, type PackageStep } from '../step.js';
 
 /** Keeps the SDK from calling Microsoft, changing the user's profile and leaving build servers behind. */
 export const DOTNET_ENVIRONMENT = {
@@ -22,10 +18,9 @@ export const DOTNET_ENVIRONMENT = {
 
 export const dotnetKit: PackageStep = {
   name: 'dotnet',
-  bundlesNode: true,
-  missing: () => missingTool('the .NET SDK 8 or later', 'dotnet', 8) ?? missingPortableNode(),
-  build(folders) {
-    buildNugetPackage(folders, stagePayload(folders.scratch, stageSelfContained), 'dotnet');
+  missing: () => missingTool('the .NET SDK 8 or later', 'dotnet', 8),
+  async build(folders, runtimes) {
+    buildNugetPackage(folders, stagePayload(folders.scratch), await runtimes(), 'dotnet');
   },
 };
 
@@ -33,16 +28,14 @@ export const dotnetKit: PackageStep = {
 export function buildNugetPackage(
   { output, scratch }: PackageFolders,
   payload: Payload,
+  runtimes: readonly NodeRuntime[],
   dotnet: string,
 ): void {
   const project = join(scratch, 'project');
   const filter = (path: string): boolean => !['bin', 'obj'].includes(basename(path));
   cpSync(join(ROOT, 'kits/dotnet'), project, { recursive: true, filter });
   mkdirSync(join(project, 'broker'));
-  for (const { name, bytes } of embeddedBroker(payload, 'broker/')) writeFileSync(join(project, name), bytes);
-  runTool(
-    project,
-    [dotnet, 'pack', '--output', output, `-p:Version=${VERSION}`, `-p:PackageId=${NUGET_ID}`],
-    DOTNET_ENVIRONMENT,
-  );
+  for (const { name, bytes } of embeddedBroker(payload, runtimes, 'broker/'))
+    writeFileSync(join(project, name), bytes);
+  runTool(project, [dotnet, 'pack', '--output', output, `-p:Version=${VERSION}`], DOTNET_ENVIRONMENT);
 }

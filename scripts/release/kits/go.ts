@@ -1,24 +1,23 @@
-import { copyFileSync, cpSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { licenceEntry, readEntries } from '../entries.js';
 import { ROOT, VERSION } from '../stage.js';
-import { runTool, type PackageFolders, type PackageStep } from '../step.js';
+import type { PackageStep } from '../step.js';
+import { tarGz } from '../tar.js';
 
 const FOLDER = 'polymq-go';
 
 export const goKit: PackageStep = {
   name: 'go',
   missing: () => undefined,
-  build(folders) {
-    buildGoModule(folders);
+  build({ output }) {
+    buildGoModule(output);
   },
 };
 
 /** Returns the path of an archive with the module's source, which a project uses through a `replace` directive. */
-export function buildGoModule({ output, scratch }: PackageFolders): string {
-  const name = `${FOLDER}-${VERSION}.tar.gz`;
-  cpSync(join(ROOT, 'kits/go'), join(scratch, FOLDER), { recursive: true });
-  copyFileSync(join(ROOT, 'LICENSE'), join(scratch, FOLDER, 'LICENSE'));
-  runTool(scratch, ['tar', 'czf', name, FOLDER], { COPYFILE_DISABLE: '1' });
-  copyFileSync(join(scratch, name), join(output, name));
-  return join(output, name);
+export function buildGoModule(output: string): string {
+  const file = join(output, `${FOLDER}-${VERSION}.tar.gz`);
+  writeFileSync(file, tarGz([...readEntries(join(ROOT, 'kits/go'), `${FOLDER}/`), licenceEntry(FOLDER)], 6));
+  return file;
 }

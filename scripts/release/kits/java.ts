@@ -1,17 +1,10 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { missingPortableNode, PLATFORM, stageSelfContained } from '../archive.js';
+import { licenceEntry, readEntries, textEntry } from '../entries.js';
+import { embeddedBroker, stagePayload, type Payload } from '../payload.js';
 import { ROOT, VERSION } from '../stage.js';
-import { runTool, type PackageFolders, type PackageStep } from '../step.js';
-import {
-  embeddedBroker,
-  licenceEntry,
-  missingTool,
-  stagePayload,
-  textEntry,
-  type Payload,
-} from './payload.js';
-import { readEntries, zip } from './zip.js';
+import { missingTool, runTool, type NodeRuntime, type PackageFolders, type PackageStep } from '../step.js';
+import { zip } from '../zip.js';
 
 const PROJECT = join(ROOT, 'kits/java');
 const SOURCES = join(PROJECT, 'src/main/java');
@@ -28,18 +21,22 @@ const JAVAC = [
 
 export const javaKit: PackageStep = {
   name: 'java',
-  bundlesNode: true,
-  missing: () =>
-    missingTool('JDK 17 or later', 'javac', 17) ?? missingTool('Maven', 'mvn', 3) ?? missingPortableNode(),
-  build(folders) {
+  missing: () => missingTool('JDK 17 or later', 'javac', 17) ?? missingTool('Maven', 'mvn', 3),
+  async build(folders, runtimes) {
+    const bundled = await runtimes();
     const libraries = join(folders.scratch, 'libraries');
     runTool(PROJECT, ['mvn', '--batch-mode', `-DoutputDirectory=${libraries}`, COPY_DEPENDENCIES]);
-    buildJar(folders, stagePayload(folders.scratch, stageSelfContained), libraries);
+    buildJar(folders, stagePayload(folders.scratch), bundled, libraries);
   },
 };
 
 /** Returns the path of the jar. `libraries` is a folder with the dependencies of kits/java/pom.xml. */
-export function buildJar({ output, scratch }: PackageFolders, payload: Payload, libraries: string): string {
+export function buildJar(
+  { output, scratch }: PackageFolders,
+  payload: Payload,
+  runtimes: readonly NodeRuntime[],
+  libraries: string,
+): string {
   const classes = join(scratch, 'classes');
   const jars = readdirSync(libraries).flatMap((name) => (name.endsWith('.jar') ? join(libraries, name) : []));
   const sources = readEntries(SOURCES).map(({ name }) => name);
@@ -57,9 +54,9 @@ export function buildJar({ output, scratch }: PackageFolders, payload: Payload, 
     licenceEntry('META-INF'),
     ...readEntries(join(PROJECT, 'src/main/resources')),
     ...readEntries(classes),
-    ...embeddedBroker(payload, 'polymq/testing/'),
+    ...embeddedBroker(payload, runtimes, 'polymq/testing/'),
   ];
-  const file = join(output, `polymq-junit-${VERSION}-${PLATFORM}.jar`);
+  const file = join(output, `polymq-junit-${VERSION}.jar`);
   writeFileSync(file, zip(entries, payload.level));
   return file;
 }

@@ -1,11 +1,11 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { buildNugetPackage, DOTNET_ENVIRONMENT, NUGET_ID } from '../../../scripts/release/kits/dotnet.js';
+import { buildNugetPackage, DOTNET_ENVIRONMENT } from '../../../scripts/release/kits/dotnet.js';
 import { VERSION } from '../../../scripts/release/stage.js';
 import { dotnetSdk } from '../../support/harness/foreign.js';
 import { testKit } from './scenarios.js';
-import { CAN_RUN, useWorkspace } from './workspace.js';
+import { CAN_RUN, runtimes, useWorkspace } from './workspace.js';
 
 const createProject = useWorkspace();
 
@@ -15,10 +15,10 @@ describe.runIf(CAN_RUN && dotnetSdk())('the .NET kit', () => {
       const dotnet = dotnetSdk()!;
       const project = createProject('dotnet');
       const { output, scratch } = project.folders;
-      buildNugetPackage(project.folders, project.payload, dotnet);
+      buildNugetPackage(project.folders, project.payload, runtimes(), dotnet);
       const env = { ...DOTNET_ENVIRONMENT, NUGET_PACKAGES: join(scratch, 'packages') };
       await project.build(
-        [dotnet, 'add', 'package', NUGET_ID, '--version', VERSION, '--source', output],
+        [dotnet, 'add', 'package', 'Polymq.Testing', '--version', VERSION, '--source', output],
         env,
       );
       await project.build([dotnet, 'build', '--source', output, '--output', 'out'], env);

@@ -3,11 +3,11 @@ import { delimiter, join } from 'node:path';
 import { buildJar } from '../../../scripts/release/kits/java.js';
 import { program } from '../../support/harness/foreign.js';
 import { KIT_JARS } from '../../support/harness/sdks.js';
-import type { Project } from './workspace.js';
+import { runtimes, type Project } from './workspace.js';
 
 /** Builds the jar and compiles the project against it. Returns the command that starts Java with both. */
 export async function installJar(project: Project, libraries: string): Promise<string[]> {
-  const jar = buildJar(project.folders, project.payload, KIT_JARS.build.jars);
+  const jar = buildJar(project.folders, project.payload, runtimes(), KIT_JARS.build.jars);
   const classPath = ['-cp', ['classes', jar, join(libraries, '*')].join(delimiter)];
   const sources = readdirSync(project.path).filter((name) => name.endsWith('.java'));
   await project.build([

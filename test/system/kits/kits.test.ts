@@ -1,8 +1,10 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { buildArchive } from '../../../scripts/release/archive.js';
 import { buildGoModule } from '../../../scripts/release/kits/go.js';
 import { buildWheel } from '../../../scripts/release/kits/python.js';
+import { localRuntime } from '../../../scripts/release/node-runtimes.js';
 import { ROOT, VERSION } from '../../../scripts/release/stage.js';
 import { goWithModulesOf, javaWith, pythonWithSdk } from '../../support/harness/foreign.js';
 import { GO_PROGRAMS, KIT_JARS, PYTHON_SDKS } from '../../support/harness/sdks.js';
@@ -11,6 +13,14 @@ import { testKit } from './scenarios.js';
 import { CAN_RUN, RUN_MS_MAX, useWorkspace } from './workspace.js';
 
 const createProject = useWorkspace();
+
+it.runIf(CAN_RUN)('the staged broker has only names that Windows and macOS can unpack', () => {
+  const names = readdirSync(createProject('shared').payload.folder, { recursive: true, encoding: 'utf8' });
+  expect(new Set(names.map((name) => name.toLowerCase())).size).toBe(names.length);
+  // The rest of Windows's 260 characters is for the folder that it is unpacked into.
+  const unfit = /^.{140}|[<>:"\\|?*]|[. ]$|\.node$|(^|\/)(con|prn|aux|nul|com\d|lpt\d)(\.|$)/i;
+  expect(names.filter((name) => unfit.test(name))).toEqual([]);
+});
 
 describe.runIf(CAN_RUN && pythonWithSdk(PYTHON_SDKS.kit))('the Python kit', () => {
   const tools = PYTHON_SDKS.kit.python;
@@ -93,9 +103,23 @@ describe.runIf(CAN_RUN && javaWith(KIT_JARS.build, KIT_JARS.scenarios))('the Jav
     expect(readdirSync(kit().project.cache)).toEqual([expect.stringContaining(VERSION)]);
   });
 
+  it.runIf(process.platform === 'linux').each([
+    ['Mac OS X', 'darwin-arm64', 'node'],
+    ['Windows 11', 'win32-x64', 'node.exe'],
+  ])('unpacks the Node.js for %s on arm64', async (system, platform, node) => {
+    const { project, java } = kit();
+    const cache = join(project.folders.scratch, platform);
+    await project.run([...java, `-Dos.name=${system}`, '-Dos.arch=aarch64', 'Killed'], {
+      POLYMQ_KIT_CACHE: cache,
+    });
+    expect(readFileSync(join(cache, readdirSync(cache)[0]!, 'runtime', node), 'utf8')).toBe(platform);
+  });
+
   it('explains a jar for another platform, and a cache that cannot be written', async () => {
     const { project, java } = kit();
-    expect(await project.run([...java, '-Dos.arch=sparc', 'Killed'])).toMatch(/Use the one for \w+-sparc/);
+    expect(await project.run([...java, '-Dos.arch=sparc', 'Killed'])).toMatch(
+      /no Node.js for \w+-sparc, only for .*darwin-arm64/,
+    );
     expect(await kit().runKilled({ POLYMQ_KIT_CACHE: 'polymq.yaml' })).toContain('Set POLYMQ_KIT_CACHE');
   });
 });
@@ -105,7 +129,10 @@ describe.runIf(CAN_RUN && goWithModulesOf(GO_PROGRAMS.kit))('the Go kit', () => 
   const offline = { GOPROXY: 'off' };
   const kit = testKit(async () => {
     const project = createProject('go');
-    await project.build(['tar', 'xzf', buildGoModule(project.folders)]);
+    await project.build(['tar', 'xzf', buildGoModule(project.folders.output)]);
+    const runtime = localRuntime();
+    const archive = buildArchive(project.folders.output, project.payload, runtime);
+    await project.build(['tar', 'xzf', archive, '-C', project.folders.scratch]);
     await project.build([
       'go',
       'mod',
@@ -114,7 +141,7 @@ describe.runIf(CAN_RUN && goWithModulesOf(GO_PROGRAMS.kit))('the Go kit', () => 
       `-replace=${module}=./polymq-go`,
     ]);
     await project.build(['go', 'test', '-c', '-vet=off', '-ldflags=-s -w', '-o', 'tests'], offline);
-    const PATH = join(project.payload.folder, 'bin');
+    const PATH = join(project.folders.scratch, `polymq-${VERSION}-${runtime.platform}/bin`);
     const run = (flag: string, env?: object) => project.run(['./tests', '-test.v', flag], { PATH, ...env });
     return {
       project,
@@ -127,6 +154,20 @@ describe.runIf(CAN_RUN && goWithModulesOf(GO_PROGRAMS.kit))('the Go kit', () => 
 
   it('says how to get the command', async () => {
     expect(await kit().runKilled({ PATH: '' })).toMatch(/not found.*self-contained archive/);
+  });
+
+  it("runs the Windows archive's Node.js without its batch file", async () => {
+    const { project } = kit();
+    const { output, scratch } = project.folders;
+    const binary = Buffer.from('#!/bin/sh\necho "node.exe ran $1"\n');
+    const payload = { folder: join(ROOT, 'kits/go'), level: 0 };
+    const archive = buildArchive(output, payload, { ...localRuntime(), platform: 'win32-x64', binary });
+    await project.build(['python3', '-m', 'zipfile', '--extract', archive, scratch]);
+    const root = join(scratch, `polymq-${VERSION}-win32-x64`);
+    for (const file of ['bin/polymq.cmd', 'runtime/node.exe']) chmodSync(join(root, file), 0o755);
+    expect(await kit().runKilled({ POLYMQ_KIT_COMMAND: join(root, 'bin/polymq.cmd') })).toContain(
+      `node.exe ran ${join(root, 'dist/app/main.js')}`,
+    );
   });
 
   it('passes go vet and gofmt', { timeout: RUN_MS_MAX }, async () => {

@@ -5,15 +5,24 @@ import { appendFileSync, cpSync, mkdirSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
-import { missingPortableNode, stageSelfContained } from '../../../scripts/release/archive.js';
+import { isLocalPortable, localRuntime, PLATFORMS } from '../../../scripts/release/node-runtimes.js';
+import { stageBroker } from '../../../scripts/release/stage.js';
+import type { NodeRuntime } from '../../../scripts/release/step.js';
 import { BUILD_ENVIRONMENT } from '../../support/deploy/testing-examples.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 
 export const RUN_MS_MAX = 600_000;
 /** The scenarios use SIGKILL, and the packages need a Node.js that can be copied. */
-export const CAN_RUN = process.platform !== 'win32' && missingPortableNode() === undefined;
+export const CAN_RUN = process.platform !== 'win32' && isLocalPortable();
 
 export type Project = ReturnType<ReturnType<typeof useWorkspace>>;
+
+/** The running Node.js, and for each other platform a stand-in that contains the platform's name. */
+export function runtimes(): NodeRuntime[] {
+  const local = localRuntime();
+  const others = PLATFORMS.filter((platform) => platform !== local.platform);
+  return [...others.map((platform) => ({ ...local, platform, binary: Buffer.from(platform) })), local];
+}
 
 /** Stages the broker once. The result copies one of this folder's projects out of the checkout. */
 export function useWorkspace() {
@@ -22,7 +31,7 @@ export function useWorkspace() {
   beforeAll(async () => {
     root = temporaryFolder();
     await once(proxy.listen(0, '127.0.0.1'), 'listening');
-    stageSelfContained(join(root.path, 'staged'));
+    stageBroker(join(root.path, 'staged'));
   });
   afterAll(() => {
     proxy.close();

@@ -4,18 +4,24 @@ import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.zip.ZipInputStream;
 
-/** Unpacks the jar's broker and Node.js into the user's cache, once for each build. */
+/** Unpacks the jar's broker and this platform's Node.js into the user's cache, once for each build. */
 final class Installation {
   private static final String OTHER_COMMAND = "set POLYMQ_KIT_COMMAND to the path of a polymq command.";
+  private static final int RENAME_TRIES_MAX = 40;
+  private static final long RENAME_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   private Installation() {}
 
@@ -25,10 +31,6 @@ final class Installation {
       return List.of(given.get());
     }
     Manifest manifest = readManifest();
-    if (!manifest.platform().equals(platform())) {
-      throw new PolymqException("Polymq did not start: this jar is for " + manifest.platform()
-          + ". Use the one for " + platform() + ", or " + OTHER_COMMAND);
-    }
     Path folder = cache().resolve(manifest.folder());
     if (!Files.isDirectory(folder)) {
       try {
@@ -50,11 +52,14 @@ final class Installation {
   private static Manifest readManifest() throws IOException {
     try (var stream = resource("broker.json")) {
       var fields = Json.read(new String(stream.readAllBytes(), StandardCharsets.UTF_8));
-      return new Manifest(
-          (String) fields.get("platform"),
-          (String) fields.get("folder"),
-          (String) fields.get("node"),
-          (String) fields.get("main"));
+      Map<String, Map<String, String>> platforms = Json.cast(fields.get("platforms"));
+      String platform = platform();
+      if (!platforms.containsKey(platform)) {
+        throw new PolymqException("Polymq did not start: this jar has no Node.js for " + platform + ", only for "
+            + String.join(", ", platforms.keySet()) + ". Build it for this platform, or " + OTHER_COMMAND);
+      }
+      var own = platforms.get(platform);
+      return new Manifest(platform, own.get("folder"), own.get("node"), (String) fields.get("main"));
     }
   }
 
@@ -64,9 +69,24 @@ final class Installation {
       Files.createDirectories(folder.getParent());
     }
     Path partial = Files.createTempDirectory(folder.getParent(), "partial-");
-    try (var zip = new ZipInputStream(new BufferedInputStream(resource("broker.zip")))) {
+    try {
+      unzip("broker.zip", partial, manifest);
+      unzip("node-" + manifest.platform() + ".zip", partial, manifest);
+      rename(partial, folder);
+    } catch (IOException error) {
+      try (var files = Files.walk(partial)) {
+        files.sorted(Comparator.reverseOrder()).forEach(file -> file.toFile().delete());
+      }
+      if (!Files.isDirectory(folder)) {
+        throw error;
+      }
+    }
+  }
+
+  private static void unzip(String resource, Path folder, Manifest manifest) throws IOException {
+    try (var zip = new ZipInputStream(new BufferedInputStream(resource(resource)))) {
       for (var entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-        Path file = partial.resolve(entry.getName());
+        Path file = folder.resolve(entry.getName());
         Files.createDirectories(file.getParent());
         Files.copy(zip, file);
         // ZipInputStream does not read permissions.
@@ -74,13 +94,20 @@ final class Installation {
           file.toFile().setExecutable(true);
         }
       }
-      Files.move(partial, folder, StandardCopyOption.ATOMIC_MOVE);
-    } catch (IOException error) {
-      try (var files = Files.walk(partial)) {
-        files.sorted(Comparator.reverseOrder()).forEach(file -> file.toFile().delete());
-      }
-      if (!Files.isDirectory(folder)) {
-        throw error;
+    }
+  }
+
+  /** Windows refuses to rename a folder while a virus scanner reads one of its new files. */
+  private static void rename(Path from, Path to) throws IOException {
+    for (int tries = 1; ; tries++) {
+      try {
+        Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
+        return;
+      } catch (AccessDeniedException error) {
+        if (tries == RENAME_TRIES_MAX || Files.isDirectory(to)) {
+          throw error;
+        }
+        LockSupport.parkNanos(RENAME_PAUSE_NANOS);
       }
     }
   }
@@ -102,11 +129,12 @@ final class Installation {
     return variable("POLYMQ_KIT_CACHE").map(Path::of).orElse(caches.resolve("polymq")).toAbsolutePath();
   }
 
-  /** In Node's words, such as linux-x64. */
+  /** In Node's words, such as linux-x64. Windows on arm64 emulates x64. */
   private static String platform() {
     String name = System.getProperty("os.name").toLowerCase(Locale.ROOT);
     String system = name.replaceFirst("^windows.*", "win32").replaceFirst("^mac.*", "darwin");
-    return system + "-" + System.getProperty("os.arch").replaceFirst("amd64|x86_64", "x64").replace("aarch64", "arm64");
+    String processor = System.getProperty("os.arch").replaceFirst("amd64|x86_64", "x64").replace("aarch64", "arm64");
+    return (system + "-" + processor).replace("win32-arm64", "win32-x64");
   }
 
   private static Optional<String> variable(String name) {

@@ -1,12 +1,5 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { join, sep } from 'node:path';
-import { crc32, deflateRawSync } from 'node:zlib';
-
-export interface ZipEntry {
-  readonly name: string;
-  readonly bytes: Buffer;
-  readonly isExecutable?: boolean;
-}
+import { crc32, deflateRawSync, inflateRawSync } from 'node:zlib';
+import type { Entry } from './entries.js';
 
 const SIGNATURE = { localHeader: 0x04034b50, centralHeader: 0x02014b50, end: 0x06054b50 } as const;
 const FORMAT_VERSION = 20;
@@ -16,26 +9,14 @@ const DEFLATED = 8;
 /** 1 January 2000 in MS-DOS format. With a fixed time, the same files give the same archive. */
 const MODIFIED = 0x28210000;
 
-/** The files below `folder`, in order, with names that begin with `prefix`. */
-export function readEntries(folder: string, prefix = ''): ZipEntry[] {
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .sort()
-    .flatMap((path) => {
-      const stats = statSync(join(folder, path));
-      if (!stats.isFile()) return [];
-      const name = prefix + path.replaceAll(sep, '/');
-      return [{ name, bytes: readFileSync(join(folder, path)), isExecutable: (stats.mode & 0o100) !== 0 }];
-    });
-}
-
 /** Writes a zip archive with zlib's `level`. It throws a RangeError above 65,535 files or 4 GiB. */
-export function zip(entries: readonly ZipEntry[], level: number): Buffer {
+export function zip(entries: readonly Entry[], level: number): Buffer {
   const files: Buffer[] = [];
   const headers: Buffer[] = [];
   let offset = 0;
   for (const { name, bytes, isExecutable = false } of entries) {
     const nameBytes = Buffer.from(name);
-    const data = deflateRawSync(bytes, { level });
+    const data = deflateRawSync(bytes, { level: name.endsWith('.zip') ? 0 : level });
     const common = Buffer.concat([
       integers(2, FORMAT_VERSION, UTF8_NAMES, DEFLATED),
       integers(4, MODIFIED, crc32(bytes), data.length, bytes.length),
@@ -63,6 +44,24 @@ export function zip(entries: readonly ZipEntry[], level: number): Buffer {
     integers(4, directory.length, offset),
     integers(2, 0),
   ]);
+}
+
+/** The content of one file. The caller has checked the archive's checksum. */
+export function unzipFile(archive: Buffer, name: string): Buffer {
+  const end = archive.lastIndexOf(integers(4, SIGNATURE.end));
+  // The numbers are the offsets of fields in the end record, the central header and the local header.
+  let at = archive.readUInt32LE(end + 16);
+  while (archive.readUInt32LE(at) === SIGNATURE.centralHeader) {
+    const nameEnd = at + 46 + archive.readUInt16LE(at + 28);
+    if (archive.toString('utf8', at + 46, nameEnd) === name) {
+      const local = archive.readUInt32LE(at + 42);
+      const start = local + 30 + archive.readUInt16LE(local + 26) + archive.readUInt16LE(local + 28);
+      const data = archive.subarray(start, start + archive.readUInt32LE(at + 20));
+      return archive.readUInt16LE(at + 10) === DEFLATED ? inflateRawSync(data) : data;
+    }
+    at = nameEnd + archive.readUInt16LE(at + 30) + archive.readUInt16LE(at + 32);
+  }
+  throw new Error(`The archive has no file ${name}`);
 }
 
 function integers(bytesEach: number, ...values: readonly number[]): Buffer {

@@ -1,0 +1,47 @@
+import { createHash } from 'node:crypto';
+import { join } from 'node:path';
+import { readEntries, textEntry, type Entry } from './entries.js';
+import { runtimeEntries } from './node-runtimes.js';
+import { MAIN, stageBroker, VERSION } from './stage.js';
+import type { NodeRuntime } from './step.js';
+import { zip } from './zip.js';
+
+/** The broker that a package carries. The tests stage it once for all kits, and do not compress it. */
+export interface Payload {
+  readonly folder: string;
+  /** zlib's compression level. */
+  readonly level: number;
+}
+
+export function stagePayload(scratch: string): Payload {
+  const folder = join(scratch, 'staged');
+  stageBroker(folder);
+  return { folder, level: 6 };
+}
+
+/** Compressing Node.js takes most of a release's time, and two kits need the result. */
+const zipped = new WeakMap<NodeRuntime, Buffer>();
+
+/**
+ * What the Java and .NET kits carry: broker.zip, a node-PLATFORM.zip for each platform, and the manifest broker.json. A kit unpacks the
+ * broker and its own platform's Node.js into one folder of its cache.
+ */
+export function embeddedBroker(
+  { folder, level }: Payload,
+  runtimes: readonly NodeRuntime[],
+  prefix = '',
+): Entry[] {
+  const broker = zip(readEntries(folder), level);
+  const entries: Entry[] = [{ name: `${prefix}broker.zip`, bytes: broker }];
+  const platforms: Record<string, object> = {};
+  for (const runtime of runtimes) {
+    const files = runtimeEntries(runtime);
+    const bytes = zipped.get(runtime) ?? zip(files, level);
+    zipped.set(runtime, bytes);
+    entries.push({ name: `${prefix}node-${runtime.platform}.zip`, bytes });
+    // Two builds of one version must not share a folder in the cache.
+    const digest = createHash('sha256').update(broker).update(bytes).digest('hex').slice(0, 12);
+    platforms[runtime.platform] = { folder: `${VERSION}-${runtime.platform}-${digest}`, node: files[0].name };
+  }
+  return [...entries, textEntry(`${prefix}broker.json`, JSON.stringify({ main: MAIN, platforms }))];
+}
