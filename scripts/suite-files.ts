@@ -30,7 +30,7 @@ export const SLOW_CLIENTS = files([
 
 /** These start programs that take long to install or to run. `npm run test:extended` runs them. */
 export const HEAVY = files([
-  'install/{git,windows}',
+  'install/{arm64,git,windows}',
   'system/browser/users',
   'system/clients/amqp/{going-back,management-lists,metrics,migration/obstacles,rabbitmq,rabbitmqadmin,shovels}',
   'system/clients/amqp10/clients',

@@ -46,6 +46,7 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
   finalize: (args) =>
     runScript('test-upgrade.ts', ['--from', RELEASE_BEFORE_FINALIZE, '--partitions', '4', ...args]),
   'newest-node': (args) => runScript('test-nodes.ts', ['--newest', ...args]),
+  arm64: (args) => runScript('test-arm64.ts', args),
 };
 
 const [chosen, ...args] = process.argv.slice(2);

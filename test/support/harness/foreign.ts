@@ -30,6 +30,11 @@ export const MOSQUITTO = { version: '2.0.20', prefix: join(TOOLS, '../mosquitto'
 /** The Windows build of Node.js, which the tests run under Wine. */
 export const WINDOWS_NODE = join(TOOLS, 'windows/package/bin/node.exe');
 
+/** Node.js for Linux arm64, which the tests run under QEMU. */
+export const ARM64_NODE = { version: '24.22.3', path: join(TOOLS, 'arm64/package/bin/node') } as const;
+/** Where Debian's cross packages put the C and C++ libraries for arm64. */
+const ARM64_LIBRARIES = '/usr/aarch64-linux-gnu';
+
 /** The NATS release that tests use by default. `npm run test:setup` builds it from its Go module. */
 export const CURRENT_NATS = {
   version: '2.14.10',
@@ -153,6 +158,16 @@ export function javaWith(...libraries: readonly (typeof JAVA_SDK)[]): string | u
 export function dotnetSdk(): string | undefined {
   const installed = join(DOTNET_PREFIX, 'lib/dotnet/dotnet');
   return existsSync(installed) ? installed : program('dotnet');
+}
+
+/** QEMU for arm64 programs, if their libraries are installed too. */
+export function arm64Emulator(): string | undefined {
+  return existsSync(join(ARM64_LIBRARIES, 'lib/libstdc++.so.6')) ? program('qemu-aarch64') : undefined;
+}
+
+/** A shell script that runs an arm64 program. The emulated processor lacks pointer authentication, which is very slow in QEMU. */
+export function emulatorScript(binary: string): string {
+  return `#!/bin/sh\nexec '${arm64Emulator()!}' -cpu neoverse-n1 -L ${ARM64_LIBRARIES} '${binary}' "$@"\n`;
 }
 
 /** The Mosquitto server of `npm run test:setup`. */
@@ -295,6 +310,11 @@ function extendedTools(): readonly ForeignTool[] {
     // Not started to ask its version: that takes Erlang seconds.
     { name: 'RabbitMQ', found: program('rabbitmq-server', ''), debianPackages: ['rabbitmq-server'] },
     { name: 'Wine', found: program('wine', ''), debianPackages: ['wine', 'wine64'] },
+    {
+      name: 'QEMU for arm64',
+      found: arm64Emulator(),
+      debianPackages: ['qemu-user', 'libstdc++6-arm64-cross'],
+    },
     {
       name: 'Node.js for Windows',
       found: existsSync(WINDOWS_NODE) ? WINDOWS_NODE : undefined,
