@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { programArguments, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 
 const root = join(import.meta.dirname, '../../..');
 const PORTS = {
@@ -33,6 +33,11 @@ describe("the manual's first examples", () => {
   beforeAll(async () => {
     const environment = { CONNECTORS_KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '0' };
     broker = await spawnBroker({ folder: store.path, environment });
+    const command = /```sh\npolymq (.+)/.exec(
+      readFileSync(join(root, 'docs/protocols/service-bus.md'), 'utf8'),
+    )![1]!;
+    const api = ['--api', `http://127.0.0.1:${broker.port('api')}`];
+    await promisify(execFile)(process.execPath, [...programArguments(), ...command.split(' '), ...api]);
   });
   afterAll(async () => {
     await broker.kill('SIGTERM');
@@ -56,6 +61,10 @@ describe("the manual's first examples", () => {
 
   it("the README's test passes", async () => {
     expect(await run(firstExample('README.md'))).toContain('pass 1');
+  });
+
+  it("Service Bus's has no administration client, which needs TLS in the SDK that npm installs on Node.js 20", () => {
+    expect(firstExample('docs/protocols/service-bus.md')).not.toContain('AdministrationClient');
   });
 
   it.each(PROTOCOL_PAGES)('%s prints what its comment says and exits, also when run again', async (name) => {
