@@ -14,6 +14,8 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'base/files/platform.ts': [WHOLE_MODULE],
   // It syncs what it has written with `syncInheritedFile`.
   'app/cli/terminal/standard-output.ts': ['writeSync'],
+  // It writes only to standard error and the terminal.
+  'app/testing/keep-open.ts': ['writeFileSync', 'writeSync'],
   // These only read.
   'input/files/read-file.ts': ['openSync'],
   'journal/disk/files/free-space.ts': [WHOLE_MODULE],

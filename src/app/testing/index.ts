@@ -1,6 +1,6 @@
 import { keepOpenNotice, keepOpenSeconds } from '../dev/keep-open.js';
 import { Connection } from './connection.js';
-import { blockOnce } from './keep-open.js';
+import { blockOnce, hasFailedTest } from './keep-open.js';
 import type { Call } from './thread.js';
 import type { StartTestBroker, TestBroker } from './types.js';
 
@@ -22,10 +22,16 @@ export const startTestBroker: StartTestBroker = async (options = {}) => {
       throw error;
     });
   let stopping: Promise<void> | undefined;
-  const stop = (): Promise<void> =>
-    (stopping ??= connection.call<undefined>('stop').finally(() => connection.close()));
   const keepOpen = (): void => {
     if (seconds > 0 && stopping === undefined) blockOnce(keepOpenNotice(seconds, started.endpoints), seconds);
+  };
+  /** Runs before the traces are removed. */
+  const keepOpenIfFailed = (): void => {
+    if (seconds > 0 && hasFailedTest()) keepOpen();
+  };
+  const stop = (): Promise<void> => {
+    keepOpenIfFailed();
+    return (stopping ??= connection.call<undefined>('stop').finally(() => connection.close()));
   };
   const check = async <Result>(method: Call['method'], query: unknown): Promise<Result> => {
     try {
@@ -54,7 +60,10 @@ export const startTestBroker: StartTestBroker = async (options = {}) => {
       remove: (id) => connection.call('removeFault', id),
       clear: () => connection.call('clearFaults'),
     },
-    reset: (how) => connection.call('reset', how),
+    reset: (how) => {
+      keepOpenIfFailed();
+      return connection.call('reset', how);
+    },
     keepOpen,
     stop,
     [ASYNC_DISPOSE]: stop,

@@ -22,3 +22,31 @@ export function blockOnce(notice: string, seconds: number): void {
   }
   Atomics.wait(new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)), 0, 0, seconds * 1_000);
 }
+
+/** A test or a group of tests, as Vitest or Jest keeps it. */
+interface Task {
+  readonly file?: Task;
+  readonly tasks?: readonly Task[];
+  readonly children?: readonly Task[];
+  readonly result?: { readonly state?: string };
+  readonly errors?: readonly unknown[];
+}
+
+/**
+ * Whether a test of the current file has failed under Vitest or Jest. Neither lets a library add a hook from inside another, so this
+ * reads their global state. With any other runner, or if that state changes its form, it is false.
+ */
+export function hasFailedTest(): boolean {
+  const globals = globalThis as unknown as Record<
+    string | symbol,
+    { readonly current?: Task; readonly rootDescribeBlock?: Task } | undefined
+  >;
+  const jest = Object.getOwnPropertySymbols(globalThis).find(
+    (key) => key.description === 'JEST_STATE_SYMBOL',
+  );
+  const root =
+    jest === undefined ? globals['__vitest_worker__']?.current?.file : globals[jest]?.rootDescribeBlock;
+  const hasFailed = ({ result, errors = [], tasks = [], children = tasks }: Task): boolean =>
+    result?.state === 'fail' || errors.length > 0 || children.some(hasFailed);
+  return root !== undefined && hasFailed(root);
+}

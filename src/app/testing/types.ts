@@ -238,7 +238,7 @@ export interface TestBroker {
   };
   /** Removes all messages, traces and faults and, unless `keepResources` is set, returns to the declared resources. Only strict mode returns the clock to real time. */
   reset(options?: { readonly keepResources?: boolean | undefined }): Promise<void>;
-  /** Call it after a failed test, as a failed wait does. With POLYMQ_KEEP_OPEN_SECONDS, the first call prints the link to the traces, and blocks that long. */
+  /** Call it after a failed test, unless the runner is Vitest or Jest. With POLYMQ_KEEP_OPEN_SECONDS, the first call prints the link to the traces, and blocks that long. */
   keepOpen(): void;
   /** Closes the broker's ports and connections. Calling it again does nothing. */
   stop(): Promise<void>;

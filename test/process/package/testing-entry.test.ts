@@ -101,6 +101,29 @@ describe('with POLYMQ_KEEP_OPEN_SECONDS', () => {
     expect(await report.text()).toContain('evidence');
   });
 
+  it.each([
+    [
+      'Vitest',
+      'hook.test.mjs',
+      [join(root, 'node_modules/vitest/vitest.mjs'), 'run', '--globals'],
+      'afterAll',
+    ],
+    ['Jest', 'jest-hook.cjs', JEST, 'afterEach'],
+  ])("%s's own failures keep it open", async (_, name, runner, hook) => {
+    const load = name.endsWith('.cjs') ? `const { startTestBroker } = require('polymq/testing');` : IMPORTS;
+    const source = `${load} let mq;
+      beforeAll(async () => { mq = await startTestBroker(); }, 100_000);
+      ${hook}(() => mq.reset(), 100_000);
+      afterAll(() => mq.stop(), 100_000);
+      describe('group', () => {
+        test('passes', () => mq.reset(), 100_000);
+        test('fails', () => { process.stderr.write('the second test'); expect(1).toBe(2); });
+      });`;
+    await expect(node(name, source, runner, { POLYMQ_KEEP_OPEN_SECONDS: '1' })).rejects.toThrow(
+      /the second test\nPolymq stays open for 1 s/,
+    );
+  });
+
   it('only the first failure waits, and the tests then go on', async () => {
     const source = `${IMPORTS} const mq = await startTestBroker();
       await mq.expectNoMessage({ timeoutMs: 0 });
