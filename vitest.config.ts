@@ -135,7 +135,11 @@ export default defineConfig({
       {
         name: 'system:process',
         ...real,
-        include: ['test/{fault,fuzz,install,process,system}/**/*.test.ts', ALONE],
+        include: [
+          'test/{fault,fuzz,install,process,system}/**/*.test.ts',
+          'test/manual/tutorial.test.ts',
+          ALONE,
+        ],
         exclude: [FOREIGN_CLIENTS, CLUSTER_FAULTS, MOCKED, ...WITH_EXAMPLE, ...SERVERS, ...HEAVY],
       },
       {
@@ -153,6 +157,7 @@ export default defineConfig({
       },
       { name: 'extended:process', ...real, include: HEAVY, exclude: [FOREIGN_CLIENTS] },
       { name: 'extended:clients', ...clients, include: HEAVY.filter((files) => files.includes('/clients/')) },
+      { name: 'manual:pages', ...real, include: ['test/manual/pages.test.ts'] },
       // Each file runs a whole cluster under load.
       {
         name: 'faults:cluster',

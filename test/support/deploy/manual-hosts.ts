@@ -3,13 +3,13 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { codeOf } from '../../manual/blocks.js';
 import { Network } from '../../rig/deployments/network.js';
 import { Program } from '../../rig/deployments/program.js';
 import { programArguments } from '../broker/process.js';
 import { temporaryFolder } from '../harness/folder.js';
 import { natsServer } from '../harness/foreign.js';
 
-const page = readFileSync(join(import.meta.dirname, '../../../docs/cluster-hosts.md'), 'utf8');
 const COMMAND_SECONDS_MAX = 150;
 
 export const OPERATOR = 'your machine';
@@ -18,9 +18,7 @@ const HOSTS = [...FIRST_HOSTS, 'mq-4'];
 
 /** The shell blocks under a heading of the page. */
 export function blocksOf(heading: string): readonly string[] {
-  const section = page.split(/^## /m).find((text) => text.startsWith(`${heading}\n`));
-  if (section === undefined) throw new Error(`The page has no section "${heading}"`);
-  return [...section.matchAll(/```sh\n(.*?)```/gs)].map((match) => match[1]!);
+  return codeOf('docs/cluster-hosts.md', `## ${heading}`);
 }
 
 export class ManualHosts {

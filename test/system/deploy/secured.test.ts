@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.js';
+import { codeOf } from '../../manual/blocks.js';
 import { parseStages } from '../../support/deploy/dockerfile.js';
 import { RULES_FILE } from '../../support/deploy/monitoring.js';
 import {
@@ -30,15 +31,17 @@ const read = (path: string): string => readFileSync(join(PROJECT, path), 'utf8')
 const pairs = (text: string, pattern: RegExp): Record<string, string> =>
   Object.fromEntries([...text.matchAll(pattern)].map(([, name = '', value = '']) => [name, value]));
 
-/** The code blocks that follow a text. */
-function blocksAfter(page: string, start: string): string[] {
-  const rest = read(page)
-    .split(start)[1]!
-    .replaceAll('\\\n', '')
-    .replaceAll(/^sudo /gm, '');
-  return [...rest.matchAll(/```\w+\n(.*?)\n```/gs)].map((match) => match[1]!);
+/** The selected blocks, with each command on one line and without `sudo`. */
+function commandsOf(page: string, selector: string): string[] {
+  return codeOf(page, selector).map((code) =>
+    code
+      .replaceAll('\\\n', '')
+      .replaceAll(/^sudo /gm, '')
+      .trim(),
+  );
 }
-const [MAKE_TOKEN, PROMETHEUS_CONFIG = ''] = blocksAfter('docs/monitoring.md', 'A [secured broker]');
+const [MAKE_TOKEN] = commandsOf('docs/monitoring.md', 'users add prometheus');
+const [PROMETHEUS_CONFIG = ''] = codeOf('docs/monitoring.md', 'credentials_file');
 
 async function expectScrape(machines: TwoMachines, config: object): Promise<void> {
   writeFileSync(
@@ -57,7 +60,7 @@ async function expectScrape(machines: TwoMachines, config: object): Promise<void
 describe.skipIf(!hasMachines || !hasTools)('the output of polymq secure', { timeout: 400_000 }, () => {
   it("works with the image's user, command and health check, for clients and Prometheus on another machine", async () => {
     const machines = new TwoMachines();
-    const [install = '', run = ''] = blocksAfter('deploy/README.md', '### In Docker')[0]!.split('\n');
+    const [install = '', run = ''] = commandsOf('deploy/README.md', '### In Docker')[0]!.split('\n');
     await machines.shell('client', `polymq ${SECURE}\n${machines.relocate(install)}\nmv etc moved`);
     const image = Object.fromEntries(
       parseStages(read('Dockerfile'))[1]!.map(({ name, text }) => [name, text]),
@@ -88,7 +91,7 @@ describe.skipIf(!hasMachines || !hasTools)('the output of polymq secure', { time
 
   it("works with the systemd unit's command and variables", async () => {
     const machines = new TwoMachines();
-    const steps = blocksAfter('deploy/README.md', '### With systemd')[0]!
+    const steps = commandsOf('deploy/README.md', '### With systemd')[0]!
       .replace('-o polymq', `-o ${USER}`)
       .replace(/^systemctl .*/m, '');
     const example = 'install -D -m 600 /opt/polymq/deploy/systemd/polymq.env /etc/polymq/polymq.env';
@@ -112,7 +115,7 @@ describe.skipIf(!hasMachines || !hasTools)('the output of polymq secure', { time
     'works in the rendered chart, with its probes and its ServiceMonitor',
     async () => {
       const machines = new TwoMachines();
-      const [steps = '', storeToken = ''] = blocksAfter('deploy/README.md', '### On Kubernetes');
+      const [steps = '', storeToken = ''] = commandsOf('deploy/README.md', '### On Kubernetes');
       const [secure, storeFiles = '', install = ''] = steps.split('\n');
       const asFolder = (kubectl: string): string =>
         Object.entries(pairs(kubectl, /--from-file=(\S+)=(\S+)/g))

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { ConfigResourceTypes, Kafka, type KafkaMessage, logLevel } from 'kafkajs';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { codeOf } from '../../../manual/blocks.js';
 import { folderWith, startDev } from '../../../support/broker/dev.js';
 import { programArguments } from '../../../support/broker/process.js';
 import { startJava, startRealKafka } from '../../../support/clients/kafka-java.js';
@@ -15,10 +16,7 @@ const PATIENCE = { timeout: 150_000, interval: 1000 };
 const CLIENT = { logLevel: logLevel.NOTHING, connectionTimeout: 60_000, retry: { retries: 10 } };
 const topic = 'orders';
 const run = promisify(execFile);
-const page = readFileSync(join(import.meta.dirname, '../../../../docs/migrate/kafka.md'), 'utf8');
-const [SCRIPT = '', PROPERTIES = ''] = [
-  ...page.split('## Move a running cluster')[1]!.matchAll(/```\w+\n(.*?)```/gs),
-].map((match) => match[1]);
+const [SCRIPT = '', PROPERTIES = ''] = codeOf('docs/migrate/kafka.md', '## Move a running cluster');
 
 async function startTarget() {
   const folder = folderWith({});

@@ -1,0 +1,177 @@
+// Deploying, securing and running a broker or a cluster.
+import type { Step } from '../plan.js';
+import { IN_CLONE, NO_ENGINE, NPM_CI, SECURED, type Recipes } from './common.js';
+
+const onHosts = (count: number): Step => ({ count, testedBy: 'test/fault/cluster/host-procedures.test.ts' });
+const secured = (count: number): Step => ({ count, testedBy: 'test/system/deploy/secured.test.ts' });
+
+const NATS_URL = 'NATS_URL=nats-1:4222,nats-2:4222,nats-3:4222';
+/** Fewer partitions start faster. */
+const WITH_NATS = { needs: ['nats-server'], setUp: 'start_nats\nexport NATS_PARTITIONS=4' };
+const DELETE_PARTITION_3 = `node --input-type=module << 'EOF'
+  import { jetstreamManager } from '@nats-io/jetstream';
+  import { connect } from '@nats-io/transport-node';
+  const { streams } = await jetstreamManager(await connect({ servers: 'nats-1:4222' }));
+  for (const kind of ['journal', 'checkpoint']) await streams.delete('polymq-' + kind + '-3');
+  process.exit(0);\nEOF`;
+const OWN_CERTIFICATE =
+  'openssl req -x509 -newkey rsa:2048 -nodes -keyout server.key -out server.pem -subj /CN=localhost -addext subjectAltName=DNS:localhost';
+const PROMTOOL: Step = {
+  needs: ['promtool'],
+  before: 'cp "$CLONE/deploy/monitoring/alerts.yaml" .',
+  run: 'promtool check config "$FILE"',
+};
+
+export const OPERATION: Recipes = {
+  'deploy/README.md': {
+    setUp: IN_CLONE,
+    blocks: {
+      '## Docker': { ...NO_ENGINE, count: 2 },
+      // Without an engine, Compose can only load the files.
+      '## Docker Compose': {
+        count: 2,
+        needs: ['docker-compose'],
+        replace: {
+          'docker compose': 'docker-compose',
+          'up --build --wait': 'config --quiet',
+          'exec polymq-1 polymq cluster status': 'config polymq-1',
+        },
+      },
+      'image.repository=registry.example.com/polymq\n': {
+        needs: ['helm'],
+        replace: { 'helm install': 'helm template' },
+        prints: 'kind: StatefulSet',
+      },
+      'mode: cluster': {
+        needs: ['helm'],
+        run: 'helm template polymq deploy/helm/polymq --values "$FILE"',
+        prints: 'kind: PodDisruptionBudget',
+      },
+      '## NATS settings': { count: 2, testedBy: 'test/system/deploy/nats-settings.test.ts' },
+      '## systemd': {
+        needs: ['systemd-analyze', 'useradd'],
+        // No service manager runs, so the unit is verified, enabled, and its command is started.
+        replace: {
+          ...NPM_CI,
+          'systemctl daemon-reload': 'systemd-analyze verify polymq.service',
+          'enable --now': 'enable',
+        },
+        after: `set -a; . /etc/polymq/polymq.env; set +a\n"$(npm prefix --global)"/bin/polymq serve --all`,
+      },
+      '## A secured broker': secured(4),
+    },
+  },
+  'docs/storage.md': { setUp: 'polymq serve\npolymq send orders hello\nstop_server' },
+  'docs/single-node.md': { setUp: '' },
+  'docs/upgrade-notes.md': { setUp: 'polymq serve' },
+  'docs/backup-and-upgrade.md': {
+    ...WITH_NATS,
+    setUp: `${WITH_NATS.setUp}\npolymq serve\npolymq send orders kept`,
+    blocks: {
+      'store export': {
+        before: `STORE_ENGINE=nats ${NATS_URL} polymq serve\nstop_server`,
+      },
+      './restored': {
+        before: 'polymq secure etc',
+        after: '(. etc/admin.env && polymq peek orders)\nstop_server',
+        prints: 'kept',
+      },
+      'nats-1:4222 polymq store import': {
+        before: 'export NATS_NAME=moved',
+        after: `STORE_ENGINE=nats ${NATS_URL} polymq serve\npolymq peek orders`,
+        prints: 'kept',
+      },
+    },
+  },
+  'docs/cluster.md': {
+    ...WITH_NATS,
+    blocks: {
+      'can it lose a host': {
+        before: `STORE_ENGINE=nats ${NATS_URL} polymq serve --all\npolymq resources create sqs-queue orders`,
+      },
+      'accept-loss': {
+        before: `stop_server
+          ${DELETE_PARTITION_3}
+          echo '{ store: { engine: nats }, nats: { url: "nats-1:4222" } }' > polymq.yaml`,
+      },
+      'permissions {': { testedBy: 'test/system/nats/permissions.test.ts' },
+    },
+  },
+  'docs/cluster-health.md': {
+    needs: ['nats-server'],
+    // The trial on one machine that cluster-hosts.md describes.
+    setUp: `polymq cluster init cluster --hosts 127.0.0.2,127.0.0.3,127.0.0.4 --storage 1GiB
+      for host in cluster/127.*; do env -C $host nats-server --config nats.conf & done
+      for host in cluster/127.*; do env -C $host NATS_PARTITIONS=2 polymq serve --config polymq.yaml & done &
+      . cluster/admin.env`,
+  },
+  'docs/cluster-hosts.md': {
+    blocks: {
+      '## Set up a cluster': onHosts(2),
+      "## Install a host's files": onHosts(1),
+      '## Restart the hosts one by one': onHosts(1),
+      '## Replace a host': onHosts(1),
+      '## Add a host': onHosts(2),
+      '## Remove a host': onHosts(1),
+      '## Renew a certificate': onHosts(2),
+      '## Restore after losing all hosts': onHosts(2),
+    },
+  },
+  'docs/security.md': {
+    setUp: 'export ADMIN_PASSWORD=admin-password BILLING_PASSWORD=billing-password',
+    blocks: {
+      SECURITY_CERT_FILENAME: {
+        before: `unset POLYMQ_API POLYMQ_TOKEN POLYMQ_CA\nexport STORE_PATH=other\n${OWN_CERTIFICATE}`,
+        after: 'polymq serve --all\ncurl -fsS --cacert server.pem https://localhost:8080/ready',
+      },
+      CONNECTORS_AWS_CREDENTIALS: { after: 'polymq serve --all' },
+      CONNECTORS_KAFKA_USERS: { after: 'polymq serve --all' },
+      BROWSER_ALLOWED_ORIGINS: {
+        after: `polymq serve --all
+          curl -fsS --cacert server.pem https://localhost:8080/api/v1/queues -H 'Origin: https://app.example.com' --oauth2-bearer "$token"`,
+      },
+    },
+  },
+  'docs/access-rules.md': {
+    setUp: SECURED,
+    blocks: {
+      ClientID: {
+        file: 'policy.yaml',
+        before: 'unset POLYMQ_API POLYMQ_TOKEN POLYMQ_CA',
+        run: `STORE_PATH=other polymq serve --all > /dev/null &
+          eventually curl -f localhost:8080/ready
+          polymq send invoices hello --client-id billing
+          ! polymq send invoices hello --client-id shop-1`,
+      },
+      AUTHORIZATION_FILE_PATH: { before: 'stop_server' },
+    },
+  },
+  'docs/owners.md': {
+    setUp: `${SECURED}\npolymq users add billing`,
+    blocks: { deliveries: { prints: '"deliveries":[]' } },
+  },
+  'docs/identity-providers.md': {
+    // The provider does not answer, which the page allows for.
+    setUp: 'polymq secure etc\n. etc/admin.env',
+    blocks: {
+      AUTHENTICATION_OIDC_ISSUER: { after: 'polymq serve --config etc/polymq.yaml' },
+      'group:billing': {
+        before: 'AUTHENTICATION_OIDC_GROUPS_CLAIM=groups polymq serve --config etc/polymq.yaml',
+      },
+      AUTHENTICATION_OIDC_TOKEN_FILENAME: {
+        before: `account=/var/run/secrets/kubernetes.io/serviceaccount
+          install -D etc/ca.pem $account/ca.crt
+          echo token > $account/token`,
+        after: 'polymq serve --config etc/polymq.yaml',
+      },
+    },
+  },
+  'docs/monitoring.md': {
+    blocks: {
+      'localhost:8080/metrics': { prints: 'polymq_messages' },
+      "['localhost:8080']": PROMTOOL,
+      'users add prometheus': secured(1),
+      credentials_file: secured(1),
+    },
+  },
+};

@@ -1,0 +1,131 @@
+// Installing, the first steps, and moving from other tools.
+import { codeOf } from '../blocks.js';
+import type { Step } from '../plan.js';
+import { IN_CLONE, NO_ENGINE, NPM_CI, SECURED, type Recipes } from './common.js';
+
+const SAMPLES = '"$CLONE"/test/interop/import/samples';
+const COPY_EMULATOR_CONFIG = `cat > Config.json << 'EOF'\n${codeOf('docs/migrate/service-bus-emulator.md', 'UserConfig').join('')}EOF`;
+const NEW_PROJECT = 'cd "$(mktemp -d)"\nnpm init --yes > /dev/null';
+
+const inDevImage = (count: number): Step => ({
+  count,
+  testedBy: 'test/system/deploy/migration-pages.test.ts',
+});
+const migration = (files: number) => ({
+  '## Change the image': inDevImage(1 + files),
+  '## Check it': inDevImage(1),
+});
+
+export const START: Recipes = {
+  'README.md': {
+    setUp: IN_CLONE,
+    blocks: {
+      'npm ci && npm start': {
+        replace: { ...NPM_CI, 'npm test': 'npm test -- src/base/bytes.test.ts' },
+        prints: ' passed, 0 failed',
+      },
+      startTestBroker: { prints: 'pass 1' },
+    },
+  },
+  'docs/tutorial.md': {
+    setUp: '',
+    blocks: { 'node --test': { count: 2, replace: { 'shop.test.mjs': 'shop.test.mjs || true' } } },
+  },
+  'docs/first-change.md': {
+    setUp: 'cd "$CLONE"',
+    blocks: {
+      'lists the tags': { run: 'npx --no vitest run tag-order || true', prints: '1 failed' },
+      localeCompare: {
+        file: 'src/connectors/aws/sqs/operations/list-queue-tags.ts',
+        after: 'npx --no vitest run tag-order',
+      },
+      'npm run check': { notRun: "These are CI's own steps." },
+    },
+  },
+  'docs/architecture.md': { blocks: { '──': { count: 2, notRun: 'It is a diagram.' } } },
+  'docs/install.md': {
+    setUp: `${IN_CLONE}\nmkdir -p /path/to\nnpm pack --silent --pack-destination /path/to`,
+    blocks: {
+      'npm start': { replace: NPM_CI },
+      'tar xzf': { before: 'npm run release -- archive\ncd release', after: 'stop_server' },
+      '/path/to/polymq-': { before: NEW_PROJECT, after: 'npx --no polymq config' },
+      'git+file': { testedBy: 'test/install/git.test.ts' },
+      startPolymq: { prints: 'SQS and SNS are at' },
+    },
+  },
+  'docs/dev.md': {
+    setUp: '',
+    blocks: {
+      'dotnet test': {
+        before: 'cp "$FIXTURES/shop.yaml" polymq.yaml',
+        replace: { 'dotnet test': 'polymq resources get sqs-queue orders' },
+      },
+      INIT_SCRIPTS_PATH: { needs: ['aws'], after: 'polymq resources get sqs-queue orders' },
+      'docker build': NO_ENGINE,
+    },
+  },
+  'docs/configuration.md': {
+    setUp: 'cp "$FIXTURES/shop.yaml" polymq.yaml\nexport SHOP_SECRET=secret',
+    blocks: { SHOP_SECRET: { warns: 'Some ports ask for a login' } },
+  },
+  'docs/compatibility.md': {
+    setUp: `${NEW_PROJECT}\nnpm pkg set scripts.test='printenv POLYMQ_API'`,
+  },
+  'docs/import.md': {
+    setUp: `cp ${SAMPLES}/{elasticmq.conf,template.yaml,serverless.yml} .`,
+  },
+  'docs/import-terraform.md': {
+    setUp: 'cp -r "$FIXTURES/infra" .',
+    blocks: {
+      // Terraform needs its providers to show a state, and cannot download them here.
+      'terraform show': { replace: { 'terraform show -json': 'cat infra/state.json' }, prints: 'orders' },
+    },
+  },
+  'docs/import-azure.md': {
+    setUp: `${COPY_EMULATOR_CONFIG}\ncp "$FIXTURES"/arm/* .`,
+    blocks: {
+      // The Bicep compiler is in none of our registries. The fixture is a template that it could have written.
+      'az bicep': { replace: { 'az bicep build --file main.bicep && ': '' }, prints: 'invoices' },
+    },
+  },
+  'docs/migrate/elasticmq.md': { blocks: migration(1) },
+  'docs/migrate/localstack.md': { blocks: migration(1) },
+  'docs/migrate/pubsub-emulator.md': { blocks: migration(0) },
+  'docs/migrate/service-bus-emulator.md': {
+    blocks: {
+      'polymq:dev': inDevImage(1),
+      UserConfig: inDevImage(1),
+      '## Check it': inDevImage(1),
+      'Endpoint=sb://': {
+        before: 'polymq resources create servicebus-queue orders',
+        run: 'SERVICEBUS_CONNECTION_STRING=$(cat "$FILE") node "$FIXTURES/shop.mjs" service-bus',
+      },
+    },
+  },
+  'docs/migrate/mosquitto.md': {
+    blocks: {
+      'polymq:dev': { needs: ['docker-compose'], run: 'docker-compose --file "$FILE" config' },
+      'docker compose exec': { replace: { 'docker compose exec mqtt ': '' }, prints: 'sensors/kitchen' },
+    },
+  },
+  'docs/migrate/kafka.md': {
+    blocks: {
+      ...migration(0),
+      '## Move a running cluster': { count: 2, testedBy: 'test/system/clients/kafka/mirror-maker.test.ts' },
+    },
+  },
+  'docs/migrate/rabbitmq.md': {
+    setUp: '',
+    blocks: {
+      ...migration(2),
+      'polymq migrate rabbitmq': {
+        needs: ['"$CACHE/rabbitmq/lib/rabbitmq/sbin/rabbitmq-server"'],
+        before: `start_rabbitmq\n${SECURED}`,
+        // Without `--follow`, the command ends by itself.
+        replace: { ' --follow': '' },
+        after: 'polymq peek amqp.default.orders',
+        prints: 'from-rabbitmq',
+      },
+    },
+  },
+};
