@@ -55,7 +55,7 @@ export function readBlocks(page: string): Block[] {
 
 /** A selector is a heading with its `#`, or a part of a block's code. */
 export function isSelected(block: Block, selector: string): boolean {
-  return selector.startsWith('##') ? block.headings.includes(selector) : block.code.includes(selector);
+  return /^#+ /.test(selector) ? block.headings.includes(selector) : block.code.includes(selector);
 }
 
 /** The code of the selected blocks. */

@@ -2,7 +2,6 @@
 import type { Step } from '../plan.js';
 import { IN_CLONE, NO_ENGINE, NPM_CI, SECURED, type Recipes } from './common.js';
 
-const onHosts = (count: number): Step => ({ count, testedBy: 'test/fault/cluster/host-procedures.test.ts' });
 const secured = (count: number): Step => ({ count, testedBy: 'test/system/deploy/secured.test.ts' });
 
 const NATS_URL = 'NATS_URL=nats-1:4222,nats-2:4222,nats-3:4222';
@@ -107,14 +106,7 @@ export const OPERATION: Recipes = {
   },
   'docs/cluster-hosts.md': {
     blocks: {
-      '## Set up a cluster': onHosts(2),
-      "## Install a host's files": onHosts(1),
-      '## Restart the hosts one by one': onHosts(1),
-      '## Replace a host': onHosts(1),
-      '## Add a host': onHosts(2),
-      '## Remove a host': onHosts(1),
-      '## Renew a certificate': onHosts(2),
-      '## Restore after losing all hosts': onHosts(2),
+      "# A cluster's hosts": { count: 12, testedBy: 'test/fault/cluster/host-procedures.test.ts' },
     },
   },
   'docs/security.md': {

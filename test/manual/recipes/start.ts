@@ -114,6 +114,11 @@ export const START: Recipes = {
       '## Move a running cluster': { count: 2, testedBy: 'test/system/clients/kafka/mirror-maker.test.ts' },
     },
   },
+  'docs/migrate/rabbitmq-back.md': {
+    blocks: {
+      '# Go back to RabbitMQ': { count: 4, testedBy: 'test/system/clients/amqp/going-back.test.ts' },
+    },
+  },
   'docs/migrate/rabbitmq.md': {
     setUp: '',
     blocks: {
