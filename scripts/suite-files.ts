@@ -32,7 +32,8 @@ export const SLOW_CLIENTS = files([
 export const HEAVY = files([
   'install/{arm64,git,windows}',
   'system/browser/users',
-  'system/clients/amqp/{going-back,management-lists,metrics,migration/obstacles,rabbitmq,rabbitmqadmin,shovels}',
+  'system/clients/amqp/{going-back,management-lists,metrics,rabbitmq,rabbitmqadmin,shovels}',
+  'system/clients/amqp/migration/{comparison,following,obstacles}',
   'system/clients/amqp10/clients',
   'system/clients/aws/{event-ruler,other-sdks,other-services}',
   'system/clients/gcp/*',

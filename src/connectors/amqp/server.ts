@@ -241,7 +241,8 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async #loadMigration(): Promise<MigrationSteps> {
-    return (await import('./migration/target/target.js')).migrationSteps(this.#shared, this.#local);
+    const { migrationSteps } = await import('./migration/target/target.js');
+    return migrationSteps(this.#shared, this.#local, () => this.#context.ports.addresses);
   }
 
   saveResources(): SavedResources {

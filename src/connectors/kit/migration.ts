@@ -10,6 +10,8 @@ export interface MigrationCommand {
   readonly source: string;
   /** The descriptions of its options, by their flags. */
   readonly options: Readonly<Record<string, string>>;
+  /** Like `options`, for those that can be repeated and whose values are patterns. */
+  readonly lists: Readonly<Record<string, string>>;
   /** The function resolves with the reasons why the migration is not complete. It throws `invalid-argument` for a wrong command line. */
   load(): Promise<(run: MigrationRun) => Promise<readonly string[]>>;
 }

@@ -136,13 +136,29 @@ describe('importing definitions', () => {
         'binding amq.rabbitmq.event -> orders',
       ]);
       expect(await get(server, `definitions/${vhost}`)).toMatchObject({
-        policies: [{ name: 'bounded' }, { name: 'mixed', definition: { expires: 60_000 } }],
+        policies: [
+          { name: 'bounded' },
+          { name: 'federated' },
+          { name: 'mixed', definition: { expires: 60_000 } },
+        ],
         exchanges: [{ name: 'events' }],
         queues: [{ name: 'orders' }, { name: 'scratch' }, { name: 'old', type: 'quorum' }],
         bindings: [{ source: 'amq.topic' }, { source: 'events' }],
       });
     },
   );
+
+  it('lets a policy that has only the keys of a plug-in keep a weaker one away', async () => {
+    const server = await start();
+    const federated = {
+      ...policy('federated', { 'federation-upstream-set': 'all', on: true }, '^orders$'),
+      priority: 1,
+    };
+    await post(server, JSON.stringify(withEntries({ policies: [federated] })));
+    await post(server, JSON.stringify(await get(server, 'definitions')));
+    expect(await get(server, `queues/${vhost}/orders`)).toMatchObject({ policy: 'federated' });
+    expect(await get(server, `queues/${vhost}/scratch`)).toMatchObject({ policy: 'bounded' });
+  });
 
   it('answers 204 and names skipped parameters in a header', async () => {
     const parameters = [{ vhost, component: 'federation-upstream', name: 'möver\n' }];

@@ -182,6 +182,51 @@ it('names in a later plan what was deleted on only one of the brokers', async ()
   expect(listed('Missing in RabbitMQ')).toEqual(["user 'gone'", "permission of 'revoked'"]);
 }, 120_000);
 
+it('moves one virtual host or queue at a time, and gives a shared user its permissions with each', async () => {
+  const [old, running] = [await startManaged(), await startManaged()];
+  const all = { configure: '.*', write: '.*', read: '.*' };
+  const queue = (vhost: string, name: string, given: object = {}) => ({
+    vhost,
+    name,
+    durable: true,
+    arguments: given,
+  });
+  await manage(old, 'POST', 'definitions', {
+    vhosts: [{ name: 'shop' }, { name: 'bill' }],
+    users: ['ops', 'clerk'].map((name) => ({ name, password: 'secret', tags: ['administrator'] })),
+    permissions: [
+      { user: 'ops', vhost: 'shop', ...all },
+      ...['ops', 'clerk'].map((user) => ({ user, vhost: 'bill', ...all })),
+    ],
+    queues: [
+      queue('shop', 'orders', { 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': 'failed' }),
+      queue('shop', 'failed'),
+      queue('bill', 'invoices'),
+    ],
+  });
+  const url = urlOf(old, 'amqp-management').replace('//', '//ops:secret@');
+  const migrate = (...flags: string[]) => runCli(running, ['migrate', 'rabbitmq', url, '--apply', ...flags]);
+  const exported = async () => {
+    const headers = { authorization: `Basic ${btoa('ops:secret')}` };
+    return (await fetch(`${urlOf(running, 'amqp-management')}/api/definitions`, { headers })).json();
+  };
+  expect(await migrate('--vhost', 'shpo')).toMatchObject({ code: 2 });
+  expect(await migrate('--vhost', 'shop', '--queue', 'invoices')).toMatchObject({ code: 2 });
+  expect(await migrate('--vhost', 'shop', '--queue', 'ord*')).toMatchObject({
+    code: 1,
+    error: expect.stringMatching(/dead-letters to queue 'failed'.*--accept queue:shop\/orders/),
+  });
+  expect(await exported()).toMatchObject({ users: [{ name: 'ops' }], queues: [{ name: 'orders' }] });
+  expect(await migrate('--vhost', 'bill')).toMatchObject({ code: 0 });
+  expect(await exported()).toMatchObject({
+    permissions: expect.arrayContaining([{ user: 'ops', vhost: 'bill', ...all }]),
+    queues: { length: 2 },
+  });
+  await manage(running, 'DELETE', 'permissions/bill/ops');
+  expect(await migrate('--vhost', 'bill')).toMatchObject({ code: 0 });
+  expect(await exported()).toMatchObject({ permissions: { length: 2 } });
+}, 120_000);
+
 const plan = (file: object) =>
   step(target(), 'plan', { definitions: JSON.stringify(file), connection: 'none', address: '' });
 
@@ -275,7 +320,7 @@ it("keeps a stream's position and the count of repeats through a restart", async
   running = await start();
   expect(await step(running, 'room', stream)).toMatchObject({ position: 10 });
   await store(9, 10);
-  expect(await step(running, 'counts', { queues: [stream] })).toEqual({ counts: [603] });
+  expect(await step(running, 'counts', { queues: [stream] })).toMatchObject({ counts: [603] });
   for (const total of [2, 0])
     expect(await step(running, 'repeats', { ...stream, add: 0, isLast: true })).toEqual({ total });
 }, 120_000);

@@ -22,6 +22,12 @@ export function migrateCommand(program: Command, terminal: Terminal): void {
       .description(migration.description)
       .argument('<url>', migration.source);
     for (const [flags, description] of Object.entries(migration.options)) command.option(flags, description);
+    for (const [flags, description] of Object.entries(migration.lists))
+      command.option(
+        flags,
+        `${description}. It can be repeated, and * stands for any text`,
+        (value, earlier: readonly string[] = []) => [...earlier, value],
+      );
     addApi(command, terminal).action((source: string) => run(migration, source, command, terminal));
   }
 }

@@ -6,7 +6,7 @@ import { readDefinitions } from '../management/definitions/definitions-file.js';
 import { isPluginType } from '../management/definitions/definitions-import.js';
 import { HttpError } from '../management/http-error.js';
 import { isKnownComponent } from '../management/routes/parameters.js';
-import { policyOf } from '../management/routes/policies.js';
+import { importedPolicy } from '../management/routes/policies.js';
 import { userOf } from '../management/routes/users.js';
 import { tableFromJson } from '../mapping/json-headers.js';
 import { isPluginKey } from '../mapping/policy-definition.js';
@@ -226,12 +226,12 @@ class Conversion {
       if (section === 'users') userOf(String(item['name']), item, new Uint8Array());
       if (isShovel) planOf(item['value']);
       if (section !== 'policies') return item;
-      const kept = this.#only(isTable(definition) ? definition : {}, place, (key) =>
-        isPluginKey(key) ? 'it belongs to a plug-in' : undefined,
-      );
-      if (Object.keys(kept).length === 0) return 'it has no key that Polymq knows';
-      policyOf(String(item['name']), { ...item, definition: kept }, 'user');
-      return { vhost: '/', ...item, definition: kept };
+      const given = isTable(definition) ? definition : {};
+      this.#only(given, place, (key) => (isPluginKey(key) ? 'it belongs to a plug-in' : undefined));
+      const policy =
+        Object.keys(given).length > 0 ? importedPolicy(String(item['name']), item).policy : undefined;
+      if (policy === undefined) return 'it has no key that Polymq knows';
+      return { vhost: '/', ...item, definition: policy.definition };
     } catch (error) {
       if (error instanceof InvalidShovel) return `invalid shovel: ${error.message}`;
       if (!(error instanceof HttpError)) throw error;

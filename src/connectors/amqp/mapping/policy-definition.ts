@@ -171,7 +171,9 @@ function smaller(key: string, a: PolicyValue, b: PolicyValue): PolicyValue {
  * otherwise the argument wins.
  */
 export function effectiveArguments(declared: FieldTable, definition: PolicyDefinition): FieldTable {
-  const keys = Object.keys(definition).filter((key) => !key.startsWith('ha-'));
+  const keys = Object.keys(definition).filter(
+    (key) => settingOf(key) !== undefined && !key.startsWith('ha-'),
+  );
   if (keys.length === 0) return declared;
   const table = new Map(declared);
   for (const key of keys) {

@@ -18,10 +18,23 @@ export const MIGRATION_LIMITS = {
   deliveryMs: 1000,
   /** RabbitMQ renews the counts of quorum queues and streams every five seconds. They are believed after this long without a change. */
   staleCountsMs: 12_000,
+  /** The longest time for which such a count is old. */
+  statisticsMs: 6000,
+  /** A consumer that is gone for less than this may only be reconnecting. Most client libraries try again after five seconds. */
+  reconnectMs: 10_000,
+  /** A queue counts as polled in Polymq for this long after a client has asked for a message. */
+  polledMs: 60_000,
+  /** How often, and after what pause, to ask again while a quorum queue still counts the command's last consumer. */
+  settlePolls: 10,
+  settlePollMs: 5,
+  /** How many of a queue's latest messages RabbitMQ can deliver again after a crash, because it has lost their acknowledgements. */
+  repeatWindow: 5000,
   /** Without `--follow`, the command gives up when no backlog has shrunk for this long. */
   patienceMs: 30_000,
   /** Between two lines of progress, and two lists of RabbitMQ's queues and clients. */
   surveyMs: 3000,
+  /** How often to ask for a virtual host that another command has, and for a list that RabbitMQ fails to make. */
+  attempts: 4,
   managementRequestMs: 60_000,
   /** How long a subscriber's binding here waits for its proxy queue in RabbitMQ. */
   bindingMs: 5000,

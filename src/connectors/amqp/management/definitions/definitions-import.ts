@@ -3,7 +3,6 @@ import { principalIn } from '../../access/access-policy.js';
 import { withLongIntegers } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
 import type { Table } from '../../../../input/schemas/read.js';
-import { isPluginKey } from '../../mapping/policy-definition.js';
 import { isArgumentOf, queueTypeOf } from '../../mapping/queue-type.js';
 import { putShovel } from '../../shovels/changes.js';
 import { InvalidShovel } from '../../shovels/plan.js';
@@ -20,7 +19,7 @@ import { fieldTable, objectOrEmpty, read } from '../json-input.js';
 import { isFromRabbitMq4 } from '../../rabbitmq-versions.js';
 import { keepVhost, type Caller } from '../known-users.js';
 import { isKnownComponent, putGlobalParameter, putParameter } from '../routes/parameters.js';
-import { policyOf } from '../routes/policies.js';
+import { importedPolicy } from '../routes/policies.js';
 import { requirePolicyAccess } from '../redirection.js';
 import { aboutOf } from '../routes/vhosts.js';
 import { entriesOf, readText, type ImportStep, type Skipped } from './entries.js';
@@ -70,6 +69,12 @@ function warnOfVersion({ context: { config, topology } }: Api, file: Table, only
   }
 }
 
+export interface ImportFailure {
+  readonly section: string;
+  readonly item: Table;
+  readonly message: string;
+}
+
 /** Runs only the dry run, and goes on after an invalid or conflicting entry. `result` is the broker as the import would leave it. */
 export async function rehearseImport(
   api: Api,
@@ -77,13 +82,13 @@ export async function rehearseImport(
   file: Table,
 ): Promise<{
   readonly skipped: readonly Skipped[];
-  readonly conflicts: readonly string[];
+  readonly failures: readonly ImportFailure[];
   readonly result: Api;
 }> {
   const result = dryRunOf(api);
-  const conflicts: string[] = [];
-  const skipped = await new Import(result, caller, file, undefined).run('it cannot be imported', conflicts);
-  return { skipped, conflicts, result };
+  const failures: ImportFailure[] = [];
+  const skipped = await new Import(result, caller, file, undefined).run('it cannot be imported', failures);
+  return { skipped, failures, result };
 }
 
 class Import {
@@ -104,8 +109,8 @@ class Import {
     this.#only = only;
   }
 
-  /** `outcome` ends the message of an error. With `errors`, the messages are collected there instead of thrown. */
-  async run(outcome: string, errors?: string[]): Promise<readonly Skipped[]> {
+  /** `outcome` ends the message of an error. With `errors`, the errors are collected there instead of thrown. */
+  async run(outcome: string, errors?: ImportFailure[]): Promise<readonly Skipped[]> {
     const slice = new Slice();
     for (const [section, importOne] of this.#steps()) {
       for (const [index, item] of entriesOf(this.#file, section).entries()) {
@@ -115,7 +120,7 @@ class Import {
         } catch (caught) {
           const error = this.#errorOf(caught, section, item, outcome);
           if (errors === undefined) throw error;
-          errors.push(error.message);
+          errors.push({ section, item, message: error.message });
         }
       }
     }
@@ -186,23 +191,18 @@ class Import {
       : this.#api.client(vhost, identity);
   }
 
-  /** The keys of plug-ins are left out. A policy that has no other keys is skipped. */
   async #policy(item: Table): Promise<void> {
     const name = readText(item, 'name');
-    const { definition } = item;
-    const foreign = isObject(definition) ? Object.keys(definition).filter(isPluginKey) : [];
-    const rest = isObject(definition) ? without(definition, foreign) : definition;
-    if (foreign.length > 0) {
-      const isEmpty = Object.keys(rest ?? {}).length === 0;
+    const { policy, foreign } = importedPolicy(name, item);
+    const hasOthers = Object.keys(policy?.definition ?? {}).some((key) => !foreign.includes(key));
+    if (foreign.length > 0)
       this.#skip(
         'policy',
         item,
         name,
-        `unsupported keys: ${foreign.join(', ')}${isEmpty ? '' : '; the rest of the policy was imported'}`,
+        `unsupported keys: ${foreign.join(', ')}${hasOthers ? '; the rest of the policy was imported' : ''}`,
       );
-      if (isEmpty) return;
-    }
-    const policy = policyOf(name, { ...item, definition: rest }, 'user');
+    if (policy === undefined) return;
     const { access, topology } = this.#api.context;
     const vhost = await this.#vhost(item);
     requirePolicyAccess(access, this.#caller.identity, vhost, policy);

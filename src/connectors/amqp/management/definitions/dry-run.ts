@@ -25,11 +25,14 @@ export function dryRunOf({ context, listeners }: Api): Api {
   const users = new LocalAccess(broker, config.users);
   topology.start(config.quorumDeliveryLimit);
   for (const part of [limits, users]) part.start();
-  // Transient queues and exchanges are not in the registry.
-  for (const { name, exchanges, queues } of context.topology.vhosts.all) {
+  // Transient queues and exchanges, and their bindings, are not in the registry.
+  for (const vhost of context.topology.vhosts.all) {
+    const { name, exchanges, queues } = vhost;
     const copy = topology.vhosts.known(name) ?? topology.vhosts.open(name);
     for (const exchange of exchanges.values()) copy.putExchange(exchange);
     for (const queue of queues.values()) copy.putQueue(queue);
+    for (const source of exchanges.keys())
+      for (const binding of vhost.bindingsFrom(source)) copy.putBinding(binding);
   }
   const clients = overriding(context.clients, {
     clientOf: (principal, origin) =>

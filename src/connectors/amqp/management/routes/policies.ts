@@ -7,7 +7,7 @@ import { inSlices } from '../../../../base/slices.js';
 import { requirePermission } from '../../access/permissions.js';
 import { belongsToAnother } from '../../channel/private-queues.js';
 import { AMQP_LIMITS } from '../../config.js';
-import { definitionProblem, erlangTerm } from '../../mapping/policy-definition.js';
+import { definitionProblem, erlangTerm, isPluginKey } from '../../mapping/policy-definition.js';
 import { type Policy, type PolicySide, APPLY_TO, PolicySet } from '../../topology/policy-set.js';
 import type { PolicyDefinition } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
@@ -169,6 +169,14 @@ const POLICY = v.object({
 
 /** The policy in a request or a definitions file. Throws a 400 error with RabbitMQ's text. */
 export function policyOf(name: string, values: Table, side: PolicySide): Policy {
+  const policy = uncheckedPolicy(name, values);
+  const problem = definitionProblem(policy.definition, side === 'operator');
+  if (problem !== undefined) throw refused(problem);
+  return policy;
+}
+
+/** Checks everything but the keys of its definition. */
+function uncheckedPolicy(name: string, values: Table): Policy {
   const missing = ['pattern', 'definition'].filter((key) => values[key] === undefined);
   if (missing.length > 0) throw badRequest(`[${missing.map((key) => `{key_missing,${key}}`).join(',')}]`);
   const result = readShape(POLICY, values);
@@ -179,9 +187,34 @@ export function policyOf(name: string, values: Table, side: PolicySide): Policy 
   } catch (caught) {
     throw refused(`pattern should be regular expression but is invalid: ${(caught as Error).message}`);
   }
-  const problem = definitionProblem(definition, side === 'operator');
-  if (problem !== undefined) throw refused(problem);
   return { name, pattern, definition: definition as PolicyDefinition, priority, applyTo };
+}
+
+/**
+ * The policy in a definitions file, without the keys of plug-ins. Only the strongest policy applies, so one that has no other keys stays,
+ * without an effect of its own. It is undefined if it is invalid besides.
+ */
+export function importedPolicy(
+  name: string,
+  values: Table,
+): { readonly policy: Policy | undefined; readonly foreign: readonly string[] } {
+  const entries = Object.entries(isObject(values['definition']) ? values['definition'] : {});
+  const foreign = entries.map(([key]) => key).filter(isPluginKey);
+  const rest = entries.filter(([key]) => !foreign.includes(key));
+  if (foreign.length === 0) return { policy: policyOf(name, values, 'user'), foreign };
+  if (rest.length > 0)
+    return { policy: policyOf(name, { ...values, definition: Object.fromEntries(rest) }, 'user'), foreign };
+  const definition = Object.fromEntries(
+    entries.map(([key, one]) => [
+      key,
+      typeof one === 'number' || typeof one === 'string' ? one : JSON.stringify(one),
+    ]),
+  );
+  try {
+    return { policy: uncheckedPolicy(name, { ...values, definition }), foreign };
+  } catch {
+    return { policy: undefined, foreign };
+  }
 }
 
 const refused = (why: string): Error => badRequest(`Validation failed\n\n${why}\n`);

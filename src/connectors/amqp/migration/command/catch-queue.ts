@@ -32,6 +32,7 @@ export class CatchQueue {
   readonly #queue: SourceQueue;
   #exists: boolean;
   #isInstalled = false;
+  #mayHavePolicy: boolean;
 
   /** It `exists` if an earlier run has left it. */
   constructor(api: SourceApi, link: Link, queue: SourceQueue, exists: boolean) {
@@ -40,6 +41,7 @@ export class CatchQueue {
     this.#link = link;
     this.#queue = queue;
     this.#exists = exists;
+    this.#mayHavePolicy = exists;
   }
 
   async count(): Promise<number> {
@@ -55,7 +57,7 @@ export class CatchQueue {
     const { vhost, name, arguments: given } = this.#queue;
     const { definition = {}, priority = 0 } = ownPolicy(await this.#api.policies(vhost), name) ?? {};
     if (!('x-dead-letter-exchange' in given || 'dead-letter-exchange' in definition)) {
-      this.#exists = true;
+      this.#exists = this.#mayHavePolicy = true;
       await this.#link.use((channel) =>
         channel.assertQueue(this.name, { arguments: { 'x-queue-type': 'classic' } }),
       );
@@ -65,14 +67,20 @@ export class CatchQueue {
         priority: priority + 1,
         definition: { ...definition, 'dead-letter-exchange': '', 'dead-letter-routing-key': this.name },
       });
-    } else if (this.#exists) await this.#api.setPolicy(vhost, this.name, undefined);
+    } else await this.uninstall();
     this.#isInstalled = true;
+  }
+
+  /** Gives the queue its own policy back, so that what its consumers give up on is not caught. */
+  async uninstall(): Promise<void> {
+    if (this.#mayHavePolicy) await this.#api.setPolicy(this.#queue.vhost, this.name, undefined);
+    this.#isInstalled = this.#mayHavePolicy = false;
   }
 
   /** Rejects if it still has messages. */
   async remove(): Promise<void> {
+    await this.uninstall();
     if (!this.#exists) return;
-    await this.#api.setPolicy(this.#queue.vhost, this.name, undefined);
     await this.#link.useIfFound((channel) => channel.deleteQueue(this.name, { ifEmpty: true }));
   }
 }

@@ -2,18 +2,19 @@ import { setTimeout } from 'node:timers/promises';
 import type { MigrationRun } from '../../../kit/migration.js';
 import { reasonOf } from '../../shovels/session.js';
 import { MIGRATION_LIMITS } from '../limits.js';
-import { labelOf } from '../steps.js';
-import type { Migration, Survey } from './migration.js';
+import { keyOf, labelOf } from '../steps.js';
+import type { Migration } from './migration.js';
 import { idlePauseMs, takeTurns } from './move.js';
-import { leftoversOf, printClients, printList, printRevoked } from './report.js';
+import { leftoversOf } from './outcome.js';
+import { ConsumerTable, printClients, printList, printRevoked, printRisks } from './report.js';
 
 const { patienceMs, staleCountsMs, surveyMs } = MIGRATION_LIMITS;
 
 /** Goes over all queues again and again, because RabbitMQ can dead-letter or requeue a message into one that was empty. */
 export class Drain {
-  survey: Survey;
   readonly #run: MigrationRun;
   readonly #migration: Migration;
+  readonly #consumers: ConsumerTable;
   /** When each line was last printed. */
   readonly #warned = new Map<string, number>();
   /** When a message last moved or an attempt failed, and when a message moved that was there at the start. */
@@ -22,17 +23,19 @@ export class Drain {
   #surveyedAt: number;
   #surveyFailure: string | undefined;
   #progress = '';
+  #plannedAt: number;
   /** RabbitMQ's definitions may have grown, even without a new queue. */
   #isImportDue = false;
 
-  constructor(run: MigrationRun, migration: Migration, survey: Survey) {
+  constructor(run: MigrationRun, migration: Migration) {
     this.#run = run;
     this.#migration = migration;
-    this.survey = survey;
-    this.#busyAt = this.#progressAt = this.#surveyedAt = run.clock.now();
+    this.#consumers = new ConsumerTable(run);
+    this.#busyAt = this.#progressAt = this.#surveyedAt = this.#plannedAt = run.clock.now();
   }
 
   async follow(signal: AbortSignal): Promise<void> {
+    this.#consumers.update(this.#migration.moves.values());
     while (!signal.aborted) await this.#work(signal);
     this.#isImportDue = true;
   }
@@ -42,9 +45,9 @@ export class Drain {
     this.#progressAt = this.#run.clock.now();
     for (;;) {
       await this.#work(signal);
-      const leftovers = leftoversOf(this.#migration, this.survey);
+      const leftovers = leftoversOf(this.#migration);
       const texts = leftovers.map(({ text }) => text);
-      const isExact = this.survey.queues.every(({ type }) => type === 'classic');
+      const isExact = this.#migration.survey.queues.every(({ type }) => type === 'classic');
       const isSettled = this.#surveyedAt - this.#busyAt >= (isExact ? surveyMs / 2 : staleCountsMs);
       if (isSettled && leftovers.every(({ isLasting }) => isLasting)) return texts;
       if (signal.aborted) return [...texts, 'Interrupted before RabbitMQ was seen to be empty.'];
@@ -85,22 +88,31 @@ export class Drain {
     this.#printProgress();
     this.#surveyedAt = clock.now();
     this.#surveyFailure = await this.#look().then(() => undefined, reasonOf);
+    if (this.#migration.isFollowing) this.#consumers.update(this.#migration.moves.values());
     if (this.#surveyFailure === undefined) return;
     this.#busyAt = clock.now();
     this.warn(this.#surveyFailure);
   }
 
   async #look(): Promise<void> {
-    const { clients } = this.survey;
-    this.survey = await this.#migration.survey();
-    if (clients.join() !== this.survey.clients.join()) printClients(this.#run, this.survey.clients);
-    const queues = await this.#migration.newQueues(this.survey);
-    if (queues.length === 0 && !this.#isImportDue) return;
-    const plan = await this.#migration.plan(queues);
-    await this.#migration.apply(plan);
+    const migration = this.#migration;
+    const { clients } = migration.survey;
+    await migration.look();
+    if (clients.join() !== migration.survey.clients.join()) printClients(this.#run, migration.survey.clients);
+    // The operator may have removed what holds a queue back.
+    const isHeldDue = this.#run.clock.now() >= this.#plannedAt + patienceMs;
+    const due = migration.waitingQueues.filter(
+      (one) => isHeldDue || migration.whyNotMoving(one) === undefined,
+    );
+    if (due.length === 0 && !this.#isImportDue) return;
+    const fresh = new Set(due.filter((one) => migration.whyNotMoving(one) === undefined).map(keyOf));
+    const plan = await migration.plan();
+    const queues = await migration.apply(plan);
+    this.#plannedAt = this.#run.clock.now();
+    if (fresh.size + queues.length === 0 && !this.#isImportDue) return;
     printList(
       this.#run,
-      'New in RabbitMQ, and moving too',
+      'Now moving too',
       queues.map((one) => labelOf(one)),
     );
     printList(this.#run, 'Added these users', plan.users);
@@ -108,6 +120,10 @@ export class Drain {
     const differences = plan.differences.filter((line) => queues.some((one) => line.includes(labelOf(one))));
     printList(this.#run, 'Will behave differently', differences);
     printList(this.#run, 'Cannot move', plan.skipped);
+    printRisks(
+      this.#run,
+      plan.risks.filter(({ risk }) => risk.queues.some((one) => fresh.has(keyOf(one)))),
+    );
     this.#isImportDue = false;
     if (queues.length > 0) this.#busyAt = this.#run.clock.now();
   }
@@ -120,6 +136,9 @@ export class Drain {
       ready += move.ready;
       if (move.failure !== undefined) this.warn(`Trying again: ${move.failure}`);
       else if (move.refusal !== undefined) this.warn(`Waiting with ${labelOf(move.target)}: ${move.refusal}`);
+      const { inRabbitMq = 0, inPolymq } = move.consumers ?? {};
+      if (inRabbitMq > 0 && inPolymq?.consumers === 0 && !inPolymq.isPolled && inPolymq.messages > 0)
+        this.warn(`Messages wait in Polymq's ${labelOf(move.target)}, but its consumers are in RabbitMQ.`);
     }
     const progress = `Moved ${moved}, and ${ready} more are ready in RabbitMQ.`;
     if (progress !== this.#progress) this.#run.print(progress);

@@ -6,17 +6,24 @@ import { connectRemote, type RemoteLogin } from '../../shovels/remote-connection
 import { reasonOf } from '../../shovels/session.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 
+/** Of the exclusive queues that the command declares in RabbitMQ. */
+export const OWN_PREFIX = 'polymq-migrate-';
+const RESOURCE_LOCKED = 405;
+
 /** The connection to one virtual host of RabbitMQ, which is opened again when it is needed. An error closes a channel, so each job borrows one. */
 export class Link {
   /** How often the connection has ended. */
   breaks = 0;
   readonly #login: RemoteLogin;
+  readonly #isExclusive: boolean;
   readonly #open = new Set<Channel>();
   readonly #idle = new Set<Channel>();
   #cut = new AbortController();
   #model: Promise<ChannelModel> | undefined;
 
-  constructor(login: RemoteLogin) {
+  /** An exclusive link keeps other commands out of its virtual host, because two would reorder and double messages. */
+  constructor(login: RemoteLogin, isExclusive: boolean) {
+    this.#isExclusive = isExclusive;
     this.#login = login;
   }
 
@@ -81,13 +88,14 @@ export class Link {
     try {
       const model = await connectRemote(this.#login, this.#cut.signal);
       keepPropertiesRaw(model);
-      return model
-        .on('error', () => undefined)
-        .once('close', () => {
-          this.breaks++;
-          this.#model = undefined;
-        });
+      model.on('error', () => undefined);
+      if (this.#isExclusive) await lock(model);
+      return model.once('close', () => {
+        this.breaks++;
+        this.#model = undefined;
+      });
     } catch (caught) {
+      this.#cut.abort();
       // Until then, the other queues get the same failure at once.
       void setTimeout(MIGRATION_LIMITS.retryMs).then(() => (this.#model = undefined));
       const reason = reasonOf(caught).includes('ConnectionOpenOk')
@@ -97,5 +105,23 @@ export class Link {
         cause: caught,
       });
     }
+  }
+}
+
+/** RabbitMQ takes a moment to notice that an earlier command was killed. Any other refusal, such as a limit on queues, is ignored. */
+async function lock(model: ChannelModel): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    const channel = (await model.createChannel()).on('error', () => undefined);
+    const options = { exclusive: true, durable: false, arguments: { 'x-queue-type': 'classic' } };
+    const code = await channel.assertQueue(`${OWN_PREFIX}lock`, options).then(
+      () => channel.close(),
+      (caught: unknown) => (caught as { code?: unknown }).code,
+    );
+    if (code !== RESOURCE_LOCKED) return;
+    if (attempt >= MIGRATION_LIMITS.attempts)
+      throw new Error(
+        'another `polymq migrate` is working on it. Stop that, or wait until RabbitMQ has closed its connection',
+      );
+    await setTimeout(MIGRATION_LIMITS.retryMs);
   }
 }

@@ -1,40 +1,22 @@
-import type { Replies } from 'amqplib';
-import { stringifyExactJson } from '../../../../base/exact-json.js';
 import { SystemIds } from '../../../../base/ids.js';
-import { BrokerError } from '../../../../core/errors.js';
 import type { MigrationRun } from '../../../kit/migration.js';
 import { readText } from '../../management/definitions/entries.js';
-import { QUEUE_TYPES } from '../../mapping/queue-type.js';
 import { reasonOf } from '../../shovels/session.js';
 import type { RemoteBroker } from '../../shovels/uri.js';
-import { resourceKey } from '../../topology/records.js';
-import { labelOf, type Answers, type CallStep, type QueueName, type Subscriber } from '../steps.js';
+import { MIGRATION_LIMITS } from '../limits.js';
+import { keyOf, labelOf, type CallStep, type QueueName, type QueueUsage, type Subscriber } from '../steps.js';
 import { CATCH_PREFIX, CatchQueue, catchQueueName } from './catch-queue.js';
-import { describeRevoked, entryTexts, partsOf, selectDefinitions, type Definitions } from './definitions.js';
-import { Link } from './link.js';
+import { ConsumerWatch } from './consumer-watch.js';
+import { Link, OWN_PREFIX } from './link.js';
+import { describeMissingBindings } from './missing-bindings.js';
 import type { Endpoints, Move } from './move.js';
+import { localEndOf } from './plan/definitions.js';
+import { Planner, type Plan } from './plan/planner.js';
 import { QueueMove } from './queue-move.js';
+import { Selection } from './selection.js';
 import { SourceApi, type Overview, type SourceQueue } from './source-api.js';
 import { StreamCopy } from './stream-copy.js';
-import { PROXY_PREFIX } from './proxy-queues.js';
-import { isObject } from '../../../../base/json.js';
-
-export type Plan = Answers['plan'] & {
-  readonly revoked: readonly string[];
-  readonly definitions: Definitions;
-  readonly queues: readonly SourceQueue[];
-};
-
-/** What RabbitMQ has now. */
-export interface Survey {
-  readonly queues: readonly SourceQueue[];
-  readonly clients: readonly string[];
-  readonly delayed: number;
-}
-
-export function keyOf({ vhost, name }: QueueName): string {
-  return resourceKey(vhost, name);
-}
+import { describeClients, whyStaying, type Survey } from './survey.js';
 
 /** The connections to both brokers, and the queues that move between them. */
 export class Migration implements Endpoints {
@@ -42,24 +24,32 @@ export class Migration implements Endpoints {
   readonly title: string;
   readonly clock: Endpoints['clock'];
   readonly call: CallStep;
-  /** Both by `keyOf`. `staying` says why a queue does not move. */
+  readonly selection: Selection;
+  /** By `keyOf`. */
   readonly moves = new Map<string, Move>();
-  readonly staying = new Map<string, string>();
+  /** The virtual hosts whose definitions have been copied. */
+  readonly vhosts: string[] = [];
+  /** Whether applications are still being moved. */
+  isFollowing: boolean;
+  /** The last one. */
+  survey!: Survey;
   readonly #api: SourceApi;
   readonly #overview: Overview;
   readonly #remote: RemoteBroker;
+  readonly #planner: Planner;
+  readonly #isApplying: boolean;
   readonly #name = `polymq migrate ${new SystemIds().uuid()}`;
   readonly #links = new Map<string, Link>();
-  readonly #imported = new Set<string>();
-  /** The queues of the last survey, by `keyOf`. */
-  #present = new Map<string, SourceQueue>();
-  #catchQueues = new Set<string>();
+  /** The last one that was applied. */
+  #plan: Plan | undefined;
   #hasDelayedExchange = false;
 
   static async open(run: MigrationRun): Promise<Migration> {
     const api = new SourceApi(run.source, run.environment);
     const overview = await api.overview();
-    return new Migration(run, api, overview, (await api.clusterId()) ?? overview.cluster_name);
+    const migration = new Migration(run, api, overview, (await api.clusterId()) ?? overview.cluster_name);
+    migration.selection.requireMatches(await api.vhosts(), await api.queues());
+    return migration;
   }
 
   private constructor(run: MigrationRun, api: SourceApi, overview: Overview, source: string) {
@@ -67,91 +57,123 @@ export class Migration implements Endpoints {
     this.title = `RabbitMQ ${overview.rabbitmq_version} at ${api.shown}`;
     this.clock = run.clock;
     this.call = ((step, request) => run.call(step, request)) as CallStep;
+    this.selection = new Selection(run.options);
+    this.isFollowing = run.options['follow'] === true;
+    this.#isApplying = run.options['apply'] === true;
     this.#api = api;
     this.#overview = overview;
     this.#remote = api.amqpAddress(run.options['amqp'] as string | undefined, overview);
+    this.#planner = new Planner({
+      api,
+      overview,
+      selection: this.selection,
+      call: this.call,
+      connection: this.#name,
+      address: `${this.#remote.host}:${this.#remote.port}`,
+    });
   }
 
   linkTo(vhost: string): Link {
-    const link =
-      this.#links.get(vhost) ?? new Link({ remote: this.#remote, vhost, name: this.#name, allowed: '*' });
+    const login = { remote: this.#remote, vhost, name: this.#name, allowed: '*' };
+    const link = this.#links.get(vhost) ?? new Link(login, this.#isApplying);
     this.#links.set(vhost, link);
     return link;
   }
 
+  /** A shovel that RabbitMQ has too gets RabbitMQ's messages there. A queue that stays behind is none of the command's business. */
+  serves({ shovel, ...queue }: Subscriber): boolean {
+    if (shovel !== undefined && this.survey.shovels.has(keyOf(shovel))) return false;
+    const twin = this.survey.present.get(keyOf(queue));
+    if (twin === undefined || whyStaying(twin) !== undefined) return this.selection.allows(queue);
+    return this.selection.hasQueue(queue);
+  }
+
   /** Whether a queue in Polymq gets nothing from RabbitMQ unless it has a proxy queue there. */
   needsProxy(queue: QueueName): boolean {
-    const key = keyOf(queue);
-    return this.#links.has(queue.vhost) && !(this.moves.has(key) && this.#present.has(key));
+    const twin = this.survey.present.get(keyOf(queue));
+    return twin === undefined || (!this.moves.has(keyOf(queue)) && whyStaying(twin) !== undefined);
+  }
+
+  isInRabbitMq(queue: QueueName): boolean {
+    return this.survey.present.has(keyOf(queue));
   }
 
   missingBindings(subscribers: readonly Subscriber[]): Promise<readonly string[]> {
     return describeMissingBindings(this.#api, subscribers);
   }
 
-  async survey(): Promise<Survey> {
-    const clients = await this.#clients();
-    const delayed = this.#hasDelayedExchange ? await this.#api.delayedMessages() : 0;
-    const all = await this.#api.queues();
-    this.#catchQueues = new Set(all.filter(({ name }) => name.startsWith(CATCH_PREFIX)).map(keyOf));
-    const queues = all.filter(
-      ({ exclusive, name }) => !name.startsWith(exclusive ? PROXY_PREFIX : CATCH_PREFIX),
-    );
-    this.#present = new Map(queues.map((one) => [keyOf(one), one]));
-    return { queues, clients, delayed };
+  /** Why a selected queue has no move. Undefined if it has one, or has not been planned yet. */
+  whyNotMoving(queue: SourceQueue, plan = this.#plan): string | undefined {
+    return this.moves.has(keyOf(queue)) ? undefined : (whyStaying(queue) ?? plan?.held.get(keyOf(queue)));
   }
 
-  /** The queues that can move and have no move yet. */
-  async newQueues({ queues }: Survey): Promise<readonly SourceQueue[]> {
-    const found: SourceQueue[] = [];
-    this.staying.clear();
-    for (const queue of queues.filter((one) => !this.moves.has(keyOf(one)))) {
-      const reason = await this.#whyStaying(queue);
-      if (reason === undefined) found.push({ ...queue, messages: await this.#backlogOf(queue) });
-      else this.staying.set(keyOf(queue), reason);
+  /** The selected queues that could move, and have no move. */
+  get waitingQueues(): readonly SourceQueue[] {
+    return this.survey.queues.filter((one) => !this.moves.has(keyOf(one)) && whyStaying(one) === undefined);
+  }
+
+  /** Renews `survey`, and tells each move where its consumers are. */
+  async look(): Promise<void> {
+    const at = this.clock.now();
+    const hasVhost = (vhost: string): boolean => this.selection.hasVhost(vhost);
+    const connections = (await this.#api.connections()).filter(({ vhost }) => hasVhost(vhost));
+    const vhosts = [...this.#links].flatMap(([vhost, { isInUse }]) => (isInUse ? vhost : []));
+    const clients = describeClients(connections, { name: this.#name, user: this.#remote.user, vhosts });
+    const delayed = this.#hasDelayedExchange ? await this.#api.delayedMessages(hasVhost) : 0;
+    const shovels = await this.#api.shovels();
+    const all = (await this.#api.queues()).filter(({ vhost }) => hasVhost(vhost));
+    const present = new Map<string, SourceQueue>();
+    for (const queue of all)
+      if (!queue.name.startsWith(queue.exclusive ? OWN_PREFIX : CATCH_PREFIX))
+        present.set(keyOf(queue), await this.#counted(queue));
+    this.survey = {
+      at,
+      present,
+      queues: [...present.values()].filter((one) => this.selection.hasQueue(one)),
+      clients,
+      delayed,
+      shovels: new Set(shovels.map(keyOf)),
+      shovelled: new Set(shovels.flatMap(({ value }) => localEndOf(value, 'src') ?? []).map(keyOf)),
+      catchQueues: new Set(all.filter(({ name }) => name.startsWith(CATCH_PREFIX)).map(keyOf)),
+    };
+    await this.#watchConsumers();
+  }
+
+  /** What Polymq has in these queues, and who reads them there. */
+  async usageOf(queues: readonly QueueName[]): Promise<readonly QueueUsage[]> {
+    const all: QueueUsage[] = [];
+    for (let at = 0; at < queues.length; at += MIGRATION_LIMITS.batch) {
+      const some = queues.slice(at, at + MIGRATION_LIMITS.batch).map(({ vhost, name }) => ({ vhost, name }));
+      all.push(...(await this.call('counts', { queues: some })).usage);
     }
-    return found;
+    return all;
   }
 
-  /** Plans the move of these queues, and of the definitions that are not imported yet. It changes nothing. */
-  async plan(queues: readonly SourceQueue[]): Promise<Plan> {
-    const byKey = new Map([...this.#present].filter(([key]) => !this.staying.has(key)));
-    const file = await this.#api.definitions();
-    const { definitions, skipped } = selectDefinitions(file, byKey, this.#imported);
-    const unreachable: string[] = [];
-    for (const vhost of new Set(queues.map((one) => one.vhost)))
-      await this.#checkLink(vhost).catch((caught: unknown) => unreachable.push(reasonOf(caught)));
-    const answer = await this.call('plan', {
-      definitions: stringifyExactJson(definitions),
-      connection: this.#name,
-      address: `${this.#remote.host}:${this.#remote.port}`,
+  /** Compares the brokers as of the last survey, and plans to copy the definitions that are not imported yet. It changes nothing. */
+  async plan(): Promise<Plan> {
+    const { present, queues } = this.survey;
+    const unreachable = new Map<string, string>();
+    for (const vhost of new Set(this.waitingQueues.map((one) => one.vhost)))
+      await this.#checkLink(vhost).catch((caught: unknown) => unreachable.set(vhost, reasonOf(caught)));
+    const copied = queues.filter((one) => this.moves.has(keyOf(one)) || whyStaying(one) === undefined);
+    return this.#planner.plan({
+      present,
+      copied: new Map(copied.map((one) => [keyOf(one), one])),
+      unreachable,
     });
-    const conflicts = [...unreachable, ...answer.conflicts];
-    const revoked = describeRevoked(file, answer.migrated ?? []);
-    return { ...answer, conflicts, revoked, skipped: [...skipped, ...answer.skipped], definitions, queues };
   }
 
-  async apply({ definitions, queues, conflicts }: Plan): Promise<void> {
-    if (conflicts.length > 0)
-      throw new BrokerError(
-        'precondition',
-        `Cannot copy RabbitMQ's new definitions: ${conflicts.join('; ')}`,
-      );
-    for (const part of partsOf(definitions)) await this.call('import', { definitions: part });
-    for (const text of entryTexts(definitions)) this.#imported.add(text);
-    for (const vhost of definitions.vhosts) this.linkTo(readText(vhost, 'name'));
-    this.#hasDelayedExchange ||= definitions.exchanges.some(({ type }) => type === 'x-delayed-message');
-    for (const queue of queues) {
-      const from = {
-        queue: queue.name,
-        isAutoDelete: queue.auto_delete,
-        catchQueue: this.#catchQueueOf(queue),
-      };
-      this.moves.set(
-        keyOf(queue),
-        queue.type === 'stream' ? new StreamCopy(this, queue) : new QueueMove(this, queue, from),
-      );
-    }
+  /** Resolves with the queues that begin to move. A queue that has begun goes on, because its consumers depend on it. */
+  async apply(plan: Plan): Promise<readonly SourceQueue[]> {
+    const { vhosts, exchanges } = plan.definitions;
+    await this.#planner.copyDefinitions(plan);
+    this.#plan = plan;
+    this.vhosts.push(...vhosts.map((one) => readText(one, 'name')));
+    this.#hasDelayedExchange ||= exchanges.some(({ type }) => type === 'x-delayed-message');
+    const queues = this.waitingQueues.filter((one) => !plan.held.has(keyOf(one)));
+    for (const queue of queues) this.moves.set(keyOf(queue), this.#moveOf(queue));
+    await this.#watchConsumers();
+    return queues;
   }
 
   /** Removes what the command has added to RabbitMQ, and resolves with what has to stay. */
@@ -173,43 +195,58 @@ export class Migration implements Endpoints {
     await Promise.all(Array.from(this.#links.values(), (link) => link.close()));
   }
 
-  #catchQueueOf(queue: SourceQueue): CatchQueue | undefined {
-    if (queue.type !== 'quorum') return undefined;
-    const exists = this.#catchQueues.has(resourceKey(queue.vhost, catchQueueName(queue.name)));
-    return new CatchQueue(this.#api, this.linkTo(queue.vhost), queue, exists);
-  }
-
-  /** A line for each kind of client. In each virtual host, one connection may be the command's own. */
-  async #clients(): Promise<readonly string[]> {
-    const all = await this.#api.connections();
-    const own = [...this.#links].flatMap(([vhost, { isInUse }]) => {
-      const similar = all.filter((one) => isInUse && one.vhost === vhost && one.user === this.#remote.user);
-      return (
-        similar.find((one) => one.client_properties.connection_name === this.#name) ??
-        similar.find(({ protocol }) => protocol === '') ??
-        []
-      );
+  #moveOf(queue: SourceQueue): Move {
+    if (queue.type === 'stream') return new StreamCopy(this, queue);
+    const { vhost, name } = queue;
+    const hasCatchQueue = this.survey.catchQueues.has(keyOf({ vhost, name: catchQueueName(name) }));
+    const surroundings = {
+      clock: this.clock,
+      isFollowing: (): boolean => this.isFollowing,
+      isShovelled: (): boolean => this.survey.shovelled.has(keyOf(queue)),
+      unmovedTarget: (): string | undefined => this.#unmovedTarget(queue),
+    };
+    return new QueueMove(this, queue, {
+      queue: name,
+      isAutoDelete: queue.auto_delete,
+      catchQueue:
+        queue.type === 'quorum'
+          ? new CatchQueue(this.#api, this.linkTo(vhost), queue, hasCatchQueue)
+          : undefined,
+      consumers: new ConsumerWatch(surroundings, queue),
     });
-    const lines = all
-      .filter((one) => !own.includes(one))
-      .map(
-        ({ user, name, vhost, client_properties: { connection_name: title } }) =>
-          `${user} at ${name.replace(/:\d+ -> .*/, '')}${title && ` (${title})`}, vhost '${vhost}'`,
-      );
-    return [...new Set(lines)].sort();
   }
 
-  /** The management API has an old count for a quorum queue, and none for a stream. */
-  async #backlogOf(queue: SourceQueue): Promise<number | undefined> {
-    const counts = queue.type === 'classic' ? undefined : await this.#count(queue);
-    return counts === undefined ? queue.messages : counts.messageCount + (queue.messages_unacknowledged ?? 0);
+  #unmovedTarget(queue: QueueName): string | undefined {
+    const target = this.#plan?.routing
+      .deadLetterTargets(queue)
+      .find((one) => this.moves.get(keyOf(one))?.consumers?.isUnmoved);
+    return target && labelOf(target);
   }
 
-  /** Undefined if the question fails. The plan then says why. */
-  #count({ vhost, name }: QueueName): Promise<Replies.AssertQueue | undefined> {
-    return this.linkTo(vhost)
-      .use((channel) => channel.checkQueue(name))
+  async #watchConsumers(): Promise<void> {
+    const { at, queues } = this.survey;
+    const moving = queues.filter((one) => this.moves.has(keyOf(one)));
+    const statistics = this.isFollowing ? await this.#api.queueStatistics() : undefined;
+    for (const [index, usage] of (await this.usageOf(moving)).entries()) {
+      const queue = moving[index] as SourceQueue;
+      const move = this.moves.get(keyOf(queue));
+      const counters = statistics?.get(keyOf(queue))?.message_stats;
+      const gets = counters && (counters.get ?? 0) + (counters.get_no_ack ?? 0) + (counters.get_empty ?? 0);
+      move?.consumers?.see({ at, queue, gets, usage }, move.moved > 0);
+    }
+  }
+
+  /** The management API has no count of consumers, an old count of a quorum queue's messages, and none of a stream's. A move asks by itself. */
+  async #counted(queue: SourceQueue): Promise<SourceQueue> {
+    if (queue.exclusive || this.moves.has(keyOf(queue)) || !this.selection.hasQueue(queue)) return queue;
+    // If the question fails, the plan says why.
+    const counts = await this.linkTo(queue.vhost)
+      .use((channel) => channel.checkQueue(queue.name))
       .catch(() => undefined);
+    if (counts === undefined) return queue;
+    const held = queue.type === 'stream' ? 0 : (queue.messages_unacknowledged ?? 0);
+    const messages = queue.type === 'classic' ? queue.messages : counts.messageCount + held;
+    return { ...queue, messages, consumers: counts.consumerCount };
   }
 
   async #checkLink(vhost: string): Promise<void> {
@@ -221,54 +258,4 @@ export class Migration implements Endpoints {
         `the AMQP address leads to the broker '${name}', and the URL to '${expected}'. Give the right one with --amqp`,
       );
   }
-
-  async #whyStaying({
-    vhost,
-    name,
-    type,
-    exclusive,
-    auto_delete,
-    messages,
-  }: SourceQueue): Promise<string | undefined> {
-    if (exclusive) return 'it is exclusive to a client of RabbitMQ';
-    if (name.startsWith('amq.')) return 'RabbitMQ has named it, so no client can declare it in Polymq';
-    if (!QUEUE_TYPES.some((known) => known === type)) return `Polymq has no queues of the type ${type}`;
-    if (!auto_delete) return undefined;
-    // A copy of a subscriber's queue would never get a consumer, and so never be deleted.
-    const isSubscription = messages === 0 || ((await this.#count({ vhost, name }))?.consumerCount ?? 0) > 0;
-    return isSubscription
-      ? 'it is an auto-delete queue that is empty or has a consumer in RabbitMQ'
-      : undefined;
-  }
-}
-
-/** A warning for each of these bindings that RabbitMQ lacks although it has the exchange. */
-async function describeMissingBindings(
-  api: SourceApi,
-  subscribers: readonly Subscriber[],
-): Promise<readonly string[]> {
-  if (subscribers.length === 0) return [];
-  const exchanges = new Set((await api.exchanges()).map(({ vhost, name }) => resourceKey(vhost, name)));
-  const present = new Set(
-    (await api.bindings()).map((one) =>
-      bindingId(
-        [one.vhost, one.source, one.routing_key, one.destination_type, one.destination],
-        one.arguments,
-      ),
-    ),
-  );
-  return subscribers.flatMap(({ vhost, name, label, bindings }) =>
-    bindings.flatMap(({ exchange, key, toExchange, arguments: given }) => {
-      const destination = toExchange === undefined ? ['queue', name] : ['exchange', toExchange];
-      const id = bindingId([vhost, exchange, key, ...destination], given);
-      if (present.has(id) || !exchanges.has(resourceKey(vhost, exchange))) return [];
-      const to = toExchange === undefined ? '' : ` to exchange '${toExchange}'`;
-      return `Not forwarded to ${label}: RabbitMQ lacks the binding '${key}' from exchange '${exchange}'${to}. It takes effect when the publishers have moved.`;
-    }),
-  );
-}
-
-function bindingId(names: readonly string[], given: unknown): string {
-  const entries = Object.entries(isObject(given) ? given : {});
-  return JSON.stringify([names, entries.sort(([a], [b]) => (a < b ? -1 : 1))]);
 }

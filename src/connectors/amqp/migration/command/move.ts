@@ -3,6 +3,7 @@ import { reasonOf } from '../../shovels/session.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 import type { CallStep, QueueName, Requests } from '../steps.js';
 import type { Link } from './link.js';
+import type { ConsumerWatch } from './consumer-watch.js';
 
 /** The two brokers. */
 export interface Endpoints {
@@ -20,8 +21,8 @@ export abstract class Move {
   /** What RabbitMQ had ready at the last look, and at the first. */
   ready = 0;
   backlog: number | undefined;
-  /** RabbitMQ's other consumers of the queue. */
-  consumers = 0;
+  /** Absent if moving takes nothing from anybody, as with a stream. */
+  readonly consumers: ConsumerWatch | undefined;
   /** Why a broker that works does not let messages move. */
   refusal: string | undefined;
   /** Why the last attempt failed. */
@@ -33,7 +34,8 @@ export abstract class Move {
   protected batchSize = 1;
   #restsUntil = 0;
 
-  constructor(endpoints: Endpoints, { vhost, name }: QueueName) {
+  constructor(endpoints: Endpoints, { vhost, name }: QueueName, consumers?: ConsumerWatch) {
+    this.consumers = consumers;
     this.endpoints = endpoints;
     this.link = endpoints.linkTo(vhost);
     this.target = { vhost, name, source: endpoints.source };

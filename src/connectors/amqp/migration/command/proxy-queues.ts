@@ -3,14 +3,17 @@ import { SystemIds } from '../../../../base/ids.js';
 import { reasonOf } from '../../shovels/session.js';
 import { resourceKey } from '../../topology/records.js';
 import { MIGRATION_LIMITS } from '../limits.js';
-import { labelOf, type QueueName, type Subscriber, type SubscriberBinding } from '../steps.js';
+import { labelOf, type Answers, type QueueName, type Subscriber, type SubscriberBinding } from '../steps.js';
 import { idlePauseMs, takeTurns, type Endpoints } from './move.js';
 import { QueueMove } from './queue-move.js';
-
-export const PROXY_PREFIX = 'polymq-migrate-';
+import { OWN_PREFIX } from './link.js';
 
 interface ProxyEndpoints extends Endpoints {
+  readonly vhosts: readonly string[];
+  /** Whether the command has to bring it anything. */
+  serves(subscriber: Subscriber): boolean;
   needsProxy(queue: QueueName): boolean;
+  isInRabbitMq(queue: QueueName): boolean;
   missingBindings(subscribers: readonly Subscriber[]): Promise<readonly string[]>;
 }
 
@@ -45,7 +48,8 @@ export class ProxyQueues {
 
   /** Waits a moment for a change in Polymq, and brings the proxy queues up to date. */
   async update(): Promise<void> {
-    const { version, subscribers } = await this.#endpoints.call('subscribers', { mirrored: this.#version });
+    const { version, ...answer } = await this.#poll(this.#version);
+    const subscribers = answer.subscribers.filter((one) => this.#endpoints.serves(one));
     const wanted = new Map(subscribers.map((one) => [resourceKey(one.vhost, one.name), one]));
     for (const [key, { queue, breaks, move }] of this.#proxies) {
       const link = this.#endpoints.linkTo(move.target.vhost);
@@ -57,7 +61,7 @@ export class ProxyQueues {
     for (const [key, subscriber] of wanted)
       await this.#mirror(key, subscriber).catch((caught: unknown) =>
         this.#warn(
-          `Cannot forward to ${subscriber.label}: ${reasonOf(caught).replace(/polymq-migrate-[\w-]+/, `${PROXY_PREFIX}*`)}`,
+          `Cannot forward to ${subscriber.label}: ${reasonOf(caught).replace(/polymq-migrate-[\w-]+/, `${OWN_PREFIX}*`)}`,
         ),
       );
     this.#version = version;
@@ -67,7 +71,7 @@ export class ProxyQueues {
   /** Runs until the signal fires, and then forwards what the proxy queues still hold. It resolves with what durable queues have missed, and does not reject. */
   async follow(signal: AbortSignal): Promise<readonly string[]> {
     await Promise.all([this.#keepUpdating(signal), this.#keepMoving(signal), this.#keepChecking(signal)]);
-    await this.#endpoints.call('subscribers', {}).catch(() => undefined);
+    await this.#poll(undefined).catch(() => undefined);
     await this.#check(this.#withoutProxy());
     for (const proxy of this.#proxies.values()) await this.#bind(proxy, []).catch(() => undefined);
     while ((await takeTurns(this.#moves)) > 0);
@@ -79,6 +83,10 @@ export class ProxyQueues {
       else missed.push(line);
     }
     return missed;
+  }
+
+  #poll(mirrored: number | undefined): Promise<Answers['subscribers']> {
+    return this.#endpoints.call('subscribers', { mirrored, vhosts: [...this.#endpoints.vhosts] });
   }
 
   get #moves(): readonly QueueMove[] {
@@ -142,6 +150,8 @@ export class ProxyQueues {
     await this.#bind(proxy, wanted);
     if (wasBound && !isNeeded)
       this.#warn(`RabbitMQ now has ${label} too. The messages of the last seconds may arrive twice.`);
+    if (isNeeded && this.#endpoints.isInRabbitMq(subscriber))
+      this.#warn(`Both brokers have the temporary ${label}, so the consumers on each get every message.`);
     if (!wasBound && proxy.bindings.size > 0 && !isTemporary)
       this.#warn(
         `Forwarding to ${label}. Only Polymq has it, so it misses what RabbitMQ gets while this command is not following.`,
@@ -180,7 +190,7 @@ export class ProxyQueues {
 
   async #declare(key: string, subscriber: Subscriber): Promise<Proxy> {
     const link = this.#endpoints.linkTo(subscriber.vhost);
-    const queue = PROXY_PREFIX + this.#ids.uuid();
+    const queue = OWN_PREFIX + this.#ids.uuid();
     await link.use((channel) =>
       channel.assertQueue(queue, {
         exclusive: true,

@@ -1,9 +1,11 @@
-import type { Channel, Message } from 'amqplib';
+import { setTimeout } from 'node:timers/promises';
+import type { Channel, Message, Replies } from 'amqplib';
 import { MIGRATION_LIMITS } from '../limits.js';
-import type { QueueName, TakenMessage } from '../steps.js';
+import type { QueueName, Requests, TakenMessage } from '../steps.js';
 import { consumeBatch, encodeMessage, getBatch, inRequests, nextBatchSize } from './batches.js';
 import { encodeCaught, isDiscarded, type CatchQueue } from './catch-queue.js';
 import { Move, type Endpoints } from './move.js';
+import type { ConsumerWatch } from './consumer-watch.js';
 
 /** Messages that have been taken and are not stored yet. They are never requeued, which would use up their deliveries. */
 interface Held {
@@ -17,6 +19,7 @@ interface From {
   readonly isAutoDelete: boolean;
   /** Set for a quorum queue. */
   readonly catchQueue?: CatchQueue | undefined;
+  readonly consumers?: ConsumerWatch;
 }
 
 /** Takes only what Polymq has room for, and acknowledges it when Polymq has stored it. */
@@ -25,8 +28,10 @@ export class QueueMove extends Move {
   #held: Held | undefined;
   /** The request whose answer did not come: how many messages it had, and the queue's position before it. */
   #unanswered: { readonly count: number; readonly position: number } | undefined;
-  /** How many redelivered messages can be in Polymq already: all that it had stored when this connection began. */
-  #doubtful = 0;
+  #interruption: Requests['store']['interruption'];
+  /** Until then, a quorum queue may count a consumer of the command, which it does for as long as that has unacknowledged messages. */
+  #ownConsumerUntil = 0;
+  #breaksAtCount = 0;
   #breaks = -1;
   /** Possible repeats that Polymq has not been told of. */
   #repeats = 0;
@@ -34,18 +39,18 @@ export class QueueMove extends Move {
   #mayHaveReturns = false;
 
   constructor(endpoints: Endpoints, target: QueueName, from: From) {
-    super(endpoints, target);
+    super(endpoints, target, from.consumers);
     this.#from = from;
   }
 
   protected async moveBatch(): Promise<string | undefined> {
     if (this.#held !== undefined && !this.link.isOpen(this.#held.channel))
       await this.#storeOrphans(this.#held);
-    const counts = await this.link.useIfFound((channel) => channel.checkQueue(this.#from.queue));
+    const counts = await this.#count();
     const caught = (await this.#from.catchQueue?.count()) ?? 0;
     this.ready = (counts?.messageCount ?? 0) + caught + (this.#held?.messages.size ?? 0);
-    this.consumers = counts?.consumerCount ?? 0;
     this.backlog ??= this.ready;
+    if (this.#held === undefined && !(await this.#mayTake(counts?.consumerCount ?? 0))) return undefined;
     if (this.ready === 0) return undefined;
     if (this.detour !== undefined) return this.refusal;
     const { room, position, refusal } = await this.endpoints.call('room', this.target);
@@ -69,6 +74,33 @@ export class QueueMove extends Move {
     if (this.#held === undefined) await this.#from.catchQueue?.remove();
   }
 
+  async #count(): Promise<Replies.AssertQueue | undefined> {
+    for (let poll = 1; ; poll++) {
+      const counts = await this.link.useIfFound((channel) => channel.checkQueue(this.#from.queue));
+      // RabbitMQ also takes a moment to forget the consumer of a broken connection.
+      if (this.#breaksAtCount !== this.link.breaks || this.#held !== undefined) this.#expectOwnConsumer();
+      this.#breaksAtCount = this.link.breaks;
+      const all = counts?.consumerCount ?? 0;
+      const own = this.endpoints.clock.now() < this.#ownConsumerUntil ? Math.min(all, 1) : 0;
+      this.consumers?.seeConsumers(all - own);
+      if (all !== 1 || own === 0 || this.#held !== undefined || poll >= MIGRATION_LIMITS.settlePolls)
+        return counts;
+      await setTimeout(MIGRATION_LIMITS.settlePollMs);
+    }
+  }
+
+  #expectOwnConsumer(): void {
+    if (this.#from.catchQueue !== undefined)
+      this.#ownConsumerUntil = this.endpoints.clock.now() + MIGRATION_LIMITS.statisticsMs;
+  }
+
+  async #mayTake(consumerCount: number): Promise<boolean> {
+    if (this.consumers?.whyWaiting() === undefined) return consumerCount === 0;
+    await this.#from.catchQueue?.uninstall();
+    if (consumerCount > 0) this.rest();
+    return false;
+  }
+
   /** Stores messages whose channel has closed. RabbitMQ normally delivers them again, but its crash can lose those that were transient or on their last delivery. */
   async #storeOrphans(held: Held): Promise<void> {
     const { position, refusal } = await this.endpoints.call('room', this.target);
@@ -80,7 +112,7 @@ export class QueueMove extends Move {
 
   #review(position: number): void {
     if (this.#breaks !== this.link.breaks) {
-      this.#doubtful = position;
+      this.#interruption = 'new';
       this.#mayHaveReturns = position > 0;
     }
     this.#breaks = this.link.breaks;
@@ -100,7 +132,7 @@ export class QueueMove extends Move {
     const channel = await this.link.borrow();
     const taken = await (isAutoDelete ? getBatch : consumeBatch)(channel, { queue, most });
     this.#mayHaveReturns &&= taken.at(-1)?.fields.redelivered !== false;
-    this.#countRepeats(taken.filter(({ fields }) => fields.redelivered).length);
+    this.#expectOwnConsumer();
     this.batchSize = nextBatchSize(this.batchSize, taken);
     if (taken.length > 0) return { channel, messages: new Set(taken), encode: encodeMessage };
     this.link.release(channel);
@@ -126,18 +158,11 @@ export class QueueMove extends Move {
         messages.delete(message);
         this.ready--;
       }
-      this.#countRepeats(messages.size);
       if (messages.size > 0) return { channel, messages, encode: encodeCaught };
       this.link.release(channel);
       left -= most;
     }
     return undefined;
-  }
-
-  #countRepeats(redelivered: number): void {
-    const repeats = Math.min(redelivered, this.#doubtful);
-    this.#doubtful -= repeats;
-    this.#repeats += repeats;
   }
 
   async #store(held: Held, position: number): Promise<string | undefined> {
@@ -147,8 +172,15 @@ export class QueueMove extends Move {
     let refusal: string | undefined;
     for (const messages of inRequests([...held.messages])) {
       this.#unanswered = { count: messages.length, position };
-      const answer = await call('store', { ...this.target, messages: messages.map(held.encode), refusal });
+      const interruption = this.#interruption;
+      const answer = await call('store', {
+        ...this.target,
+        messages: messages.map(held.encode),
+        refusal,
+        interruption,
+      });
       this.#unanswered = undefined;
+      if (answer.stored > 0) this.#interruption = interruption && answer.repeats ? 'earlier' : undefined;
       this.moved += answer.stored;
       refusal = answer.refusal;
       if (answer.rescuedTo !== undefined)
@@ -163,6 +195,7 @@ export class QueueMove extends Move {
     if (!this.link.isOpen(held.channel)) this.#breaks = -1;
     if (held.messages.size === 0) {
       this.#held = undefined;
+      this.#expectOwnConsumer();
       this.link.release(held.channel);
     }
     return refusal;

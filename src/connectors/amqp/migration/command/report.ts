@@ -1,8 +1,10 @@
 import type { MigrationRun } from '../../../kit/migration.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import { labelOf } from '../steps.js';
-import { keyOf, type Migration, type Plan, type Survey } from './migration.js';
+import { keyOf, labelOf } from '../steps.js';
+import type { Migration } from './migration.js';
 import type { Move } from './move.js';
+import { describeRisk } from './plan/findings.js';
+import type { Plan } from './plan/planner.js';
+import { whyStaying } from './survey.js';
 import type { SourceQueue } from './source-api.js';
 
 const COUNTED = [
@@ -16,12 +18,6 @@ const COUNTED = [
   'permissions',
   'topic_permissions',
 ] as const;
-
-/** Something that keeps a migration from being complete. One that is not `isLasting` may be an outage or an old count. */
-export interface Leftover {
-  readonly text: string;
-  readonly isLasting: boolean;
-}
 
 export function printList(run: MigrationRun, heading: string, lines: readonly string[]): void {
   if (lines.length > 0)
@@ -38,89 +34,91 @@ export function printRevoked(run: MigrationRun, { revoked }: Plan): void {
   printList(run, 'Missing in RabbitMQ, but valid in Polymq until you remove them', revoked);
 }
 
-export function printPlan(
-  run: MigrationRun,
-  { title, staying }: Migration,
-  plan: Plan,
-  survey: Survey,
-): void {
+export function printRisks(run: MigrationRun, risks: Plan['risks']): void {
+  const heading = 'Can lose or misroute messages. Remove each cause, or accept it with the option after it';
+  printList(run, heading, risks.map(describeRisk));
+}
+
+export function printPlan(run: MigrationRun, migration: Migration, plan: Plan): void {
+  const { title, survey, waitingQueues } = migration;
   const counts = COUNTED.map((section) => `${section.replace('_', ' ')} ${plan.definitions[section].length}`);
   run.print(`Will move from ${title}: ${counts.join(', ')}`);
   run.print('');
   run.printTable(
     ['VHOST', 'QUEUE', 'TYPE', 'MESSAGES'],
-    plan.queues.map(({ vhost, name, type, messages }) => [vhost, name, type, messages ?? '?']),
+    waitingQueues
+      .filter((one) => !plan.held.has(keyOf(one)))
+      .map(({ vhost, name, type, messages }) => [vhost, name, type, messages ?? '?']),
   );
-  const queues = survey.queues.flatMap((queue) => {
-    const reason = staying.get(keyOf(queue));
-    return reason === undefined ? [] : `${labelOf(queue)}: ${reason}`;
-  });
+  const explained = (isStaying: boolean): readonly string[] =>
+    survey.queues.flatMap((queue) => {
+      const reason = migration.whyNotMoving(queue, plan);
+      return reason === undefined || isStaying !== (whyStaying(queue) !== undefined)
+        ? []
+        : `${labelOf(queue)}: ${reason}`;
+    });
+  const consumed = waitingQueues.filter(({ type, consumers = 0 }) => type !== 'stream' && consumers > 0);
+  const open = new Set<unknown>(plan.risks);
+  const notes = plan.findings.filter((one) => !open.has(one)).map(({ text }) => text);
+  printList(
+    run,
+    'Will wait until their consumers have left RabbitMQ',
+    consumed.map((one) => labelOf(one)),
+  );
   printList(run, "Already in Polymq, and will get RabbitMQ's messages too", plan.existing);
   printList(run, 'Missing in Polymq, and will be added even if you deleted them there', plan.additions ?? []);
   printList(run, 'Will add these users', plan.users);
   printRevoked(run, plan);
-  printList(run, 'Will behave differently', plan.differences);
-  printList(run, 'Cannot move', [...queues, ...plan.skipped]);
+  printList(run, 'Will behave differently', [
+    ...notes,
+    ...waitingQueues.flatMap((one) => describeOverflow(one, plan)),
+    ...plan.differences,
+  ]);
+  printList(run, 'Cannot move', [...explained(true), ...plan.skipped]);
+  printRisks(run, plan.risks);
+  printList(run, 'Their messages stay in RabbitMQ for now', explained(false));
   printClients(run, survey.clients);
 }
 
-export function leftoversOf({ moves, staying }: Migration, { queues, delayed }: Survey): readonly Leftover[] {
-  const found = queues.flatMap((queue): Leftover | [] => {
-    const move = moves.get(keyOf(queue));
-    const left = leftIn(queue, move);
-    const label = labelOf(queue);
-    if (move?.failure !== undefined) return { text: `${label}: ${move.failure}`, isLasting: false };
-    if (left === undefined)
-      return { text: `${label}: RabbitMQ does not say how many messages it has`, isLasting: false };
-    if (left === 0) return [];
-    const isHeld = (queue.messages_unacknowledged ?? 0) > 0;
-    const known = staying.get(keyOf(queue)) ?? move?.refusal;
-    const reason =
-      known ??
-      (isHeld
-        ? 'a consumer there has not acknowledged them. Stop it'
-        : 'they wait to be dead-lettered, or are new. Use --follow until the publishers have moved');
-    const isLasting = known !== undefined || (move?.consumers ?? 0) > 0;
-    return { text: `${label} has ${left} left in RabbitMQ: ${reason}`, isLasting };
-  });
-  for (const { target, detour } of moves.values())
-    if (detour !== undefined) found.push({ text: `${labelOf(target)}: ${detour}`, isLasting: true });
-  if (delayed > 0)
-    found.push({
-      text: `RabbitMQ's delayed exchanges hold ${delayed} messages that are not due yet`,
-      isLasting: true,
-    });
-  return found;
+/** RabbitMQ lets requeued messages exceed a limit, and a quorum queue overshoots. The bytes of a backlog are not known. */
+function describeOverflow(queue: SourceQueue, { routing }: Plan): string | [] {
+  const { messages = 0, type } = queue;
+  const { 'x-max-length': length = Infinity, 'x-max-length-bytes': bytes } =
+    routing.queue(queue)?.settings ?? {};
+  const mayExceed = messages > Number(length) || (messages > 0 && bytes !== undefined);
+  return mayExceed && type !== 'stream'
+    ? `The backlog of ${labelOf(queue)} may not fit its length limit. Then the rest moves as its consumers in Polymq make room`
+    : [];
 }
 
-export async function printCounts(
-  run: MigrationRun,
-  { moves, call }: Migration,
-  { queues }: Survey,
-): Promise<void> {
-  const rows: (string | number)[][] = [];
-  for (let at = 0; at < queues.length; at += MIGRATION_LIMITS.batch) {
-    const some = queues.slice(at, at + MIGRATION_LIMITS.batch);
-    const { counts } = await call('counts', { queues: some });
-    for (const [index, queue] of some.entries()) {
-      const move = moves.get(keyOf(queue));
-      rows.push([
-        queue.vhost,
-        queue.name,
-        move?.moved ?? 0,
-        leftIn(queue, move) ?? '?',
-        counts[index] ?? '?',
-      ]);
-    }
+/** Prints on which side the consumers of each queue are, whenever that changes. */
+export class ConsumerTable {
+  readonly #run: MigrationRun;
+  readonly #shown = new Map<Move, string>();
+
+  constructor(run: MigrationRun) {
+    this.#run = run;
   }
-  run.print('');
-  run.printTable(['VHOST', 'QUEUE', 'MOVED', 'LEFT IN RABBITMQ', 'IN POLYMQ'], rows);
-}
 
-/** A stream keeps its messages, so those count that have not been copied. */
-function leftIn({ type, messages }: SourceQueue, move: Move | undefined): number | undefined {
-  if (move === undefined) return messages ?? 0;
-  if (move.backlog === undefined) return undefined;
-  if (type === 'stream') return move.ready;
-  return messages === undefined ? undefined : Math.max(messages, move.ready);
+  update(moves: Iterable<Move>): void {
+    const rows = [...moves].flatMap((move) => {
+      const { consumers, target } = move;
+      if (consumers === undefined) return [];
+      const { inRabbitMq, isPolledInRabbitMq, inPolymq } = consumers;
+      const waiting = consumers.whyWaiting();
+      const row = [
+        target.vhost,
+        target.name,
+        inRabbitMq === 0 && isPolledInRabbitMq ? 'polling' : inRabbitMq,
+        inPolymq.consumers === 0 && inPolymq.isPolled ? 'polling' : inPolymq.consumers,
+        waiting === undefined ? 'forwarding' : `waiting: ${waiting}`,
+      ];
+      if (this.#shown.get(move) === row.join()) return [];
+      this.#shown.set(move, row.join());
+      return [row];
+    });
+    if (rows.length === 0) return;
+    this.#run.print('');
+    this.#run.printTable(['VHOST', 'QUEUE', 'CONSUMERS IN RABBITMQ', 'IN POLYMQ', 'STATE'], rows);
+  }
 }

@@ -1,8 +1,9 @@
 import { BrokerError } from '../../../../core/errors.js';
 import type { MigrationRun } from '../../../kit/migration.js';
 import { Drain } from './drain.js';
-import { Migration, type Survey } from './migration.js';
-import { printCounts, printPlan } from './report.js';
+import { Migration } from './migration.js';
+import { reportOutcome } from './outcome.js';
+import { printPlan } from './report.js';
 import { ProxyQueues } from './proxy-queues.js';
 
 /** `polymq migrate rabbitmq`. Only this process knows RabbitMQ's password. */
@@ -12,10 +13,10 @@ export async function migrate(run: MigrationRun): Promise<readonly string[]> {
     throw new BrokerError('invalid-argument', '--follow moves messages, so it needs --apply.');
   const migration = await Migration.open(run);
   try {
-    const survey = await migration.survey();
-    const plan = await migration.plan(await migration.newQueues(survey));
-    printPlan(run, migration, plan, survey);
-    if (plan.conflicts.length > 0)
+    await migration.look();
+    const plan = await migration.plan();
+    printPlan(run, migration, plan);
+    if (plan.conflicts.length > 0 && (apply !== true || plan.definitions.vhosts.length === 0))
       return [...plan.conflicts, 'Nothing was changed. Resolve this, and run the command again.'];
     if (apply !== true) {
       run.print('Nothing was changed. Add --apply to move.');
@@ -23,21 +24,17 @@ export async function migrate(run: MigrationRun): Promise<readonly string[]> {
     }
     await migration.apply(plan);
     run.print('Copied the definitions.');
-    return await moveMessages(run, migration, survey);
+    return await moveMessages(run, migration);
   } finally {
     await migration.close();
   }
 }
 
-async function moveMessages(
-  run: MigrationRun,
-  migration: Migration,
-  survey: Survey,
-): Promise<readonly string[]> {
-  const drain = new Drain(run, migration, survey);
-  const missed = run.options['follow'] === true ? await followUntilInterrupted(run, migration, drain) : [];
+async function moveMessages(run: MigrationRun, migration: Migration): Promise<readonly string[]> {
+  const drain = new Drain(run, migration);
+  const missed = migration.isFollowing ? await followUntilInterrupted(run, migration, drain) : [];
   const left = [...(await drain.finish(run.interruption())), ...(await migration.cleanUp())];
-  await printCounts(run, migration, drain.survey);
+  const { losses, risks } = await reportOutcome(run, migration);
   const { total } = await migration.call('repeats', {
     source: migration.source,
     add: 0,
@@ -45,9 +42,10 @@ async function moveMessages(
   });
   run.print('');
   run.print(`Messages that may have been repeated: ${total}`);
-  if (left.length > 0)
-    return [...missed, ...left, 'The migration is not complete. Run the command again to continue.'];
-  if (missed.length > 0) return missed;
+  const lost = [...missed, ...losses];
+  if (left.length + risks.length > 0)
+    return [...lost, ...risks, ...left, 'The migration is not complete. Run the command again to continue.'];
+  if (lost.length > 0) return lost;
   run.print('Every backlog is drained and stored in Polymq.');
   return [];
 }
@@ -62,6 +60,7 @@ async function followUntilInterrupted(
   await proxies.update();
   run.print('Following RabbitMQ. Move the consumers, then the publishers, and then press Ctrl-C.');
   const [missed] = await Promise.all([proxies.follow(signal), drain.follow(signal)]);
+  migration.isFollowing = false;
   run.print('Checking that RabbitMQ is empty.');
   return missed;
 }

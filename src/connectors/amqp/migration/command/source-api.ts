@@ -1,4 +1,5 @@
 import { unescape } from 'node:querystring';
+import { setTimeout } from 'node:timers/promises';
 import * as v from 'valibot';
 import { keepingNumbers } from '../../../../base/exact-json.js';
 import { isObject, tryParseJson } from '../../../../base/json.js';
@@ -8,6 +9,8 @@ import type { Table } from '../../../../input/schemas/read.js';
 import { reasonOf } from '../../shovels/session.js';
 import { parseUri, type RemoteBroker } from '../../shovels/uri.js';
 import { MIGRATION_LIMITS } from '../limits.js';
+import { keyOf, type QueueName } from '../steps.js';
+import { SHOVEL_COMPONENT } from '../../model/shovels.js';
 
 const NAMED = { vhost: v.string(), name: v.string() };
 const text = v.fallback(v.string(), '');
@@ -15,6 +18,10 @@ const text = v.fallback(v.string(), '');
 const count = v.fallback(v.optional(v.number()), undefined);
 
 const table = v.fallback(v.record(v.string(), v.unknown()), {});
+
+/** Absent if RabbitMQ does not say, and null or empty for none. */
+const policyName = v.fallback(v.nullish(v.string()), undefined);
+const flag = v.nullish(v.boolean(), false);
 
 const overview = v.object({
   rabbitmq_version: v.string(),
@@ -24,11 +31,39 @@ const overview = v.object({
 const queue = v.object({
   ...NAMED,
   type: v.optional(v.string(), 'classic'),
-  exclusive: v.nullish(v.boolean(), false),
-  auto_delete: v.nullish(v.boolean(), false),
+  exclusive: flag,
+  auto_delete: flag,
   arguments: table,
   messages: count,
   messages_unacknowledged: count,
+  consumers: count,
+  delivery_limit: count,
+  policy: policyName,
+  operator_policy: policyName,
+});
+const statistics = v.object({
+  ...NAMED,
+  policy: policyName,
+  operator_policy: policyName,
+  message_stats: v.fallback(
+    v.optional(v.object({ get: count, get_no_ack: count, get_empty: count })),
+    undefined,
+  ),
+});
+const exchange = v.object({
+  ...NAMED,
+  type: text,
+  durable: flag,
+  auto_delete: flag,
+  internal: flag,
+  arguments: table,
+  policy: policyName,
+});
+const node = v.object({ name: text, enabled_plugins: v.optional(v.array(v.string())) });
+const attempts = v.object({ protocol: text, auth_attempts_succeeded: v.number() });
+const session = v.object({
+  incoming_links: v.array(v.object({ target_address: text })),
+  outgoing_links: v.array(v.object({ queue_name: text })),
 });
 const policy = v.object({
   name: text,
@@ -50,12 +85,16 @@ const connection = v.object({
   vhost: text,
   name: text,
   protocol: text,
+  auth_mechanism: text,
   client_properties: v.fallback(v.object({ connection_name: text }), { connection_name: '' }),
 });
 
 export type SourceQueue = v.InferOutput<typeof queue>;
 export type SourcePolicy = v.InferOutput<typeof policy>;
-type SourceConnection = v.InferOutput<typeof connection>;
+export type QueueStatistics = v.InferOutput<typeof statistics>;
+export type SourceExchange = v.InferOutput<typeof exchange>;
+export type SourceNode = v.InferOutput<typeof node>;
+export type SourceConnection = v.InferOutput<typeof connection>;
 export type Overview = v.InferOutput<typeof overview>;
 
 /** Calls RabbitMQ's management API. No error quotes what the user gave, because a password can be anywhere in a malformed URL. */
@@ -108,8 +147,51 @@ export class SourceApi {
     return this.#get('queues?disable_stats=true&enable_queue_totals=true', v.array(queue));
   }
 
-  exchanges(): Promise<readonly { readonly vhost: string; readonly name: string }[]> {
-    return this.#get('exchanges?disable_stats=true', v.array(v.object(NAMED)));
+  /** By `keyOf`. They can be seconds old. */
+  async queueStatistics(): Promise<ReadonlyMap<string, QueueStatistics>> {
+    const columns = Object.keys(statistics.entries).join();
+    const all = await this.#get(`queues?columns=${columns}`, v.array(statistics));
+    return new Map(all.map((one) => [keyOf(one), one]));
+  }
+
+  async vhosts(): Promise<readonly string[]> {
+    return (await this.#get('vhosts?disable_stats=true', v.array(v.object({ name: text })))).map(
+      ({ name }) => name,
+    );
+  }
+
+  exchanges(): Promise<readonly SourceExchange[]> {
+    return this.#get('exchanges?disable_stats=true', v.array(exchange));
+  }
+
+  async shovels(): Promise<readonly (QueueName & { readonly value: Table })[]> {
+    const all = await this.#get('parameters', v.array(v.object({ ...NAMED, component: text, value: table })));
+    return all.filter(({ component }) => component === SHOVEL_COMPONENT);
+  }
+
+  nodes(): Promise<readonly SourceNode[]> {
+    return this.#get('nodes', v.array(node));
+  }
+
+  /** How many clients have logged in over a protocol since the nodes started. Undefined if a node does not say. */
+  async logins(nodes: readonly SourceNode[], protocol: string): Promise<number | undefined> {
+    const ofNodes = nodes.map(({ name }) =>
+      this.#get(`auth/attempts/${encodeURIComponent(name)}`, v.array(attempts)),
+    );
+    const all = await Promise.all(ofNodes).catch(() => undefined);
+    return all
+      ?.flat()
+      .reduce((sum, one) => sum + (one.protocol === protocol ? one.auth_attempts_succeeded : 0), 0);
+  }
+
+  /** The addresses of an AMQP 1.0 connection's links. Undefined for another protocol, and before RabbitMQ 4.1. */
+  async linkAddresses(name: string): Promise<readonly string[] | undefined> {
+    const path = `connections/${encodeURIComponent(name)}/sessions`;
+    const sessions = await this.#get(path, v.array(session)).catch(() => undefined);
+    return sessions?.flatMap(({ incoming_links, outgoing_links }) => [
+      ...incoming_links.map(({ target_address }) => target_address),
+      ...outgoing_links.map(({ queue_name }) => `/queues/${encodeURIComponent(queue_name)}`),
+    ]);
   }
 
   bindings(): Promise<readonly v.InferOutput<typeof binding>[]> {
@@ -140,12 +222,14 @@ export class SourceApi {
   }
 
   /** The number of messages that wait in delayed exchanges. */
-  async delayedMessages(): Promise<number> {
+  async delayedMessages(hasVhost: (vhost: string) => boolean): Promise<number> {
     const all = await this.#get(
-      'exchanges?columns=name,messages_delayed',
-      v.array(v.object({ messages_delayed: count })),
+      'exchanges?columns=vhost,messages_delayed',
+      v.array(v.object({ vhost: text, messages_delayed: count })),
     );
-    return all.reduce((sum, one) => sum + (one.messages_delayed ?? 0), 0);
+    return all
+      .filter(({ vhost }) => hasVhost(vhost))
+      .reduce((sum, one) => sum + (one.messages_delayed ?? 0), 0);
   }
 
   /** A connection's details come from the statistics, so a new one has only its name, user and virtual host. */
@@ -187,7 +271,12 @@ export class SourceApi {
     const { user } = this.#login;
     const url = `${this.shown}/api/${path}`;
     try {
-      const answer = await this.#fetch(url);
+      let answer = await this.#fetch(url);
+      // RabbitMQ fails to make a list while a virtual host or a queue in it is being deleted.
+      for (let attempt = 1; answer.status === 500 && attempt < MIGRATION_LIMITS.attempts; attempt++) {
+        await Promise.all([answer.arrayBuffer(), setTimeout(MIGRATION_LIMITS.retryMs)]);
+        answer = await this.#fetch(url);
+      }
       const body = await answer.text();
       if (answer.status === 401)
         throw new Error(`the password of '${user}' is wrong, or that user is no administrator`);
@@ -211,5 +300,5 @@ function readAmqpUri(uri: string): RemoteBroker {
   } catch (caught) {
     throw invalidArgument(`--amqp ${reasonOf(caught)}`);
   }
-  throw invalidArgument('--amqp needs a host, and takes no virtual host, because all of them move.');
+  throw invalidArgument('--amqp needs a host, and takes no virtual host. Choose those with --vhost.');
 }

@@ -9,6 +9,8 @@ const SILENT = 'RabbitMQ counts messages in the stream, but has delivered none';
 
 /** Copies a stream from the offset that Polymq names. */
 export class StreamCopy extends Move {
+  /** How many messages RabbitMQ's stream had at the last look. */
+  length = 0;
   /** The offset after the last message that RabbitMQ is known to have. */
   #end = 0;
 
@@ -43,7 +45,8 @@ export class StreamCopy extends Move {
   /** AMQP does not tell the last offset, but RabbitMQ delivers the last chunk as a whole. Undefined for an empty stream. */
   async #findEnd(): Promise<number | undefined> {
     const counts = await this.link.useIfFound((channel) => channel.checkQueue(this.target.name));
-    if ((counts?.messageCount ?? 0) === 0) return undefined;
+    this.length = counts?.messageCount ?? 0;
+    if (this.length === 0) return undefined;
     const last = (await this.#read('last', SHOVEL_LIMITS.prefetch, 1)).at(-1);
     return last && (takeHeader(messageOf(last).properties, 'x-stream-offset').value ?? 0) + 1;
   }

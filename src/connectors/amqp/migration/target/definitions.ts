@@ -3,12 +3,16 @@ import type { Table } from '../../../../input/schemas/read.js';
 import { isFromRabbitMq4, RABBITMQ_4_DEFAULTS } from '../../rabbitmq-versions.js';
 import type { Api } from '../../management/api.js';
 import { readDefinitions } from '../../management/definitions/definitions-file.js';
-import { importDefinitions, rehearseImport } from '../../management/definitions/definitions-import.js';
+import {
+  importDefinitions,
+  rehearseImport,
+  type ImportFailure,
+} from '../../management/definitions/definitions-import.js';
 import { entriesOf, readText } from '../../management/definitions/entries.js';
 import type { Caller } from '../../management/known-users.js';
 import { planOf } from '../../shovels/plan.js';
 import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.js';
-import { type Answers, type Requests, labelOf, type MigratedUser } from '../steps.js';
+import { type Answers, type Requests, entryId, labelOf, type MigratedUser, type Refusal } from '../steps.js';
 import { differencesOf } from './differences.js';
 import { reviewHeldMessages } from './held-messages.js';
 import { inSlices } from '../../../../base/slices.js';
@@ -19,6 +23,7 @@ import { aboutOf } from '../../management/routes/vhosts.js';
 import { percentEncode } from '../../../../base/percent.js';
 import { ownBrokerOf } from '../../../../core/access/own-authority.js';
 import type { Change } from '../../../../core/registry/types.js';
+import { estateOf, factsOf } from './estate.js';
 
 /** The sections whose entries an import would replace, with their name in the singular and the fields that identify an entry. */
 const SECTIONS = {
@@ -32,7 +37,7 @@ const SECTIONS = {
 
 type Section = keyof typeof SECTIONS;
 
-/** Has the name of each migrated user, and outlives that user. */
+/** Has the name of each migrated user, and outlives that user. Its value lists the virtual hosts whose permissions have moved. `true` means all. */
 const MIGRATED_KIND = 'amqp.migrated-user';
 
 /** Says what an import would do, and changes nothing. */
@@ -44,7 +49,7 @@ export async function planImport(
   await refuseOwnConnection(api, request.connection);
   const { values } = readDefinitions(Buffer.from(request.definitions));
   const { file, kept } = withoutExisting(api, values);
-  const { skipped, conflicts, result } = await rehearseImport(api, caller, file);
+  const { skipped, failures, result } = await rehearseImport(api, caller, file);
   const differences = await differencesOf(api, result, values);
   if (isFromRabbitMq4(values))
     for (const vhost of entriesOf(values, 'vhosts'))
@@ -55,8 +60,12 @@ export async function planImport(
   const migrated = migratedUsers(api);
   // A first run adds everything, so its counts say enough.
   const mayBeLaterRun = migrated.length > 0 || held.existing.length > 0;
+  const refused = failures.map(refusalOf);
+  const circles = shovelsInto(api, request.address);
+  const estate = await estateOf(result, request.vhosts ?? []);
   return {
-    conflicts: [...conflicts, ...held.conflicts, ...shovelsInto(api, request.address)],
+    conflicts: [...[...refused, ...held.endangered].map(({ reason }) => reason), ...circles],
+    comparison: { estate, facts: factsOf(api), refused, endangered: held.endangered, circles },
     skipped: [...kept, ...skipped.map((one) => `${labelOf(one, one.kind)}: ${one.reason}`)],
     differences,
     existing: held.existing,
@@ -64,6 +73,14 @@ export async function planImport(
     additions: mayBeLaterRun ? await describeAdditions(api, result, file) : [],
     migrated,
   };
+}
+
+function refusalOf({ section, item, message }: ImportFailure): Refusal {
+  const [vhost = '/', name = ''] = [item['vhost'], item['name'] ?? item['user']].map((one) =>
+    typeof one === 'string' ? one : undefined,
+  );
+  const reason = vhost === '/' ? message : `vhost '${vhost}', ${message}`;
+  return { section, id: entryId(section, item), vhost, name, reason };
 }
 
 export async function importPart(
@@ -157,6 +174,7 @@ function withoutExisting(api: Api, given: Table): { readonly file: Table; readon
       `user '${name}': it was removed from Polymq after an earlier run. To bring it back, upload its definition or use \`polymq users add\``,
   );
   const file: Record<string, unknown> = { ...given };
+  const isDue = dueGrants(api, given);
   for (const [section, [kind, ...fields]] of Object.entries(SECTIONS)) {
     const keyOf = (entry: Table): string => JSON.stringify(fields.map((field) => entry[field]));
     const here = new Map(existing[section as Section].map((entry) => [keyOf(entry), entry]));
@@ -164,7 +182,8 @@ function withoutExisting(api: Api, given: Table): { readonly file: Table; readon
       const own = here.get(keyOf(entry));
       const isGrant = fields[0] === 'user';
       if ((isGrant || section === 'users') && removed.has(readText(entry, fields[0]))) return false;
-      if (isGrant ? !users.has(entry['user']) : own === undefined) return true;
+      if (isGrant ? !users.has(entry['user']) || (own === undefined && isDue(entry)) : own === undefined)
+        return true;
       const label = labelOf(
         { name: readText(entry, fields[0]), vhost: readText({ vhost: '/', ...entry }, 'vhost') },
         kind,
@@ -204,10 +223,27 @@ function entriesHere(api: Api): Readonly<Record<Section, readonly Table[]>> {
   };
 }
 
+/** Tells the permissions of a migrated user in a virtual host that moves after that user. A namesake with another password gets none. */
+function dueGrants(api: Api, file: Table): (grant: Table) => boolean {
+  const hashes = new Map(entriesOf(file, 'users').map((one) => [one['name'], one['password_hash']]));
+  return (grant) => {
+    const user = readText(grant, 'user');
+    const moved = movedVhosts(api, user);
+    const isSame = api.users.user(user)?.passwordHash === hashes.get(user);
+    return isSame && typeof moved === 'object' && !moved.includes(readText(grant, 'vhost'));
+  };
+}
+
 async function rememberUsers(api: Api, file: Table): Promise<void> {
-  const changes = namesIn(file)
-    .filter((name) => api.users.needsPermissions(name) && !wasMigrated(api, name))
-    .map((name): Change => ({ do: 'put', kind: MIGRATED_KIND, key: percentEncode(name), value: true }));
+  const changes = namesIn(file).flatMap((name): Change | [] => {
+    const before = movedVhosts(api, name);
+    if (!api.users.needsPermissions(name) || before === true) return [];
+    const granted = api.users.permissions.filter(({ user }) => user === name).map(({ vhost }) => vhost);
+    const value = [...new Set([...(before ?? []), ...granted])];
+    return value.length === before?.length
+      ? []
+      : { do: 'put', kind: MIGRATED_KIND, key: percentEncode(name), value };
+  });
   if (changes.length > 0) await ownBrokerOf(api.context).change(changes);
 }
 
@@ -233,8 +269,12 @@ function describeAddedUsers(after: Api, file: Table): readonly string[] {
     .map(({ name, tags }) => `'${name}'${tags.length > 0 ? ` (${tags.join(', ')})` : ''}`);
 }
 
-function wasMigrated({ context }: Api, name: string): boolean {
-  return context.broker.registry.get(MIGRATED_KIND, percentEncode(name)) !== undefined;
+function wasMigrated(api: Api, name: string): boolean {
+  return movedVhosts(api, name) !== undefined;
+}
+
+function movedVhosts({ context }: Api, user: string): readonly string[] | true | undefined {
+  return context.broker.registry.get<readonly string[] | true>(MIGRATED_KIND, percentEncode(user))?.value;
 }
 
 function namesIn(file: Table): readonly string[] {

@@ -9,6 +9,7 @@ import { sameTable } from '../../topology/headers-match.js';
 import { resourceKey } from '../../topology/records.js';
 import type { Queue } from '../../model/types.js';
 import { labelOf } from '../steps.js';
+import { isObject } from '../../../../base/json.js';
 
 /** Names in one sentence. */
 const EXAMPLES_MAX = 5;
@@ -26,7 +27,7 @@ const OF_EXCHANGES = new Map([
   ],
 ]);
 
-/** What applications will notice. `after` is the broker as the import of `file` would leave it. */
+/** What the move itself changes, and what no comparison of definitions shows. `after` is the broker as the import of `file` would leave it. */
 export async function differencesOf(before: Api, after: Api, file: Table): Promise<readonly string[]> {
   const found = new Map<string, string[]>();
   const note = (sentence: string | false | undefined, label: string): void => {
@@ -37,7 +38,6 @@ export async function differencesOf(before: Api, after: Api, file: Table): Promi
   const keysOf = (section: string): readonly string[] =>
     entriesOf(file, section).map((one) => resourceKey(readText(one, 'vhost'), readText(one, 'name')));
   const moving = new Set(keysOf('queues'));
-  const policies = new Set([...keysOf('policies'), ...keysOf('parameters')]);
   const limited = new Set(isFromRabbitMq4(file) ? entriesOf(file, 'vhosts').map(({ name }) => name) : []);
   for (const { name: vhost, queues } of after.context.topology.vhosts.all) {
     await inSlices([...queues.values()], (queue) => {
@@ -45,11 +45,6 @@ export async function differencesOf(before: Api, after: Api, file: Table): Promi
       const label = labelOf({ vhost, name });
       if (moving.has(resourceKey(vhost, name))) {
         for (const sentence of ofQueue(queue)) note(sentence, label);
-        for (const policy of [queue.policies.user, queue.policies.operator])
-          note(
-            policy && !policies.has(resourceKey(vhost, policy)) && `Polymq's own policy '${policy}' applies`,
-            label,
-          );
         return;
       }
       const own = before.context.topology.vhosts.known(vhost)?.queues.get(name);
@@ -78,11 +73,9 @@ export async function differencesOf(before: Api, after: Api, file: Table): Promi
   ];
 }
 
-function ofQueue({ name, type, durable, effective }: Queue): readonly (string | false)[] {
+function ofQueue({ type, durable, effective }: Queue): readonly (string | false)[] {
   const isTrimmed = effective.has('x-max-age') || effective.has('x-max-length-bytes');
   return [
-    type === 'quorum' &&
-      'Quorum queues have priorities only with CONNECTORS_AMQP_RABBITMQ_VERSION, and are replicated only in a cluster',
     type === 'quorum' &&
       !effective.has('x-dead-letter-exchange') &&
       'So that a kill loses nothing, RabbitMQ gets a dead-letter queue and a policy polymq-migrate-catch-* until the command ends',
@@ -91,21 +84,23 @@ function ofQueue({ name, type, durable, effective }: Queue): readonly (string | 
       'A stream gets new offsets and times, and has no stream protocol. Stored offsets do not move',
     type === 'stream' && isTrimmed && 'Retention is exact, where RabbitMQ keeps whole segments',
     effective.has('x-expires') &&
-      'A queue with an expiry is deleted with its messages unless its consumers move in time',
+      'When the command has ended, a queue with an expiry is deleted with its messages unless its consumers move in time',
     !durable && 'A restart of Polymq deletes a transient queue with its messages',
-    name.startsWith('mqtt-subscription-') &&
-      'The queue of an MQTT session becomes a plain AMQP queue, which its device does not read',
     ...[...effective.keys()].map((key) => !WITH_EFFECT.includes(key) && `${key} has no effect`),
   ];
 }
 
 function ofBroker({ context, users }: Api, after: Api, file: Table): readonly (string | false)[] {
-  const { access, config, importedUsers, tls, topology } = context;
+  const { access, config, importedUsers, tls } = context;
   const hasGuest = entriesOf(file, 'users').some(({ name }) => name === 'guest');
   return [
     tls?.allowPlain === false &&
       `Clients must use TLS (amqps:// on port ${config.tlsPort}) and trust Polymq's certificate. SECURITY_ALLOW_PLAIN=true also admits unencrypted clients`,
     'The time to live of a moved message begins again, and its BCC keys do not move',
+    entriesOf(file, 'queues').some(
+      ({ arguments: given }) => isObject(given) && given['x-queue-type'] === 'quorum',
+    ) &&
+      'Quorum queues are replicated only in a cluster. Their backlogs keep the order within each priority, but not between priorities',
     config.consumerTimeoutMs === 0 &&
       'Consumers have no acknowledgement timeout. CONNECTORS_AMQP_CONSUMER_TIMEOUT_MS sets one',
     !access.enforced &&
@@ -117,10 +112,5 @@ function ofBroker({ context, users }: Api, after: Api, file: Table): readonly (s
     hasGuest &&
       after.users.needsPermissions('guest') &&
       "The user 'guest' logs in only from Polymq's own machine",
-    topology.bridgeQueue === undefined &&
-      entriesOf(file, 'queues').some(({ name }) => String(name).startsWith('mqtt-subscription-')) &&
-      "MQTT subscribers get RabbitMQ's messages only with CONNECTORS_MQTT_EXCHANGE=amq.topic",
-    !config.managementEnable &&
-      "RabbitMQ's management API, which also manages its users, needs CONNECTORS_AMQP_MANAGEMENT_ENABLE=true",
   ];
 }

@@ -9,7 +9,7 @@ import { sameValue } from '../../topology/headers-match.js';
 import { resourceKey } from '../../topology/records.js';
 import type { Queue } from '../../model/types.js';
 import { EMPTY_TABLE, type FieldTable } from '../../wire/field-table.js';
-import { labelOf, type Answers } from '../steps.js';
+import { labelOf, type Endangered } from '../steps.js';
 
 /** Policy keys that drop messages, and keys that save messages from a limit. */
 const LIMITS = ['max-length', 'max-length-bytes', 'message-ttl', 'expires', 'delivery-limit', 'max-age'];
@@ -26,13 +26,13 @@ export async function reviewHeldMessages(
   before: Api,
   after: Api,
   file: Table,
-): Promise<Pick<Answers['plan'], 'existing' | 'conflicts'>> {
+): Promise<{ readonly existing: readonly string[]; readonly endangered: readonly Endangered[] }> {
   const broker = ownBrokerOf(before.context);
   const moving = new Set(
     entriesOf(file, 'queues').map((one) => resourceKey(readText(one, 'vhost'), readText(one, 'name'))),
   );
   const existing: string[] = [];
-  const conflicts: string[] = [];
+  const endangered: Endangered[] = [];
   for (const { name: vhost, queues } of after.context.topology.vhosts.all) {
     await broker.refresh(Array.from(queues.values(), ({ channel }) => channel));
     await inSlices([...queues.values()], (queue) => {
@@ -43,10 +43,11 @@ export async function reviewHeldMessages(
       const holding = `${labelOf({ vhost, name })} holds ${count} ${count === 1 ? 'message' : 'messages'}`;
       if (moving.has(resourceKey(vhost, name)) && (own !== undefined || count > 0)) existing.push(holding);
       const keys = count === 0 ? [] : riskyChanges(own?.effective ?? EMPTY_TABLE, queue.effective);
-      if (keys.length > 0) conflicts.push(`${holding} in Polymq. ${describeRisk(queue, keys)}`);
+      if (keys.length > 0)
+        endangered.push({ vhost, name, reason: `${holding} in Polymq. ${describeRisk(queue, keys)}` });
     });
   }
-  return { existing, conflicts };
+  return { existing, endangered };
 }
 
 function riskyChanges(before: FieldTable, after: FieldTable): readonly string[] {

@@ -5,14 +5,15 @@ import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import { roomIn } from '../../../../core/queue-state.js';
 import type { ConnectionContext } from '../../connection/context.js';
-import type { Queue } from '../../model/types.js';
+import { consumerCount, type Queue } from '../../model/types.js';
 import { MIGRATION_LIMITS } from '../limits.js';
-import type { Answers, QueueName, Requests, TakenMessage } from '../steps.js';
+import type { Answers, QueueName, QueueUsage, Requests, TakenMessage } from '../steps.js';
 import { countMessages } from './held-messages.js';
 import { queueMessage, contentOf } from './moved-message.js';
 import { nextTurn } from '../../../../base/turn.js';
 import { scanProperties } from '../../wire/property-scan.js';
 import { takeHeader } from '../broker-headers.js';
+import { RepeatCounter } from './repeats.js';
 
 const MISSING = 'it does not exist in Polymq';
 const FULL = 'it is full in Polymq. Start its consumers there, or raise its length limit';
@@ -92,14 +93,19 @@ class StreamIntake {
   }
 }
 
+type AddRepeats = (source: string, count: number) => Promise<unknown>;
+
 /** Stores the messages of a migration in their queues, without routing them and without making a queue drop any. */
 export class Intake {
   readonly #context: ConnectionContext;
   readonly #broker: Broker;
   /** By stream and source. */
   readonly #streams = new WeakMap<Queue, Map<string, StreamIntake>>();
+  readonly #repeats = new WeakMap<Queue, RepeatCounter>();
+  readonly #addRepeats: AddRepeats;
 
-  constructor(context: ConnectionContext) {
+  constructor(context: ConnectionContext, addRepeats: AddRepeats) {
+    this.#addRepeats = addRepeats;
     this.#context = context;
     this.#broker = ownBrokerOf(context);
   }
@@ -143,14 +149,40 @@ export class Intake {
       request.refusal === undefined
         ? this.#fitting(queue, messages)
         : { stored: 0, refusal: request.refusal };
+    const repeats = await this.#countRepeats(queue, {
+      ...request,
+      messages: request.messages.slice(0, fitting.stored),
+    });
     const refusal = await this.#send(messages.slice(0, fitting.stored));
     const outcome = refusal === undefined ? fitting : { stored: 0, refusal };
-    return { ...outcome, ...(await this.#rescue(queue, messages, outcome.stored)) };
+    return { ...outcome, repeats, ...(await this.#rescue(queue, messages, outcome.stored)) };
   }
 
   async counts({ queues }: Requests['counts']): Promise<Answers['counts']> {
     const found = await Promise.all(queues.map((name) => this.#find(name)));
-    return { counts: found.map((queue) => (queue === undefined ? 0 : countMessages(this.#broker, queue))) };
+    for (const queue of found) if (queue !== undefined) this.#context.topology.touch(queue);
+    const usage = found.map((queue) => this.#usageOf(queue));
+    return { counts: usage.map(({ messages }) => messages), usage };
+  }
+
+  #usageOf(queue: Queue | undefined): QueueUsage {
+    const stats = queue && this.#broker.queueStats(queue.channel, true);
+    const polledAt = stats?.activity?.lastReceiveAt || -Infinity;
+    return {
+      messages: queue === undefined ? 0 : countMessages(this.#broker, queue),
+      consumers: Math.max(queue === undefined ? 0 : consumerCount(queue), stats?.consumers ?? 0),
+      isPolled: this.#context.clock.now() < polledAt + MIGRATION_LIMITS.polledMs,
+      expired: stats?.expired ?? 0,
+    };
+  }
+
+  /** They are added to the total before the messages are stored, so that no crash makes it too low. */
+  async #countRepeats(queue: Queue, request: Requests['store']): Promise<number> {
+    const counter = this.#repeats.get(queue) ?? new RepeatCounter();
+    this.#repeats.set(queue, counter);
+    const repeats = counter.count(request, this.#broker.queueStats(queue.channel)?.lastSequence ?? 0);
+    if (repeats > 0) await this.#addRepeats(request.source, repeats);
+    return repeats;
   }
 
   #fitting({ channel }: Queue, messages: readonly OutgoingMessage[]): Answers['store'] {

@@ -16,7 +16,8 @@ import type { Topology } from '../../topology/topology.js';
 import { routingTypeOf, type Binding, type Queue } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { MIGRATION_LIMITS } from '../limits.js';
-import { labelOf, type Answers, type Subscriber } from '../steps.js';
+import { labelOf, type Answers, type Requests, type Subscriber } from '../steps.js';
+import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.js';
 
 /**
  * Tells a following migration of the queues and MQTT subscriptions here. A new binding is confirmed only when the command has made it in RabbitMQ too,
@@ -29,37 +30,49 @@ export class Subscribers {
   /** The poll that first reported each binding. The command has acted on it when it polls again. */
   readonly #reported = new WeakMap<Binding, number>();
   /** The bindings that wait, by the version that has them. */
-  readonly #waiting = new Map<number, AbortController>();
+  readonly #waiting = new Map<number, { readonly vhost: string; readonly done: AbortController }>();
   /** MQTT filters whose subscriptions may not be active yet, with the time until which they count anyway. */
   readonly #coming = new Map<string, number>();
   #polls = 0;
   #version = 0;
   #changed = new AbortController();
-  #followedUntil = 0;
+  /** By virtual host, because each can have its own command. An older command follows all, under undefined. */
+  readonly #followedUntil = new Map<string | undefined, number>();
 
   constructor({ topology, clock, broker }: Pick<ConnectionContext, 'topology' | 'clock' | 'broker'>) {
     this.#registry = broker.registry;
     this.#topology = topology;
     this.#clock = realTime(clock);
     topology.onBound = (vhost, binding) => this.#onBound(vhost, binding);
-    if (topology.bridgeQueue !== undefined)
-      topology.bridgeQueue.onSubscribing = (filters) => this.#onSubscribing(filters);
+    const { bridgeQueue } = topology;
+    if (bridgeQueue !== undefined)
+      bridgeQueue.onSubscribing = (filters) => this.#onSubscribing(bridgeQueue.vhost, filters);
   }
 
   /** Waits a moment for a new binding, unless there is one after the version `mirrored`. */
-  async poll(mirrored: number | undefined): Promise<Answers['subscribers']> {
+  async poll({ mirrored, vhosts }: Requests['subscribers']): Promise<Answers['subscribers']> {
     this.#polls++;
-    for (const [version, waiting] of this.#waiting) if (version <= (mirrored ?? Infinity)) waiting.abort();
-    this.#followedUntil = mirrored === undefined ? 0 : this.#clock.now() + 2 * MIGRATION_LIMITS.bindingMs;
+    const own = vhosts && new Set(vhosts);
+    const isOwn = (vhost: string): boolean => own?.has(vhost) ?? true;
+    for (const [version, { vhost, done }] of this.#waiting)
+      if (isOwn(vhost) && version <= (mirrored ?? Infinity)) done.abort();
+    for (const vhost of vhosts ?? [undefined])
+      if (mirrored === undefined) this.#followedUntil.delete(vhost);
+      else this.#followedUntil.set(vhost, this.#clock.now() + 2 * MIGRATION_LIMITS.bindingMs);
     if (mirrored === this.#version) await pause(this.#clock, MIGRATION_LIMITS.retryMs, this.#changed.signal);
     const version = this.#version;
-    const subscribers: Subscriber[] = this.#ofBridgeQueue();
+    const subscribers: Subscriber[] = this.#ofBridgeQueue().filter(({ vhost }) => isOwn(vhost));
     const routeNames = new Map(
       this.#registry.list<StoredRoute>(ROUTE_KIND).map(({ key, value }) => [value.id, key]),
     );
-    for (const vhost of this.#topology.vhosts.all)
+    const shovels = new Map(
+      this.#registry
+        .list<ShovelRecord>(SHOVEL_KIND)
+        .map(({ value: { copyQueue, vhost, name } }) => [copyQueue, { vhost, name }]),
+    );
+    for (const vhost of this.#topology.vhosts.all.filter(({ name }) => isOwn(name)))
       await inSlices([...vhost.queues.values()], (queue) => {
-        subscribers.push(this.#ofQueue(vhost, queue, routeNames));
+        subscribers.push({ ...this.#ofQueue(vhost, queue, routeNames), shovel: shovels.get(queue.name) });
       });
     return { version, subscribers };
   }
@@ -101,27 +114,31 @@ export class Subscribers {
     ];
   }
 
-  async #onSubscribing(filters: readonly string[]): Promise<void> {
+  async #onSubscribing(vhost: string, filters: readonly string[]): Promise<void> {
     const now = this.#clock.now();
-    if (now > this.#followedUntil) return;
+    if (!this.#isFollowed(vhost)) return;
     for (const filter of filters) this.#coming.set(filter, now + 2 * MIGRATION_LIMITS.bindingMs);
-    await this.#awaitProxy();
+    await this.#awaitProxy(vhost);
   }
 
   /** An application that moves repeats its bindings, and need not wait for those. */
   async #onBound(vhost: Vhost, binding: Binding): Promise<void> {
-    if (this.#clock.now() > this.#followedUntil) return;
+    if (!this.#isFollowed(vhost.name)) return;
     if ((this.#reported.get(vhost.findBinding(binding) ?? binding) ?? Infinity) < this.#polls) return;
-    await this.#awaitProxy();
+    await this.#awaitProxy(vhost.name);
   }
 
-  async #awaitProxy(): Promise<void> {
+  #isFollowed(vhost: string): boolean {
+    return [vhost, undefined].some((key) => this.#clock.now() <= (this.#followedUntil.get(key) ?? -Infinity));
+  }
+
+  async #awaitProxy(vhost: string): Promise<void> {
     const version = ++this.#version;
-    const waiting = new AbortController();
-    this.#waiting.set(version, waiting);
+    const done = new AbortController();
+    this.#waiting.set(version, { vhost, done });
     this.#changed.abort();
     this.#changed = new AbortController();
-    await pause(this.#clock, MIGRATION_LIMITS.bindingMs, waiting.signal);
+    await pause(this.#clock, MIGRATION_LIMITS.bindingMs, done.signal);
     this.#waiting.delete(version);
   }
 }

@@ -20,18 +20,28 @@ const REPEATS_KIND = 'amqp.migration-repeats';
 type Handlers = { readonly [S in Step]: (request: Requests[S], caller: Caller) => Promise<Answers[S]> };
 
 /** The broker's half of `polymq migrate rabbitmq`. */
-export function migrationSteps(context: AdminContext, users: LocalAccess): MigrationSteps {
-  const api = new Api(context, users, () => []);
-  const intake = new Intake(context);
+export function migrationSteps(
+  context: AdminContext,
+  users: LocalAccess,
+  listeners: Api['listeners'],
+): MigrationSteps {
+  const api = new Api(context, users, listeners);
+  const intake = new Intake(context, (source, add) => addRepeats(context, { source, add, isLast: false }));
   const subscribers = new Subscribers(context);
+  // Two commands may bring the same user, who is imported and then marked as migrated.
+  let imported: Promise<unknown> = Promise.resolve();
   const handlers: Handlers = {
     plan: (request, caller) => planImport(api, caller, request),
-    import: (request, caller) => importPart(api, caller, request),
+    import: (request, caller) => {
+      const done = imported.then(() => importPart(api, caller, request));
+      imported = done.catch(() => undefined);
+      return done;
+    },
     room: (request) => intake.room(request),
     store: (request, { identity }) => intake.store(request, identity.user),
     counts: (request) => intake.counts(request),
     repeats: (request) => addRepeats(context, request),
-    subscribers: ({ mirrored }) => subscribers.poll(mirrored),
+    subscribers: (request) => subscribers.poll(request),
   };
   const run = <S extends Step>(step: S, request: Requests[S], caller: Caller) =>
     handlers[step](request, caller);

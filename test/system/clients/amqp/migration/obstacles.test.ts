@@ -7,18 +7,16 @@ import {
   type RabbitMq,
 } from '../../../../interop/amqp/rabbitmq.js';
 import { runCli } from '../../../../support/broker/cli.js';
-import { startServer, urlOf } from '../../../../support/broker/server.js';
+import { urlOf } from '../../../../support/broker/server.js';
 import {
-  addVhosts,
   bodiesOf,
   fill,
   killBeforeStore,
   manage,
   numbers,
-  openChannel,
   PASSWORD,
   QUORUM,
-  startCommand,
+  setUpVhost,
   takeAll,
   until,
 } from './parties.js';
@@ -30,45 +28,28 @@ describe.skipIf(!rabbitMq4Installed)('polymq migrate rabbitmq, with obstacles', 
   }, 300_000);
   afterAll(() => rabbit.stop(), 120_000);
 
-  async function setUp(vhost: string, amqp: object = {}) {
-    await addVhosts(rabbit, vhost);
-    const polymq = await startServer({
-      connectors: ['amqp', 'mqtt'],
-      config: { connectors: { amqp, mqtt: { exchange: 'amq.topic', vhost } } },
-    });
-    onTestFinished(async () => {
-      await Promise.all([polymq.stop(0), manage(rabbit, 'DELETE', `vhosts/${vhost}`)]);
-    });
-    const login = `mover:${encodeURIComponent(PASSWORD)}@127.0.0.1`;
-    return {
-      polymq,
-      old: await openChannel(`amqp://${login}:${rabbit.port}`, vhost),
-      here: await openChannel(`amqp://${login}:${polymq.address('amqp').port}`, vhost),
-      migrate: (...flags: string[]) =>
-        startCommand([
-          'migrate',
-          'rabbitmq',
-          `http://${login}:${rabbit.managementPort}`,
-          '--api',
-          urlOf(polymq, 'api'),
-          ...flags,
-        ]),
-    };
-  }
+  const setUp = (vhost: string, amqp?: object) => setUpVhost(rabbit, vhost, amqp);
 
-  it('lists every conflict, and changes nothing', async () => {
+  it('lists every conflict, and moves the rest', async () => {
     const { old, here, migrate, polymq } = await setUp('conflicts');
-    for (const queue of ['fine', 'with space', 'other']) await old.assertQueue(queue);
+    for (const queue of ['fine', 'with space', 'other']) {
+      await old.assertQueue(queue);
+      await old.bindQueue(queue, 'amq.fanout', '');
+      await fill(old, queue, ['x']);
+    }
     await here.assertQueue('other', { maxLength: 1 });
+    expect(await migrate().exitsWith(1)).toContain('Nothing was changed');
     const output = await migrate('--apply').exitsWith(1);
-    for (const text of ['STRICT_NAMES=false', "inequivalent arg 'x-max-length'"])
+    for (const text of ['STRICT_NAMES=false', "inequivalent arg 'x-max-length'", '--except-queue'])
       expect(output).toContain(text);
+    expect(output).toMatch(/fine +1 +0 +1\n.*other +0 +1 +0\n.*with space +0 +1 +0\n/);
+    await migrate('--apply', '--except-queue', 'with *', '--accept', 'queue:conflicts/other').exitsWith(0);
+    expect(await takeAll(here, 'other')).toHaveLength(1);
     expect(await migrate('--amqp', urlOf(polymq, 'amqp').replace('http', 'amqp')).exitsWith(1)).toContain(
       'Polymq itself',
     );
     await manage(rabbit, 'DELETE', 'permissions/conflicts/mover');
     expect(await migrate().exitsWith(1)).toContain("Give 'mover' all permissions");
-    await expect(here.checkQueue('fine')).rejects.toThrow('404');
   });
 
   it('leaves in RabbitMQ what it cannot store, says why, and continues later', async () => {
@@ -91,8 +72,8 @@ describe.skipIf(!rabbitMq4Installed)('polymq migrate rabbitmq, with obstacles', 
     const output = await migrate('--apply').exitsWith(1);
     for (const line of [
       /'full'.* 3 left.*is full/,
-      /'held'.* 2 left.*not acknowledged/,
-      /'single'.* 5 left.*another consumer/,
+      /'held'.* 5 left.*has consumers in RabbitMQ/,
+      /'single'.* 5 left.*has consumers in RabbitMQ/,
       /'own'.* 5 left.*exclusive/,
     ])
       expect(output).toMatch(line);

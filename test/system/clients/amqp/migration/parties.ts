@@ -6,6 +6,7 @@ import { connect, type ConfirmChannel, type Message } from 'amqplib';
 import { expect, onTestFinished, vi } from 'vitest';
 import type { RabbitMq } from '../../../../interop/amqp/rabbitmq.js';
 import { programArguments } from '../../../../support/broker/process.js';
+import { startServer, urlOf } from '../../../../support/broker/server.js';
 
 export const PASSWORD = 'm0ver:p@ss/word';
 export const EVERYTHING = { configure: '.*', write: '.*', read: '.*' };
@@ -113,4 +114,29 @@ export async function killBeforeStore(
   const code = await command.ended;
   proxy.close();
   expect(code, command.output).toBeNull();
+}
+
+/** Starts a Polymq for one test, which has the virtual host `vhost` of RabbitMQ to itself. */
+export async function setUpVhost(rabbit: RabbitMq, vhost: string, amqp: object = {}) {
+  await addVhosts(rabbit, vhost);
+  const polymq = await startServer({
+    connectors: ['amqp', 'mqtt'],
+    config: { connectors: { amqp, mqtt: { exchange: 'amq.topic', vhost } } },
+  });
+  onTestFinished(async () => {
+    await Promise.all([polymq.stop(0), manage(rabbit, 'DELETE', `vhosts/${vhost}`)]);
+  });
+  const login = `mover:${encodeURIComponent(PASSWORD)}@127.0.0.1`;
+  const openOld = () => openChannel(`amqp://${login}:${rabbit.port}`, vhost);
+  const openHere = () => openChannel(`amqp://${login}:${polymq.address('amqp').port}`, vhost);
+  const source = `http://${login}:${rabbit.managementPort}`;
+  return {
+    polymq,
+    openOld,
+    openHere,
+    old: await openOld(),
+    here: await openHere(),
+    migrate: (...flags: string[]) =>
+      startCommand(['migrate', 'rabbitmq', source, '--api', urlOf(polymq, 'api'), ...flags]),
+  };
 }

@@ -1,0 +1,116 @@
+// Decides whether a migration is complete.
+import type { MigrationRun } from '../../../kit/migration.js';
+import { reasonOf } from '../../shovels/session.js';
+import { keyOf, labelOf, type QueueUsage } from '../steps.js';
+import type { Migration } from './migration.js';
+import type { Move } from './move.js';
+import { describeRisk, riskName, unaccepted, type Finding } from './plan/findings.js';
+import { printList } from './report.js';
+import type { SourceQueue } from './source-api.js';
+import { StreamCopy } from './stream-copy.js';
+
+/** Something that keeps a migration from being complete. One that is not `isLasting` may be an outage or an old count. */
+export interface Leftover {
+  readonly text: string;
+  readonly isLasting: boolean;
+}
+
+export function leftoversOf(migration: Migration): readonly Leftover[] {
+  const { moves, survey } = migration;
+  const found = survey.queues.flatMap((queue): Leftover | [] => {
+    const move = moves.get(keyOf(queue));
+    const left = leftIn(queue, move);
+    const label = labelOf(queue);
+    if (move?.failure !== undefined) return { text: `${label}: ${move.failure}`, isLasting: false };
+    if (left === undefined)
+      return { text: `${label}: RabbitMQ does not say how many messages it has`, isLasting: false };
+    if (left === 0) return [];
+    const known = migration.whyNotMoving(queue) ?? move?.refusal;
+    const reason =
+      known ??
+      move?.consumers?.whyWaiting() ??
+      ((queue.messages_unacknowledged ?? 0) > 0
+        ? 'a client there has not acknowledged them. Stop it'
+        : 'they wait to be dead-lettered, or are new. Use --follow until the publishers have moved');
+    const isLasting = known !== undefined || (move?.consumers?.inRabbitMq ?? 0) > 0;
+    return { text: `${label} has ${left} left in RabbitMQ: ${reason}`, isLasting };
+  });
+  for (const { target, detour } of moves.values())
+    if (detour !== undefined) found.push({ text: `${labelOf(target)}: ${detour}`, isLasting: true });
+  if (survey.delayed > 0)
+    found.push({
+      text: `RabbitMQ's delayed exchanges hold ${survey.delayed} messages that are not due yet`,
+      isLasting: true,
+    });
+  return found;
+}
+
+/** Compares the brokers once more, and prints the result. `risks` are differences that nobody has accepted. */
+export async function reportOutcome(
+  run: MigrationRun,
+  migration: Migration,
+): Promise<Readonly<Record<'losses' | 'risks', readonly string[]>>> {
+  const { moves, selection, survey } = migration;
+  const usage = await migration.usageOf(survey.queues);
+  const rows = survey.queues.map((queue, at) => ({ queue, move: moves.get(keyOf(queue)), own: usage[at] }));
+  const { findings, conflicts } = await compareAgain(migration);
+  const all = [...findings, ...rows.flatMap(({ move, own }) => ofStream(move, own))];
+  const open = unaccepted(all, selection);
+  const stillUsed = rows.filter(({ move }) => (move?.consumers?.inRabbitMq ?? 0) > 0);
+  printList(
+    run,
+    'The brokers still differ',
+    all.filter((one) => !open.some((risk) => risk === one)).map(({ text }) => text),
+  );
+  printList(
+    run,
+    'Still consumed in RabbitMQ',
+    stillUsed.map(({ queue }) => labelOf(queue)),
+  );
+  run.print('');
+  run.printTable(
+    ['VHOST', 'QUEUE', 'MOVED', 'LEFT IN RABBITMQ', 'IN POLYMQ'],
+    rows.map(({ queue, move, own }) => [
+      queue.vhost,
+      queue.name,
+      move?.moved ?? 0,
+      leftIn(queue, move) ?? '?',
+      own?.messages ?? '?',
+    ]),
+  );
+  const losses = [...moves.values()].flatMap(({ target, consumers }) =>
+    consumers?.expired
+      ? `${consumers.expired} forwarded messages of ${labelOf(target)} expired in Polymq, because its consumers had come back to RabbitMQ`
+      : [],
+  );
+  const risks = open.filter(({ risk }) => risk.endsWithBacklog !== true);
+  const others = conflicts.filter((text) => !risks.some((one) => one.text === text));
+  return { losses, risks: [...others, ...risks.map(describeRisk)] };
+}
+
+/** RabbitMQ's definitions may have grown, even without a new queue. */
+async function compareAgain(
+  migration: Migration,
+): Promise<{ readonly findings: readonly Finding[]; readonly conflicts: readonly string[] }> {
+  try {
+    const plan = await migration.plan();
+    const late = await migration.apply(plan);
+    return { ...plan, conflicts: [...plan.conflicts, ...late.map((one) => `${labelOf(one)} can move now`)] };
+  } catch (caught) {
+    return { findings: [], conflicts: [`Cannot compare the brokers: ${reasonOf(caught)}`] };
+  }
+}
+
+function ofStream(move: Move | undefined, own: QueueUsage | undefined): readonly Finding[] {
+  if (!(move instanceof StreamCopy) || move.ready > 0 || (own?.messages ?? 0) >= move.length) return [];
+  const text = `${labelOf(move.target, 'stream')} has ${move.length} entries in RabbitMQ, and ${own?.messages ?? 0} in Polymq. RabbitMQ keeps whole segments beyond a stream's limit, and counts stored offsets too. To keep every message, raise the limit, delete the stream in Polymq and copy it again`;
+  return [{ text, risk: { name: riskName('queue', move.target), queues: [] } }];
+}
+
+/** A stream keeps its messages, so those count that have not been copied. */
+function leftIn({ type, messages }: SourceQueue, move: Move | undefined): number | undefined {
+  if (move === undefined) return messages ?? 0;
+  if (move.backlog === undefined) return undefined;
+  if (type === 'stream') return move.ready;
+  return messages === undefined ? undefined : Math.max(messages, move.ready);
+}

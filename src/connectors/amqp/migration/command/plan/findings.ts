@@ -1,0 +1,39 @@
+import type { QueueName } from '../../steps.js';
+import type { Selection } from '../selection.js';
+
+/** Something in which the two brokers differ, or that cannot be read. */
+export interface Finding {
+  /** It says what to do. */
+  readonly text: string;
+  /** Set if it can lose or misroute messages. */
+  readonly risk?: Risk;
+}
+
+export interface Risk {
+  /** For `--accept`. */
+  readonly name: string;
+  /** Their messages stay in RabbitMQ until it is accepted. */
+  readonly queues: readonly QueueName[];
+  /** It concerns only messages that move, so it is no reason to fail once these queues are empty. */
+  readonly endsWithBacklog?: true;
+}
+
+export type RiskyFinding = Required<Finding>;
+
+export function riskName(kind: string, { vhost, name }: QueueName): string {
+  return `${kind}:${vhost === '/' ? '' : `${vhost}/`}${name}`;
+}
+
+export function unaccepted(findings: readonly Finding[], selection: Selection): readonly RiskyFinding[] {
+  return findings.filter(
+    (one): one is RiskyFinding => one.risk !== undefined && !selection.accepts(one.risk.name),
+  );
+}
+
+export function acceptOption({ name }: Risk): string {
+  return `--accept ${/^[\w:./-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`}`;
+}
+
+export function describeRisk({ text, risk }: RiskyFinding): string {
+  return `${text} (${acceptOption(risk)})`;
+}

@@ -1,0 +1,127 @@
+// Reads RabbitMQ's topology. RabbitMQ itself says which policies apply.
+import { isObject } from '../../../../../base/json.js';
+import type { Table } from '../../../../../input/schemas/read.js';
+import { entriesOf, readText } from '../../../management/definitions/entries.js';
+import { tableFromJson, tableToJson } from '../../../mapping/json-headers.js';
+import { effectiveArguments, mergedDefinition } from '../../../mapping/policy-definition.js';
+import type { PolicyDefinition, QueueType } from '../../../model/types.js';
+import { isFromRabbitMq4, RABBITMQ_4_DEFAULTS } from '../../../rabbitmq-versions.js';
+import { PolicySet, type ApplyTo, type PolicySide } from '../../../topology/policy-set.js';
+import type { FieldTable } from '../../../wire/field-table.js';
+import { describeResource, type Estate, type EstateBinding, type Resource } from '../../estate.js';
+import { keyOf, type QueueName } from '../../steps.js';
+import { CATCH_PREFIX } from '../catch-queue.js';
+import type { QueueStatistics, SourceApi, SourceExchange, SourceQueue } from '../source-api.js';
+
+export interface SourceEstate extends Estate {
+  /** The queues and exchanges whose policy federates them. */
+  readonly federated: ReadonlySet<Resource>;
+}
+
+/** `file` has the definitions of the selected virtual hosts, and `present` their queues by `keyOf`. */
+export async function readEstate(
+  api: SourceApi,
+  file: Table,
+  present: ReadonlyMap<string, SourceQueue>,
+): Promise<SourceEstate> {
+  const vhosts = new Set(entriesOf(file, 'vhosts').map(({ name }) => name));
+  const reader = new Reader(file, await api.queueStatistics());
+  return {
+    queues: entriesOf(file, 'queues').flatMap((entry) => {
+      const queue = present.get(keyOf(nameOf(entry)));
+      return queue === undefined ? [] : reader.queue(queue, entry);
+    }),
+    exchanges: (await api.exchanges())
+      .filter(({ vhost, name }) => vhosts.has(vhost) && name !== '')
+      .map((one) => reader.exchange(one)),
+    bindings: entriesOf(file, 'bindings').map(readBinding),
+    federated: reader.federated,
+  };
+}
+
+export function nameOf(entry: Table): QueueName {
+  return { vhost: readText(entry, 'vhost'), name: readText(entry, 'name') };
+}
+
+export function readBinding(entry: Table): EstateBinding {
+  return {
+    vhost: readText(entry, 'vhost'),
+    source: readText(entry, 'source'),
+    key: readText(entry, 'routing_key'),
+    kind: entry['destination_type'] === 'queue' ? 'queue' : 'exchange',
+    destination: readText(entry, 'destination'),
+    arguments: tableToJson(argumentsOf(entry)),
+  };
+}
+
+function argumentsOf({ arguments: given }: Table): FieldTable {
+  return tableFromJson(isObject(given) ? given : {});
+}
+
+class Reader {
+  readonly federated = new Set<Resource>();
+  readonly #statistics: ReadonlyMap<string, QueueStatistics>;
+  readonly #policies = new Map<string, PolicySet>();
+  readonly #deliveryLimit: number;
+
+  constructor(file: Table, statistics: ReadonlyMap<string, QueueStatistics>) {
+    this.#statistics = statistics;
+    this.#deliveryLimit = isFromRabbitMq4(file) ? RABBITMQ_4_DEFAULTS.quorumDeliveryLimit : -1;
+    for (const entry of entriesOf(file, 'policies')) this.#add('user', nameOf(entry), entry);
+    for (const { value, ...entry } of entriesOf(file, 'parameters'))
+      if (entry['component'] === 'operator_policy' && isObject(value))
+        this.#add('operator', nameOf(entry), value);
+  }
+
+  queue(queue: SourceQueue, entry: Table): Resource {
+    const { vhost, name, type, auto_delete } = queue;
+    const set = this.#policiesOf(vhost);
+    // RabbitMQ's statistics lack a new queue, and a catch policy hides the queue's own.
+    const matched = set.ofQueue(name, type as QueueType);
+    const reported = { ...this.#statistics.get(keyOf(queue)), ...queue };
+    const choose = (said: string | null | undefined, otherwise: string | undefined): string | undefined =>
+      said === undefined || said?.startsWith(CATCH_PREFIX) === true ? otherwise : said || undefined;
+    const user = choose(reported.policy, matched.user);
+    const operator = choose(reported.operator_policy, matched.operator);
+    const definition = mergedDefinition(
+      set.get('user', user ?? '')?.definition ?? {},
+      set.get('operator', operator ?? '')?.definition ?? {},
+    );
+    const effective = new Map(effectiveArguments(argumentsOf(entry), definition));
+    if (type === 'quorum' && !effective.has('x-delivery-limit'))
+      effective.set('x-delivery-limit', { tag: 'I', value: queue.delivery_limit ?? this.#deliveryLimit });
+    const flags = { type, durable: entry['durable'], auto_delete };
+    return this.#noted(describeResource(queue, flags, effective, { user, operator }), definition);
+  }
+
+  exchange({ type, durable, auto_delete, internal, policy, ...exchange }: SourceExchange): Resource {
+    const user = policy || undefined;
+    const definition = this.#policiesOf(exchange.vhost).get('user', user ?? '')?.definition ?? {};
+    const alternate = exchange.arguments['alternate-exchange'] ?? definition['alternate-exchange'];
+    const flags = { type, durable, auto_delete, internal, 'alternate-exchange': alternate };
+    const policies = { user, operator: undefined };
+    return this.#noted(describeResource(exchange, flags, argumentsOf(exchange), policies), definition);
+  }
+
+  #noted(resource: Resource, definition: PolicyDefinition): Resource {
+    if (Object.keys(definition).some((key) => key.startsWith('federation-'))) this.federated.add(resource);
+    return resource;
+  }
+
+  #add(side: PolicySide, { vhost, name }: QueueName, values: Table): void {
+    if (name.startsWith(CATCH_PREFIX)) return;
+    this.#policiesOf(vhost).put(side, {
+      name,
+      pattern: readText(values, 'pattern'),
+      definition: values['definition'] as PolicyDefinition,
+      priority: Number(values['priority'] ?? 0),
+      applyTo: (values['apply-to'] ?? 'all') as ApplyTo,
+    });
+  }
+
+  #policiesOf(vhost: string): PolicySet {
+    const set = this.#policies.get(vhost) ?? new PolicySet();
+    this.#policies.set(vhost, set);
+    return set;
+  }
+}

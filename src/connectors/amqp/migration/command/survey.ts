@@ -1,0 +1,61 @@
+// What the command learns when it looks at RabbitMQ as a whole.
+import { QUEUE_TYPES } from '../../mapping/queue-type.js';
+import type { SourceConnection, SourceQueue } from './source-api.js';
+
+/** What RabbitMQ has now in the selected virtual hosts. */
+export interface Survey {
+  /** When it began. */
+  readonly at: number;
+  /** By `keyOf`, whether they are selected or not. */
+  readonly present: ReadonlyMap<string, SourceQueue>;
+  /** The selected ones. */
+  readonly queues: readonly SourceQueue[];
+  readonly clients: readonly string[];
+  readonly delayed: number;
+  /** RabbitMQ's shovels, and the queues that they read, by `keyOf`. */
+  readonly shovels: ReadonlySet<string>;
+  readonly shovelled: ReadonlySet<string>;
+  /** The catch queues that exist, by `keyOf`. */
+  readonly catchQueues: ReadonlySet<string>;
+}
+
+interface OwnConnections {
+  readonly name: string;
+  readonly user: string;
+  readonly vhosts: readonly string[];
+}
+
+/** A line for each kind of client. In each of `own.vhosts`, one connection may be the command's own. */
+export function describeClients(all: readonly SourceConnection[], own: OwnConnections): readonly string[] {
+  const ours = own.vhosts.flatMap((vhost) => {
+    const similar = all.filter((one) => one.vhost === vhost && one.user === own.user);
+    return (
+      similar.find((one) => one.client_properties.connection_name === own.name) ??
+      similar.find(({ protocol }) => protocol === '') ??
+      []
+    );
+  });
+  const lines = all
+    .filter((one) => !ours.includes(one))
+    .map(
+      ({ user, name, vhost, client_properties: { connection_name: title } }) =>
+        `${user} at ${name.replace(/:\d+ -> .*/, '')}${title && ` (${title})`}, vhost '${vhost}'`,
+    );
+  return [...new Set(lines)].sort();
+}
+
+/** Why the owner of a queue could not get its messages from a copy. Undefined if the queue can move. */
+export function whyStaying(queue: SourceQueue): string | undefined {
+  const { name, type, exclusive, auto_delete, messages, consumers = 0 } = queue;
+  if (exclusive) return 'it is exclusive to a client of RabbitMQ';
+  if (name.startsWith('amq.')) return 'RabbitMQ has named it, so no client can declare it in Polymq';
+  if (/^mqtt-(subscription|will)-/.test(name))
+    return "it belongs to an MQTT session, whose device can read it only in RabbitMQ. Let the device connect there once more, or add --except-queue 'mqtt-*'";
+  if ('x-internal-purpose' in queue.arguments)
+    return 'a federation link of another broker reads it in RabbitMQ';
+  if (!QUEUE_TYPES.some((known) => known === type)) return `Polymq has no queues of the type ${type}`;
+  // A copy of a subscriber's queue would never get a consumer, and so never be deleted.
+  return auto_delete && (messages === 0 || consumers > 0)
+    ? 'it is an auto-delete queue that is empty or has a consumer in RabbitMQ'
+    : undefined;
+}
