@@ -3,7 +3,7 @@ import type { Endpoint } from '../rig/clients/client.js';
 import type { Environment } from '../rig/deployments/program.js';
 import type { Random } from '../support/harness/random.js';
 
-export const PROTOCOLS = ['amqp', 'kafka', 'mqtt'] as const;
+export const PROTOCOLS = ['amqp', 'kafka', 'mqtt', 'migration'] as const;
 export type Protocol = (typeof PROTOCOLS)[number];
 
 export interface AnyStep {

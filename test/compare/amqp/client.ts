@@ -87,8 +87,12 @@ export class Connection {
   }
 
   /** `onClose` hears when the server ends the connection. */
-  static async open(endpoint: Endpoint, onClose: (reason: string) => void): Promise<Connection> {
-    const raw = await RawAmqp.open(endpoint.port('amqp'), { host: endpoint.host, channel: false });
+  static async open(
+    endpoint: Endpoint,
+    vhost: string,
+    onClose: (reason: string) => void,
+  ): Promise<Connection> {
+    const raw = await RawAmqp.open(endpoint.port('amqp'), { host: endpoint.host, vhost, channel: false });
     return new Connection(raw, onClose);
   }
 

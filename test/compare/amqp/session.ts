@@ -15,7 +15,8 @@ const SHORT_TTL = new RegExp(`(ttl|expiration)":(0|${SHORT_TTL_MS})\\b`, 'g');
 
 export class AmqpSession implements Session<Step>, Recorder {
   step = 0;
-  readonly #endpoints: readonly Endpoint[];
+  #endpoints: readonly Endpoint[];
+  readonly #vhost: string;
   readonly #prefix: string;
   readonly #isSlow: boolean;
   readonly #connections = new Map<number, Connection>();
@@ -29,7 +30,8 @@ export class AmqpSession implements Session<Step>, Recorder {
   #view: Record<string, string[]> = {};
   #hasShortTtl = false;
 
-  constructor({ endpoints }: Server, { name, isSlow }: SessionOptions) {
+  constructor({ endpoints }: Server, { name, isSlow }: SessionOptions, vhost = '/') {
+    this.#vhost = vhost;
     this.#endpoints = endpoints;
     this.#prefix = `${name}-`;
     this.#isSlow = isSlow;
@@ -149,7 +151,7 @@ export class AmqpSession implements Session<Step>, Recorder {
     const known = this.#connections.get(number);
     if (known?.control.isOpen) return known;
     const endpoint = this.#endpoints.at(number % this.#endpoints.length)!;
-    const connection = await Connection.open(endpoint, (reason) => {
+    const connection = await Connection.open(endpoint, this.#vhost, (reason) => {
       this.#noteEnd(number);
       this.record(`connection ${number}`, reason);
     });
@@ -184,7 +186,7 @@ export class AmqpSession implements Session<Step>, Recorder {
   }
 
   async #setPolicy({ name, definition, operator }: StepOf<'policy'>): Promise<void> {
-    const path = `${operator ? 'operator-policies' : 'policies'}/%2f/${name}`;
+    const path = `${operator ? 'operator-policies' : 'policies'}/${encodeURIComponent(this.#vhost)}/${name}`;
     const body = {
       pattern: `^${name}$`,
       definition,
@@ -207,6 +209,16 @@ export class AmqpSession implements Session<Step>, Recorder {
     );
     await response.arrayBuffer();
     return response.status;
+  }
+
+  /** Closes every connection, and goes on with the same resources on the server that `between` resolves with. */
+  async reconnect(between: () => Promise<Server>): Promise<void> {
+    this.step++;
+    this.#view = {};
+    await this.#connections.get(-1)?.close(false);
+    this.#endpoints = (await between()).endpoints;
+    for (const [name, { connection }] of this.#watched) this.#watched.set(name, { connection });
+    await this.start();
   }
 
   /** Opens the connection that counts the queues. */

@@ -1,0 +1,178 @@
+import { execFile } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect, type Channel } from 'amqplib';
+import { programArguments } from '../../support/broker/process.js';
+import { AmqpSession } from '../amqp/session.js';
+import type { Server, Session, SessionOptions, View } from '../suite.js';
+import type { Step } from './steps.js';
+
+const POLL_MS = 50;
+const POLLS_MAX = 1200;
+const QUIET_MS = 300;
+
+/** The lines of each run's plan. Both of its sessions show them, so that a listed difference can ask for them. */
+const plans = new Map<string, readonly string[]>();
+
+/** Builds an estate in a virtual host of RabbitMQ. With `polymq`, it migrates that and goes on there. Otherwise it is the copy that stays. */
+export class EstateSession implements Session<Step> {
+  readonly #rabbit: Server;
+  readonly #polymq: Server | undefined;
+  readonly #name: string;
+  readonly #vhost: string;
+  readonly #amqp: AmqpSession;
+  #server: Server;
+  #shovels = 0;
+  #seen: View = {};
+
+  constructor(rabbit: Server, polymq: Server | undefined, options: SessionOptions) {
+    this.#rabbit = this.#server = rabbit;
+    this.#polymq = polymq;
+    this.#name = options.name;
+    this.#vhost = `${options.name}${polymq ? 'moved' : 'copy'}`;
+    this.#amqp = new AmqpSession(rabbit, options, this.#vhost);
+  }
+
+  async start(): Promise<this> {
+    await manage(this.#rabbit, 'PUT', `vhosts/${this.#vhost}`, {});
+    await this.#amqp.start();
+    return this;
+  }
+
+  async perform(step: Step): Promise<void> {
+    this.#seen = {};
+    if (step.do === 'put') {
+      const path = this.#named(step.path.replace('@user', `${this.#vhost}-user`).replace('$', this.#vhost));
+      const body = this.#named(JSON.stringify(step.body)).replaceAll('///$', `///${this.#vhost}`);
+      await manage(this.#server, 'PUT', path, JSON.parse(body) as object);
+    } else if (step.do === 'own policy') await this.#setOwnPolicy(step);
+    else if (step.do === 'shovels') await this.#awaitShovels(step.count);
+    else if (step.do === 'migrate') await this.#amqp.reconnect(() => this.#migrate());
+    else if (step.do === 'inspect') await this.#inspect();
+    else await this.#amqp.perform(step);
+    if (step.do === 'migrate') await this.#awaitShovels(this.#shovels);
+  }
+
+  async observe(): Promise<View> {
+    return { ...(await this.#amqp.observe()), ...this.#seen, plan: plans.get(this.#name) ?? [] };
+  }
+
+  async close(): Promise<void> {
+    plans.delete(this.#name);
+    await this.#amqp.close();
+    for (const server of new Set([this.#rabbit, this.#server]))
+      for (const path of [`vhosts/${this.#vhost}`, `users/${this.#vhost}-user`])
+        await manage(server, 'DELETE', path).catch(() => undefined);
+  }
+
+  #named(text: string): string {
+    return text.replaceAll('@', `${this.#name}-`);
+  }
+
+  async #setOwnPolicy({ pattern, definition }: Extract<Step, { do: 'own policy' }>): Promise<void> {
+    if (this.#polymq === undefined) return;
+    const policies = [{ vhost: this.#vhost, name: 'own', pattern, priority: 9, definition }];
+    const answer = await fetch(`${urlOf(this.#polymq, 'api')}/api/v1/migrations/rabbitmq/import`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ definitions: JSON.stringify({ policies }) }),
+    });
+    if (!answer.ok) throw new Error(await answer.text());
+  }
+
+  async #awaitShovels(count: number): Promise<void> {
+    this.#shovels = count;
+    for (let polls = 0; count > 0; polls++) {
+      const all = (await manage(this.#server, 'GET', `shovels/${this.#vhost}`)) as { state: string }[];
+      if (all.filter(({ state }) => state === 'running').length >= count) return;
+      if (polls >= POLLS_MAX)
+        throw new Error(`The shovels of ${this.#vhost} do not run: ${JSON.stringify(all)}`);
+      await sleep(POLL_MS);
+    }
+  }
+
+  /** Does what an operator would: it accepts the risks that the first run names. */
+  async #migrate(): Promise<Server> {
+    if (this.#polymq === undefined) return this.#rabbit;
+    const first = await this.#runCommand([]);
+    const [plan = '', rest] = first.output.split('Copied the definitions.');
+    if (rest === undefined) throw new Error(`The command has failed:\n${plan}${first.errors}`);
+    const accepted = [...new Set(Array.from(plan.matchAll(/\(--accept (\S+)\)$/gm), (match) => match[1]!))];
+    for (const [, queue] of plan.matchAll(/queue '(\S+)' in vhost \S+ it waits for --accept/g))
+      if (first.code === 0 || !new RegExp(` ${queue} +0 `).test(first.output))
+        throw new Error(`${queue} has moved although nobody accepted its risk:\n${first.output}`);
+    const last =
+      accepted.length > 0 ? await this.#runCommand(accepted.flatMap((name) => ['--accept', name])) : first;
+    const lines = [...plan.split('\n'), `exit code ${last.code}`, ...last.errors.split('\n')];
+    plans.set(
+      this.#name,
+      lines.map((line) => line.replaceAll(`${this.#name}-`, '@')),
+    );
+    if (last.code !== 0)
+      this.#seen = { command: last.errors.replaceAll(`${this.#name}-`, '@').trim().split('\n') };
+    return (this.#server = this.#polymq);
+  }
+
+  #runCommand(flags: readonly string[]): Promise<{ code: unknown; output: string; errors: string }> {
+    const source = urlOf(this.#rabbit, 'amqp-management').replace('//', '//guest:guest@');
+    const args = ['migrate', 'rabbitmq', source, '--api', urlOf(this.#polymq!, 'api'), '--apply'];
+    return new Promise((resolve) =>
+      execFile(
+        process.execPath,
+        [...programArguments(), ...args, '--vhost', this.#vhost, ...flags],
+        (error, output, errors) => resolve({ code: error?.code ?? 0, output, errors }),
+      ),
+    );
+  }
+
+  async #inspect(): Promise<void> {
+    const user = `${this.#vhost}-user:secret`;
+    // A purge needs the right to read, which is checked before the queue is looked up.
+    const purge = (queue: string) =>
+      this.#asUser(user, async (channel) => [JSON.stringify(await channel.purgeQueue(this.#named(queue)))]);
+    this.#seen = {
+      'stream @log': await this.#asUser('guest:guest', (channel) => readStream(channel, this.#named('@log'))),
+      'exchange @xr': await this.#asUser('guest:guest', async (channel) => {
+        await channel.checkExchange(this.#named('@xr'));
+        return ['exists'];
+      }),
+      user: [...(await purge('@none-p0')), ...(await purge('@none-p1'))],
+    };
+  }
+
+  async #asUser(login: string, job: (channel: Channel) => Promise<string[]>): Promise<string[]> {
+    const url = `${urlOf(this.#server, 'amqp').replace('http://', `amqp://${login}@`)}/${this.#vhost}`;
+    const connection = await connect(url).catch(() => undefined);
+    if (connection === undefined) return ['no login'];
+    const channel = (await connection.createChannel()).on('error', () => undefined);
+    return job(channel)
+      .catch((error: unknown) => [`closed with ${String((error as { code?: number }).code)}`])
+      .finally(() => connection.close());
+  }
+}
+
+async function readStream(channel: Channel, queue: string): Promise<string[]> {
+  const bodies: string[] = [];
+  await channel.prefetch(1000);
+  await channel.consume(queue, (one) => bodies.push(String(one?.content)), {
+    arguments: { 'x-stream-offset': 'first' },
+  });
+  // The script has just published to it.
+  for (let polls = 0; bodies.length === 0 && polls < POLLS_MAX; polls++) await sleep(POLL_MS);
+  for (let seen = 0; seen < bodies.length; await sleep(QUIET_MS)) seen = bodies.length;
+  return bodies;
+}
+
+function urlOf({ endpoints: [endpoint] }: Server, listener: 'amqp' | 'amqp-management' | 'api'): string {
+  return `http://${endpoint!.host ?? '127.0.0.1'}:${endpoint!.port(listener)}`;
+}
+
+async function manage(server: Server, method: string, path: string, body?: object): Promise<unknown> {
+  const answer = await fetch(`${urlOf(server, 'amqp-management')}/api/${path}`, {
+    method,
+    headers: { authorization: `Basic ${btoa('guest:guest')}`, 'content-type': 'application/json' },
+    body: body ? JSON.stringify(body) : null,
+  });
+  const text = await answer.text();
+  if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${text}`);
+  return text === '' ? undefined : JSON.parse(text);
+}

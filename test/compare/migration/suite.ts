@@ -1,0 +1,32 @@
+import { RABBITMQ_4, startRabbitMq } from '../../interop/amqp/rabbitmq.js';
+import { suite as amqp } from '../amqp/suite.js';
+import type { Server, Suite } from '../suite.js';
+import { DIFFERENCES } from './differences.js';
+import { EstateSession } from './session.js';
+import { generate, type Step } from './steps.js';
+
+const PLUGINS = ['shovel', 'shovel_management', 'federation', 'random_exchange'].map(
+  (name) => `rabbitmq_${name}`,
+);
+
+let rabbit: Server | undefined;
+
+export const suite: Suite<Step> = {
+  referenceName: 'The unmigrated copy',
+  missing: amqp.missing,
+  page: 'docs/migrate/rabbitmq.md',
+  environment: amqp.environment,
+  differences: DIFFERENCES,
+  clusterDifferences: [],
+  async startReference() {
+    const started = await startRabbitMq(RABBITMQ_4, undefined, PLUGINS);
+    const port = (listener: string): number => (listener === 'amqp' ? started.port : started.managementPort);
+    return (rabbit = { endpoints: [{ port }], stop: () => started.stop() });
+  },
+  generate,
+  simpler: () => [],
+  open(server, options) {
+    if (rabbit === undefined) throw new Error('A migration begins in RabbitMQ, so it excludes --cluster.');
+    return new EstateSession(rabbit, server === rabbit ? undefined : server, options).start();
+  },
+};
