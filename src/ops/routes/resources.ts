@@ -58,7 +58,7 @@ const FIELDS: readonly DefinitionField[] = [
   field(
     'standardJson',
     'boolean',
-    'With decode, writes Any, large Structs and unions of records as standard JSON.',
+    'With decode, writes Any and unions of records as standard JSON.',
     ADVANCED,
   ),
   field('fromKind', 'text', 'The kind of the source, if two resources have its name.', {

@@ -9,6 +9,8 @@ const ENCODED_IN_XML = /&#|[>"]eyJ/;
 const DELIMITER = /[,;:=|\t]/;
 /** A longer text is not rewritten for a second search. */
 const REWRITTEN_LENGTH_MAX = 1024 * 1024;
+/** In a longer body, this many of the wanted words are searched for instead. */
+const SEARCHED_WORDS_MAX = 8;
 
 /** For a text that is not JSON. Formats such as YAML, CSV and forms have no signature, so they count if the wanted values are in them. */
 export function mayHoldStructure(text: string, wanted: object): boolean {
@@ -46,7 +48,14 @@ function listWords(value: unknown): readonly string[] {
 export function mayHoldText(body: string, wanted: string): boolean {
   if (XML.test(body) && /&#?\w{1,8};/.test(body) && /[&<>"']|[^ -~]/.test(wanted))
     return listWords(wanted).every((word) => textFinder(word)(body.toLowerCase()) >= 0);
-  if (!/" ?:/.test(wanted) || body.length > REWRITTEN_LENGTH_MAX) return false;
+  if (!/" ?:/.test(wanted)) return false;
+  if (body.length > REWRITTEN_LENGTH_MAX) {
+    // Other spacing leaves the words as they are.
+    const longest = (wanted.match(/\w+/g) ?? [])
+      .sort((a, b) => b.length - a.length)
+      .slice(0, SEARCHED_WORDS_MAX);
+    return longest.every((word) => textFinder(word)(body) >= 0);
+  }
   const compact = (text: string): string => text.replaceAll(/[\s\\]+/g, '');
   return textFinder(compact(wanted))(compact(body)) >= 0;
 }

@@ -30,7 +30,9 @@ import {
 import { decodeString } from './decode-string.js';
 import { SchemaError } from './schema-error.js';
 
-/** A larger value of a well-known type, such as a Struct, is not given to the library. By default it is shown by its fields. */
+/** The well-known types of any size that stand for their one field. The reader writes those that the library does not, in the same form. */
+const UNWRAPPED = /^(?:Struct|(?:List|String|Bytes)?Value)$/;
+/** A larger value of these types is not given to the library, which could not stop at a limit. */
 const WELL_KNOWN_BYTES_MAX = 4096;
 
 /** The types that have a JSON form of their own. */
@@ -88,6 +90,7 @@ class Reader {
     const known = WELL_KNOWN.get(message.typeName);
     const text = known && wellKnownJson(known, bytes, json);
     if (text !== undefined) json.literal(text);
+    else if (known !== undefined && UNWRAPPED.test(known.name)) this.#unwrapped(known, bytes);
     else if (known !== undefined && json.choosesStandard()) this.#standard(known, bytes);
     else json.object(() => this.#members(message, bytes));
   }
@@ -109,19 +112,18 @@ class Reader {
     }
   }
 
-  /** A well-known type that the library was not given, or has refused. Struct, ListValue, Value and wrappers stand for their one field. */
-  #standard(type: DescMessage, bytes: Buffer): void {
+  /** Of the kinds of a Value, the last one in the data counts. */
+  #unwrapped(type: DescMessage, bytes: Buffer): void {
     const fields = fieldsOf(bytes, this.#json);
-    const field =
-      type.name === 'Value' ? type.fields.find(({ number }) => fields.has(number)) : type.fields[0];
-    if (type.name === 'Any') this.#any(fields);
-    else if (field !== undefined && /^Struct$|Value$/.test(type.name))
-      this.#field(field, fields.get(field.number) ?? []);
-    else if (type.name === 'Value') this.#json.scalar(null);
-    else {
-      this.#json.count(bytes.length >> 3);
-      this.#json.literal(toJsonString(type, fromBinary(type, bytes)));
-    }
+    const offsetOf = ({ number }: DescField): number => fields.get(number)?.at(-1)?.bytes.byteOffset ?? -1;
+    const field = type.fields.reduce((last, one) => (offsetOf(one) > offsetOf(last) ? one : last));
+    this.#field(field, fields.get(field.number) ?? []);
+  }
+
+  /** An Any, or a value that the library has refused and that throws its reason here. */
+  #standard(type: DescMessage, bytes: Buffer): void {
+    if (type.name === 'Any') this.#any(fieldsOf(bytes, this.#json));
+    else this.#json.literal(toJsonString(type, fromBinary(type, bytes)));
   }
 
   #any(fields: WireFields): void {
@@ -175,10 +177,11 @@ class Reader {
 }
 
 function wellKnownJson(type: DescMessage, bytes: Buffer, json: JsonWriter): string | undefined {
-  if (bytes.length > WELL_KNOWN_BYTES_MAX || (type.name === 'Any' && bytes.length > 0)) return undefined;
-  // Only these types have more values in more bytes.
+  const isLarge = bytes.length > WELL_KNOWN_BYTES_MAX;
+  if ((isLarge && UNWRAPPED.test(type.name)) || (type.name === 'Any' && bytes.length > 0)) return undefined;
+  // Only these types have more values in more bytes. The others are large only with repeated or unknown fields.
   json.count(
-    /^(?:Struct|Value|ListValue|FieldMask)$/.test(type.name)
+    isLarge || /^(?:Struct|Value|ListValue|FieldMask)$/.test(type.name)
       ? 1 + (bytes.length >> 3)
       : 2 + (bytes.length >> 5),
   );

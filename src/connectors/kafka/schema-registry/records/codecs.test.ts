@@ -287,10 +287,10 @@ describe('the standard form', () => {
       any('google.protobuf.Any', { value: any('google.protobuf.Duration', { value: '1.500s' }) }),
       true,
     ],
-    ['Struct', { a: [long, null, 1.5, true, { b: {} }] }, true],
-    ['StringValue', long, true],
-    ['BytesValue', btoa(long), true],
-    ['FieldMask', `aB,${long}`, true],
+    ['Struct', { a: [long, null, 1.5, true, { b: {} }] }, false],
+    ['StringValue', long, false],
+    ['BytesValue', btoa(long), false],
+    ['FieldMask', `aB,${long}`, false],
     ['Struct', { a: [null] }, false],
     ['NullValue', null, false],
     ['FloatValue', 19.9, false],
@@ -302,6 +302,34 @@ describe('the standard form', () => {
     const decoded = step(encode(JSON.stringify({ data })));
     expect(standardOf(decoded)).toEqual({ data });
     expect(decoded.standard !== undefined).toBe(hasTwoForms);
+  });
+
+  it.each([
+    ['Struct', '0a 07 0a 01 61 12 02 08 00', { a: null }],
+    ['Struct', '0a 05 0a 01 61 12 00', { a: null }],
+    ['Struct', '0a 0f 0a 09 5f5f70726f746f5f5f 12 02 20 01', JSON.parse('{"__proto__":true}')],
+    ['ListValue', '0a 09 11 000000000000f87f', ['NaN']],
+    ['Value', '20 01 1a 01 61', 'a'],
+    ['Value', '1a 01 61 20 01', true],
+    ['StringValue', '0a 04 efbbbf 61', '\ufeffa'],
+    ['StringValue', '', ''],
+    ['BytesValue', '0a 01 ff', '/w=='],
+    ['Int64Value', '08 07', '7'],
+    ['FloatValue', '0d 33339f41', 19.9],
+    ['Timestamp', '08 01', '1970-01-01T00:00:01Z'],
+    ['Duration', '08 01', '1s'],
+    ['FieldMask', '0a 03 61 5f 62', 'aB'],
+  ])('of %s is the default form on both sides of 4 KiB (%#)', async (type, digits, data) => {
+    const { step } = await eventWith(type);
+    const value = hex(digits);
+    for (const size of [4096, 4097]) {
+      const unknownField = protobuf.Writer.create()
+        .uint32(0x7a)
+        .bytes(Buffer.alloc(size - value.length - 3));
+      const padded = Buffer.concat([value, unknownField.finish()]);
+      const decoded = step(protobuf.Writer.create().uint32(0).uint32(0x0a).bytes(padded).finish());
+      expect([padded.length, decoded.body.toString()]).toEqual([size, JSON.stringify({ data })]);
+    }
   });
 
   it('does not exist for an Any of an unknown type', async () => {
@@ -327,5 +355,18 @@ it.each([
     const { decode } = await codecOf(type, schema);
     expect(() => decode(hex(data.replace('??', '61 e4 62')))).toThrow('not valid UTF-8');
     expect(decode(hex(data.replace('??', 'ef bf bd')))).toContain('\ufffd');
+  },
+);
+
+it.each(['{"a":"_"}', '\ufeff["_"]', '"_"', ' \t{"a":"_"}\r\n'])(
+  'takes the JSON %j on both sides of the size up to which it is parsed',
+  async (form) => {
+    const { decode } = await codecOf('JSON', true);
+    const json = form.replace('\ufeff', '');
+    for (const size of [256 * 1024, 256 * 1024 + 1]) {
+      const text = form.replace('_', 'x'.repeat(size - json.length + 1));
+      expect(decode(Buffer.from(text))).toHaveLength(size);
+      expect(() => decode(Buffer.from(text.replace(/["\]}\s]+$/, 'xxxx')))).toThrow('not JSON');
+    }
   },
 );

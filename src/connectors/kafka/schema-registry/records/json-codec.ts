@@ -20,7 +20,7 @@ export function jsonCodec(parsed: ParsedJsonSchema): Codec {
       const body = payload.toString('utf8', 0, 3) === '\ufeff' ? payload.subarray(3) : payload;
       const isJson =
         body.length > PARSED_BYTES_MAX
-          ? looksLikeJson(body)
+          ? looksLikeJson(withoutPadding(body))
           : isUtf8(body) && readBodyJson(body.toString(), { depthMax: Infinity }) !== undefined;
       if (!isJson) throw new SchemaError('the data is not JSON');
       return { encoding: JSON_ENCODING, body, isFinal: true, recordType };
@@ -37,6 +37,12 @@ export function jsonCodec(parsed: ParsedJsonSchema): Codec {
       throw new SchemaError(`at ${error.instanceLocation}: ${error.error.replace(/\.$/, '')}`);
     },
   };
+}
+
+function withoutPadding(json: Buffer): Buffer {
+  const isContent = (byte: number): boolean =>
+    byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09;
+  return json.subarray(json.findIndex(isContent), json.findLastIndex(isContent) + 1);
 }
 
 function validateInTime(parsed: ParsedJsonSchema, value: unknown): ValidationResult {
