@@ -185,6 +185,22 @@ describe('an external registry', () => {
     await expect(source.schemaById(102)).rejects.toThrow('with status 403');
   });
 
+  it("does not take a proxy's 404 for a missing schema, whichever way a record names it", async () => {
+    const { state, settings, id } = await startTeamRegistry();
+    const source = new ExternalSource(settings, new ManualClock());
+    const guid = '9f1c2e4a-b7d8-4c6e-8a53-d0f1e2b3c4d5';
+    state.failure = 404;
+    for (const ask of [
+      () => source.schemaById(id),
+      () => source.schemaByGuid(guid),
+      async () => source.isInSubject(guid, () => true),
+      () => source.version('shared', 1),
+    ])
+      await expect(ask()).rejects.toThrow('with status 404');
+    state.failure = undefined;
+    expect(await source.schemaByGuid(guid)).toBeUndefined();
+  });
+
   it('does not take a wrong address or password for a missing schema, and shows no password', async () => {
     const { settings, id } = await startTeamRegistry();
     const ask = (changes: object) =>

@@ -39,7 +39,10 @@ const idsShape = v.array(v.object({ id: v.number(), context: v.nullish(v.string(
 /** Tells a missing subject, version or schema from a wrong address. */
 const notFoundShape = v.object({ error_code: v.picklist([40401, 40402, 40403, 40404, 40406]) });
 
-/** With access rules, some registries give these for an id that does not exist. A wrong address or revoked rights cause them too. */
+/**
+ * Some registries give these for an id that does not exist, if they have access rules or lack GUIDs. A wrong address, revoked rights
+ * or a proxy whose registry is down cause them too.
+ */
 const REFUSALS: readonly number[] = [400, 403, 404, 422];
 
 /** Reads another server with Confluent's API. It rejects with `unavailable`. */
@@ -151,8 +154,7 @@ export class ExternalSource implements SchemaSource {
   ): Promise<T | undefined> {
     const { status, body } = await this.#request(path);
     const json = isJsonTooDeep(body) ? undefined : tryParseJson(body);
-    // A registry without GUIDs does not have their route.
-    if (status === 404 && (v.is(notFoundShape, json) || path.startsWith('schemas/guids/'))) return undefined;
+    if (status === 404 && v.is(notFoundShape, json)) return undefined;
     if (status === 401) throw this.#pause('has refused the credentials');
     if (status >= 500 || status === 429) throw this.#pause(`has answered with status ${status}`);
     if (REFUSALS.includes(status) && path.startsWith('schemas/')) {
