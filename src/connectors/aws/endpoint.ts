@@ -21,6 +21,7 @@ import {
 } from './requests/refused-sends.js';
 import { replyServiceError } from './requests/service-errors.js';
 import type { BatchResult } from './shared/calls/batch.js';
+import { refuseIfUnserved } from './requests/unserved.js';
 import { Signers } from './requests/signers.js';
 import { Calls } from './requests/calls.js';
 import { replyJsonError, SqsJsonRequest } from './requests/protocols/json.js';
@@ -151,7 +152,7 @@ export class AwsEndpoint implements CallHost {
       if (request.send !== undefined) reportRefusedRequest(request.send, caught);
       if (droppedByFault(exchange, caught)) return;
       this.#countFault(exchange);
-      request.refuse(caught);
+      if (request instanceof LazyServiceRequest || !refuseIfUnserved(exchange)) request.refuse(caught);
     }
   }
 
@@ -207,6 +208,7 @@ export class AwsEndpoint implements CallHost {
     const context = this.#contextOf(exchange);
     const addressed = this.#services.lazy.serviceFor(exchange);
     this.#countFault(exchange);
+    if (addressed === undefined && refuseIfUnserved(exchange)) return;
     if (addressed !== undefined) replyServiceError(exchange, addressed.api, error, context.requestId);
     else if (exchange.header('x-amz-target') === undefined) replyQueryError(context, error, service);
     else replyJsonError(context, error);

@@ -108,4 +108,36 @@ describe('a call to another AWS service', () => {
     }
     expect(logged.filter((line) => line.includes("'s3'"))).toHaveLength(1);
   });
+
+  it.each(['true', 'false'])('can be read by its SDK, with LOCALSTACK_ENABLE=%s', async (enable) => {
+    const { url } = await startDev({ CONNECTORS_AWS_LOCALSTACK_ENABLE: enable });
+    const rpc = { 'smithy-protocol': 'rpc-v2-cbor' };
+    const cbor = { ...rpc, 'content-type': 'application/cbor' };
+    const form = { 'content-type': 'application/x-www-form-urlencoded' };
+    const multiRegion = {
+      authorization: 'AWS4-ECDSA-P256-SHA256 Credential=a/20260101/s3/aws4_request, Signature=0',
+    };
+    const [inCbor, inJson] = ['\xa2y\0\x06__typey\0\x12UnsupportedService', '{"__type":"UnsupportedService"'];
+    const calls = [
+      ['/service/AWSEventsV2/operation/ListEventBuses', { ...signedFor('events'), ...cbor }, '', inCbor],
+      ['/service/AmazonSQS/operation/ListQueues', { ...signedFor('sqs'), ...cbor }, '', inCbor],
+      ['/service/Granite/operation/ListMetrics', { ...signedFor('monitoring'), ...rpc }, '', inCbor],
+      ['/service/Identity/operation/SignUp', cbor, '', inCbor],
+      ['/2015-03-31/functions', signedFor('lambda'), '', inJson],
+      ['/client/register', { 'content-type': 'application/json' }, '{}', inJson],
+      ['/bucket/key', multiRegion, '', '<Error><Code>UnsupportedService'],
+      [
+        '/',
+        { ...signedFor('ec2'), ...form },
+        'Action=DescribeRegions&Version=2016-11-15',
+        '<Response><Errors>',
+      ],
+    ] as const;
+    for (const [path, headers, body, start] of calls) {
+      const response = await fetch(url('aws', path), { method: 'POST', headers, body: Buffer.from(body) });
+      const answer = Buffer.from(await response.arrayBuffer()).toString('latin1', 0, start.length);
+      expect([path, response.status, answer]).toEqual([path, 400, start]);
+      expect(response.headers.get('smithy-protocol')).toBe(start === inCbor ? 'rpc-v2-cbor' : null);
+    }
+  });
 });

@@ -32,6 +32,9 @@ describe('the endpoint for other services', () => {
       ['POST /bucket', { 'content-type': 'multipart/form-data; boundary=x' }, '--x--'],
       ['POST /bucket/key?uploads', {}],
       ['POST /', { 'x-amz-target': 'DynamoDB_20120810.ListTables' }, '{}'],
+      ['POST /service/AWSEventsV2/operation/A', { ...signedFor('events'), 'smithy-protocol': 'rpc-v2-cbor' }],
+      ['POST /service/Unsigned/operation/A', { 'smithy-protocol': 'rpc-v2-cbor' }],
+      ['POST /', { ...signedFor('events'), 'x-amz-target': 'AWSEventsV2.A' }, '{}'],
       ['POST /', { ...signedFor('iam'), ...FORM }, 'Action=ListRoles'],
       ['POST /', { ...signedFor('sts'), ...FORM }, 'Action=AssumeRole&Version=2011-06-15'],
     ];

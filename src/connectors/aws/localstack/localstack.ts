@@ -5,13 +5,16 @@ import type { HeadRequest } from '../../../transport/http/head-step.js';
 import { noteOnRunningScript, type InitProgress } from '../../kit/lifetime.js';
 import type { AwsConfig } from '../config/config.js';
 import { pathOf } from '../wire/request.js';
-import { refuseService, serviceOf } from './service-refusal.js';
-import { LAZY_SERVICES } from '../requests/lazy-services.js';
+import {
+  FORWARDING_ADVICE as ADVICE,
+  refuseService,
+  SERVED,
+  serviceOf,
+  unsupportedServiceText,
+} from './service-refusal.js';
 
 const PREFIX = '/_localstack/';
 const MESSAGING: readonly string[] = ['sns', 'sqs'];
-const LAZY = Object.values(LAZY_SERVICES).flatMap(({ api }) => api?.name ?? []);
-export const SERVED: readonly string[] = [...MESSAGING, 'sts', ...LAZY];
 const EDITION = 'community';
 const SCRIPT_STATES = {
   waiting: 'UNKNOWN',
@@ -28,7 +31,6 @@ const USUAL_OTHERS: readonly string[] = (
 ).split(' ');
 /** A script that is still running after this many health checks may be waiting for a service. */
 const HEALTH_CHECKS_BEFORE_WARNING = 10;
-const ADVICE = 'CONNECTORS_AWS_OTHER_SERVICES_URL to an endpoint that has it, such as moto';
 
 /** The endpoint that gets the requests for other services. */
 interface OtherEndpoint {
@@ -99,7 +101,7 @@ export class LocalStack {
     }
     const message = SERVED.includes(service)
       ? `The service '${service}' is not enabled, because SERVICES does not list it. Add it there.`
-      : `Polymq does not support the service '${service}'. Set ${ADVICE}.`;
+      : unsupportedServiceText(service);
     if (this.#logged.size < LOGGED_SERVICES_MAX && !this.#logged.has(service)) {
       this.#logged.add(service);
       this.#context.log.warn(message);

@@ -1,5 +1,6 @@
 import type { HeadRequest } from '../../../transport/http/head-step.js';
-import { credentialOf } from '../wire/request.js';
+import { LAZY_SERVICES } from '../requests/lazy-services.js';
+import { credentialOf, pathOf } from '../wire/request.js';
 import { escapeXml } from '../wire/xml.js';
 
 /** LocalStack answers 501, but several SDKs retry every status from 500 up. */
@@ -8,18 +9,48 @@ const SERVICE_NAME = /^[\w.-]{1,64}$/;
 /** The services with XML errors whose requests are not forms. */
 const REST_XML: readonly string[] = ['route53', 'cloudfront'];
 
-/** The AWS service that a request is for, in lower case. Undefined when its headers and URL do not tell. */
+/** The path of a request in Smithy's RPC protocols. */
+const RPC_PATH = /\/service\/([\w.]{1,64})\/operation\/\w+$/;
+const LAZY = Object.values(LAZY_SERVICES).flatMap(({ api }) => api?.name ?? []);
+/** The signing names of the services that Polymq has. */
+export const SERVED: readonly string[] = ['sns', 'sqs', 'sts', ...LAZY];
+
+/**
+ * The AWS service that a request is for, in lower case. Undefined when its headers and URL do not tell. Another API or protocol that
+ * is signed with the name of a served one gets a name of its own, such as `events/AWSEventsV2`.
+ */
 export function serviceOf(request: HeadRequest): string | undefined {
   const target = request.header('x-amz-target');
+  if (request.header('smithy-protocol') !== undefined) {
+    const api = RPC_PATH.exec(pathOf(request.url))?.[1] ?? 'rpc-v2';
+    const signed = signingNameOf(request);
+    return signed === undefined ? api : SERVED.includes(signed) ? `${signed}/${api}` : signed;
+  }
   if (target?.startsWith('AmazonSQS.') === true) return 'sqs';
   if (target?.startsWith('AWSEvents.') === true) return 'events';
+  const signed = signingNameOf(request);
+  const api = target?.split(/[._]/, 1)[0] ?? '';
+  if (!SERVICE_NAME.test(api)) return signed;
+  return signed === 'events' ? `${signed}/${api}` : (signed ?? api.toLowerCase());
+}
+
+function signingNameOf(request: HeadRequest): string | undefined {
   const authorization = request.header('authorization');
   // Only S3 has this form of signature version 2.
   if (authorization?.startsWith('AWS ') === true) return 's3';
   const queryAt = request.url.indexOf('?');
   const query = queryAt < 0 ? undefined : new Map(new URLSearchParams(request.url.slice(queryAt)));
-  const name = credentialOf(authorization, query)[3] ?? target?.split(/[._]/, 1)[0] ?? '';
+  const scope = credentialOf(authorization, query);
+  // The scope of a multi-region signature has no region.
+  const name = (scope[3] === 'aws4_request' ? scope[2] : scope[3]) ?? '';
   return SERVICE_NAME.test(name) ? name.toLowerCase() : undefined;
+}
+
+export const FORWARDING_ADVICE = 'CONNECTORS_AWS_OTHER_SERVICES_URL to an endpoint that has it, such as moto';
+
+export function unsupportedServiceText(service: string | undefined): string {
+  const name = service === undefined ? 'this service' : `the service '${service}'`;
+  return `Polymq does not support ${name}. Set ${FORWARDING_ADVICE}.`;
 }
 
 /** Answers with an error in the format that the service's clients parse. */
@@ -35,8 +66,14 @@ export function serviceErrorOf(
   code = 'UnsupportedService',
 ): readonly [headers: readonly string[], body: string | Buffer] {
   const [type, body] = errorOf(request, service, message, code);
-  const protocol = request.header('smithy-protocol') === undefined ? [] : ['smithy-protocol', 'rpc-v2-cbor'];
+  const rpc = rpcFormatOf(request);
+  const protocol = rpc === undefined ? [] : ['smithy-protocol', `rpc-v2-${rpc}`];
   return [['Content-Type', type, 'x-amzn-ErrorType', code, ...protocol], body];
+}
+
+function rpcFormatOf(request: HeadRequest): 'cbor' | 'json' | undefined {
+  const protocol = request.header('smithy-protocol');
+  return protocol === undefined ? undefined : protocol.endsWith('json') ? 'json' : 'cbor';
 }
 
 function errorOf(
@@ -46,22 +83,25 @@ function errorOf(
   code: string,
 ): readonly [string, string | Buffer] {
   const type = request.header('content-type') ?? '';
+  const error = { __type: code, message };
+  // An operation without input has no content type.
+  if (rpcFormatOf(request) === 'cbor') return ['application/cbor', cborOf(error)];
   const fields = `<Code>${code}</Code><Message>${escapeXml(message)}</Message>`;
   if (service === 's3') return ['application/xml', `<Error>${fields}</Error>`];
   if (service === 'ec2')
     return ['text/xml', `<Response><Errors><Error>${fields}</Error></Errors></Response>`];
   if (type.includes('x-www-form-urlencoded') || /[?&]Action=/.test(request.url) || REST_XML.includes(service))
     return ['text/xml', `<ErrorResponse><Error><Type>Sender</Type>${fields}</Error></ErrorResponse>`];
-  const error = { __type: code, message };
   if (type.includes('cbor')) return [type, cborOf(error)];
   return [type.startsWith('application/x-amz-json') ? type : 'application/json', JSON.stringify(error)];
 }
 
-/** A small map of ASCII strings in CBOR (RFC 8949), each with a two-byte length. */
+/** A small map of strings in CBOR (RFC 8949), each with a two-byte length. */
 function cborOf(map: Readonly<Record<string, string>>): Buffer {
   const entries = Object.entries(map);
   const texts = entries
     .flat()
-    .flatMap((text) => [Buffer.of(0x79, text.length >> 8, text.length), Buffer.from(text)]);
+    .map((text) => Buffer.from(text))
+    .flatMap((bytes) => [Buffer.of(0x79, bytes.length >> 8, bytes.length), bytes]);
   return Buffer.concat([Buffer.of(0xa0 + entries.length), ...texts]);
 }

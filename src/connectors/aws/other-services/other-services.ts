@@ -6,7 +6,7 @@ import { within } from '../../../base/within.js';
 import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.js';
 import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { noteOnRunningScript, type InitProgress } from '../../kit/lifetime.js';
-import { serviceErrorOf, serviceOf } from '../localstack/service-refusal.js';
+import { SERVED, serviceErrorOf, serviceOf } from '../localstack/service-refusal.js';
 import { headOf } from '../requests/query-operation.js';
 import { queryRequest, pathOf, QUEUE_PATH } from '../wire/request.js';
 import { OTHER_SERVICES_LIMITS } from './limits.js';
@@ -16,7 +16,6 @@ import { Upstream } from './upstream.js';
 import { ChargedResponse } from '../../../transport/api/charged-response.js';
 import type { EndpointContext } from '../requests/context.js';
 import { isReservedPath } from '../inspection/paths.js';
-import { SERVED } from '../localstack/localstack.js';
 import type { HeadRequest } from '../../../transport/http/head-step.js';
 import { bucketOfHost } from './s3/address.js';
 

@@ -58,6 +58,10 @@ export function queryRequest(head: RequestHead, body: Buffer): QueryRequest | un
   return { protocol: 'query', service: serviceOf(head, parameters, operation), operation, parameters };
 }
 
+export function isServedVersion(version: string): boolean {
+  return [SQS_VERSION, SNS_VERSION, STS_VERSION].includes(version);
+}
+
 /** Detects the service from the API version, the signature's scope, the host, the path or the action, in that order. */
 function serviceOf(
   head: RequestHead,

@@ -7,6 +7,7 @@ import { pathOf, queryRequest, type QueryRequest } from '../../wire/request.js';
 import { writeXmlAnswer, writeXmlError } from '../../wire/xml.js';
 import { findOperation, headOf } from '../query-operation.js';
 import type { SendRequest } from '../refused-sends.js';
+import { refuseIfUnserved } from '../unserved.js';
 import {
   requestError,
   type Invocation,
@@ -58,7 +59,12 @@ export class FormRequest implements ProtocolRequest {
       const certificate = services.signing.certificateAt(pathOf(exchange.url));
       if (certificate !== undefined) exchange.reply(200, ['Content-Type', PEM_TYPE], certificate);
       else if (exchange.method === 'POST') throw missingParameter('Action');
-      else exchange.reply(404, ['Content-Type', XML_TYPE], '<UnknownOperationException/>');
+      else if (!refuseIfUnserved(exchange))
+        exchange.reply(
+          404,
+          ['Content-Type', XML_TYPE, 'x-amzn-ErrorType', 'UnknownOperationException'],
+          '<UnknownOperationException/>',
+        );
       return undefined;
     }
     const operation = findOperation(form, exchange);
