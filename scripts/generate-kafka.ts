@@ -13,7 +13,7 @@ const API_NAMES = `
   WriteTxnMarkers DescribeAcls CreateAcls DeleteAcls AlterReplicaLogDirs CreateDelegationToken RenewDelegationToken
   ExpireDelegationToken DescribeDelegationToken ElectLeaders AlterPartitionReassignments ListPartitionReassignments
   DescribeClientQuotas AlterClientQuotas DescribeUserScramCredentials AlterUserScramCredentials DescribeQuorum UpdateFeatures
-  UnregisterBroker ListConfigResources ShareGroupDescribe AddRaftVoter RemoveRaftVoter StreamsGroupDescribe
+  UnregisterBroker ListConfigResources ShareGroupHeartbeat ShareGroupDescribe AddRaftVoter RemoveRaftVoter StreamsGroupDescribe
   DescribeShareGroupOffsets AlterShareGroupOffsets DeleteShareGroupOffsets UnregisterController`
   .trim()
   .split(/\s+/);

@@ -30,15 +30,18 @@ const optionsShape = structure({
 
 type Options = v.InferOutput<typeof optionsShape>;
 
+/** A test is shown the warnings that have one of these fields. */
+const SHOWN_FIELDS = ['strictPoint', 'enforcedPoint', 'relaxedSetting', 'unsupported'];
+
 export type HostedBroker = Awaited<ReturnType<typeof startHostedBroker>>;
 
-/** Starts a test broker in this thread. Its methods take and return plain data. `warn` gets the warnings of strict mode, and those about what `serve` would refuse. */
+/** Starts a test broker in this thread. Its methods take and return plain data. `warn` gets the warnings of strict mode, and those about what `serve` would refuse or Polymq lacks. */
 export async function startHostedBroker(options: unknown, warn?: (warning: string) => void) {
   const log: Log = {
     ...silentLog,
+    child: () => log,
     warn(message, fields) {
-      if ((fields?.['strictPoint'] ?? fields?.['enforcedPoint'] ?? fields?.['relaxedSetting']) !== undefined)
-        warn?.(message);
+      if (SHOWN_FIELDS.some((name) => fields?.[name] !== undefined)) warn?.(message);
     },
   };
   const given = readOptions(options);

@@ -104,6 +104,7 @@ export const ROWS: { readonly [Name in ApiName]?: Row<Name> } = {
   UnregisterBroker: { needs: {}, request: () => ({}) },
   UnregisterController: { needs: {}, request: () => ({}) },
   UpdateFeatures: { needs: {}, request: (feature) => ({ featureUpdates: [{ feature }] }) },
+  ShareGroupHeartbeat: { needs: {}, request: (groupId) => ({ groupId }) },
   ShareGroupDescribe: { needs: {}, request: (name) => ({ groupIds: [name] }) },
   StreamsGroupDescribe: { needs: {}, request: (name) => ({ groupIds: [name] }) },
   DescribeShareGroupOffsets: { needs: {}, request: (groupId) => ({ groups: [{ groupId }] }) },

@@ -146,6 +146,7 @@ const ABSENT = [
   'UnregisterController',
   'UpdateFeatures',
   'WriteTxnMarkers',
+  'ShareGroupHeartbeat',
   'ShareGroupDescribe',
   'DescribeShareGroupOffsets',
   'AlterShareGroupOffsets',

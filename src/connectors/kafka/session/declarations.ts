@@ -112,6 +112,7 @@ export const KAFKA_RIGHTS: Readonly<Record<ApiName, RequestRights>> = {
   UnregisterController: REFUSED,
   UpdateFeatures: REFUSED,
   WriteTxnMarkers: REFUSED,
+  ShareGroupHeartbeat: REFUSED,
   ShareGroupDescribe: REFUSED,
   DescribeShareGroupOffsets: REFUSED,
   AlterShareGroupOffsets: REFUSED,

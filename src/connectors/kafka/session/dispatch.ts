@@ -14,11 +14,15 @@ import type { ProduceOutline } from '../wire/oversized-produce.js';
 import type { Connection } from './connection.js';
 import type { Handler, Handlers, OpenHandler } from './handler.js';
 import { KAFKA_RIGHTS } from './declarations.js';
+import { warnUnsupported } from './unsupported.js';
 
 /** The size of any request but Produce. Some of them wait for minutes, outside the budget for incoming requests. */
 const OTHER_REQUEST_BYTES_MAX = 16 * 2 ** 20;
 /** A request may have enough list items to name every topic and partition, and in any case this many. Its work grows with them. */
 const ELEMENTS_MIN = 60_000;
+
+/** Kafka's keys are far below this. Any other key comes from a client of another protocol. */
+const API_KEY_MAX = 255;
 
 /** A request that has been read. */
 export interface Incoming {
@@ -39,8 +43,12 @@ export function incomingOf(
     return { bytes: frame.length, isPipelined: false, run: answerBare.bind(undefined, frame, connection) };
   const { api, apiKey, apiVersion: version, correlationId, clientId, body } = readRequestHeader(frame);
   const handler = api && (handlers[api.name] as Handler<ApiName> | OpenHandler<ApiName> | undefined);
-  if (api === undefined || handler === undefined)
+  if (api === undefined || handler === undefined) {
+    const asked = `sent a request with the API key ${apiKey}, which Polymq does not support. Its connection was closed.`;
+    if (apiKey >= 0 && apiKey <= API_KEY_MAX)
+      warnUnsupported(connection, clientId ?? '', `API key ${apiKey}`, asked);
     throw new MalformedRequest(`Requests with the key ${apiKey} are not supported`);
+  }
   const [minVersion, maxVersion] = handler.versions;
   const bytes = frame.length;
   if (bytes > OTHER_REQUEST_BYTES_MAX && api.name !== 'Produce')
@@ -55,8 +63,11 @@ export function incomingOf(
     const decoded = { api, version, correlationId, clientId: clientId ?? '', request };
     return { bytes, isPipelined, run: () => run(decoded, handler, connection, shared) };
   }
-  if (api.name !== 'ApiVersions')
+  if (api.name !== 'ApiVersions') {
+    const asked = `sent version ${version} of ${api.name}, but Polymq supports only ${minVersion} to ${maxVersion}. Its connection was closed.`;
+    warnUnsupported(connection, clientId ?? '', `version of ${api.name}`, asked);
     throw new MalformedRequest(`Version ${version} of ${api.name} is not supported`);
+  }
   // The client learns from this, in the layout of version 0, which version to try next.
   const refusal = { errorCode: ErrorCode.UNSUPPORTED_VERSION, apiKeys: [{ apiKey, minVersion, maxVersion }] };
   return {

@@ -1576,6 +1576,30 @@ export const APIS: { readonly [Name in ApiName]: Api<Name> } = {
       ] },
     ],
   },
+  ShareGroupHeartbeat: {
+    key: 76, name: 'ShareGroupHeartbeat', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
+    request: [
+      { name: 'groupId', type: 'string' },
+      { name: 'memberId', type: 'string' },
+      { name: 'memberEpoch', type: 'int32' },
+      { name: 'rackId', nullableFrom: 0, default: null, type: 'string' },
+      { name: 'subscribedTopicNames', nullableFrom: 0, default: null, isArray: true, type: 'string' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+      { name: 'memberId', nullableFrom: 0, default: null, type: 'string' },
+      { name: 'memberEpoch', type: 'int32' },
+      { name: 'heartbeatIntervalMs', type: 'int32' },
+      { name: 'assignment', nullableFrom: 0, default: null, type: [
+        { name: 'topicPartitions', isArray: true, type: [
+          { name: 'topicId', type: 'uuid' },
+          { name: 'partitions', isArray: true, type: 'int32' },
+        ] },
+      ] },
+    ],
+  },
   ShareGroupDescribe: {
     key: 77, name: 'ShareGroupDescribe', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
     request: [

@@ -60,6 +60,7 @@ export interface Requests {
   UpdateFeatures: UpdateFeaturesRequest;
   UnregisterBroker: UnregisterBrokerRequest;
   ListConfigResources: ListConfigResourcesRequest;
+  ShareGroupHeartbeat: ShareGroupHeartbeatRequest;
   ShareGroupDescribe: ShareGroupDescribeRequest;
   AddRaftVoter: AddRaftVoterRequest;
   RemoveRaftVoter: RemoveRaftVoterRequest;
@@ -130,6 +131,7 @@ export interface Responses {
   UpdateFeatures: UpdateFeaturesResponse;
   UnregisterBroker: UnregisterBrokerResponse;
   ListConfigResources: ListConfigResourcesResponse;
+  ShareGroupHeartbeat: ShareGroupHeartbeatResponse;
   ShareGroupDescribe: ShareGroupDescribeResponse;
   AddRaftVoter: AddRaftVoterResponse;
   RemoveRaftVoter: RemoveRaftVoterResponse;
@@ -2328,6 +2330,38 @@ export interface ListConfigResourcesResponseConfigResource {
   readonly resourceName?: string | undefined;
   /** Versions 1+. Default 16. */
   readonly resourceType?: number | undefined;
+}
+
+export interface ShareGroupHeartbeatRequest {
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly memberEpoch: number;
+  /** Default null. */
+  readonly rackId: string | null;
+  /** Default null. */
+  readonly subscribedTopicNames: readonly string[] | null;
+}
+
+export interface ShareGroupHeartbeatResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+  /** Default null. */
+  readonly memberId?: string | null | undefined;
+  readonly memberEpoch?: number | undefined;
+  readonly heartbeatIntervalMs?: number | undefined;
+  /** Default null. */
+  readonly assignment?: ShareGroupHeartbeatResponseAssignment | null | undefined;
+}
+
+export interface ShareGroupHeartbeatResponseAssignment {
+  readonly topicPartitions?: readonly ShareGroupHeartbeatResponseTopicPartitions[] | undefined;
+}
+
+export interface ShareGroupHeartbeatResponseTopicPartitions {
+  readonly topicId?: string | undefined;
+  readonly partitions?: readonly number[] | undefined;
 }
 
 export interface ShareGroupDescribeRequest {
