@@ -17,6 +17,7 @@ describe('settings of Pub/Sub', () => {
       maxConcurrentPolls: 1024,
       pushAllow: 'public,private,loopback',
       pushAllowHttp: false,
+      acceptExports: false,
       maxSeekReplay: 1_000_000,
       keepAcked: true,
       streamCloseSeconds: 1800,

@@ -72,6 +72,12 @@ export const gcpConfigSchema = v.object({
     'pubsub',
     "With `cloudevents`, every wrapped push also has the headers of a CloudEvent, as Eventarc sends it to Google's Functions Framework.",
   ),
+  acceptExports: relaxedInDev(
+    switchSetting(
+      'Create BigQuery, Cloud Storage and Bigtable subscriptions. They keep their messages and export nothing.',
+    ),
+    true,
+  ),
   maxSeekReplay: count(
     1_000_000,
     'Maximum number of acknowledged messages that one Seek restores. If there are more, the newest are restored.',

@@ -9,6 +9,7 @@ import { SCHEMA_OPERATIONS } from './schemas/operations/index.js';
 import { SchemaStore } from './schemas/schema-store.js';
 import { checkTopicSchema, validatePublished } from './schemas/topic-schemas.js';
 import type { GcpServices } from './services.js';
+import { warnOfExport } from './subscriber/exports.js';
 import { TRANSFORM_OPERATIONS } from './transforms/operations/index.js';
 import { Sandbox } from './transforms/sandbox.js';
 import { checkTransforms } from './transforms/transform-check.js';
@@ -51,6 +52,7 @@ export class Features {
       checkPush(config.pushAllowHttp, relaxed),
       checkTransforms(this.#sandbox),
       (subscription, before) => checkSubscriptionStrictly(services, subscription, before),
+      warnOfExport(services, relaxed),
     );
     // Transforms run first, so that the schema validates what subscribers will get.
     extensions.publishSteps.push(

@@ -1,7 +1,7 @@
 import type { CoreHooks } from '../kit/core-hooks.js';
 import { GCP_VIEW } from './messages/message-events.js';
 import { GCP_PROTOCOL, translateOrigin } from './messages/message-mapping.js';
-import { DEAD_LETTER_SCHEME } from './registry/subscription-rules.js';
+import { DEAD_LETTER_SCHEME, exportsOf } from './registry/subscription-rules.js';
 import type { GcpServices } from './services.js';
 import { deadLetterRouter } from './subscriber/dead-letter-router.js';
 import { FAILURE_NAMES } from '../../transport/grpc/status-codes.js';
@@ -13,11 +13,15 @@ export function gcpHooks(services: GcpServices): CoreHooks {
   const isExactlyOnce = (name: string): boolean =>
     services.catalog.subscription(name.slice(SUBSCRIPTION_PREFIX.length))?.resource
       .enableExactlyOnceDelivery === true;
+  const isSink = (name: string): boolean => {
+    const info = services.catalog.subscription(name.slice(SUBSCRIPTION_PREFIX.length));
+    return info !== undefined && exportsOf(info.resource).length > 0;
+  };
   return {
     // Messages with an ordering key are in ordered groups, which the core knows by itself.
     channels: {
       [SUBSCRIPTION_PREFIX]: {
-        view: GCP_VIEW,
+        view: { ...GCP_VIEW, isSink },
         guaranteesOf: (name) => ({ ordered: false, exactlyOnce: isExactlyOnce(name) }),
       },
       [TOPIC_PREFIX]: { view: GCP_VIEW, guaranteesOf: () => ({ ordered: false, exactlyOnce: false }) },

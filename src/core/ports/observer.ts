@@ -210,6 +210,8 @@ export interface ProtocolView extends ProtocolTerms {
   resourceOf(channel: ChannelName): ChannelName | undefined;
   /** Says if the queues of a resource are read by the broker and not by clients. It is asked for each traced message. */
   readonly transitOf?: (resource: ChannelName) => TransitQueue | undefined;
+  /** Whether a queue keeps for inspection what the real service would pass on by itself, so that its messages are nobody's work. */
+  readonly isSink?: (resource: ChannelName) => boolean;
   /** A channel's name with its resource spelled as clients spell it. Absent: channel names have that spelling. */
   readonly decodedNameOf?: (channel: ChannelName) => string;
   /** A message group as clients name it, from the part of its channel after the separator. Absent: that part itself. */

@@ -618,6 +618,7 @@ export interface TestBrokerConfig {
               readonly pushAllow?: string | undefined;
               readonly pushAllowHttp?: boolean | undefined;
               readonly pushFormat?: 'pubsub' | 'cloudevents' | undefined;
+              readonly acceptExports?: boolean | undefined;
               readonly maxSeekReplay?: number | undefined;
               readonly keepAcked?: boolean | undefined;
               readonly streamCloseSeconds?: number | undefined;

@@ -49,8 +49,8 @@ resource "google_pubsub_topic" "topic" {
 }
 ${subscriptions('pull', '')}
 ${subscriptions('push', PUSH)}
-${subscriptions('bigquery', 'bigquery_config {}')}
-${subscriptions('cloud_storage', 'cloud_storage_config {}')}
+${subscriptions('bigquery', `bigquery_config { table = ${field('table')} }`)}
+${subscriptions('cloud_storage', `cloud_storage_config { bucket = ${field('bucket')} }`)}
 locals { subscriptions = concat(values(google_pubsub_subscription.push_subscriptions), values(google_pubsub_subscription.pull_subscriptions)) }
 output "topic" { value = var.create_topic ? var.topic : "" }
 output "id" { value = var.create_topic ? google_pubsub_topic.topic[0].id : "" }

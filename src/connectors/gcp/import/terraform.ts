@@ -18,7 +18,7 @@ import {
   type Collection,
 } from '../names/resource-names.js';
 import { checkPush } from '../push/push-endpoint.js';
-import { checkSubscription } from '../registry/subscription-rules.js';
+import { checkSubscription, EXPORTS } from '../registry/subscription-rules.js';
 import { checkTopic } from '../registry/topic-rules.js';
 import { compileRequested } from '../schemas/problems.js';
 import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
@@ -59,6 +59,7 @@ const SUBSCRIPTION: Fields = {
   },
 };
 
+const ACCEPT_EXPORTS = 'connectors.pubSub.acceptExports';
 const WITHOUT_EFFECT = /^(project|deletion_policy)$/;
 const camelCase = (name: string): string => name.replace(/_(\w)/g, (_, char: string) => char.toUpperCase());
 
@@ -151,12 +152,10 @@ class Plan {
 
   subscription(resource: TerraformResource): void {
     const { name, project, full } = this.#identify(resource, 'subscriptions', checkNewSubscriptionId);
-    for (const destination of ['bigquery_config', 'cloud_storage_config', 'bigtable_config'])
-      if (resource.blocks(destination).length > 0)
-        notKnown(`Polymq does not export messages to other products (${destination})`);
+    const exports = this.#exportsOf(resource);
     const written = resource.required('topic');
     const topic = written.includes('/') ? written : `projects/${project}/topics/${written}`;
-    const needed = filled({ filter: resource.text('filter'), ...transformsOf(resource) });
+    const needed = { ...filled({ filter: resource.text('filter'), ...transformsOf(resource) }), ...exports };
     const topics = [topic];
     const fields = accepted(resource, SUBSCRIPTION, needed, (all) => {
       const subscription = fromJson(SubscriptionSchema, all as JsonObject);
@@ -176,6 +175,25 @@ class Plan {
       topic: topic.replace(`projects/${project}/topics/`, ''),
       ...fields,
     });
+    if (Object.keys(exports).length > 0 && this.#options.isOn === undefined)
+      this.#notes.push(
+        `${resource.place}: nothing is exported, and \`polymq serve\` needs ${ACCEPT_EXPORTS} to create this subscription`,
+      );
+  }
+
+  /** Only the name of the table or bucket is kept, if it is known, because the other arguments would have no effect. */
+  #exportsOf(resource: TerraformResource): Table {
+    const entries = EXPORTS.flatMap(({ key, field, target }) => {
+      const [block] = resource.blocks(field);
+      if (block === undefined) return [];
+      if (this.#options.isOn?.(ACCEPT_EXPORTS) === false)
+        notKnown(
+          `Polymq does not export messages to other products (${field}), and ${ACCEPT_EXPORTS} is off`,
+        );
+      const config = filled({ [target]: orElse(() => block.text(target)) });
+      return [[key, config] as const];
+    });
+    return Object.fromEntries(entries);
   }
 
   finish(): ImportedFile {

@@ -36,6 +36,15 @@ const ATTEMPTS_MAX = 100;
 /** Scheme of the routes of this connector's dead letters; what follows it is the subscription's id. */
 export const DEAD_LETTER_SCHEME = 'gcp';
 
+/** The products to which Google can export a subscription's messages. `target` is the field that names the place. */
+export const EXPORTS = [
+  { key: 'bigqueryConfig', field: 'bigquery_config', product: 'BigQuery', target: 'table' },
+  { key: 'cloudStorageConfig', field: 'cloud_storage_config', product: 'Cloud Storage', target: 'bucket' },
+  { key: 'bigtableConfig', field: 'bigtable_config', product: 'Bigtable', target: 'table' },
+] as const;
+
+export type Export = (typeof EXPORTS)[number];
+
 /** Checks a subscription that is about to be stored; throws `invalid-argument`. */
 export function checkSubscription(subscription: Subscription): void {
   checkDestination(subscription);
@@ -51,15 +60,17 @@ export function checkSubscription(subscription: Subscription): void {
   compileFilter(subscription.filter);
 }
 
-/** Rejects unsupported delivery options instead of ignoring them. */
+export function exportsOf(subscription: Subscription): readonly Export[] {
+  return EXPORTS.filter(({ key }) => subscription[key] !== undefined);
+}
+
 function checkDestination(subscription: Subscription): void {
-  for (const [name, value] of [
-    ['bigquery_config', subscription.bigqueryConfig],
-    ['cloud_storage_config', subscription.cloudStorageConfig],
-    ['bigtable_config', subscription.bigtableConfig],
-  ] as const) {
-    if (value !== undefined) throw invalidArgument(`Export to other products (${name}) is not supported.`);
-  }
+  const exports = exportsOf(subscription).map(({ field }) => field);
+  const destinations = isPush(subscription) ? ['push_config', ...exports] : exports;
+  if (destinations.length > 1)
+    throw invalidArgument(`A subscription can have only one of ${destinations.join(' and ')}.`);
+  if (exports.length > 0 && subscription.enableExactlyOnceDelivery)
+    throw invalidArgument('Exactly-once delivery is not available for export subscriptions.');
   if (isPush(subscription) && subscription.enableExactlyOnceDelivery) {
     throw invalidArgument('Exactly-once delivery is not available for push subscriptions.');
   }

@@ -2,7 +2,7 @@ import { expiryTime } from '../../../base/expiry.js';
 import { GCP_LIMITS } from '../config.js';
 import { durationMs } from '../requests/durations.js';
 import { ACTIVITY_KIND, type SubscriptionInfo } from '../registry/records.js';
-import { isPush } from '../registry/subscription-rules.js';
+import { exportsOf, isPush } from '../registry/subscription-rules.js';
 import type { GcpServices } from '../services.js';
 import { subscriptionTarget } from '../requests/routing.js';
 import { removalOf } from './subscription-changes.js';
@@ -80,7 +80,9 @@ export class Expiration {
       const noted = this.#noted(info);
       const used = Math.max(
         noted,
-        isPush(info.resource) ? now : subscriptions.usedAt(info.id, now),
+        isPush(info.resource) || exportsOf(info.resource).length > 0
+          ? now
+          : subscriptions.usedAt(info.id, now),
         lastUsedAt(broker, subscriptionChannel(info.id), now),
       );
       if (

@@ -16,6 +16,7 @@ import { subscriptionChannel } from '../names/resource-names.js';
 import { redirection } from '../requests/declarations.js';
 import type { GcpServices } from '../services.js';
 import { type Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { requireAcceptedExport } from './exports.js';
 
 /** The changes that remove a subscription with its queue, activity record and policy. */
 export function removalOf(broker: Broker, { id, version }: SubscriptionInfo): readonly Change[] {
@@ -40,6 +41,7 @@ export async function storeSubscription(
   const broker = catalog.grants.toManage(client, 'queue', subscriptionChannel(info.id));
   const { id, version, record, resource } = info;
   requireNeeds(client, redirection, { projects: catalog.projects, wanted: changed, current: resource });
+  requireAcceptedExport(services, changed, resource);
   checkSubscription(changed);
   const deadLetterTopic = changed.deadLetterPolicy?.deadLetterTopic;
   // Only a changed dead-letter topic must exist. The name of a deleted one may stay.

@@ -8,6 +8,7 @@ import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { requireAccess } from '../../requests/access.js';
 import type { GcpServices } from '../../services.js';
 import type { Subscription } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { requireAcceptedExport } from '../exports.js';
 import { withTopicRetention } from '../subscription-view.js';
 import { subscriptionCreation } from '../subscription-creation.js';
 
@@ -28,6 +29,7 @@ export async function createSubscription(
   // A name that the server chose has not been checked yet.
   if (request.name === '')
     requireAccess({ client, projects: catalog.projects }, 'createSubscription', { ...request, name });
+  requireAcceptedExport(services, request, undefined);
   checkSubscription(request);
   const topic = catalog.requireTopic(request.topic);
   const { deadLetterPolicy } = request;
