@@ -14,6 +14,7 @@ const GROUPS = {
     settings: 'scripts/write-configuration-page.ts',
     openapi: 'scripts/write-openapi.ts',
     limits: 'scripts/write-limits-page.ts',
+    checks: 'test/interop/test-kit/resources/write-table.ts',
     kafka: 'scripts/generate-kafka.ts',
     pubsub: 'scripts/generate-pubsub-protos.ts',
     native: 'scripts/write-native-descriptors.ts',

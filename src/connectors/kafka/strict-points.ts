@@ -11,6 +11,7 @@ export const KAFKA_POINTS = strictPoints('Kafka', {
   },
   'kafka-auto-creation': {
     level: 'optional',
+    isRoutine: true,
     rule: 'The Metadata request that creates a topic gets the retriable error `UNKNOWN_TOPIC_OR_PARTITION`. The next one finds the topic.',
     otherwise: 'The first request finds it, so a client needs no retry.',
     source: "Kafka's `AutoTopicCreationManager`",

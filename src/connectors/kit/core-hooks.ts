@@ -1,4 +1,5 @@
 import type { Gatekeeper, RegistryRule } from '../../core/access/gatekeeper.js';
+import type { ChannelName } from '../../core/channel-name.js';
 import type { Faults } from '../../core/faults/faults.js';
 import type { Translator } from '../../core/message.js';
 import type { DeliveryGuarantees, ErrorChoices, FaultKind } from '../../core/ports/faults.js';
@@ -66,10 +67,13 @@ export function installHooks(
     if (gate.enabled && described.hasPrivateQueues === true)
       events.ownerOf = (name) => broker.queueStats(name)?.settings.owner;
     if (described.findConsumers !== undefined) faults?.consumers.describe(owns, described.findConsumers);
-    // A pattern stands for any of the prefix's channels.
+    // A pattern stands for any of the prefix's channels, and a name that does not exist yet will be one of them.
+    const mayOwn = (name: string): boolean =>
+      owns(name) ||
+      (broker.queueStats(name as ChannelName) ?? broker.logStats(name as ChannelName)) === undefined;
     faults?.describe(
       one.prefix,
-      (name) => (name.includes('*') || owns(name) ? described.guaranteesOf(name) : undefined),
+      (name) => (name.includes('*') || mayOwn(name) ? described.guaranteesOf(name) : undefined),
       described.logFaultKinds,
     );
   }

@@ -98,8 +98,10 @@ export class Duplicates {
     const { core, scope, marks } = this.#parts;
     const reasons = new Map<number, string>();
     const { name, deleted } = groupedQueue.base;
-    if (deleted || scope.guaranteesOf(name).exactlyOnce || placeOf(core, groupedQueue.base) === undefined)
-      return reasons;
+    const place = placeOf(core, groupedQueue.base);
+    if (deleted || scope.guaranteesOf(name).exactlyOnce || place === undefined) return reasons;
+    // The broker would pass the message on only once, so the fault acts on the forwarded copy.
+    if (place.view.transitOf?.(place.resource) === 'forwarding') return reasons;
     const repeated = new Set<Queue>();
     for (const slot of slots) {
       const queue = core.queues.queueOf(slot);

@@ -33,6 +33,8 @@ export class EnqueueFaults {
   readonly #lastDelayed = new WeakMap<Queue, Held>();
   /** For each queue, the message that waits to be overtaken. */
   readonly #reordered = new WeakMap<Queue, Held>();
+  /** For each queue, the message whose injected delay ends last, among those that their senders have not delayed. */
+  readonly #longestDelayed = new WeakMap<Queue, Held>();
 
   constructor(parts: MessageFaultParts) {
     this.#parts = parts;
@@ -55,6 +57,12 @@ export class EnqueueFaults {
     return until !== undefined && this.#parts.marks.find(slot)?.heldUntil === until;
   }
 
+  /** The fault that keeps a message of this queue from being ready, if one does. */
+  holdOn(queue: Queue): 'reorder' | 'delay' | undefined {
+    if (this.#stillHeld(this.#reordered.get(queue)) !== undefined) return 'reorder';
+    return this.#stillHeld(this.#longestDelayed.get(queue)) === undefined ? undefined : 'delay';
+  }
+
   #delay(queue: Queue, slot: number, keepsOrder: boolean): void {
     const { core, marks, reports } = this.#parts;
     const now = core.clock.now();
@@ -69,6 +77,9 @@ export class EnqueueFaults {
     // A message that its sender delayed has left the order of a plain queue, so nothing waits for it.
     if (keepsOrder && (ownDelayEnd === undefined || queue.isOrdered)) this.#lastDelayed.set(queue, held);
     if (until <= dueAt) return;
+    const { base } = queue.groupedQueue;
+    if (ownDelayEnd === undefined && until >= (this.#stillHeld(this.#longestDelayed.get(base))?.until ?? 0))
+      this.#longestDelayed.set(base, held);
     const reason =
       rule?.describe(`the message is held back for ${delayMs} ms`) ??
       'the message waits for an earlier one that an injected delay holds back, because the order must be kept';

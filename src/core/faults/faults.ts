@@ -136,6 +136,12 @@ export class Faults {
     );
   }
 
+  /** The fault that keeps a message of a queue from being ready, if one does. It may have been removed since. */
+  holdOn(name: ChannelName): 'reorder' | 'delay' | undefined {
+    const queue = this.#core.queues.byName.get(name);
+    return queue && this.#enqueues.holdOn(queue.groupedQueue.base);
+  }
+
   list(): Fault[] {
     return this.#rules.all.map((rule) => rule.view());
   }

@@ -10,6 +10,8 @@ export interface StrictPoint {
    * so `all` leaves it out too.
    */
   readonly level?: 'optional' | 'warning';
+  /** Correct clients meet it too, and carry on by themselves. When it is enforced, only the log names it, and no test is warned. */
+  readonly isRoutine?: boolean;
   /** What strict mode requires. */
   readonly rule: string;
   /** What happens without strict mode. */

@@ -96,13 +96,13 @@ export class StrictMode {
     return this.enforces(point) ? ` (strict point ${point.name})` : '';
   }
 
-  /** Some protocols have no text in their errors, and some clients hide it, so the log names each point that takes effect, once. Returns what it has logged. */
-  #announce({ name }: StrictPoint, problem: string): readonly string[] {
+  /** Some protocols have no text in their errors, and some clients hide it, so the log names each point that takes effect, once. Returns the warning for tests. */
+  #announce({ name, isRoutine = false }: StrictPoint, problem: string): readonly string[] {
     if (this.#announced.has(name)) return [];
     this.#announced.add(name);
     const warning = `${cut(problem)} Strict mode enforces this. STRICT_POINTS=-${name} turns it off.`;
-    this.#log.warn(warning, { enforcedPoint: name });
-    return [warning];
+    this.#log.warn(warning, isRoutine ? { routinePoint: name } : { enforcedPoint: name });
+    return isRoutine ? [] : [warning];
   }
 
   #warn(row: StrictPoint, resource: string, problem: string): string {

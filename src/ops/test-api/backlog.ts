@@ -1,4 +1,5 @@
 import type { OpenBroker } from '../../core/broker-types.js';
+import type { Faults } from '../../core/faults/faults.js';
 import type { MessageEvent, MessageEventKind } from '../../core/ports/observer.js';
 import { RecentIds } from '../trace/recent-ids.js';
 import type { Tracer } from '../trace/tracer.js';
@@ -21,7 +22,7 @@ export interface BusyQueue {
   readonly channel: string;
   readonly ready: number;
   readonly inFlight: number;
-  /** For a log: the reader that has `ready` messages left, as a sentence fragment. */
+  /** What is left to do, as a sentence fragment, where the counts do not say it: for a log, which reader has `ready` messages left. */
   readonly lag?: string;
 }
 
@@ -31,8 +32,8 @@ export class Backlog {
   readonly #tracer: Tracer;
   /** The queues and logs that had messages at the start, which no event has reported. */
   #untraced: ReadonlySet<string>;
-  /** The ways that dead letters have taken, as source and target. */
-  #deadLetterWays = new RecentIds<true>();
+  /** By source and target: how many dead letters are on their way from a queue. Other messages may take the same way. */
+  #deadLetterWays = new RecentIds<number>();
   /** The numbers of the publishes with which dead letters reached a topic. */
   #deadLetterPublications = new RecentIds<true>();
   readonly #deadLetterQueues = new Set<string>();
@@ -55,20 +56,13 @@ export class Backlog {
     return [...this.#untraced];
   }
 
-  observe({
-    event,
-    resource,
-    source,
-    target,
-    queueSlot,
-    publication,
-    messageId,
-    isSideCopy,
-  }: MessageEvent): void {
-    if (event === 'dead-lettered' && target !== undefined)
-      this.#deadLetterWays.set(`${resource} ${target}`, true);
-    const isDeadLetter =
-      source !== undefined && (isSideCopy ?? this.#followsDeadLetter(source, resource, publication));
+  observe(observed: MessageEvent): void {
+    const { event, resource, target, queueSlot, publication, messageId } = observed;
+    if (event === 'dead-lettered' && target !== undefined && isFromQueue(observed)) {
+      const way = `${resource} ${target}`;
+      this.#deadLetterWays.set(way, (this.#deadLetterWays.get(way) ?? 0) + 1);
+    }
+    const isDeadLetter = this.#endsDeadLetterWay(observed) || observed.isSideCopy === true;
     if (event === 'published' && isDeadLetter) this.#deadLetterPublications.set(String(publication), true);
     if (queueSlot === undefined) {
       const isBulkRemoval = messageId === '' && (event === 'purged' || event === 'dropped');
@@ -89,7 +83,7 @@ export class Backlog {
     this.#workAt = [];
   }
 
-  /** Ready messages count unless nobody reads their queue and they are known to be dead letters, or a connector's own state. */
+  /** Ready messages count unless nobody reads their queue and they are known to be dead letters, exports, or a connector's own state. */
   busyQueues(isChannel: (name: string) => boolean): readonly BusyQueue[] {
     return this.#broker.queues('').flatMap((queue) => {
       const resource = this.#tracer.resourceOf(queue);
@@ -97,9 +91,26 @@ export class Backlog {
       const stats = isChannel(channel) || isChannel(queue) ? this.#broker.queueStats(queue) : undefined;
       if (stats === undefined || stats.ready + stats.inFlight === 0) return [];
       const { ready, inFlight, consumers, waiters } = stats;
-      const isBusy =
-        inFlight + consumers + waiters > 0 || (resource !== undefined && !this.#hasOnlyDeadLetters(resource));
+      const needsReader =
+        resource !== undefined &&
+        this.#tracer.viewOf(queue).isSink?.(resource) !== true &&
+        !this.#hasOnlyDeadLetters(resource);
+      const isBusy = inFlight + consumers + waiters > 0 || needsReader;
       return isBusy ? [{ channel, ready, inFlight }] : [];
+    });
+  }
+
+  /** The queues in which a fault of this kind holds a message back. */
+  heldQueues(
+    faults: Faults,
+    kind: 'reorder' | 'delay',
+    isChannel: (name: string) => boolean,
+  ): readonly BusyQueue[] {
+    return this.#broker.queues('').flatMap((queue) => {
+      if (faults.holdOn(queue) !== kind) return [];
+      const channel = this.#tracer.resourceOf(queue) ?? queue;
+      const lag = `a ${kind} fault holds a message back. Move the clock to end that`;
+      return isChannel(channel) || isChannel(queue) ? [{ channel, ready: 0, inFlight: 0, lag }] : [];
     });
   }
 
@@ -123,13 +134,22 @@ export class Backlog {
     );
   }
 
-  #followsDeadLetter(source: string, resource: string, publication: number | undefined): boolean {
+  /** Whether it is the first event of a dead letter at its target, or that of a copy which a dead-letter topic has made. */
+  #endsDeadLetterWay({ source, resource, publication }: MessageEvent): boolean {
     const ways = this.#deadLetterWays;
     const publications = this.#deadLetterPublications;
     // Building the keys would slow every fan-out.
-    if (ways.isEmpty && publications.isEmpty) return false;
-    return ways.get(`${source} ${resource}`) ?? publications.get(String(publication)) ?? false;
+    if (source === undefined || (ways.isEmpty && publications.isEmpty)) return false;
+    const way = `${source} ${resource}`;
+    const expected = ways.get(way) ?? 0;
+    if (expected > 0) ways.set(way, expected - 1);
+    return expected > 0 || publications.get(String(publication)) === true;
   }
+}
+
+/** Whether a dead letter has left a queue, or a full queue has refused it. Those of topics and endpoints arrive as side copies. */
+function isFromQueue({ queueSlot, content, consumer }: MessageEvent): boolean {
+  return queueSlot !== undefined || (content !== undefined && consumer === undefined);
 }
 
 /** What the readers and subscribers of the chosen logs have left. */

@@ -1,6 +1,6 @@
 import { closestName } from '../../input/files/suggest.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource, ResourceRouting } from '../../connectors/kit/resources/resources.js';
+import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources/resources.js';
 import type { Broker } from '../../core/broker-api.js';
 import { isInternal, isInternalSubscriptionName, type ChannelName } from '../../core/channel-name.js';
 import { type MessageEventKind, MESSAGE_EVENT_KINDS, type ProtocolView } from '../../core/ports/observer.js';
@@ -11,7 +11,7 @@ import type { ChannelPattern } from './channel-pattern.js';
 import {
   ALL_TARGETS,
   faultTargetsAt,
-  STREAM_TARGETS,
+  LIVE_EVENT_TARGETS,
   TOPIC_TARGETS,
   type FaultTarget,
 } from './possible-faults.js';
@@ -87,7 +87,7 @@ export class ChannelMap {
         map.#names.add(channel);
         map.#consumed.add(channel);
         map.#allow(channel, LIVE_EVENTS[kind]);
-        map.#allowFaults(channel, kind === 'events' ? STREAM_TARGETS : []);
+        map.#allowFaults(channel, kind === 'events' ? LIVE_EVENT_TARGETS : []);
       }
     for (const name of [...broker.queues(''), ...broker.logs('')])
       if (!isInternal(name) && tracer.resourceOf(name) !== name) {
@@ -177,8 +177,11 @@ export class ChannelMap {
   /** For a pattern that matches no channel: those of which it is another spelling, or the queue whose message groups it matches. */
   respelled(pattern: string, isChannel: (name: string) => boolean): readonly string[] {
     if ([...this.#names].some(isChannel)) return [];
-    const { broker } = this.#sources;
+    const { broker, manager } = this.#sources;
     const sample = pattern.replaceAll('*', 'x') as ChannelName;
+    // A topic that nobody has to create exists once it has a subscriber, even one of its own name.
+    const topic = manager.find(sample);
+    if (topic?.isImplicit === true && routingOf(topic).links.length > 0) return [];
     const queue = broker.baseOf(sample);
     if (queue !== broker.resolve(sample)) return [queue];
     const meant = [...this.#prefixed.values()].filter(spellingTest(pattern, !this.isImplicitTopic(sample)));
@@ -209,21 +212,15 @@ export class ChannelMap {
   #add(resource: Resource): void {
     const { broker, manager, tracer } = this.#sources;
     const { channel, name, role, kind, usesLog } = resource;
-    const collection = manager.collection(kind);
-    const { description } = collection;
+    const { description } = manager.collection(kind);
     const routing = routingOf(resource);
     const { links, endpoints = [] } = routing;
     this.#names.add(channel);
     if (routing.isBuiltIn === true) this.#builtIn.add(channel);
     const view = tracer.viewOf(channel);
-    const events = eventsAt(resource, routing, { manager, view });
-    this.#allow(channel, events);
+    this.#allow(channel, eventsAt(resource, routing, { manager, view }));
     if (description.edge === 'route') this.#names.add(deadLetterQueueOf(name));
-    else
-      this.#allowFaults(
-        channel,
-        faultTargetsAt(resource, routing, { collection, view, isSentTo: events.includes('published') }),
-      );
+    else this.#allowFaults(channel, faultTargetsAt(resource, routing, { description, view }));
     if (role === 'route' && description.edge === undefined) this.#routers.add(channel);
     if (description.edge === undefined && name !== channel)
       this.#prefixed.set(channel, { channel, name, kind });
@@ -262,6 +259,13 @@ function eventsAt(
     if (endpoints.length > 0) return QUEUE_EVENTS;
     return links.some(({ relation }) => relation === 'dead-letter') ? ['dead-lettered'] : [];
   }
+  const isQueued = ({ relation, kind: linked }: ResourceLink): boolean => {
+    const { role: linkedRole, sources } = manager.collection(linked).description;
+    const isStored = linkedRole === 'queue' || (linkedRole === 'topic' && sources?.length === 0);
+    return relation === 'dead-letter' || (relation === 'target' && !isStored);
+  };
+  if (description.deliversToTargets === true && (endpoints.length > 0 || links.some(isQueued)))
+    return [...ROUTE_EVENTS, ...QUEUE_EVENTS];
   if (role === 'route') return ROUTE_EVENTS;
   if (role !== 'queue') {
     if (!usesLog || view.hasTopics) return TOPIC_EVENTS;
@@ -269,11 +273,6 @@ function eventsAt(
     // A stream is a log that has the kind of a queue, and gets routed messages and dead letters as a queue does.
     return description.role === 'queue' ? [...LOG_EVENTS, 'dropped', 'dead-lettered'] : LOG_EVENTS;
   }
-  const others = manager.kinds.map((other) => ({ other, ...manager.collection(other).description }));
-  const isSubscription = others.some(
-    (one) => one.role === 'topic' && description.linksTo.includes(one.other),
-  );
-  if (isSubscription) return [...QUEUE_EVENTS, 'filtered'];
-  const canSubscribe = others.some(({ edge, linksTo }) => edge === 'subscription' && linksTo.includes(kind));
-  return canSubscribe ? MESSAGE_EVENT_KINDS : [...QUEUE_EVENTS, 'published'];
+  const { sources = ['clients'] } = description;
+  return [...QUEUE_EVENTS, ...sources.map((source) => (source === 'clients' ? 'published' : 'filtered'))];
 }

@@ -1,11 +1,11 @@
 // The checks and faults whose channel leaves them without effect. Each function returns its warnings, or throws in strict mode.
-import { CALL_FAULT_KINDS, FAULT_OPERATIONS, type FaultInput } from '../../core/ports/faults.js';
+import type { FaultInput } from '../../core/ports/faults.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
 import { ARRIVAL_EVENTS } from '../trace/arrivals.js';
 import type { TracedEvent, TraceStore } from '../trace/store.js';
 import type { ChannelMap } from './channel-map.js';
 import type { ChannelPattern } from './channel-pattern.js';
-import type { FaultTarget } from './possible-faults.js';
+import { FAULT_TARGETS, targetsNeededBy } from './possible-faults.js';
 import { TEST_KIT_POINTS } from './strict-points.js';
 
 /** Channels that a warning lists. */
@@ -52,25 +52,23 @@ export function checkApplicable(
 }
 
 function whyInapplicable(
-  { kind, operation }: FaultInput,
+  fault: FaultInput,
   pattern: ChannelPattern,
   channels: ChannelMap,
 ): string | undefined {
+  const { kind, operation } = fault;
   const { text, address, matches } = pattern;
   if (address.part !== undefined)
     return `A fault cannot select messages by their ${address.part.property}, so one on ${text} never applies. Name all of ${address.channel}.`;
   if (!channels.has(pattern) && channels.implicitTopicOf(pattern) === undefined)
     return unknown(pattern, channels, 'this fault cannot apply');
   const possible = channels.faultTargetsOf(pattern);
-  const operations = operation === undefined ? FAULT_OPERATIONS : [operation];
-  const needed: readonly FaultTarget[] = CALL_FAULT_KINDS.some((one) => one === kind)
-    ? operations
-    : ['message'];
-  if (possible === undefined || needed.some((one) => possible.has(one))) return undefined;
+  if (possible === undefined) return undefined;
+  const ways = targetsNeededBy(fault);
+  const lacking = ways.flatMap((needed) => needed.find((one) => !possible.has(one)) ?? []);
+  if (lacking.length < ways.length) return undefined;
   const others = operation === 'send' ? channels.feedersOf(matches) : [...channels.fedBy(matches)];
-  const why = needed.includes('message')
-    ? 'it queues no messages'
-    : `clients make no ${needed.join(' or ')} calls on it`;
+  const why = lacking.map((one) => FAULT_TARGETS[one]).join(', and ');
   const advice = others.length === 0 ? '' : ` Did you mean ${others.slice(0, LISTED_MAX).join(' or ')}?`;
   return `The fault ${kind} never applies to ${text}, because ${why}.${advice}`;
 }

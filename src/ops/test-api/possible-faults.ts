@@ -1,32 +1,56 @@
-import type {
-  Resource,
-  ResourceCollection,
-  ResourceRouting,
-} from '../../connectors/kit/resources/resources.js';
-import type { FaultOperation } from '../../core/ports/faults.js';
+import type { KindDescription } from '../../connectors/kit/resources/resource-kinds.js';
+import type { Resource, ResourceRouting } from '../../connectors/kit/resources/resources.js';
+import { FAULT_OPERATIONS, type FaultInput } from '../../core/ports/faults.js';
 import type { ProtocolView } from '../../core/ports/observer.js';
 
-/** What a fault acts on: a client's call, or a queued message. */
-export type FaultTarget = FaultOperation | 'message';
+/** What faults act on, each with the reason why a channel can lack it. */
+export const FAULT_TARGETS = {
+  send: 'clients make no send calls on it',
+  receive: 'clients make no receive calls on it',
+  ack: 'clients make no ack calls on it',
+  'answered send': 'its senders wait for no answer',
+  'answered receive': 'its messages are pushed to consumers',
+  'queued message': 'it queues no messages',
+  'new message': 'it gets only dead letters',
+} as const;
 
-export const TOPIC_TARGETS: readonly FaultTarget[] = ['send', 'message'];
-export const ALL_TARGETS: readonly FaultTarget[] = [...TOPIC_TARGETS, 'receive', 'ack'];
-/** Of logs and live events, whose readers settle nothing with the broker. */
-export const STREAM_TARGETS: readonly FaultTarget[] = ['send', 'receive'];
+export type FaultTarget = keyof typeof FAULT_TARGETS;
+
+const SENDS: readonly FaultTarget[] = ['send', 'answered send'];
+const MESSAGES: readonly FaultTarget[] = ['queued message', 'new message'];
+
+export const ALL_TARGETS = Object.keys(FAULT_TARGETS) as readonly FaultTarget[];
+export const TOPIC_TARGETS: readonly FaultTarget[] = [...SENDS, ...MESSAGES];
+export const LIVE_EVENT_TARGETS: readonly FaultTarget[] = ['send', 'receive'];
+
+/** A fault can apply where all the targets of one of these lists exist. */
+export function targetsNeededBy({ kind, operation }: FaultInput): readonly (readonly FaultTarget[])[] {
+  if (kind === 'delay' || kind === 'reorder') return [MESSAGES];
+  if (kind === 'duplicate' || kind === 'rebalance') return [['queued message']];
+  return (operation === undefined ? FAULT_OPERATIONS : [operation]).map((one) => {
+    if (one === 'send' && kind === 'slow') return SENDS;
+    const needsAnswer = one === 'receive' && (kind === 'slow' || kind === 'lose-response');
+    return needsAnswer ? [one, 'answered receive'] : [one];
+  });
+}
 
 export function faultTargetsAt(
   { role, usesLog, channel }: Resource,
   { endpoints = [] }: ResourceRouting,
-  {
-    collection,
-    view,
-    isSentTo,
-  }: { readonly collection: ResourceCollection; readonly view: ProtocolView; readonly isSentTo: boolean },
+  { description, view }: { readonly description: KindDescription; readonly view: ProtocolView },
 ): readonly FaultTarget[] {
-  if (collection.description.edge !== undefined || role === 'reader') return [];
-  if (usesLog && !view.hasTopics) return view.readers === undefined ? STREAM_TARGETS : ALL_TARGETS;
-  if (role !== 'queue') return TOPIC_TARGETS;
+  const { edge, sources = ['clients'], onlyPushes } = description;
+  if (edge !== undefined || role === 'reader') return [];
+  const sends = sources.includes('clients') ? SENDS : [];
+  if (usesLog && !view.hasTopics) {
+    if (view.readers !== undefined) return ALL_TARGETS;
+    // The readers of other logs subscribe, and settle nothing with the broker.
+    return sources.length === 0 ? [] : [...sends, 'receive'];
+  }
+  if (role !== 'queue') return sources.length === 0 ? [] : [...sends, ...MESSAGES];
   const isReadByBroker =
     view.transitOf?.(channel) !== undefined || endpoints.some(({ relation }) => relation === 'push');
-  return (isReadByBroker ? TOPIC_TARGETS : ALL_TARGETS).filter((one) => one !== 'send' || isSentTo);
+  const polls: readonly FaultTarget[] = onlyPushes === true ? [] : ['answered receive'];
+  const reads: readonly FaultTarget[] = isReadByBroker ? [] : ['receive', 'ack', ...polls];
+  return [...sends, ...reads, ...(sources.length === 0 ? (['queued message'] as const) : MESSAGES)];
 }

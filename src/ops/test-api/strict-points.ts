@@ -27,6 +27,12 @@ export const TEST_KIT_POINTS = strictPoints('Test kit', {
     otherwise: 'Only the lag of consumers that have already joined counts.',
     source: '[Waits](testing.md#wait-for-a-message)',
   },
+  'idle-with-delay-fault': {
+    level: 'optional',
+    rule: '`waitUntilIdle` waits for the messages that a `delay` fault holds back.',
+    otherwise: 'They count as delayed.',
+    source: '[Faults](faults.md#faults-on-messages)',
+  },
   'reset-with-held-messages': {
     level: 'optional',
     rule: 'A reset waits until consumers have finished the messages that they hold.',

@@ -22,6 +22,7 @@ import { blockedRoutes, withRoutes } from './busy-routes.js';
 import { checkApplicable, checkKnown, type NameParts } from './name-checks.js';
 import { resolveAddress } from '../resources/resolve-address.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
+import type { Faults } from '../../core/faults/faults.js';
 import type { FaultInput } from '../../core/ports/faults.js';
 import { TEST_KIT_POINTS } from './strict-points.js';
 import { OpenMessages } from './open-messages.js';
@@ -39,11 +40,13 @@ const REMOVED_MAX = 1_000;
 /** How long a wait that has matched JSON in a string goes on looking for an exact match. */
 const EXACT_MATCH_MS = 200;
 const UNREAD = TEST_KIT_POINTS['idle-with-unread-log'];
+const DELAYED = TEST_KIT_POINTS['idle-with-delay-fault'];
 
 interface WaitsParts {
   readonly broker: OpenBroker;
   readonly tracer: Tracer;
   readonly strict: StrictMode;
+  readonly faults: Faults;
   readonly clock: MovableClock;
   readonly openResources: () => Promise<ResourceManager>;
   readonly routes: Pick<RouteHost, 'running'>;
@@ -150,7 +153,7 @@ export class Waits {
       : checkKnown(pattern, this.#nameParts(channels), query.event === undefined);
   }
 
-  /** Resolves when no message is in flight or ready, no running reader of a log lags, and no event has happened for a moment. Delayed messages and dead letters do not count. */
+  /** Resolves when no message is in flight or ready, no running reader of a log lags, and no event has happened for a moment. Dead letters and what a sender has delayed do not count. */
   async untilIdle(query: IdleQuery, signal?: AbortSignal): Promise<readonly string[]> {
     const { isIdle, busy, warnings, timeoutMs } = await this.whileRunning(signal, async (ended) =>
       this.#pollUntilIdle(query, await this.#patternOf(query), ended),
@@ -256,7 +259,7 @@ export class Waits {
     timeoutMs: number;
   }> {
     const { matches } = pattern;
-    const { strict } = this.#parts;
+    const { strict, faults } = this.#parts;
     const startedAt = this.#clock.now();
     let timeoutMs = query.timeoutMs ?? IDLE_TIMEOUT_MS.queues;
     let channels = query.channel === undefined ? undefined : await this.channels();
@@ -284,6 +287,8 @@ export class Waits {
         ...logs,
         ...this.#open.unansweredRequests(isChannel),
         ...(await blockedRoutes(this.#parts.routes, this.#parts.broker, isChannel)),
+        ...this.#backlog.heldQueues(faults, 'reorder', isChannel),
+        ...(strict.enforces(DELAYED) ? this.#backlog.heldQueues(faults, 'delay', isChannel) : []),
       ];
       const busy = withRoutes(
         [...this.#backlog.busyQueues(isChannel), ...lagging],
@@ -295,22 +300,41 @@ export class Waits {
       if (quietPolls > 1 && hasWaitingSlices() && pausedPolls++ < PAUSED_POLLS_MAX) quietPolls--;
       // A slow machine may reach the timeout before it has polled often enough.
       const isIdle = quietPolls * IDLE_POLL_MS >= QUIET_MS || (isLate && quietPolls > 0);
-      if (isIdle && channels !== undefined) {
-        requireOwnSpelling(pattern, channels);
-        const warnings = [
-          ...checkKnown(pattern, this.#nameParts(channels)),
-          ...(strict.enforces(UNREAD) ? [] : unread).map(({ channel, ready }) =>
-            strict.hit(
-              UNREAD,
-              channel,
-              `${channel} counts as idle, although nobody has read ${ready} of its records. Call waitForConsumer first.`,
-            ),
-          ),
-        ];
-        return { isIdle, busy, warnings, timeoutMs };
+      if (isIdle) {
+        if (channels !== undefined) requireOwnSpelling(pattern, channels);
+        const unknown = channels === undefined ? [] : checkKnown(pattern, this.#nameParts(channels));
+        return {
+          isIdle,
+          busy,
+          warnings: [...unknown, ...this.#warnOfUncounted(unread, isChannel)],
+          timeoutMs,
+        };
       }
-      if (isIdle || isLate) return { isIdle, busy, warnings: [], timeoutMs };
+      if (isLate) return { isIdle, busy, warnings: [], timeoutMs };
     }
+  }
+
+  /** The warnings of an idle broker for the work that only a strict point would have waited for. */
+  #warnOfUncounted(unread: readonly BusyQueue[], isChannel: (name: string) => boolean): readonly string[] {
+    const { strict, faults } = this.#parts;
+    return [
+      ...unread.map(({ channel, ready }) =>
+        strict.hit(
+          UNREAD,
+          channel,
+          `${channel} counts as idle, although nobody has read ${ready} of its records. Call waitForConsumer first.`,
+        ),
+      ),
+      ...this.#backlog
+        .heldQueues(faults, 'delay', isChannel)
+        .map(({ channel }) =>
+          strict.hit(
+            DELAYED,
+            channel,
+            `${channel} counts as idle, although a delay fault holds a message back. Move the clock first.`,
+          ),
+        ),
+    ];
   }
 
   /** Runs a wait until it ends, its client goes away or the broker stops. `ended` is aborted in each of these cases. */

@@ -49,6 +49,7 @@ async function open(protocol: Protocol) {
 describe('a named error', () => {
   it.for<[string, string, Protocol, RegExp]>([
     ['sqs.*', 'RequestThrottled', sqs, /^RequestThrottled/],
+    ['sns.*', 'Throttling', sns, /^Throttling/],
     ['sns.*', 'Throttled', sns, /^ThrottledException/],
     ['*', 'AccessDeniedException', eventBridge, /^AccessDeniedException/],
     ['gcp.*', 'RESOURCE_EXHAUSTED', pubSub, /8 RESOURCE_EXHAUSTED/],

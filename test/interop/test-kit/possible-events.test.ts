@@ -4,48 +4,24 @@ import { topicName } from '../gcp/clients.js';
 import { startKit } from './rig.js';
 
 const NOW = { timeoutMs: 0 };
-const allBut = (...left: string[]) => MESSAGE_EVENT_KINDS.filter((kind) => !left.includes(kind)).join(' ');
+const ALL = MESSAGE_EVENT_KINDS.join(' ');
 
 const deadLetterPolicy = { deadLetterTopic: topicName('dead') };
 const connectors = {
   aws: { queues: ['q'], topics: [{ name: 't', subscriptions: ['q'] }] },
-  amqp: {
-    queues: ['q', { name: 'stream', arguments: { 'x-queue-type': 'stream' } }],
-    exchanges: [{ name: 'exchange', type: 'topic' }],
-  },
   pubSub: {
     topics: ['topic', 'dead'],
     subscriptions: [{ name: 'sub', topic: 'topic', filter: 'attributes:wanted', deadLetterPolicy }],
   },
 };
 
-it('expectNoMessage accepts only the events that each kind of channel can have', async () => {
+it('expectNoMessage accepts the events of a dead-letter topic, of a pattern, and any of a missing channel', async () => {
   const mq = await startKit({ connectors });
-  await mq.post('../queues/queue/messages', '{"messages":[{"body":"x"}]}');
-  for (const [Channel, Store] of [
-    ['live', false],
-    ['log', true],
-  ])
-    await fetch(`http://127.0.0.1:${mq.ports['native-rest']}/send/event`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ Channel, Store, ClientID: 'c', Body: btoa('x') }),
-    });
   const expected = {
-    'sqs.q': allBut(),
-    'sns.t': 'published filtered dropped moved fault refused',
     'sns.*': 'published filtered dropped moved fault refused',
-    'gcp.topic': 'published filtered dropped moved fault refused',
     'gcp.dead': 'published filtered dropped dead-lettered moved fault refused',
-    'gcp.sub.sub': allBut('published'),
-    'gcp.*': allBut(),
-    'amqp.default.q': allBut('filtered'),
-    'amqp.default.exchange': 'published dropped fault refused',
-    'amqp.default.stream': 'published enqueued dropped delivered dead-lettered moved fault refused',
-    queue: allBut('filtered'),
-    log: 'published enqueued delivered moved fault refused',
-    live: 'published dropped delivered fault refused',
-    later: allBut(),
+    'gcp.*': ALL,
+    later: ALL,
   };
   const accepted: Record<string, string> = {};
   for (const channel of Object.keys(expected)) {
@@ -58,6 +34,14 @@ it('expectNoMessage accepts only the events that each kind of channel can have',
     accepted[channel] = events.join(' ');
   }
   expect(accepted).toEqual(expected);
+});
+
+it('takes an MQTT topic that has the name of a session which subscribes to it', async () => {
+  const mq = await startKit({}, { strict: true });
+  const session = { name: 'lamp', subscriptions: [{ filter: 'lamp/#', qos: 1 }] };
+  expect((await mq.post('../resources/mqtt-session', JSON.stringify(session))).status).toBe(201);
+  await mq.expectNoMessage({ channel: 'mqtt.lamp', ...NOW });
+  await mq.addFault({ channel: 'mqtt.lamp', kind: 'error' });
 });
 
 it('a wait for an impossible event says where to look', async () => {

@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
+import { Kafka, logLevel } from 'kafkajs';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { connected } from '../kafka/kafka-server.js';
 import { startKit, topicArn } from './rig.js';
 
 const strict = { points: ['all'] };
@@ -26,4 +28,15 @@ it("delivers through the manual's subscription with all points", async () => {
   await mq.sns.publish({ TopicArn: topicArn('news'), Message: 'x', MessageAttributes });
   expect(mq.warnings).toEqual([]);
   expect(await mq.receive('orders')).toEqual(['x']);
+});
+
+it('does not warn about a point that a correct client has handled', async () => {
+  const mq = await startKit({ strict });
+  const kafka = new Kafka({ brokers: [mq.env['KAFKA_BROKERS']!], logLevel: logLevel.NOTHING });
+  const producer = await connected(kafka.producer());
+  const send = () => producer.send({ topic: 'orders', messages: [{ value: 'x' }] });
+  await send().catch(send);
+  await producer.disconnect();
+  expect((await mq.post('reset')).json).toEqual({});
+  expect(mq.warnings).toEqual([]);
 });

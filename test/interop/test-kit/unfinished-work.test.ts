@@ -2,9 +2,10 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { NativeClient } from '../../support/clients/native-client.js';
 import { fetchFrom } from '../kafka/kafka-server.js';
 import { ORDERS, startKafkaKit } from '../kafka/kit-rig.js';
-import { DAY, PATIENT, startKit } from './rig.js';
+import { DAY, MINUTE, PATIENT, startKit, topicArn } from './rig.js';
 
 const CHOSEN = { strict: { points: ['idle-with-unread-log'] } };
+const QUEUE = { connectors: { aws: { queues: ['jobs'] } } };
 const STREAM = {
   connectors: { amqp: { queues: [{ name: 'audit', arguments: { 'x-queue-type': 'stream' } }] } },
 };
@@ -48,6 +49,53 @@ describe('waitUntilIdle', () => {
     await expect(mq.waitUntilIdle({ channel: 'audit', timeoutMs: 0 })).rejects.toThrow('nobody has read 1');
     await mq.reset({ keepResources: true });
     await mq.waitUntilIdle({ channel: 'audit', ...PATIENT });
+  });
+
+  it.each([
+    ['reorder', []],
+    ['delay', ['idle-with-delay-fault']],
+  ])('waits for a message that a %s fault holds back, even after its removal', async (kind, points) => {
+    const mq = await startKit({ ...QUEUE, strict: { points } });
+    await mq.addFault({ channel: 'sqs.jobs', kind, delayMs: DAY });
+    await mq.send('jobs', 'x');
+    mq.clearFaults();
+    for (const query of [{}, { channel: 'sqs.jobs' }])
+      await expect(mq.waitUntilIdle({ ...query, timeoutMs: 0 })).rejects.toThrow(`sqs.jobs: a ${kind} fault`);
+    await mq.sqs.purgeQueue(mq.queue('jobs'));
+    await mq.waitUntilIdle(PATIENT);
+  });
+
+  it('only warns by default about a delay fault', async () => {
+    const mq = await startKit(QUEUE, { strict: true });
+    await mq.addFault({ channel: 'sqs.jobs', kind: 'delay', delayMs: DAY });
+    await mq.send('jobs', 'x');
+    await mq.waitUntilIdle(PATIENT);
+    expect(mq.warnings).toEqual([expect.stringContaining('idle-with-delay-fault')]);
+  });
+
+  it('counts a message that takes the same way as an earlier dead letter', async () => {
+    const RedrivePolicy = { deadLetterTargetArn: 'arn:aws:sqs:us-east-1:000000000000:jobs' };
+    const subscriptions = [{ queue: 'jobs', attributes: { RawMessageDelivery: true, RedrivePolicy } }];
+    const queues = ['dead', { name: 'jobs', deadLetter: { queue: 'dead', maxReceiveCount: 1 } }];
+    const mq = await startKit({ connectors: { aws: { queues, topics: [{ name: 'news', subscriptions }] } } });
+    const idle = (name: string) => mq.waitUntilIdle({ channel: `sqs.${name}`, timeoutMs: 0 });
+    const tooMany = Array.from({ length: 11 }, (_, i) => [`a${i}`, { DataType: 'String', StringValue: 'v' }]);
+    const publish = (MessageAttributes = {}) =>
+      mq.sns.publish({ TopicArn: topicArn('news'), Message: 'x', MessageAttributes });
+    await publish(Object.fromEntries(tooMany));
+    await mq.waitUntilIdle(PATIENT);
+    await publish();
+    await expect(idle('jobs')).rejects.toThrow('2 ready');
+
+    await mq.receive('jobs');
+    await mq.advance(MINUTE);
+    await mq.receive('jobs');
+    await mq.waitForMessage({ channel: 'sqs.dead', count: 2, ...PATIENT });
+    await mq.waitUntilIdle(PATIENT);
+    await mq.post('../resources/route', '{"from":"sqs.jobs","to":"sqs.dead"}');
+    await mq.send('jobs', 'routed');
+    await mq.waitForMessage({ channel: 'sqs.dead', body: 'routed', ...PATIENT });
+    await expect(idle('dead')).rejects.toThrow('3 ready');
   });
 
   it('counts a command until it is answered', async () => {

@@ -39,6 +39,7 @@ export const SQS_QUEUE: KindDescription = {
   type: 'SQS queue',
   role: 'queue',
   linksTo: ['sqs-queue'],
+  sources: ['clients', 'subscriptions'],
   fields: [
     field(
       'name',

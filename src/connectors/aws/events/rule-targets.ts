@@ -12,7 +12,7 @@ import {
 } from '../shared/calls/input.js';
 import { ARN, checked, NAME, type Constraints } from './constraints.js';
 import { invalid, limitExceeded } from '../shared/events-errors.js';
-import type { RuleTarget } from '../event-model/events/records.js';
+import { RULE_KIND, type RuleRecord, type RuleTarget } from '../event-model/events/records.js';
 import { isJsonPath } from '../shared/json-path.js';
 import { undeclaredPlaceholder, isPlaceholderName, withPlaceholdersAs } from './routing/target-input.js';
 import { warnIfUnsupported } from '../event-model/target-access.js';
@@ -148,12 +148,15 @@ function checkTargetStrictly(call: Call, rule: string, target: RuleTarget): void
 
 function* arnProblems(call: Call, rule: string, target: RuleTarget): Iterable<Problem> {
   const { Arn, DeadLetterConfig } = target;
-  const { config } = call.services;
+  const { config, broker } = call.services;
   const { kind, key } = destinationOf(config, Arn);
   const service = Arn.split(':')[2];
   // A declared target has no field for a role.
   const needsRole = isFromAwsClient(call) && ['events', 'kinesis', 'states'].includes(service ?? '');
-  if (needsRole && !('RoleArn' in target))
+  // AWS is known to take the rule's role for a stream, and to ignore it for an API destination.
+  const hasRuleRole =
+    service === 'kinesis' && broker.registry.get<RuleRecord>(RULE_KIND, rule)?.value.roleArn !== undefined;
+  if (needsRole && !('RoleArn' in target) && !hasRuleRole)
     yield ['events-target-role', `RoleArn is required for target ${Arn}`];
   // Without namespaces, an ARN of another region or account is another bus on AWS.
   const isHere =

@@ -85,7 +85,7 @@ export const EVENTS_POINTS = strictPoints('EventBridge', {
       '[HttpParameters](https://docs.aws.amazon.com/eventbridge/latest/APIReference/API_HttpParameters.html)',
   },
   'events-target-role': {
-    rule: 'In `PutTargets`, a bus, an API destination, a Kinesis stream or a state machine needs a `RoleArn`.',
+    rule: 'In `PutTargets`, a bus, an API destination or a state machine needs a `RoleArn`, and so does a Kinesis stream whose rule has none.',
     otherwise: 'It is accepted.',
     source: "AWS's error `RoleArn is required for target`",
   },

@@ -32,6 +32,7 @@ export const PUBSUB_SUBSCRIPTION: KindDescription = {
   type: 'Pub/Sub subscription',
   role: 'queue',
   linksTo: ['pubsub-topic'],
+  sources: ['subscriptions'],
   replacedStructures: ['pushConfig', 'deadLetterPolicy', 'retryPolicy'],
   fields: [
     NAME,

@@ -11,6 +11,15 @@ export interface KindDescription {
   readonly edge?: 'subscription' | 'binding' | 'route';
   /** Set for a kind that is a node of the topology, but counts as a subscription of its source: the source's kind. */
   readonly subscribesTo?: string;
+  /**
+   * Where its messages come from, besides dead-lettering and moves. Waits and faults refuse what needs another source, such as a
+   * `send` fault without `clients`, or a queue's event `filtered` without `subscriptions`. Default: only `clients`.
+   */
+  readonly sources?: readonly ('clients' | 'subscriptions' | 'schedules')[];
+  /** Of a queue whose clients cannot ask for messages, so that no answer to a receive can be late or lost. */
+  readonly onlyPushes?: true;
+  /** The broker delivers to its targets through a queue that has its channel's name, except straight to other queues. */
+  readonly deliversToTargets?: true;
   /** Its resources are parts of others, whose stats count their messages. */
   readonly isNested?: boolean;
   /** The `name` of its definition is a full resource name, by which clients address it. */

@@ -36,6 +36,8 @@ export const DESCRIPTIONS = {
     type: 'MQTT session',
     role: 'queue',
     linksTo: [TOPIC, SHARE],
+    sources: ['subscriptions'],
+    onlyPushes: true,
     fields: [
       field('name', 'text', 'The client must connect with this id, and without Clean Start.', {
         ...KEY_FIELD,
@@ -54,6 +56,8 @@ export const DESCRIPTIONS = {
     type: 'MQTT shared subscription',
     role: 'queue',
     linksTo: [TOPIC],
+    sources: ['subscriptions'],
+    onlyPushes: true,
     fields: [
       field('name', 'text', 'Clients subscribe to $share/{name}/{filter}.', KEY_FIELD),
       field('filter', 'text', 'A topic filter, such as sensors/+/temperature.', KEY_FIELD),

@@ -127,6 +127,7 @@ export const DESCRIPTIONS = {
     type: 'Service Bus subscription',
     role: 'queue',
     linksTo: [QUEUE, TOPIC, DEAD_LETTER_QUEUE],
+    sources: ['subscriptions'],
     fields: [
       TOPIC_NAME,
       field('name', 'text', 'Up to 50 letters, digits, dots, underscores and hyphens.', KEY_FIELD),
@@ -146,6 +147,7 @@ export const DESCRIPTIONS = {
     role: 'queue',
     isNested: true,
     linksTo: [QUEUE, TOPIC],
+    sources: [],
     fields: [],
   },
   rule: {

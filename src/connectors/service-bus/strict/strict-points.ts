@@ -80,6 +80,7 @@ export const SERVICE_BUS_POINTS = strictPoints('Service Bus', {
     source: `[Sessions](${DOCS}/message-sessions#message-expiration)`,
   },
   'servicebus-peek-count': {
+    isRoutine: true,
     rule: 'One peek returns at most 250 messages.',
     otherwise: 'It returns up to 1,000.',
     source: QUOTAS,

@@ -22,6 +22,7 @@ export const STRICT_POINT_NAMES: readonly string[] = [
   'events-target-service',
   'events-wildcard-rule-quota',
   'function-error',
+  'idle-with-delay-fault',
   'idle-with-unread-log',
   'inapplicable-fault',
   'kafka-auto-creation',

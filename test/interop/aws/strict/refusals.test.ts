@@ -54,6 +54,13 @@ const target =
   (fields: Partial<Target>): Request =>
   ({ rule }) =>
     rule('default', `r${serial++}`, { source: ['shop'] }, { Arn: arnOf('sqs', 'jobs'), ...fields });
+const targetOfRuleWithRole =
+  (Arn: string): Request =>
+  async ({ events }) => {
+    const Rule = `r${serial++}`;
+    await events.putRule({ Name: Rule, EventPattern: '{"source":["shop"]}', RoleArn });
+    return events.putTargets({ Rule, Targets: [{ Id: '1', Arn }] });
+  };
 const template = (InputTemplate: string, InputPathsMap: Record<string, string> = { id: '$.id' }): Request =>
   target({ InputTransformer: { InputTemplate, InputPathsMap } });
 const scheduled =
@@ -184,6 +191,8 @@ const REFUSED: typeof WITH_SETTINGS = [
     target({ HttpParameters: { HeaderParameters: { a: 'x'.repeat(513) } } }),
   ],
   ['events-target-role', 'Validation', target({ Arn: arnOf('events', 'event-bus/other') })],
+  ['events-target-role', 'Validation', target({ Arn: arnOf('kinesis', 'stream/s') })],
+  ['events-target-role', 'Validation', targetOfRuleWithRole(arnOf('events', 'event-bus/other'))],
   ['events-target-own-bus', 'Validation', target({ Arn: arnOf('events', 'event-bus/default'), RoleArn })],
   ['events-target-service', 'Validation', target({ Arn: arnOf('sns', 'news.fifo') })],
   [
@@ -248,6 +257,7 @@ const ACCEPTED: readonly Request[] = [
   template('{"a": <id>, "b": ["<id>", "\\u003cp\\u003e"]}'),
   target({ InputPath: '$.resources[0]', DeadLetterConfig: { Arn: arnOf('sqs', 'dead') } }),
   target({ Arn: 'arn:aws:events:eu-west-1:000000000000:event-bus/default', RoleArn }),
+  targetOfRuleWithRole(arnOf('kinesis', 'stream/s')),
   ({ destination, receiver }) => destination('crm', receiver.url),
   scheduled({}, { StartDate: new Date(Date.now() - DAY), State: 'DISABLED' }),
   scheduled({}, { ScheduleExpression: 'at(2020-01-01T00:00:00)' }),

@@ -30,6 +30,7 @@ export const EVENT_RULE: KindDescription = {
   role: 'route',
   linksTo: ['eventbridge-bus', 'eventbridge-archive', 'eventbridge-destination', 'sqs-queue', 'sns-topic'],
   subscribesTo: 'eventbridge-bus',
+  deliversToTargets: true,
   fields: [
     bus,
     field('name', 'text', 'Up to 64 letters, digits, dots, hyphens and underscores.', KEY_FIELD),
@@ -50,6 +51,7 @@ export const EVENT_ARCHIVE: KindDescription = {
   protocolName,
   type: 'EventBridge archive',
   role: 'topic',
+  sources: [],
   linksTo: [],
   fields: [
     field('name', 'text', 'Up to 48 letters, digits, dots, hyphens and underscores.', KEY_FIELD),
@@ -69,6 +71,7 @@ export const API_DESTINATION: KindDescription = {
   type: 'API destination',
   role: 'route',
   linksTo: ['eventbridge-destination'],
+  sources: [],
   fields: [
     field('name', 'text', 'Up to 64 letters, digits, dots, hyphens and underscores.', KEY_FIELD),
     field('url', 'text', 'The HTTP endpoint. Each * is replaced by one of a target’s path values.'),

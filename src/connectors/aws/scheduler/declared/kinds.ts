@@ -12,6 +12,7 @@ export const SCHEDULE_GROUP: KindDescription = {
   type: 'Schedule group',
   role: 'route',
   linksTo: [],
+  sources: ['schedules'],
   fields: [NAME, field('tags', 'map', 'Tags to add or change.'), ...NAMESPACE],
 };
 
@@ -20,6 +21,8 @@ export const SCHEDULE: KindDescription = {
   type: 'Schedule',
   role: 'route',
   linksTo: ['sqs-queue', 'sns-topic', 'eventbridge-bus'],
+  sources: ['schedules'],
+  deliversToTargets: true,
   replacedStructures: ['target'],
   fields: [
     NAME,

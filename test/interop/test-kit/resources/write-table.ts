@@ -1,0 +1,13 @@
+// `npm run generate -- checks`: writes the table of each resource's faults and events into docs/faults.md.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { format, resolveConfig } from 'prettier';
+import { startHostedBroker } from '../../../../src/app/testing/hosted-broker.js';
+import { acceptedChecks, PAGE, TABLE, tableRows } from './accepted.js';
+
+const broker = await startHostedBroker({});
+const [head = [], ...rows] = tableRows(await acceptedChecks(broker).finally(() => broker.methods.stop()));
+const table = [head, head.map(() => '-'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+const filepath = fileURLToPath(PAGE);
+const page = readFileSync(filepath, 'utf8').replace(TABLE, () => `\n\n${table}\n\n`);
+writeFileSync(filepath, await format(page, { ...(await resolveConfig(filepath)), filepath }));
