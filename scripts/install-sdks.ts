@@ -35,6 +35,8 @@ import {
 
 const STEP_MS_MAX = 900_000;
 const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+/** The manual installs the Java kit with it. */
+const INSTALL_PLUGIN = 'org.apache.maven.plugins:maven-install-plugin:3.1.3:help';
 const extended = process.argv.includes('--extended');
 
 function run(command: string | undefined, args: readonly string[], cwd?: string): boolean {
@@ -94,6 +96,7 @@ function installJava(): boolean {
     javaWithServiceBus() !== undefined || installJars(SERVICE_BUS_JARS),
     javaWith(SERVICE_BUS_JMS_JARS) !== undefined || installJars(SERVICE_BUS_JMS_JARS),
     javaWithSpring() !== undefined || installJars(SPRING_JARS),
+    run(program('mvn', ''), ['--quiet', `-Dmaven.repo.local=${JAVA_SDK.repository}`, INSTALL_PLUGIN]),
   ].every(Boolean);
 }
 

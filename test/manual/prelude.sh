@@ -16,9 +16,9 @@ has() {
   for name; do command -v "$name" || [ -e "$name" ] || return; done
 }
 
-# Repeats a command until it succeeds, for two minutes at most.
+# Repeats a command until it succeeds, for a minute at most.
 eventually() {
-  local deadline=$((SECONDS + 120))
+  local deadline=$((SECONDS + 60))
   until "$@" > /dev/null 2>&1; do
     ((SECONDS < deadline)) || { "$@"; return; }
     sleep 0.2

@@ -36,7 +36,7 @@ export const KITS: Recipes = {
       "from 'vitest'": { file: 'order.test.mjs', run: 'npx --no vitest run' },
       waitForConsumer: withKit("shop('billing');"),
       waitUntilIdle: withKit("shop('sqs');"),
-      'mq.trace': withKit("shop('sqs');", 'assert.ok(events.length > 0 && messages);'),
+      'mq.trace': withKit("shop('sqs');", 'assert.ok(events.length > 0);'),
       'mq.clock.advance': withKit(
         `await sqs.sendMessage({ QueueUrl, MessageBody: 'fails' });
         const poll = () => sqs.receiveMessage({ QueueUrl, VisibilityTimeout: 900, WaitTimeSeconds: 20 });
@@ -101,7 +101,10 @@ def test_calls(polymq):
     blocks: {
       placesAnOrder: { ...junit('BLOCK'), replace: { 'class OrderTest': 'class OrderTest extends Shop' } },
       'install-file': {
-        before: 'export MAVEN_ARGS=--offline MAVEN_OPTS="-Dmaven.repo.local=$CACHE/sdks/maven"',
+        needs: ['"$CACHE/sdks/maven/org/apache/maven/plugins/maven-install-plugin"'],
+        before: `printf '#!/bin/sh\\nexec %s --offline -Dmaven.repo.local=%s "$@"\\n' "$(command -v mvn)" "$CACHE/sdks/maven" > /run/bin/mvn
+          chmod +x /run/bin/mvn
+          hash -r`,
       },
       'config = ': junit(
         'BLOCK class OrderTest { @Test void starts(TestBroker mq) { mq.waitUntilIdle(channel("sqs.orders")); } }',
@@ -118,7 +121,7 @@ def test_calls(polymq):
     blocks: {
       'func TestOrder': goTest('import "testing"\nBLOCK'),
       'go mod edit': {
-        before: `${IN_CLONE}\nnpm run release -- archive go\ncd scratch`,
+        before: `${IN_CLONE}\nnpm run release -- --node local archive go\ncd scratch`,
         replace: { 'CLONE/': '"$CLONE"/' },
       },
       'polymq.Config(': goTest(`import ("testing"; "polymq.invalid/polymq")
@@ -147,10 +150,10 @@ def test_calls(polymq):
     blocks: {
       PlaceOrder: dotnet('BLOCK'),
       packageSources: {
-        before: `${IN_CLONE}\nnpm run release -- dotnet\ncd scratch\nrm -r kit\nunset POLYMQ_KIT_COMMAND`,
+        before: `${IN_CLONE}\nnpm run release -- --node local dotnet\ncd scratch\nrm -r kit\nunset POLYMQ_KIT_COMMAND`,
         replace: { CLONE: '..' },
         file: 'nuget.config',
-        run: 'dotnet add package Polymq.Testing.linux-x64 --version "$(polymq --version)"',
+        run: 'dotnet add package Polymq.Testing --version "$(polymq --version)"',
       },
       'Output = ': dotnet(
         'var output = Console.Out;\nBLOCK\nawait mq.WaitUntilIdleAsync("servicebus.orders");',

@@ -92,7 +92,7 @@ export const PROTOCOLS: Recipes = {
         needs: ['"$CACHE/sdks/python-examples"', '"$CACHE/sdks/python-service-bus"'],
         before: `. "$CACHE/sdks/python-examples/bin/activate"
           cp -rn "$CACHE"/sdks/python-service-bus/lib/*/site-packages "$VIRTUAL_ENV"/lib/python*
-          echo 'import celery; app = celery.Celery(); hello = app.task(name="hello")(lambda: 42)' > tasks.py
+          printf 'import celery\\napp = celery.Celery()\\n@app.task(name="hello")\\ndef hello(): return 42' > tasks.py
           ${CERTIFICATE.replace('DNS:localhost', '$&,DNS:polymq.example.net').replace('polymq dev', 'CONNECTORS_SERVICE_BUS_PORT=443 $&')}`,
         replace: { ' worker': ' worker --pool solo --loglevel info > worked 2>&1 &' },
         after: `celery -A tasks --broker azureservicebus://any:any@polymq.example.net call hello

@@ -47,7 +47,7 @@ export const START: Recipes = {
     setUp: `${IN_CLONE}\nmkdir -p /path/to\nnpm pack --silent --pack-destination /path/to`,
     blocks: {
       'npm start': { replace: NPM_CI },
-      'tar xzf': { before: 'npm run release -- archive\ncd release', after: 'stop_server' },
+      'tar xzf': { before: 'npm run release -- --node local archive\ncd release', after: 'stop_server' },
       '/path/to/polymq-': { before: NEW_PROJECT, after: 'npx --no polymq config' },
       'git+file': { testedBy: 'test/install/git.test.ts' },
       startPolymq: { prints: 'SQS and SNS are at' },
