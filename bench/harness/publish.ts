@@ -115,14 +115,22 @@ function headlineSection(rows: readonly Row[], runs: readonly Results[]): string
   ].join('\n\n');
 }
 
+/** Rows without a peer get a table without the columns of the comparison. */
+function tablesOf(rows: readonly Row[]): string[] {
+  const own = (cells: readonly string[]): string[] =>
+    cells.filter((_, at) => ['Workload', 'Polymq', 'Id'].includes(HEAD[at] ?? ''));
+  const compared = rows.filter(({ against }) => against !== '').map(cellsOf);
+  const alone = rows.filter(({ against }) => against === '').map((row) => own(cellsOf(row)));
+  return [
+    ...(compared.length > 0 ? [markdownTable(HEAD, compared)] : []),
+    ...(alone.length > 0 ? [markdownTable(own(HEAD), alone)] : []),
+  ];
+}
+
 /** The tables of all other rows. */
 export function section(runs: readonly Results[]): string {
   return [
-    ...groupsOf(runs).flatMap(({ title, rows }) => [
-      `### ${title}`,
-      markdownTable(HEAD, rows.map(cellsOf)),
-      ...legendOf(rows),
-    ]),
+    ...groupsOf(runs).flatMap(({ title, rows }) => [`### ${title}`, ...tablesOf(rows), ...legendOf(rows)]),
     '### Commands, hardware and versions',
     runs.map((run) => describeRun(run, runs.length > 1)).join('\n'),
   ].join('\n\n');
