@@ -7,12 +7,18 @@ const HEAD = `# Settings reference
 Each entry gives a setting's environment variable, its command-line flag and its key in the configuration file.
 [Configuration](configuration.md) explains precedence, the file format and how to declare queues and topics.
 
+- A setting without a default is empty.
 - Port 0 lets the operating system choose a free port. The \`ready\` log line shows which.
 - Byte counts accept a unit, in powers of 1024: \`64KiB\`, \`2M\`, \`1GB\`.
 - A connector is off unless it is enabled. \`polymq serve --all\` enables all that are not explicitly disabled.
 - "In \`dev\`" gives the default of the [dev profile](dev.md) where it differs.
 - "In strict mode" gives the default in [strict mode](strict-mode.md), which wins over that of the profile.
 `;
+
+/** No bounds, those of any count, or those of any port. */
+function hasObviousBounds({ bounds, key }: Setting): boolean {
+  return bounds === '' || bounds === '≥ 0' || (bounds === '0–65535' && /port$/i.test(key));
+}
 
 /** The reference page of all settings, as Markdown. */
 export function configurationPage(settings: readonly Setting[]): string {
@@ -30,8 +36,9 @@ export function configurationPage(settings: readonly Setting[]): string {
 function entry(setting: Setting): string {
   const shown = (text: string): string => (text === '' ? 'empty' : `\`${text}\``);
   const { devDefault, strictDefault, devVariable } = setting;
+  const usual = textOfDefault(setting);
   const facts = [
-    `Default: ${shown(textOfDefault(setting))}.`,
+    ...(usual === '' ? [] : [`Default: \`${usual}\`.`]),
     ...(devDefault === undefined ? [] : [`In \`dev\`: ${shown(textOfDefault(setting, devDefault))}.`]),
     ...(strictDefault === undefined
       ? []
@@ -39,9 +46,9 @@ function entry(setting: Setting): string {
     ...(devVariable === undefined
       ? []
       : [`\`dev\` also reads \`${devVariable.name}${devVariable.isNumbered === true ? '1`, `2`, …' : '`.'}`]),
-    ...(setting.bounds === '' ? [] : [`Allowed: ${setting.bounds.replaceAll(' | ', ', ')}.`]),
+    ...(hasObviousBounds(setting) ? [] : [`Allowed: ${setting.bounds.replaceAll(' | ', ', ')}.`]),
   ];
   const others = setting.otherEnvironments.map((name) => ` (also \`${name}\`)`).join('');
   const names = `**\`${setting.environment}\`**${others} · \`${setting.flag}\` · \`${setting.key}\``;
-  return `- ${names}\\\n  ${setting.description} ${facts.join(' ')}`;
+  return `- ${names}\\\n  ${[setting.description, ...facts].join(' ')}`;
 }
