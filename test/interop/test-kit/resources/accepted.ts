@@ -23,7 +23,7 @@ export const FAULT_CASES: readonly FaultCase[] = FAULT_KINDS.flatMap((kind) => {
   return isOnCalls ? FAULT_OPERATIONS.map((operation) => ({ ...fault, operation })) : [fault];
 });
 
-export interface Accepted {
+interface Accepted {
   readonly events: readonly MessageEventKind[];
   readonly faults: readonly FaultCase[];
 }

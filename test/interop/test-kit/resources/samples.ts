@@ -17,7 +17,7 @@ import type { ReceivedEvent, ReceivedRequest } from '../../../support/clients/na
 import type { Subscription } from '../../../support/clients/native-streams.js';
 
 /** Where a sample is used. `name` is new for each use. */
-export interface Place {
+interface Place {
   readonly broker: HostedBroker;
   readonly client: Client;
   readonly name: string;
@@ -197,8 +197,10 @@ export const SAMPLES: readonly Sample[] = [
       await consumer.reject!(await consumer.take(1, 60_000));
     },
     async consume({ client, name }) {
-      const { take, ack, release } = await client.consume(`${name}/$DeadLetterQueue`, PULL);
-      return { take, ack, release };
+      const consumer = await client.consume(`${name}/$DeadLetterQueue`, PULL);
+      // A dead letter cannot be dead-lettered again.
+      delete consumer.reject;
+      return consumer;
     },
   },
   {
@@ -288,7 +290,7 @@ export async function openSample(broker: HostedBroker, sample: Sample, options: 
     client,
     role,
     channel: channelOf(name),
-    async send(body: string, fields: Partial<Message> = {}): Promise<void> {
+    send: async (body: string, fields: Partial<Message> = {}): Promise<void> => {
       const message = { body, attributes: { colour: 'red' }, deadLetter, ...fields };
       await (sample.send?.(place, message) ?? client.send(name, [message]));
     },
