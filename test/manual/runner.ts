@@ -152,10 +152,10 @@ export function describePages(pages: readonly string[], recipes: Readonly<Record
       afterAll(() => run?.end());
 
       for (const plan of planned)
-        it(`line ${plan.block.line}: ${plan.block.code.split('\n')[0]!.slice(0, 60)}`, async ({ skip }) => {
+        it(`line ${plan.block.line}: ${plan.block.code.split('\n')[0]!.slice(0, 60)}`, async (context) => {
           run ??= new PageRun();
           const wanted = [...(needs ?? []), ...(plan.needs ?? [])];
-          if (!(await run.has(wanted))) skip(`It needs ${wanted.join(', ')}`);
+          if (!(await run.has(wanted))) context.skip(`It needs ${wanted.join(', ')}`);
           await (isSetUp ??= run.script(setUp));
           await run.block(plan);
         });
