@@ -39,8 +39,7 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
     runVitest(args.length > 0 ? args : randomizedFiles(), {
       env: { POLYMQ_TEST_SCALE: process.env['POLYMQ_TEST_SCALE'] ?? '1' },
     }),
-  manual: (pages) =>
-    runVitest(['--project=manual:pages', ...(pages.length > 0 ? ['-t', `^(${pages.join('|')})`] : [])]),
+  manual: (pages) => runVitest(['--project=manual:pages'], { env: { POLYMQ_TEST_PAGES: pages.join(' ') } }),
   examples: (args) => runScript('test-examples.ts', args),
   azure: (args) => runScript('../test/system/clients/service-bus/vendor/run.ts', ['go', ...args]),
   cluster: (args) => runScript('test-cluster.ts', ['--short', ...args]),

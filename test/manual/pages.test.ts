@@ -3,4 +3,4 @@ import { manualPages } from './blocks.js';
 import { RECIPES } from './recipes/index.js';
 import { describePages } from './runner.js';
 
-describePages(manualPages(), RECIPES);
+describePages(process.env['POLYMQ_TEST_PAGES']?.match(/\S+/g) ?? manualPages(), RECIPES);
