@@ -34,6 +34,25 @@ describe.skipIf(natsMissing !== undefined)('AMQP clients of three nodes', () => 
     expect((await statusOf(c, '?channel=amqp.together.q')).channel.partition).toBe(0);
   });
 
+  it('show to a migration, wherever they consume or poll', async () => {
+    const [x, y] = await three();
+    const [consumed, polled, idle] = [
+      await nodes.queueAt(c, x),
+      await nodes.queueAt(c, x),
+      await nodes.queueAt(c, x),
+    ];
+    await collect(y, consumed);
+    await y.channel.get(polled);
+    const answer = await fetch(`http://127.0.0.1:${b.port('api')}/api/v1/migrations/rabbitmq/counts`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ queues: [consumed, polled, idle].map((name) => ({ vhost: '/', name })) }),
+    });
+    expect(await answer.json()).toMatchObject({
+      usage: [{ consumers: 1 }, { consumers: 0, isPolled: true }, { consumers: 0, isPolled: false }],
+    });
+  });
+
   it('give an exclusive queue to one of them, and delete it with that connection', async () => {
     const clients = await three();
     const outcomes = await Promise.all(

@@ -225,10 +225,10 @@ export class Migration implements Endpoints {
 
   async #watchConsumers(): Promise<void> {
     const { at, queues } = this.survey;
-    const moving = queues.filter((one) => this.moves.has(keyOf(one)));
+    if (this.#plan === undefined) return;
     const statistics = this.isFollowing ? await this.#api.queueStatistics() : undefined;
-    for (const [index, usage] of (await this.usageOf(moving)).entries()) {
-      const queue = moving[index] as SourceQueue;
+    for (const [index, usage] of (await this.usageOf(queues)).entries()) {
+      const queue = queues[index] as SourceQueue;
       const move = this.moves.get(keyOf(queue));
       const counters = statistics?.get(keyOf(queue))?.message_stats;
       const gets = counters && (counters.get ?? 0) + (counters.get_no_ack ?? 0) + (counters.get_empty ?? 0);
