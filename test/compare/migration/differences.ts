@@ -1,7 +1,7 @@
 /* Where a migrated estate may differ from its copy. Each entry applies only if the plan has named the difference. */
 import { SCRIPT_DIFFERENCES } from '../amqp/differences/index.js';
 import type { Difference, Outcome, View } from '../suite.js';
-import { differingObservers } from '../views.js';
+import { differingObservers, mapLines } from '../views.js';
 import type { Step } from './steps.js';
 import {
   hasSameVolumes,
@@ -101,6 +101,22 @@ export const MIGRATION_DIFFERENCES: readonly Difference<Step>[] = [
         hasSameVolumes(script) &&
         differingObservers(seen).every((one) => one.includes(' from ') && keepsOrder(one))
       );
+    },
+  },
+  {
+    name: "a rejected dead letter's delivery count",
+    reason:
+      'RabbitMQ shows the same count for a rejection in the previous queue as for a return to this one.',
+    documented: 'delivery counts continue',
+    rewrite(seen) {
+      if (named(seen, /(may count one delivery more)/).length === 0) return seen.reference;
+      return mapLines(seen.reference, (line, observer) => {
+        const higher = line.replace(/(?<=x-delivery-count:l)\d+/, (count) => String(Number(count) + 1));
+        const ours = seen.polymq[observer] ?? [];
+        return line.includes('reason:S"rejected"') && !ours.includes(line) && ours.includes(higher)
+          ? higher
+          : line;
+      });
     },
   },
 ];

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'amqplib';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { takeHeader } from '../../../src/connectors/amqp/migration/broker-headers.js';
 import { encodeProperties } from '../../../src/connectors/amqp/wire/properties.js';
@@ -10,6 +10,7 @@ import { startServer, urlOf, useServer } from '../../support/broker/server.js';
 import { table } from '../../support/clients/raw-amqp.js';
 import { TestAuthority } from '../../support/harness/certificates.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
+import { tableFromJson } from '../../../src/connectors/amqp/mapping/json-headers.js';
 
 const target = useServer({ connectors: ['amqp'] });
 const source = useServer({
@@ -324,6 +325,26 @@ it("keeps a stream's position and the count of repeats through a restart", async
   for (const total of [2, 0])
     expect(await step(running, 'repeats', { ...stream, add: 0, isLast: true })).toEqual({ total });
 }, 120_000);
+
+it('does not hold the rejections of a retried message against its delivery limit', async () => {
+  const channel = await channelTo(target());
+  const queue = { source: 'old', vhost: '/', name: 'retried' };
+  await channel.assertQueue('retried', { arguments: { 'x-queue-type': 'quorum', 'x-delivery-limit': 5 } });
+  const death = { queue: 'retried', reason: 'rejected', count: 8, exchange: '', 'routing-keys': ['retried'] };
+  const properties = encodeProperties({
+    headers: tableFromJson({ 'x-death': [death], 'x-delivery-count': 8 }),
+  });
+  const message = { exchange: '', routingKey: 'retried', redelivered: true, body: '' };
+  await step(target(), 'store', {
+    ...queue,
+    messages: [{ ...message, properties: properties.toString('base64') }],
+  });
+  for (const count of [1, 2, 3]) {
+    const got = await vi.waitUntil(() => channel.get('retried'), 20_000);
+    expect(got.properties.headers).toMatchObject({ 'x-delivery-count': count });
+    channel.reject(got);
+  }
+});
 
 it("removes RabbitMQ's header from a delivery, and no other byte", () => {
   const listWith = (headers: Record<string, number>) =>

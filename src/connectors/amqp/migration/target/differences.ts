@@ -100,7 +100,7 @@ function ofBroker({ context, users }: Api, after: Api, file: Table): readonly (s
     entriesOf(file, 'queues').some(
       ({ arguments: given }) => isObject(given) && given['x-queue-type'] === 'quorum',
     ) &&
-      'Quorum queues are replicated only in a cluster. Their backlogs keep the order within each priority, but not between priorities',
+      'Quorum queues are replicated only in a cluster. Their backlogs keep the order within each priority, but not between priorities. A dead letter that was rejected may count one delivery more',
     config.consumerTimeoutMs === 0 &&
       'Consumers have no acknowledgement timeout. CONNECTORS_AMQP_CONSUMER_TIMEOUT_MS sets one',
     !access.enforced &&

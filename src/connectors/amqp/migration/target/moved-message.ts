@@ -1,5 +1,11 @@
 import { keptBySender, type OutgoingMessage } from '../../../../core/message.js';
-import { deathsOf, lastQueueOf } from '../../mapping/death-headers.js';
+import {
+  countOf,
+  deathsOf,
+  lastQueueOf,
+  readDeathField,
+  type DeathEntry,
+} from '../../mapping/death-headers.js';
 import { readable } from '../../mapping/edited-properties.js';
 import { encodeOrigin, encodeRoute } from '../../mapping/message-origin.js';
 import { DURATION_MS_MAX } from '../../mapping/publish-properties.js';
@@ -24,7 +30,7 @@ export interface Place {
 /** The message has been routed and delayed already, so `CC` and `x-delay` are only headers. It is synced even if it is transient. */
 export function queueMessage(
   taken: TakenMessage,
-  { mapping, vhost, queue, clientId, deliveriesMax = 1 }: Place,
+  { mapping, vhost, queue, clientId, deliveriesMax }: Place,
 ): OutgoingMessage {
   const given = Buffer.from(taken.properties, 'base64');
   const { value, rest } =
@@ -32,12 +38,14 @@ export function queueMessage(
       ? takeHeader(takeHeader(given, 'x-acquired-count').rest, 'x-delivery-count')
       : { value: 1, rest: given };
   const { expiration = '', priority } = scanProperties(rest, 0, rest.length);
-  const diedIn = rest.includes('x-death')
-    ? lastQueueOf(deathsOf(readable(rest).headers ?? EMPTY_TABLE))
-    : undefined;
+  const deaths = rest.includes('x-death') ? deathsOf(readable(rest).headers ?? EMPTY_TABLE) : [];
+  const diedIn = lastQueueOf(deaths);
   // On a first delivery, the header is one that a client has published.
-  const counted = taken.redelivered ? Math.trunc(value || 0) : 0;
-  const deliveries = taken.isLastDelivery === true ? deliveriesMax - 1 : counted;
+  const shown = taken.redelivered ? Math.trunc(value || 0) : 0;
+  // Until a dead letter has come back once, RabbitMQ shows its rejections in other queues as its count, but does not hold them against it.
+  const counted = shown <= rejectionsIn(deaths) ? Math.min(shown, 1) : shown;
+  const last = (deliveriesMax ?? Infinity) - 1;
+  const deliveries = taken.isLastDelivery === true ? (deliveriesMax ?? 1) - 1 : Math.min(counted, last);
   return {
     ...contentOf(taken, rest),
     channel: queue.channel,
@@ -52,6 +60,13 @@ export function queueMessage(
       reRoutedFrom: diedIn === undefined ? '' : mapping.ruleChannel(vhost, diedIn.slice(0, 255)),
     },
   };
+}
+
+function rejectionsIn(deaths: readonly DeathEntry[]): number {
+  return deaths.reduce(
+    (sum, one) => sum + (readDeathField(one, 'reason') === 'rejected' ? countOf(one) : 0),
+    0,
+  );
 }
 
 export function contentOf(taken: TakenMessage, properties: Buffer): Pick<OutgoingMessage, 'body' | 'origin'> {
