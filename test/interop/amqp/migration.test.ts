@@ -211,6 +211,7 @@ it('moves one virtual host or queue at a time, and gives a shared user its permi
     const headers = { authorization: `Basic ${btoa('ops:secret')}` };
     return (await fetch(`${urlOf(running, 'amqp-management')}/api/definitions`, { headers })).json();
   };
+  expect(await migrate('--except-queue', 'ordres')).toMatchObject({ code: 2 });
   expect(await migrate('--vhost', 'shpo')).toMatchObject({ code: 2 });
   expect(await migrate('--vhost', 'shop', '--queue', 'invoices')).toMatchObject({ code: 2 });
   expect(await migrate('--vhost', 'shop', '--queue', 'ord*')).toMatchObject({
@@ -218,14 +219,29 @@ it('moves one virtual host or queue at a time, and gives a shared user its permi
     error: expect.stringMatching(/dead-letters to queue 'failed'.*--accept queue:shop\/orders/),
   });
   expect(await exported()).toMatchObject({ users: [{ name: 'ops' }], queues: [{ name: 'orders' }] });
-  expect(await migrate('--vhost', 'bill')).toMatchObject({ code: 0 });
+  // The same password gets another salt.
+  await manage(running, 'PUT', 'users/ops', { password: 'secret', tags: 'administrator' });
+  const value = {
+    'src-uri': 'amqp:///shop',
+    'src-exchange': 'amq.topic',
+    'dest-uri': 'amqp:///bill',
+    'dest-queue': 'invoices',
+  };
+  await manage(old, 'PUT', 'parameters/shovel/shop/feed', { value });
+  expect(await migrate('--vhost', 'bill')).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('--accept shovel:shop/feed'),
+  });
   expect(await exported()).toMatchObject({
     permissions: expect.arrayContaining([{ user: 'ops', vhost: 'bill', ...all }]),
     queues: { length: 2 },
   });
   await manage(running, 'DELETE', 'permissions/bill/ops');
+  expect(await migrate('--vhost', 'bill', '--vhost', 'shop', '--except-queue', 'polymq-*')).toMatchObject({
+    code: 0,
+  });
   expect(await migrate('--vhost', 'bill')).toMatchObject({ code: 0 });
-  expect(await exported()).toMatchObject({ permissions: { length: 2 } });
+  expect(await exported()).toMatchObject({ permissions: { length: 2 }, parameters: [{ name: 'feed' }] });
 }, 120_000);
 
 const plan = (file: object) =>

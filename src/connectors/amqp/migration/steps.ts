@@ -99,6 +99,7 @@ export interface BrokerFacts {
   readonly serverVersion: string;
   /** As RabbitMQ names its listeners. */
   readonly protocols: readonly string[];
+  readonly shovels: readonly QueueName[];
 }
 
 export interface QueueUsage {

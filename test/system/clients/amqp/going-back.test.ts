@@ -17,6 +17,7 @@ import {
   QUORUM,
   startCommand,
   takeAll,
+  until,
 } from './migration/parties.js';
 
 const PAGE = join(import.meta.dirname, '../../../../docs/migrate/rabbitmq-back.md');
@@ -95,7 +96,39 @@ it.skipIf(!rabbitMq4Installed)(
     here.reject((await here.get('quorum')) as Message, true);
     await here.close();
 
-    await run(steps.join(''));
+    const shovel = (name: string, value: object) => ({
+      component: 'shovel',
+      vhost: 'safe',
+      name,
+      value: {
+        'src-uri': 'amqp:///safe',
+        'dest-uri': 'amqp:///safe',
+        'dest-queue': `from-${name}`,
+        ...value,
+      },
+    });
+    const parameters = [
+      shovel('exchange', { 'src-exchange': 'amq.fanout' }),
+      shovel('queue', { 'src-queue': 'by-default' }),
+    ];
+    await run(`curl -fsS $POLYMQ_HTTP/api/definitions -d '${JSON.stringify({ parameters })}'`);
+    const late = await openChannel(`amqps://admin:${password}@127.0.0.1:${polymq.port('amqps')}`, 'safe', {
+      ca,
+    });
+    await until(
+      async () =>
+        (await run('curl -fsS $POLYMQ_HTTP/api/shovels')).stdout.match(/"state":"running"/g)?.length === 2,
+    );
+
+    await run(steps.slice(0, -1).join(''));
+    // These publishers have not moved yet.
+    for (const body of numbers(200)) late.publish('amq.fanout', '', Buffer.from(body));
+    await fill(late, 'by-default', numbers(200));
+    await run(steps.at(-1)!);
+    await manage(rabbit, 'PUT', 'permissions/safe/guest', EVERYTHING);
+    const safe = await openChannel(`amqp://127.0.0.1:${rabbit.port}`, 'safe');
+    for (const { name } of parameters)
+      expect(bodiesOf(await takeAll(safe, `from-${name}`))).toEqual(numbers(200));
 
     const there = await openChannel(`amqp://shop:secret@127.0.0.1:${rabbit.port}`, VHOST);
     expect(await takeAll(there, AWKWARD)).toMatchObject([
@@ -112,6 +145,7 @@ it.skipIf(!rabbitMq4Installed)(
     expect(bodiesOf(await takeAll(there, AWKWARD))).toEqual(['new']);
     expect(await manage(rabbit, 'GET', 'queues/safe/by-default')).toMatchObject({ type: 'quorum' });
     expect(await manage(rabbit, 'GET', 'policies')).toMatchObject(definitions.policies);
-    expect(await manage(rabbit, 'GET', 'parameters/shovel')).toEqual([]);
+    expect(await manage(rabbit, 'GET', 'parameters/shovel')).toHaveLength(parameters.length);
+    expect(JSON.stringify(await manage(rabbit, 'GET', 'bindings'))).not.toContain('polymq');
   },
 );

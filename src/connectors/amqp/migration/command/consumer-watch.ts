@@ -52,6 +52,11 @@ export class ConsumerWatch {
     return this.#around.clock.now() < this.#polledAt + reconnectMs;
   }
 
+  /** Whether Polymq has messages that only clients of RabbitMQ ask for. */
+  get hasStranded(): boolean {
+    return this.#isUsedInRabbitMq && !this.#isUsedInPolymq && this.inPolymq.messages > 0;
+  }
+
   /** Whether its consumers are in RabbitMQ, or must be expected back there. */
   get isUnmoved(): boolean {
     return this.inRabbitMq > 0 || (!this.#isUsedInPolymq && this.#whyExpectedBack() !== undefined);
@@ -71,7 +76,7 @@ export class ConsumerWatch {
     const expired = Math.max(usage.expired - this.inPolymq.expired, 0);
     this.inPolymq = usage;
     if (this.#isUsedInPolymq) this.#hasHadConsumers = true;
-    else if (hasForwarded && this.inRabbitMq > 0) this.expired += expired;
+    else if (hasForwarded && this.#isUsedInRabbitMq) this.expired += expired;
   }
 
   /** Undefined if its messages may be forwarded. */
@@ -85,6 +90,10 @@ export class ConsumerWatch {
     const target = around.unmovedTarget();
     if (target !== undefined) return `it dead-letters to ${target}, whose consumers have not moved`;
     return this.#whyExpectedBack();
+  }
+
+  get #isUsedInRabbitMq(): boolean {
+    return this.inRabbitMq > 0 || this.isPolledInRabbitMq;
   }
 
   get #isUsedInPolymq(): boolean {

@@ -35,7 +35,7 @@ export class Drain {
   }
 
   async follow(signal: AbortSignal): Promise<void> {
-    this.#consumers.update(this.#migration.moves.values());
+    this.#consumers.update(this.#migration);
     while (!signal.aborted) await this.#work(signal);
     this.#isImportDue = true;
   }
@@ -88,7 +88,7 @@ export class Drain {
     this.#printProgress();
     this.#surveyedAt = clock.now();
     this.#surveyFailure = await this.#look().then(() => undefined, reasonOf);
-    if (this.#migration.isFollowing) this.#consumers.update(this.#migration.moves.values());
+    if (this.#migration.isFollowing) this.#consumers.update(this.#migration);
     if (this.#surveyFailure === undefined) return;
     this.#busyAt = clock.now();
     this.warn(this.#surveyFailure);
@@ -136,8 +136,7 @@ export class Drain {
       ready += move.ready;
       if (move.failure !== undefined) this.warn(`Trying again: ${move.failure}`);
       else if (move.refusal !== undefined) this.warn(`Waiting with ${labelOf(move.target)}: ${move.refusal}`);
-      const { inRabbitMq = 0, inPolymq } = move.consumers ?? {};
-      if (inRabbitMq > 0 && inPolymq?.consumers === 0 && !inPolymq.isPolled && inPolymq.messages > 0)
+      if (move.consumers?.hasStranded === true)
         this.warn(`Messages wait in Polymq's ${labelOf(move.target)}, but its consumers are in RabbitMQ.`);
     }
     const progress = `Moved ${moved}, and ${ready} more are ready in RabbitMQ.`;

@@ -10,7 +10,7 @@ import { ConsumerWatch } from './consumer-watch.js';
 import { Link, OWN_PREFIX } from './link.js';
 import { describeMissingBindings } from './missing-bindings.js';
 import type { Endpoints, Move } from './move.js';
-import { localEndOf } from './plan/definitions.js';
+import { localEndOf } from './plan/shovels.js';
 import { Planner, type Plan } from './plan/planner.js';
 import { QueueMove } from './queue-move.js';
 import { Selection } from './selection.js';
@@ -27,6 +27,8 @@ export class Migration implements Endpoints {
   readonly selection: Selection;
   /** By `keyOf`. */
   readonly moves = new Map<string, Move>();
+  /** Of the selected queues in Polymq, by `keyOf`, as of the last survey. */
+  readonly usage = new Map<string, QueueUsage>();
   /** The virtual hosts whose definitions have been copied. */
   readonly vhosts: string[] = [];
   /** Whether applications are still being moved. */
@@ -227,9 +229,12 @@ export class Migration implements Endpoints {
     const { at, queues } = this.survey;
     if (this.#plan === undefined) return;
     const statistics = this.isFollowing ? await this.#api.queueStatistics() : undefined;
-    for (const [index, usage] of (await this.usageOf(queues)).entries()) {
+    const all = await this.usageOf(queues);
+    this.usage.clear();
+    for (const [index, usage] of all.entries()) {
       const queue = queues[index] as SourceQueue;
       const move = this.moves.get(keyOf(queue));
+      this.usage.set(keyOf(queue), usage);
       const counters = statistics?.get(keyOf(queue))?.message_stats;
       const gets = counters && (counters.get ?? 0) + (counters.get_no_ack ?? 0) + (counters.get_empty ?? 0);
       move?.consumers?.see({ at, queue, gets, usage }, move.moved > 0);

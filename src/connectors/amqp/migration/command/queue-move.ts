@@ -14,6 +14,9 @@ interface Held {
   readonly encode: (message: Message) => TakenMessage;
 }
 
+/** A consumer that comes during a batch gets the messages first. */
+const LAST_IN_LINE = { 'x-priority': -1_000_000 };
+
 interface From {
   readonly queue: string;
   readonly isAutoDelete: boolean;
@@ -59,8 +62,7 @@ export class QueueMove extends Move {
     this.#held ??= await this.#takeCaught(caught, room);
     if (this.ready <= 0) return undefined;
     this.#held ??= await this.#take(room);
-    if (this.#held !== undefined) return this.#store(this.#held, position);
-    return 'RabbitMQ gives its messages to another consumer. Stop the consumers there';
+    return this.#held && this.#store(this.#held, position);
   }
 
   /** Lets go of what it holds, when its queue in RabbitMQ has been deleted. */
@@ -81,10 +83,13 @@ export class QueueMove extends Move {
       if (this.#breaksAtCount !== this.link.breaks || this.#held !== undefined) this.#expectOwnConsumer();
       this.#breaksAtCount = this.link.breaks;
       const all = counts?.consumerCount ?? 0;
-      const own = this.endpoints.clock.now() < this.#ownConsumerUntil ? Math.min(all, 1) : 0;
+      const isHolding = this.#held !== undefined;
+      // A consumer that was seen before is more likely to have stayed than the command's.
+      const mayBeOwn = isHolding || all > (this.consumers?.inRabbitMq ?? 0);
+      if (all === 0 && !isHolding) this.#ownConsumerUntil = 0;
+      const own = mayBeOwn && this.endpoints.clock.now() < this.#ownConsumerUntil ? Math.min(all, 1) : 0;
       this.consumers?.seeConsumers(all - own);
-      if (all !== 1 || own === 0 || this.#held !== undefined || poll >= MIGRATION_LIMITS.settlePolls)
-        return counts;
+      if (all !== 1 || own === 0 || isHolding || poll >= MIGRATION_LIMITS.settlePolls) return counts;
       await setTimeout(MIGRATION_LIMITS.settlePollMs);
     }
   }
@@ -124,13 +129,20 @@ export class QueueMove extends Move {
   async #take(room: number): Promise<Held | undefined> {
     const { queue, isAutoDelete, catchQueue } = this.#from;
     await catchQueue?.install();
+    // A consumer may have come while Polymq was asked for room.
+    const { messageCount = 0, consumerCount = 0 } = (await this.#count()) ?? {};
+    if (messageCount === 0 || consumerCount > 0) return undefined;
     const most = Math.min(
       room,
-      this.ready,
+      messageCount,
       catchQueue === undefined ? this.batchSize : this.#quorumBatchSize(),
     );
     const channel = await this.link.borrow();
-    const taken = await (isAutoDelete ? getBatch : consumeBatch)(channel, { queue, most });
+    const taken = await (isAutoDelete ? getBatch : consumeBatch)(channel, {
+      queue,
+      most,
+      arguments: LAST_IN_LINE,
+    });
     this.#mayHaveReturns &&= taken.at(-1)?.fields.redelivered !== false;
     this.#expectOwnConsumer();
     this.batchSize = nextBatchSize(this.batchSize, taken);

@@ -1,11 +1,11 @@
 import type { MigrationRun } from '../../../kit/migration.js';
 import { keyOf, labelOf } from '../steps.js';
 import type { Migration } from './migration.js';
-import type { Move } from './move.js';
 import { describeRisk } from './plan/findings.js';
 import type { Plan } from './plan/planner.js';
 import { whyStaying } from './survey.js';
 import type { SourceQueue } from './source-api.js';
+import { StreamCopy } from './stream-copy.js';
 
 const COUNTED = [
   'vhosts',
@@ -66,7 +66,11 @@ export function printPlan(run: MigrationRun, migration: Migration, plan: Plan): 
     consumed.map((one) => labelOf(one)),
   );
   printList(run, "Already in Polymq, and will get RabbitMQ's messages too", plan.existing);
-  printList(run, 'Missing in Polymq, and will be added even if you deleted them there', plan.additions ?? []);
+  printList(
+    run,
+    'Missing in Polymq, and will be added. This includes what you have deleted there',
+    plan.additions ?? [],
+  );
   printList(run, 'Will add these users', plan.users);
   printRevoked(run, plan);
   printList(run, 'Will behave differently', [
@@ -94,31 +98,45 @@ function describeOverflow(queue: SourceQueue, { routing }: Plan): string | [] {
 /** Prints on which side the consumers of each queue are, whenever that changes. */
 export class ConsumerTable {
   readonly #run: MigrationRun;
-  readonly #shown = new Map<Move, string>();
+  readonly #shown = new Map<string, string>();
 
   constructor(run: MigrationRun) {
     this.#run = run;
   }
 
-  update(moves: Iterable<Move>): void {
-    const rows = [...moves].flatMap((move) => {
-      const { consumers, target } = move;
-      if (consumers === undefined) return [];
-      const { inRabbitMq, isPolledInRabbitMq, inPolymq } = consumers;
-      const waiting = consumers.whyWaiting();
+  update(migration: Migration): void {
+    const rows = migration.survey.queues.flatMap((queue) => {
+      const key = keyOf(queue);
+      if (!migration.moves.has(key) && whyStaying(queue) !== undefined) return [];
+      const { consumers = 0, isPolled = false } = migration.usage.get(key) ?? {};
+      const [inRabbitMq, state] = describeSource(migration, queue);
       const row = [
-        target.vhost,
-        target.name,
-        inRabbitMq === 0 && isPolledInRabbitMq ? 'polling' : inRabbitMq,
-        inPolymq.consumers === 0 && inPolymq.isPolled ? 'polling' : inPolymq.consumers,
-        waiting === undefined ? 'forwarding' : `waiting: ${waiting}`,
+        queue.vhost,
+        queue.name,
+        inRabbitMq,
+        consumers === 0 && isPolled ? 'polling' : consumers,
+        state,
       ];
-      if (this.#shown.get(move) === row.join()) return [];
-      this.#shown.set(move, row.join());
+      if (this.#shown.get(key) === row.join()) return [];
+      this.#shown.set(key, row.join());
       return [row];
     });
     if (rows.length === 0) return;
     this.#run.print('');
     this.#run.printTable(['VHOST', 'QUEUE', 'CONSUMERS IN RABBITMQ', 'IN POLYMQ', 'STATE'], rows);
   }
+}
+
+/** A queue's consumers in RabbitMQ, and what happens to its messages. */
+function describeSource(migration: Migration, queue: SourceQueue): readonly [number | string, string] {
+  const move = migration.moves.get(keyOf(queue));
+  if (move instanceof StreamCopy) return [move.readers, 'copying'];
+  const watch = move?.consumers;
+  if (watch === undefined)
+    return [queue.consumers ?? '?', `held: ${migration.whyNotMoving(queue) ?? 'it is new'}`];
+  const waiting = watch.whyWaiting();
+  return [
+    watch.inRabbitMq === 0 && watch.isPolledInRabbitMq ? 'polling' : watch.inRabbitMq,
+    waiting === undefined ? 'forwarding' : `waiting: ${waiting}`,
+  ];
 }

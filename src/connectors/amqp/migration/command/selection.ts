@@ -41,7 +41,7 @@ export class Selection {
     return matchesAny(this.#accepted, name);
   }
 
-  /** A mistyped name must not end in a migration that moves nothing and succeeds. */
+  /** A mistyped name must not end in a migration that moves the wrong queues, or none, and succeeds. */
   requireMatches(vhosts: readonly string[], queues: readonly QueueName[]): void {
     const vhost = this.#vhosts.find(({ matches }) => !vhosts.some(matches));
     if (vhost !== undefined)
@@ -50,6 +50,11 @@ export class Selection {
     const queue = this.#queues.find(({ matches }) => !names.some(matches));
     if (queue !== undefined)
       throw invalidArgument(`--queue '${queue.text}' matches no queue in RabbitMQ's selected virtual hosts.`);
+    const excepted = this.#excepted.find(({ text }) => !text.includes('*') && !names.includes(text));
+    if (excepted !== undefined)
+      throw invalidArgument(
+        `--except-queue '${excepted.text}' is no queue in RabbitMQ's selected virtual hosts.`,
+      );
   }
 }
 

@@ -11,6 +11,8 @@ const SILENT = 'RabbitMQ counts messages in the stream, but has delivered none';
 export class StreamCopy extends Move {
   /** How many messages RabbitMQ's stream had at the last look. */
   length = 0;
+  /** Its consumers there. */
+  readers = 0;
   /** The offset after the last message that RabbitMQ is known to have. */
   #end = 0;
 
@@ -46,6 +48,7 @@ export class StreamCopy extends Move {
   async #findEnd(): Promise<number | undefined> {
     const counts = await this.link.useIfFound((channel) => channel.checkQueue(this.target.name));
     this.length = counts?.messageCount ?? 0;
+    this.readers = counts?.consumerCount ?? 0;
     if (this.length === 0) return undefined;
     const last = (await this.#read('last', SHOVEL_LIMITS.prefetch, 1)).at(-1);
     return last && (takeHeader(messageOf(last).properties, 'x-stream-offset').value ?? 0) + 1;

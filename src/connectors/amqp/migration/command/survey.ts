@@ -36,7 +36,8 @@ export function describeClients(all: readonly SourceConnection[], own: OwnConnec
     );
   });
   const lines = all
-    .filter((one) => !ours.includes(one))
+    // The connection of a local shovel has the name of an Erlang process.
+    .filter((one) => !ours.includes(one) && !one.name.startsWith('<'))
     .map(
       ({ user, name, vhost, client_properties: { connection_name: title } }) =>
         `${user} at ${name.replace(/:\d+ -> .*/, '')}${title && ` (${title})`}, vhost '${vhost}'`,

@@ -89,8 +89,9 @@ export async function importPart(
   { definitions }: Requests['import'],
 ): Promise<object> {
   const { values } = readDefinitions(Buffer.from(definitions));
-  await importDefinitions(api, caller, withoutExisting(api, values).file);
-  await rememberUsers(api, values);
+  const { file } = withoutExisting(api, values);
+  await importDefinitions(api, caller, file);
+  await rememberUsers(api, values, namesIn(file));
   // An earlier import may have brought the same `guest`, without its restriction.
   const guest = entriesOf(values, 'users').some(({ name }) => name === 'guest') && api.users.user('guest');
   if (guest && api.users.needsPermissions('guest') && guest.imported !== 'secured')
@@ -174,7 +175,6 @@ function withoutExisting(api: Api, given: Table): { readonly file: Table; readon
       `user '${name}': it was removed from Polymq after an earlier run. To bring it back, upload its definition or use \`polymq users add\``,
   );
   const file: Record<string, unknown> = { ...given };
-  const isDue = dueGrants(api, given);
   for (const [section, [kind, ...fields]] of Object.entries(SECTIONS)) {
     const keyOf = (entry: Table): string => JSON.stringify(fields.map((field) => entry[field]));
     const here = new Map(existing[section as Section].map((entry) => [keyOf(entry), entry]));
@@ -182,14 +182,16 @@ function withoutExisting(api: Api, given: Table): { readonly file: Table; readon
       const own = here.get(keyOf(entry));
       const isGrant = fields[0] === 'user';
       if ((isGrant || section === 'users') && removed.has(readText(entry, fields[0]))) return false;
-      if (isGrant ? !users.has(entry['user']) || (own === undefined && isDue(entry)) : own === undefined)
+      if (isGrant ? !users.has(entry['user']) || (own === undefined && isDue(api, entry)) : own === undefined)
         return true;
       const label = labelOf(
         { name: readText(entry, fields[0]), vhost: readText({ vhost: '/', ...entry }, 'vhost') },
         kind,
       );
       if (own === undefined || Object.keys(own).some((key) => !isDeepStrictEqual(own[key], entry[key])))
-        kept.push(`${label}: ${whyKept(kind, isGrant)}`);
+        kept.push(
+          `${label}: ${whyKept(kind, isGrant)}${own === undefined ? '. Grant this one in the management API if it is needed' : ''}`,
+        );
       return false;
     });
   }
@@ -223,26 +225,22 @@ function entriesHere(api: Api): Readonly<Record<Section, readonly Table[]>> {
   };
 }
 
-/** Tells the permissions of a migrated user in a virtual host that moves after that user. A namesake with another password gets none. */
-function dueGrants(api: Api, file: Table): (grant: Table) => boolean {
-  const hashes = new Map(entriesOf(file, 'users').map((one) => [one['name'], one['password_hash']]));
-  return (grant) => {
-    const user = readText(grant, 'user');
-    const moved = movedVhosts(api, user);
-    const isSame = api.users.user(user)?.passwordHash === hashes.get(user);
-    return isSame && typeof moved === 'object' && !moved.includes(readText(grant, 'vhost'));
-  };
+/** Whether a permission is of a user that a migration has created, in a virtual host that moves after that user. */
+function isDue(api: Api, grant: Table): boolean {
+  const moved = movedVhosts(api, readText(grant, 'user'));
+  return typeof moved === 'object' && !moved.includes(readText(grant, 'vhost'));
 }
 
-async function rememberUsers(api: Api, file: Table): Promise<void> {
+/** `created` are the users that the import has added. One that Polymq had before never gets RabbitMQ's permissions. */
+async function rememberUsers(api: Api, file: Table, created: readonly string[]): Promise<void> {
   const changes = namesIn(file).flatMap((name): Change | [] => {
     const before = movedVhosts(api, name);
     if (!api.users.needsPermissions(name) || before === true) return [];
+    const entry = { do: 'put', kind: MIGRATED_KIND, key: percentEncode(name) } as const;
+    if (before === undefined && !created.includes(name)) return { ...entry, value: true };
     const granted = api.users.permissions.filter(({ user }) => user === name).map(({ vhost }) => vhost);
     const value = [...new Set([...(before ?? []), ...granted])];
-    return value.length === before?.length
-      ? []
-      : { do: 'put', kind: MIGRATED_KIND, key: percentEncode(name), value };
+    return value.length === before?.length ? [] : { ...entry, value };
   });
   if (changes.length > 0) await ownBrokerOf(api.context).change(changes);
 }

@@ -4,6 +4,7 @@ import { protocolOf } from '../../management/routes/health.js';
 import { tableToJson } from '../../mapping/json-headers.js';
 import { describeResource, type Estate, type EstateBinding, type Resource } from '../estate.js';
 import type { BrokerFacts } from '../steps.js';
+import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.js';
 
 /** The topology of these virtual hosts. Exclusive queues belong to their connections, and are left out. */
 export async function estateOf({ context }: Api, vhosts: readonly string[]): Promise<Estate> {
@@ -31,10 +32,13 @@ export async function estateOf({ context }: Api, vhosts: readonly string[]): Pro
 }
 
 export function factsOf(api: Api): BrokerFacts {
-  const { config, topology } = api.context;
+  const { broker, config, topology } = api.context;
   return {
     rabbitmqVersion: config.rabbitmqVersion,
     serverVersion: config.serverVersion,
+    shovels: broker.registry
+      .list<ShovelRecord>(SHOVEL_KIND)
+      .map(({ value: { vhost, name } }) => ({ vhost, name })),
     protocols: [
       ...api.listeners().map(({ name }) => protocolOf(name)),
       ...(config.amqp10Enable ? ['amqp10'] : []),

@@ -122,7 +122,7 @@ describe.skipIf(!rabbitMq4Installed)('polymq migrate rabbitmq --follow', { timeo
         JSON.stringify(await manage(rabbit, 'GET', 'shovels')).match(/"state":"running"/g)?.length === 3,
     );
     const command = migrate('--apply', '--follow');
-    await command.prints("shovel 'stream' in vhost 'shovels': it keeps running in RabbitMQ");
+    await command.prints("shovel 'stream' in vhost 'shovels' keeps running in RabbitMQ");
     await until(() => /from-exchange +0 +0 +forwarding/.test(command.output));
     for (const body of numbers(50)) old.publish('amq.fanout', '', Buffer.from(body));
     await old.waitForConfirms();

@@ -1,5 +1,4 @@
 // Chooses the part of RabbitMQ's definitions that goes to Polymq.
-import { unescape } from 'node:querystring';
 import { stringifyExactJson, withLongIntegers } from '../../../../../base/exact-json.js';
 import { isObject } from '../../../../../base/json.js';
 import type { Table } from '../../../../../input/schemas/read.js';
@@ -7,11 +6,11 @@ import { entriesOf, readText } from '../../../management/definitions/entries.js'
 import { SHOVEL_COMPONENT } from '../../../model/shovels.js';
 import { resourceKey } from '../../../topology/records.js';
 import { MIGRATION_LIMITS } from '../../limits.js';
-import { keyOf, labelOf, type MigratedUser, type QueueName } from '../../steps.js';
+import { labelOf, type MigratedUser } from '../../steps.js';
 import { CATCH_PREFIX } from '../catch-queue.js';
 import type { SourceQueue } from '../source-api.js';
-import { riskName, type Finding } from './findings.js';
 import { nameOf } from './source-estate.js';
+import { judgeShovel, type Choice } from './shovels.js';
 
 /** In the order of the import. A shovel, which is a parameter, must come after its queues. */
 const TOPOLOGY = [
@@ -25,7 +24,7 @@ const TOPOLOGY = [
 ] as const;
 const GRANTS = ['permissions', 'topic_permissions'] as const;
 const SECTIONS = [...TOPOLOGY, 'users', ...GRANTS] as const;
-const OWN_COMPONENTS = ['operator_policy', 'vhost-limits'];
+const OWN_COMPONENTS: readonly unknown[] = ['operator_policy', 'vhost-limits'];
 
 export type Definitions = Record<(typeof SECTIONS)[number], readonly Table[]> & {
   readonly rabbit_version: unknown;
@@ -34,15 +33,6 @@ export type Definitions = Record<(typeof SECTIONS)[number], readonly Table[]> & 
 export interface Selected {
   readonly definitions: Definitions;
   readonly skipped: readonly string[];
-  readonly findings: readonly Finding[];
-}
-
-interface Choice {
-  /** RabbitMQ's queues, and those of them that move, by `keyOf`. */
-  readonly present: ReadonlyMap<string, SourceQueue>;
-  readonly copied: ReadonlyMap<string, SourceQueue>;
-  /** The JSON of the entries that are left out. */
-  readonly imported: ReadonlySet<string>;
 }
 
 export function without(file: Table, isLeftOut: (section: string, entry: Table) => boolean): Definitions {
@@ -64,20 +54,24 @@ export function inVhosts(file: Table, hasVhost: (vhost: string) => boolean): Def
   return { ...chosen, users: chosen.users.filter(({ name }) => users.has(name)) };
 }
 
-export function selectDefinitions(file: Definitions, choice: Choice): Selected {
+/** Entries in `imported`, which has their JSON, are left out. */
+export function selectDefinitions(
+  file: Definitions,
+  choice: Choice,
+  imported: ReadonlySet<string>,
+): Selected {
   const definitions = { ...file };
   const queueOf = (entry: Table, field: string): SourceQueue | undefined =>
     choice.copied.get(resourceKey(readText(entry, 'vhost'), readText(entry, field)));
-  const vhosts = new Set(file.vhosts.map(({ name }) => name));
-  const skipped: string[] = [];
-  const findings: Finding[] = [];
+  const skipped = file.parameters
+    .filter(({ component }) => component !== SHOVEL_COMPONENT && !OWN_COMPONENTS.includes(component))
+    .map((one) => `${labelOf(nameOf(one), readText(one, 'component'))}: Polymq lacks this plug-in`);
   definitions.parameters = file.parameters
-    .filter((entry) => {
-      const { text, risk } = whyStaying(entry, { ...choice, vhosts }) ?? {};
-      if (text !== undefined && risk === undefined) skipped.push(text);
-      if (text !== undefined && risk !== undefined) findings.push({ text, risk });
-      return text === undefined;
-    })
+    .filter((one) =>
+      one['component'] === SHOVEL_COMPONENT
+        ? judgeShovel(one, choice) === 'copied'
+        : OWN_COMPONENTS.includes(one['component']),
+    )
     .sort(strongestFirst);
   definitions.policies = definitions.policies
     .filter((one) => !readText(one, 'name').startsWith(CATCH_PREFIX))
@@ -96,12 +90,12 @@ export function selectDefinitions(file: Definitions, choice: Choice): Selected {
       ? []
       : { ...entry, arguments: withLongIntegers({ ...given, 'x-queue-type': type }, given) };
   });
-  const fresh = without(definitions, (_section, entry) => choice.imported.has(JSON.stringify(entry)));
+  const fresh = without(definitions, (_section, entry) => imported.has(JSON.stringify(entry)));
   // A permission is imported with its user.
   const grantees = new Set(GRANTS.flatMap((grants) => fresh[grants].map(({ user }) => user)));
   const isFresh = new Set(fresh.users.map(({ name }) => name));
   fresh.users = file.users.filter(({ name }) => isFresh.has(name) || grantees.has(name));
-  return { definitions: fresh, skipped, findings };
+  return { definitions: fresh, skipped };
 }
 
 /** Names the migrated users, and their permissions, that RabbitMQ's complete definitions lack. */
@@ -145,45 +139,4 @@ function strongestFirst(a: Table, b: Table): number {
   const priorityOf = ({ value, priority }: Table): number =>
     Number((isObject(value) ? value['priority'] : priority) ?? 0);
   return priorityOf(b) - priorityOf(a) || (readText(a, 'name') < readText(b, 'name') ? -1 : 1);
-}
-
-/** Undefined if the parameter is copied. */
-function whyStaying(
-  entry: Table,
-  choice: Choice & { readonly vhosts: ReadonlySet<unknown> },
-): Finding | undefined {
-  const { value } = entry;
-  const component = readText(entry, 'component');
-  const label = labelOf(nameOf(entry), component);
-  if (component !== SHOVEL_COMPONENT || !isObject(value))
-    return OWN_COMPONENTS.includes(component) ? undefined : { text: `${label}: Polymq lacks this plug-in` };
-  const ends = (['src', 'dest'] as const).map((side) => localEndOf(value, side));
-  const isLasting = (value['src-delete-after'] ?? value['delete-after'] ?? 'never') === 'never';
-  // A stream is copied whole, so a shovel would read each message on both brokers.
-  const readsStream = ends[0] !== undefined && choice.present.get(keyOf(ends[0]))?.type === 'stream';
-  // One to or from another host would compete with the one in RabbitMQ, or close a circle. Its URIs also have passwords.
-  if (!isLasting || readsStream || ends.includes(undefined)) {
-    const text = `${label}: it keeps running in RabbitMQ`;
-    return 'src-exchange' in value
-      ? {
-          text: `${text}, and misses what is published to its exchange in Polymq. Create it there before the publishers move`,
-          risk: { name: riskName('shovel', nameOf(entry)), queues: [] },
-        }
-      : { text: `${text}. If you still need it afterwards, create it in Polymq` };
-  }
-  const isLeft = (end: QueueName | undefined): boolean =>
-    end === undefined ||
-    !choice.vhosts.has(end.vhost) ||
-    (choice.present.has(keyOf(end)) && !choice.copied.has(keyOf(end)));
-  return ends.some(isLeft)
-    ? { text: `${label}: one of its ends stays in RabbitMQ. Move both in one run, before its publishers` }
-    : undefined;
-}
-
-/** The virtual host and the queue of a shovel's end, if its URI has no host. The name is empty for an exchange. */
-export function localEndOf(shovel: Table, side: 'src' | 'dest'): QueueName | undefined {
-  const paths = [shovel[`${side}-uri`]].flat().map((uri) => /^amqp:\/\/(?:\/([^@?]*))?$/.exec(String(uri)));
-  if (paths.includes(null)) return undefined;
-  const queue = shovel[`${side}-queue`];
-  return { vhost: unescape(paths[0]?.[1] || '/'), name: typeof queue === 'string' ? queue : '' };
 }

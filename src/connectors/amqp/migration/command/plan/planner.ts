@@ -1,7 +1,15 @@
 import { stringifyExactJson } from '../../../../../base/exact-json.js';
 import { BrokerError } from '../../../../../core/errors.js';
-import { readText } from '../../../management/definitions/entries.js';
-import { entryId, keyOf, labelOf, type Answers, type CallStep, type Refusal } from '../../steps.js';
+import { entriesOf, readText } from '../../../management/definitions/entries.js';
+import {
+  entryId,
+  keyOf,
+  labelOf,
+  type Answers,
+  type BrokerFacts,
+  type CallStep,
+  type Refusal,
+} from '../../steps.js';
 import type { Selection } from '../selection.js';
 import type { Overview, SourceApi, SourceQueue } from '../source-api.js';
 import { Comparison } from './comparison.js';
@@ -19,6 +27,9 @@ import { Routing } from './routing.js';
 import { nameOf, readBinding, readEstate, type SourceEstate } from './source-estate.js';
 import { Usage } from './usage.js';
 import type { EstateBinding, Resource } from '../../estate.js';
+import { judgeShovel, type Choice } from './shovels.js';
+import type { Table } from '../../../../../input/schemas/read.js';
+import { SHOVEL_COMPONENT } from '../../../model/shovels.js';
 
 export interface Plan extends Omit<Answers['plan'], 'conflicts' | 'comparison'> {
   /** What keeps entries or whole virtual hosts from being copied. */
@@ -72,7 +83,8 @@ export class Planner {
     const whole = await api.definitions();
     const hasVhost = (vhost: string): boolean => selection.hasVhost(vhost) && !unreachable.has(vhost);
     const file = inVhosts(whole, hasVhost);
-    const selected = selectDefinitions(file, { present, copied, imported: this.#imported });
+    const choice = { present, copied, hasVhost };
+    const selected = selectDefinitions(file, choice, this.#imported);
     const vhosts = file.vhosts.map((one) => readText(one, 'name'));
     const definitions = stringifyExactJson(selected.definitions);
     const { comparison: compared, ...answer } = await call('plan', {
@@ -94,7 +106,7 @@ export class Planner {
     const findings = [
       ...obstacles,
       ...this.#compare(source, compared, { routing, copied, file }),
-      ...selected.findings,
+      ...shovelFindings(whole, choice, compared.facts),
       ...(await this.#usage.findings({
         overview,
         facts: compared.facts,
@@ -160,6 +172,15 @@ export class Planner {
         })),
     ];
   }
+}
+
+/** A shovel that stays in RabbitMQ is of no concern once Polymq has one of its name. */
+function shovelFindings(file: Table, choice: Choice, { shovels }: BrokerFacts): readonly Finding[] {
+  const own = new Set(shovels.map(keyOf));
+  return entriesOf(file, 'parameters')
+    .filter((one) => one['component'] === SHOVEL_COMPONENT && !own.has(keyOf(nameOf(one))))
+    .map((one) => judgeShovel(one, choice))
+    .filter((verdict) => typeof verdict !== 'string');
 }
 
 /** What Polymq refuses to import, and what an import would do to the messages that it has. */
