@@ -5,7 +5,7 @@ import { ARRIVAL_EVENTS } from '../trace/arrivals.js';
 import type { TracedEvent, TraceStore } from '../trace/store.js';
 import type { ChannelMap } from './channel-map.js';
 import type { ChannelPattern } from './channel-pattern.js';
-import { FAULT_TARGETS, targetsNeededBy } from './possible-faults.js';
+import { FAULT_TARGETS, isOnlyIneffective, targetsNeededBy } from './possible-faults.js';
 import { TEST_KIT_POINTS } from './strict-points.js';
 
 /** Channels that a warning lists. */
@@ -46,9 +46,11 @@ export function checkApplicable(
   { strict, channels }: NameParts,
 ): readonly string[] {
   const problem = whyInapplicable(fault, pattern, channels);
-  return problem === undefined
-    ? []
-    : [strict.hit(TEST_KIT_POINTS['inapplicable-fault'], pattern.text, problem)];
+  if (problem === undefined) return [];
+  const possible =
+    pattern.address.part === undefined && channels.has(pattern) && channels.faultTargetsOf(pattern);
+  const point = possible && isOnlyIneffective(fault, possible) ? 'ineffective-fault' : 'inapplicable-fault';
+  return [strict.hit(TEST_KIT_POINTS[point], pattern.text, problem)];
 }
 
 function whyInapplicable(

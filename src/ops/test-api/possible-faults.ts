@@ -14,17 +14,19 @@ export const FAULT_TARGETS = {
   'new message': 'it gets only dead letters',
 } as const;
 
-export type FaultTarget = keyof typeof FAULT_TARGETS;
+type NeededTarget = keyof typeof FAULT_TARGETS;
+/** `only the broker` marks a topic or a router to which no client sends. */
+export type FaultTarget = NeededTarget | 'only the broker';
 
-const SENDS: readonly FaultTarget[] = ['send', 'answered send'];
-const MESSAGES: readonly FaultTarget[] = ['queued message', 'new message'];
+const SENDS: readonly NeededTarget[] = ['send', 'answered send'];
+const MESSAGES: readonly NeededTarget[] = ['queued message', 'new message'];
 
 export const ALL_TARGETS = Object.keys(FAULT_TARGETS) as readonly FaultTarget[];
 export const TOPIC_TARGETS: readonly FaultTarget[] = [...SENDS, ...MESSAGES];
 export const LIVE_EVENT_TARGETS: readonly FaultTarget[] = ['send', 'receive'];
 
 /** A fault can apply where all the targets of one of these lists exist. */
-export function targetsNeededBy({ kind, operation }: FaultInput): readonly (readonly FaultTarget[])[] {
+export function targetsNeededBy({ kind, operation }: FaultInput): readonly (readonly NeededTarget[])[] {
   if (kind === 'delay' || kind === 'reorder') return [MESSAGES];
   if (kind === 'duplicate' || kind === 'rebalance') return [['queued message']];
   return (operation === undefined ? FAULT_OPERATIONS : [operation]).map((one) => {
@@ -32,6 +34,14 @@ export function targetsNeededBy({ kind, operation }: FaultInput): readonly (read
     const needsAnswer = one === 'receive' && (kind === 'slow' || kind === 'lose-response');
     return needsAnswer ? [one, 'answered receive'] : [one];
   });
+}
+
+/** Whether the channel has the kind of call or message that a fault needs, but in a form on which it cannot act. */
+export function isOnlyIneffective(fault: FaultInput, possible: ReadonlySet<FaultTarget>): boolean {
+  return (
+    possible.has('only the broker') ||
+    targetsNeededBy(fault).some(([basic]) => basic !== undefined && possible.has(basic))
+  );
 }
 
 export function faultTargetsAt(
@@ -45,9 +55,13 @@ export function faultTargetsAt(
   if (usesLog && !view.hasTopics) {
     if (view.readers !== undefined) return ALL_TARGETS;
     // The readers of other logs subscribe, and settle nothing with the broker.
-    return sources.length === 0 ? [] : [...sends, 'receive'];
+    return sources.length === 0 ? ['only the broker'] : [...sends, 'receive'];
   }
-  if (role !== 'queue') return sources.length === 0 ? [] : [...sends, ...MESSAGES];
+  if (role !== 'queue')
+    return [
+      ...(sends.length > 0 ? sends : (['only the broker'] as const)),
+      ...(sources.length === 0 ? [] : MESSAGES),
+    ];
   const isReadByBroker =
     view.transitOf?.(channel) !== undefined || endpoints.some(({ relation }) => relation === 'push');
   const polls: readonly FaultTarget[] = onlyPushes === true ? [] : ['answered receive'];

@@ -21,6 +21,12 @@ export const TEST_KIT_POINTS = strictPoints('Test kit', {
     otherwise: 'The fault is added, and applies only if such a channel is created.',
     source: '[Faults](faults.md#fields)',
   },
+  'ineffective-fault': {
+    level: 'optional',
+    rule: 'A fault must be able to take effect on its channel, which `slow` on pushed messages, for example, cannot.',
+    otherwise: 'The fault is added, and never applies.',
+    source: '[Faults](faults.md#what-each-resource-supports)',
+  },
   'idle-with-unread-log': {
     level: 'optional',
     rule: '`waitUntilIdle` with a `channel` waits until every record of its topics, streams and Events Store channels has been read.',

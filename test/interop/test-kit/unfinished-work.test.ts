@@ -10,6 +10,16 @@ const STREAM = {
   connectors: { amqp: { queues: [{ name: 'audit', arguments: { 'x-queue-type': 'stream' } }] } },
 };
 
+it('only warns by default about a fault that strict mode has accepted before, although it never applies', async () => {
+  const fault = { channel: 'amqp.default.audit', kind: 'slow', operation: 'receive', delayMs: 1 };
+  const mq = await startKit(STREAM, { strict: true });
+  await mq.addFault(fault);
+  expect(mq.warnings).toEqual([expect.stringContaining('ineffective-fault')]);
+  await expect(mq.addFault({ ...fault, operation: 'ack' })).rejects.toThrow('inapplicable-fault');
+  const chosen = await startKit({ ...STREAM, strict: { points: ['ineffective-fault'] } });
+  await expect(chosen.addFault(fault)).rejects.toThrow('pushed to consumers');
+});
+
 describe('waitUntilIdle', () => {
   it('waits until every record of a named topic has been read or is gone', async () => {
     const mq = await startKafkaKit({}, CHOSEN);

@@ -25,6 +25,7 @@ export const STRICT_POINT_NAMES: readonly string[] = [
   'idle-with-delay-fault',
   'idle-with-unread-log',
   'inapplicable-fault',
+  'ineffective-fault',
   'kafka-auto-creation',
   'kafka-avro-default',
   'kafka-avro-namespace',
