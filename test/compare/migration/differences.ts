@@ -1,12 +1,14 @@
 /* Where a migrated estate may differ from its copy. Each entry applies only if the plan has named the difference. */
 import { SCRIPT_DIFFERENCES } from '../amqp/differences/index.js';
-import type { Difference, Outcome, View } from '../suite.js';
+import type { Difference, Outcome } from '../suite.js';
 import { differingObservers, mapLines } from '../views.js';
 import type { Step } from './steps.js';
 import {
   hasSameVolumes,
   isConfinedTo,
   isQuorum,
+  isShort,
+  readyOf,
   type Seen as AmqpSeen,
 } from '../amqp/differences/situation.js';
 import { stepsOf } from '../amqp/steps.js';
@@ -23,8 +25,43 @@ function resourceOf(observer: string): string {
   return observer.slice(observer.lastIndexOf(' ') + 1);
 }
 
-function bodyOf(line: string): string | undefined {
-  return /"(m\d+)"/.exec(line)?.[1];
+const asScript = (seen: Seen): AmqpSeen => seen as Outcome as AmqpSeen;
+const isRequeued = (line: string): boolean => line.endsWith(' redelivered');
+const hasHighPriority = (line: string): boolean => Number(/priority=(\d+)/.exec(line)?.[1] ?? 0) > 4;
+
+function isUncopied(seen: Seen, observer: string): boolean {
+  const left = named(seen, /queue '(@\w+)'.*: it is an auto-delete queue that is empty/);
+  return left.includes(resourceOf(observer)) && !seen.polymq[observer]?.length;
+}
+
+function isLeftFull(seen: Seen, observer: string): boolean {
+  const announced = named(seen, /queue '(@\w+)'.* may not fit/);
+  const full = named(seen, /^polymq: queue '(@\w+)'.* left in RabbitMQ: it is full in Polymq/).filter((one) =>
+    announced.includes(one),
+  );
+  // The command's last line says that the migration is not complete.
+  return observer === 'command'
+    ? full.length === seen.polymq[observer]!.length - 1
+    : full.includes(resourceOf(observer));
+}
+
+function lacksOnlyExpired(seen: Seen, observer: string): boolean {
+  const queue = resourceOf(observer);
+  const expiring = stepsOf(asScript(seen).steps, 'publish').flatMap(({ messages }) =>
+    messages.filter(({ expiration }) => isShort(expiration)),
+  );
+  const lacking = readyOf(seen.reference, queue) - readyOf(seen.polymq, queue);
+  return named(seen, /(include expired messages)/).length > 0 && lacking > 0 && lacking <= expiring.length;
+}
+
+/** Whether the move has just left counts that differ for this reason, and otherwise only for the two others. */
+function isCountsOfMove(seen: Seen, isReason: typeof isUncopied): boolean {
+  const observers = differingObservers(seen);
+  return (
+    seen.steps.at(-1)?.do === 'migrate' &&
+    observers.some((one) => isReason(seen, one)) &&
+    observers.every((one) => [isUncopied, isLeftFull, lacksOnlyExpired].some((test) => test(seen, one)))
+  );
 }
 
 export const MIGRATION_DIFFERENCES: readonly Difference<Step>[] = [
@@ -45,61 +82,44 @@ export const MIGRATION_DIFFERENCES: readonly Difference<Step>[] = [
     name: 'an empty auto-delete queue is not copied',
     reason: 'Without a consumer, nothing would ever delete the copy.',
     documented: 'auto-delete queues that are empty',
-    explains(seen) {
-      const left = named(seen, /queue '(@\w+)'.*: it is an auto-delete queue that is empty/);
-      return differingObservers(seen).every(
-        (one) => left.includes(resourceOf(one)) && !seen.polymq[one]?.length,
-      );
-    },
+    explains: (seen) => isCountsOfMove(seen, isUncopied),
   },
   {
     name: 'a backlog above its limit waits for room',
     reason: 'The command makes no queue drop a message, so it leaves the rest in RabbitMQ and fails.',
     documented: 'moves only as its consumers make room',
-    explains(seen) {
-      const announced = named(seen, /queue '(@\w+)'.* may not fit/);
-      const full = named(seen, /^polymq: queue '(@\w+)'.* left in RabbitMQ: it is full in Polymq/);
-      return (
-        full.length > 0 &&
-        full.length === (seen.polymq['command']?.length ?? 0) - 1 &&
-        full.every((queue) => announced.includes(queue)) &&
-        differingObservers(seen).every((one) => one === 'command' || full.includes(resourceOf(one)))
-      );
-    },
+    explains: (seen) => isCountsOfMove(seen, isLeftFull),
   },
   {
-    name: "the turns of a quorum queue's priorities",
-    reason:
-      'RabbitMQ does not say whose turn it is, and delivers requeued messages first whatever their priority.',
+    name: 'expired messages behind the head do not move',
+    reason: 'RabbitMQ counts them until they reach the head, and then expires them.',
+    documented: 'The time to live begins again',
+    explains: (seen) => isCountsOfMove(seen, lacksOnlyExpired),
+  },
+  {
+    name: "the order between a quorum queue's priorities and requeued messages",
+    reason: 'RabbitMQ does not say whose turn it is, and keeps requeued messages in a line of their own.',
     documented: 'In order within each priority',
     explains(seen) {
-      const script = seen as Outcome as AmqpSeen;
-      const before = script.steps.slice(
-        0,
-        Math.max(
-          seen.steps.findIndex((step) => step.do === 'migrate'),
-          0,
-        ),
-      );
-      const hasHigh = stepsOf(before, 'publish').some(({ messages }) =>
-        messages.some(({ priority = 0 }) => priority > 4),
-      );
-      const inClass = (view: View, observer: string, isHigh: boolean): string[] =>
-        (view[observer] ?? []).filter((line) => Number(/priority=(\d+)/.exec(line)?.[1] ?? 0) > 4 === isHigh);
-      // Within a priority, one server's deliveries must be the start of the other's.
-      const keepsOrder = (observer: string): boolean =>
-        [true, false].every((isHigh) => {
-          const [a, b] = [seen.reference, seen.polymq].map((view) =>
-            inClass(view, observer, isHigh).map(bodyOf),
-          );
-          return a!.every((body, at) => at >= b!.length || body === b![at]);
-        });
+      const script = asScript(seen);
+      // The first deliveries of a priority on one server must be the start of those on the other.
+      const keepsOrder = (observer: string, isHigh: boolean): boolean => {
+        const [a = [], b = []] = [seen.reference, seen.polymq].map((view) =>
+          (view[observer] ?? []).filter((line) => !isRequeued(line) && hasHighPriority(line) === isHigh),
+        );
+        return a.every((line, at) => at >= b.length || line === b[at]);
+      };
+      const hasCause = (observer: string): boolean =>
+        [seen.reference, seen.polymq].some((view) =>
+          view[observer]?.some((one) => isRequeued(one) || hasHighPriority(one)),
+        );
       return (
-        hasHigh &&
-        named(seen, /(but not between priorities)/).length > 0 &&
+        named(seen, /(but not between priorities or among requeued messages)/).length > 0 &&
         isConfinedTo(script, (queue) => isQuorum(script, queue)) &&
         hasSameVolumes(script) &&
-        differingObservers(seen).every((one) => one.includes(' from ') && keepsOrder(one))
+        differingObservers(seen).every(
+          (one) => one.includes(' from ') && hasCause(one) && keepsOrder(one, true) && keepsOrder(one, false),
+        )
       );
     },
   },
@@ -127,6 +147,20 @@ export const DIFFERENCES = [
   ...(SCRIPT_DIFFERENCES as readonly unknown[] as readonly Difference<Step>[]).map(
     (difference): Difference<Step> => ({
       ...difference,
+      // A message that RabbitMQ dead-lettered before the move is as RabbitMQ made it, so a line that already agrees stays.
+      rewrite(seen) {
+        const changed = Object.entries(difference.rewrite?.(seen) ?? seen.reference).map(
+          ([observer, lines]) => {
+            const [before = [], ours = []] = [seen.reference[observer], seen.polymq[observer]];
+            const keepsPlaces = lines.length === before.length && difference.name.includes('CC');
+            return [
+              observer,
+              keepsPlaces ? lines.map((line, at) => (before[at] === ours[at] ? ours[at]! : line)) : lines,
+            ];
+          },
+        );
+        return Object.fromEntries(changed) as Seen['reference'];
+      },
       // None of them is a reason for a difference that the move itself shows.
       explains: (seen) => seen.steps.at(-1)?.do !== 'migrate' && difference.explains?.(seen) === true,
     }),

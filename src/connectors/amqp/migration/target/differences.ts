@@ -96,11 +96,11 @@ function ofBroker({ context, users }: Api, after: Api, file: Table): readonly (s
   return [
     tls?.allowPlain === false &&
       `Clients must use TLS (amqps:// on port ${config.tlsPort}) and trust Polymq's certificate. SECURITY_ALLOW_PLAIN=true also admits unencrypted clients`,
-    'The time to live of a moved message begins again, and its BCC keys do not move',
+    "The time to live of a moved message begins again, and its BCC keys do not move. RabbitMQ's counts include expired messages behind a queue's head",
     entriesOf(file, 'queues').some(
       ({ arguments: given }) => isObject(given) && given['x-queue-type'] === 'quorum',
     ) &&
-      'Quorum queues are replicated only in a cluster. Their backlogs keep the order within each priority, but not between priorities. A dead letter that was rejected may count one delivery more',
+      'Quorum queues are replicated only in a cluster. Their backlogs keep the order within each priority, but not between priorities or among requeued messages. A dead letter that was rejected may count one delivery more',
     config.consumerTimeoutMs === 0 &&
       'Consumers have no acknowledgement timeout. CONNECTORS_AMQP_CONSUMER_TIMEOUT_MS sets one',
     !access.enforced &&
