@@ -102,7 +102,7 @@ export class EstateSession implements Session<Step> {
         throw new Error(`${queue} has moved although nobody accepted its risk:\n${first.output}`);
     const last =
       accepted.length > 0 ? await this.#runCommand(accepted.flatMap((name) => ['--accept', name])) : first;
-    const lines = [...plan.split('\n'), `exit code ${last.code}`, ...last.errors.split('\n')];
+    const lines = [...plan.split('\n'), ...last.errors.split('\n')];
     plans.set(
       this.#name,
       lines.map((line) => line.replaceAll(`${this.#name}-`, '@')),
@@ -158,7 +158,10 @@ async function readStream(channel: Channel, queue: string): Promise<string[]> {
   });
   // The script has just published to it.
   for (let polls = 0; bodies.length === 0 && polls < POLLS_MAX; polls++) await sleep(POLL_MS);
-  for (let seen = 0; seen < bodies.length; await sleep(QUIET_MS)) seen = bodies.length;
+  for (let seen = 0; seen < bodies.length;) {
+    seen = bodies.length;
+    await sleep(QUIET_MS);
+  }
   return bodies;
 }
 

@@ -7,6 +7,7 @@ import { DESCRIPTORS } from '../../serving/connectors.js';
 import { addApi, ApiClient } from '../client/api-client.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 import { table } from '../terminal/table.js';
+import { repeated } from './import-options.js';
 
 export function migrateCommand(program: Command, terminal: Terminal): void {
   const group = program
@@ -23,11 +24,7 @@ export function migrateCommand(program: Command, terminal: Terminal): void {
       .argument('<url>', migration.source);
     for (const [flags, description] of Object.entries(migration.options)) command.option(flags, description);
     for (const [flags, description] of Object.entries(migration.lists))
-      command.option(
-        flags,
-        `${description}. It can be repeated, and * stands for any text`,
-        (value, earlier: readonly string[] = []) => [...earlier, value],
-      );
+      command.option(flags, `${description}. It can be repeated, and * stands for any text`, repeated);
     addApi(command, terminal).action((source: string) => run(migration, source, command, terminal));
   }
 }

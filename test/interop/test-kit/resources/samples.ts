@@ -4,7 +4,7 @@ import type { HostedBroker } from '../../../../src/app/testing/hosted-broker.js'
 import { amqp, type AmqpClient } from '../../../rig/clients/amqp.js';
 import type { Client, Consumer, Message, Protocol, QueueOptions } from '../../../rig/clients/client.js';
 import { eventBridge } from '../../../rig/clients/eventbridge.js';
-import { kafka, type KafkaClient } from '../../../rig/clients/kafka.js';
+import { kafka, KafkaClient } from '../../../rig/clients/kafka.js';
 import { mqtt, mqttShared } from '../../../rig/clients/mqtt.js';
 import { eventsStore, native } from '../../../rig/clients/native.js';
 import { pubSub } from '../../../rig/clients/pubsub.js';
@@ -13,7 +13,7 @@ import { serviceBus, serviceBusTopic } from '../../../rig/clients/service-bus.js
 import { sns, snsFifo } from '../../../rig/clients/sns.js';
 import { sqs, sqsFifo } from '../../../rig/clients/sqs.js';
 import type { NativeClient } from '../../../support/clients/native-client.js';
-import type { ReceivedEvent, ReceivedRequest } from '../../../support/clients/native-shapes.js';
+import type { ReceivedRequest } from '../../../support/clients/native-shapes.js';
 import type { Subscription } from '../../../support/clients/native-streams.js';
 
 /** Where a sample is used. `name` is new for each use. */
@@ -60,7 +60,7 @@ const define = ({ broker }: Place, kind: string, definition: object) =>
   callApi(broker, `resources/${kind}`, definition);
 
 const nativeOf = ({ client }: Place): NativeClient => (client as Client & { native: NativeClient }).native;
-const subscriptions = new WeakMap<Client, Subscription<ReceivedEvent> | Subscription<ReceivedRequest>>();
+const subscriptions = new WeakMap<Client, Subscription | Subscription<ReceivedRequest>>();
 
 /** What the subscriber has got that `create` has started. */
 function liveConsumer({ client }: Place, ack: (message: ReceivedRequest) => Promise<unknown>): Consumer {
@@ -73,7 +73,9 @@ function liveConsumer({ client }: Place, ack: (message: ReceivedRequest) => Prom
       taken.push(...(events as ReceivedRequest[]));
       return events.map(({ Body }) => ({ body: Body, attributes: {} }));
     },
-    ack: async () => void (await ack(taken.shift()!)),
+    async ack() {
+      await ack(taken.shift()!);
+    },
     release: () => Promise.reject(new Error('A live message cannot be released')),
   };
 }
@@ -238,9 +240,10 @@ export const SAMPLES: readonly Sample[] = [
     protocol: kafka,
     role: 'log',
     async consume({ client, name }, need) {
-      if (need === 'group') return (client as KafkaClient).consume(name, { group: name });
+      if (!(client instanceof KafkaClient)) throw new TypeError('The sample needs a Kafka client');
+      if (need === 'group') return client.consume(name, { group: name });
       // A member of a group would hide the errors by its retries.
-      const { cluster } = client as KafkaClient;
+      const { cluster } = client;
       const reader = await client.consume(name);
       const coordinator = await cluster.findNode(name, { group: name });
       return {

@@ -49,7 +49,9 @@ it.skipIf(!rabbitMq4Installed)(
         CONNECTORS_AMQP_MANAGEMENT_PORT: '0',
       },
     });
-    onTestFinished(async () => void (await polymq.kill()));
+    onTestFinished(async () => {
+      await polymq.kill();
+    });
     const rabbit = await startRabbitMq(RABBITMQ_4, undefined, ['rabbitmq_shovel']);
     onTestFinished(() => rabbit.stop(), 120_000);
     await manage(rabbit, 'PUT', 'users/ops', { password: 'secret', tags: 'administrator' });
