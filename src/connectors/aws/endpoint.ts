@@ -5,7 +5,7 @@ import { dropsConnection } from '../../core/ports/faults.js';
 import type { HttpExchange } from '../../transport/http1/exchange.js';
 import { Lockstep } from '../../transport/http/lockstep.js';
 import type { AwsRouting } from './cluster/routing.js';
-import { isReservedPath, unservedPath } from './inspection/paths.js';
+import { isReservedPath, unservedPath } from './requests/reserved-paths.js';
 import { serviceToRefuse } from './requests/early-authentication.js';
 import { COMMON_ERRORS, toAwsError } from './shared/errors.js';
 import { OperationDurations } from './requests/operation-durations.js';

@@ -7,7 +7,7 @@ import { headOf } from '../requests/query-operation.js';
 import type { Exchange } from '../requests/request-call.js';
 import { AwsError } from '../wire/error.js';
 import { pathOf, queryRequest } from '../wire/request.js';
-import { unservedPath } from './paths.js';
+import { unservedPath } from '../requests/reserved-paths.js';
 import type { InspectionRequest } from './request.js';
 import { optOut, showCaptures, showToken } from './sns-routes.js';
 import { showMessages, shownQueue } from './sqs-messages.js';

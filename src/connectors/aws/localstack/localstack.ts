@@ -11,7 +11,7 @@ import {
   SERVED,
   serviceOf,
   unsupportedServiceText,
-} from './service-refusal.js';
+} from '../requests/service-refusal.js';
 
 const PREFIX = '/_localstack/';
 const MESSAGING: readonly string[] = ['sns', 'sqs'];

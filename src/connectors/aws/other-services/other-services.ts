@@ -6,7 +6,7 @@ import { within } from '../../../base/within.js';
 import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.js';
 import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { noteOnRunningScript, type InitProgress } from '../../kit/lifetime.js';
-import { SERVED, serviceErrorOf, serviceOf } from '../localstack/service-refusal.js';
+import { SERVED, serviceErrorOf, serviceOf } from '../requests/service-refusal.js';
 import { headOf } from '../requests/query-operation.js';
 import { queryRequest, pathOf, QUEUE_PATH } from '../wire/request.js';
 import { OTHER_SERVICES_LIMITS } from './limits.js';
@@ -15,7 +15,7 @@ import { BucketNotifications } from './s3/notifications.js';
 import { Upstream } from './upstream.js';
 import { ChargedResponse } from '../../../transport/api/charged-response.js';
 import type { EndpointContext } from '../requests/context.js';
-import { isReservedPath } from '../inspection/paths.js';
+import { isReservedPath } from '../requests/reserved-paths.js';
 import type { HeadRequest } from '../../../transport/http/head-step.js';
 import { bucketOfHost } from './s3/address.js';
 

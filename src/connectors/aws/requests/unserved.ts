@@ -1,5 +1,5 @@
-import { isReservedPath } from '../inspection/paths.js';
-import { refuseService, SERVED, serviceOf, unsupportedServiceText } from '../localstack/service-refusal.js';
+import { isReservedPath } from './reserved-paths.js';
+import { refuseService, SERVED, serviceOf, unsupportedServiceText } from './service-refusal.js';
 import { isServedVersion, pathOf, queryRequest, QUEUE_PATH } from '../wire/request.js';
 import { isJsonRequest, isSmallForm } from './early-authentication.js';
 import { headOf } from './query-operation.js';

@@ -1,5 +1,5 @@
 import type { HeadRequest } from '../../../transport/http/head-step.js';
-import { LAZY_SERVICES } from '../requests/lazy-services.js';
+import { LAZY_SERVICES } from './lazy-services.js';
 import { credentialOf, pathOf } from '../wire/request.js';
 import { escapeXml } from '../wire/xml.js';
 
