@@ -70,7 +70,11 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     report: pytest.TestReport = (yield).get_result()
     if report.failed and _USED in item.stash:
         report.sections.append(("Polymq", item.stash[_USED].report()))
-        item.stash[_USED].keep_open()
+        try:
+            item.stash[_USED].keep_open()
+        except KeyboardInterrupt:
+            # Raised here, it would drop this report, and the summary would show no failure.
+            item.session.shouldstop = "Ctrl-C ended the wait after a failure"
 
 
 @pytest.fixture(scope="session")

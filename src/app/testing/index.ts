@@ -1,6 +1,6 @@
 import { keepOpenNotice, keepOpenSeconds } from '../dev/keep-open.js';
 import { Connection } from './connection.js';
-import { blockOnce, hasFailedTest } from './keep-open.js';
+import { blockOnce, checkAfterTests, describeFailedTest, messageOf } from './keep-open.js';
 import type { Call } from './thread.js';
 import type { StartTestBroker, TestBroker } from './types.js';
 
@@ -22,13 +22,20 @@ export const startTestBroker: StartTestBroker = async (options = {}) => {
       throw error;
     });
   let stopping: Promise<void> | undefined;
-  const keepOpen = (): void => {
-    if (seconds > 0 && stopping === undefined) blockOnce(keepOpenNotice(seconds, started.endpoints), seconds);
+  const keepOpenAfter = (failure: string | undefined): void => {
+    if (seconds === 0 || stopping !== undefined) return;
+    const notice = keepOpenNotice(seconds, started.endpoints);
+    blockOnce(failure === undefined ? notice : `\n${failure}${notice}`, seconds);
   };
   /** Runs before the traces are removed. */
   const keepOpenIfFailed = (): void => {
-    if (seconds > 0 && hasFailedTest()) keepOpen();
+    const failure = seconds > 0 ? describeFailedTest() : undefined;
+    if (failure !== undefined) keepOpenAfter(failure);
   };
+  const watchTests = (): void => {
+    if (seconds > 0) checkAfterTests(keepOpenIfFailed);
+  };
+  watchTests();
   const stop = (): Promise<void> => {
     keepOpenIfFailed();
     return (stopping ??= connection.call<undefined>('stop').finally(() => connection.close()));
@@ -37,7 +44,7 @@ export const startTestBroker: StartTestBroker = async (options = {}) => {
     try {
       return await connection.call<Result>(method, query);
     } catch (error) {
-      keepOpen();
+      keepOpenAfter(messageOf(error));
       throw error;
     }
   };
@@ -62,9 +69,10 @@ export const startTestBroker: StartTestBroker = async (options = {}) => {
     },
     reset: (how) => {
       keepOpenIfFailed();
+      watchTests();
       return connection.call('reset', how);
     },
-    keepOpen,
+    keepOpen: () => keepOpenAfter(undefined),
     stop,
     [ASYNC_DISPOSE]: stop,
   };

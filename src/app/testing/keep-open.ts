@@ -25,18 +25,26 @@ export function blockOnce(notice: string, seconds: number): void {
 
 /** A test or a group of tests, as Vitest or Jest keeps it. */
 interface Task {
+  readonly name?: string;
   readonly file?: Task;
   readonly tasks?: readonly Task[];
   readonly children?: readonly Task[];
-  readonly result?: { readonly state?: string };
+  readonly result?: { readonly state?: string; readonly errors?: readonly unknown[] };
   readonly errors?: readonly unknown[];
+  /** Vitest's. */
+  onFailed?: (() => void)[];
+  /** Jest's. */
+  readonly hooks?: object[];
 }
 
+/** Jest's time limit for a hook. One that only blocks returns before its timer can fire. */
+const HOOK_TIMEOUT_MS = 5_000;
+
 /**
- * Whether a test of the current file has failed under Vitest or Jest. Neither lets a library add a hook from inside another, so this
- * reads their global state. With any other runner, or if that state changes its form, it is false.
+ * The tests and groups of the current file under Vitest or Jest, its root first. Neither lets a library add a hook from inside another,
+ * so this reads their global state. With any other runner, or if that state changes its form, there are none.
  */
-export function hasFailedTest(): boolean {
+function tasksOfFile(): readonly Task[] {
   const globals = globalThis as unknown as Record<
     string | symbol,
     { readonly current?: Task; readonly rootDescribeBlock?: Task } | undefined
@@ -46,7 +54,39 @@ export function hasFailedTest(): boolean {
   );
   const root =
     jest === undefined ? globals['__vitest_worker__']?.current?.file : globals[jest]?.rootDescribeBlock;
-  const hasFailed = ({ result, errors = [], tasks = [], children = tasks }: Task): boolean =>
-    result?.state === 'fail' || errors.length > 0 || children.some(hasFailed);
-  return root !== undefined && hasFailed(root);
+  const all = root === undefined ? [] : [root];
+  // The list grows during the loop.
+  for (const { tasks = [], children = tasks } of all) for (const child of children) all.push(child);
+  return all;
+}
+
+/** Names a test of the current file that has failed, with its error. The runner reports it only after the wait. */
+export function describeFailedTest(): string | undefined {
+  const failed = tasksOfFile().findLast(
+    ({ result, errors = [] }) => result?.state === 'fail' || errors.length > 0,
+  );
+  if (failed === undefined) return undefined;
+  const [error] = (failed.result?.errors ?? failed.errors ?? []).flat();
+  return `${failed.name ?? 'A test'} failed: ${messageOf(error)}`;
+}
+
+export function messageOf(error: unknown): string {
+  const { message = error } = Object(error) as { readonly message?: unknown };
+  return String(message);
+}
+
+/** Has the runner call `check` after the tests of the current file. A wait in the next test's hook would make that test time out. */
+export function checkAfterTests(check: () => void): void {
+  const [root, ...tasks] = tasksOfFile();
+  const hooks = root?.hooks;
+  if (hooks === undefined) {
+    for (const task of tasks) if (task.onFailed?.includes(check) !== true) (task.onFailed ??= []).push(check);
+  } else if (!hooks.some((hook) => 'fn' in hook && hook.fn === check))
+    hooks.push({
+      type: 'afterEach',
+      fn: check,
+      parent: root,
+      timeout: HOOK_TIMEOUT_MS,
+      asyncError: new Error(),
+    });
 }

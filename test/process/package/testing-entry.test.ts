@@ -120,7 +120,23 @@ describe('with POLYMQ_KEEP_OPEN_SECONDS', () => {
         test('fails', () => { process.stderr.write('the second test'); expect(1).toBe(2); });
       });`;
     await expect(node(name, source, runner, { POLYMQ_KEEP_OPEN_SECONDS: '1' })).rejects.toThrow(
-      /the second test\nPolymq stays open for 1 s/,
+      /the second test\nfails failed: expect[^]*\nPolymq stays open for 1 s/,
+    );
+  });
+
+  it.each([
+    ['Vitest', 'next.test.mjs', [join(root, 'node_modules/vitest/vitest.mjs'), 'run', '--globals']],
+    ['Jest', 'jest-next.cjs', JEST],
+  ])('%s waits before the next test, whose hook would time out', async (_, name, runner) => {
+    const load = name.endsWith('.cjs') ? `const { startTestBroker } = require('polymq/testing');` : IMPORTS;
+    const source = `${load} let mq;
+      beforeAll(async () => { mq = await startTestBroker(); }, 100_000);
+      beforeEach(() => { process.stderr.write('<hook>'); return mq.reset(); }, 100_000);
+      afterAll(() => mq.stop(), 100_000);
+      test('fails', () => { expect(1).toBe(2); });
+      test('passes', () => {});`;
+    await expect(node(name, source, runner, { POLYMQ_KEEP_OPEN_SECONDS: '1' })).rejects.toThrow(
+      /<hook>\nfails failed: [^<]*Polymq stays open for 1 s.*\n<hook>/,
     );
   });
 

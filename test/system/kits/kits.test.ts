@@ -67,6 +67,12 @@ describe.runIf(CAN_RUN && pythonWithSdk(PYTHON_SDKS.kit))('the Python kit', () =
     },
   );
 
+  it('reports the failure when Ctrl-C ends the wait after it', async () => {
+    const { project, pytest } = kit();
+    const output = await project.run([...pytest, 'test_interrupted.py'], { POLYMQ_KEEP_OPEN_SECONDS: '600' });
+    expect(output).toMatch(/on purpose[^]*= 1 failed/);
+  });
+
   it.each([false, true])(
     'sets the variables only for its own tests, with autostart %s',
     async (autostart) => {
