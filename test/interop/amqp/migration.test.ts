@@ -244,6 +244,28 @@ it('moves one virtual host or queue at a time, and gives a shared user its permi
   expect(await exported()).toMatchObject({ permissions: { length: 2 }, parameters: [{ name: 'feed' }] });
 }, 120_000);
 
+it('takes nothing from a queue that has a consumer or an unaccepted risk, and moves the rest', async () => {
+  const [old, running] = [await startManaged(), await startManaged()];
+  const channel = await channelTo(old);
+  for (const queue of ['consumed', 'free', 'risky']) {
+    await channel.assertQueue(queue);
+    for (const body of 'abc') channel.sendToQueue(queue, Buffer.from(body));
+  }
+  await channel.waitForConfirms();
+  await channel.prefetch(1);
+  await channel.consume('consumed', () => undefined);
+  const policies = [
+    { vhost: '/', name: 'own', pattern: '^risky$', definition: { 'message-ttl': 3_600_000 } },
+  ];
+  await step(running, 'import', { definitions: JSON.stringify({ policies }) });
+  const url = urlOf(old, 'amqp-management').replace('//', '//user:hunter2@');
+  const { code, out, error } = await runCli(running, ['migrate', 'rabbitmq', url, '--apply']);
+  expect(code).toBe(1);
+  for (const row of [/consumed +0 +3 +0\n/, /free +3 +0 +3\n/, /risky +0 +3 +0\n/]) expect(out).toMatch(row);
+  expect(error).toContain("queue 'consumed' has 3 left in RabbitMQ: it has consumers in RabbitMQ");
+  expect(error).toMatch(/x-message-ttl 3600000 in Polymq \(under policy 'own'\).*--accept queue:risky/);
+}, 120_000);
+
 const plan = (file: object) =>
   step(target(), 'plan', { definitions: JSON.stringify(file), connection: 'none', address: '' });
 
