@@ -1,27 +1,34 @@
 import { CLUSTER_MEASURES } from './cluster/measures.js';
+import { agreement } from './harness/agreement.js';
 import { CORE_MEASURES, measureCore } from './harness/core.js';
 import { HEADLINE_ROWS, headlineTable } from './harness/headline.js';
 import { IDLE_MEASURES, measureIdle } from './harness/idle-connections.js';
-import { FLOOD_MEASURES, LATENCY_MEASURES, measureFlood, measureLatency } from './harness/latency.js';
+import { FLOOD_MEASURES, LATENCY_MEASURES } from './harness/latency.js';
 import { MEMORY_MEASURES, measureMemory } from './harness/memory.js';
 import { HELP, parseOptions, selected, type BenchOptions } from './harness/options.js';
 import { productMain } from './harness/paths.js';
 import { sharingServers } from './harness/pool.js';
 import { canPin, killChildrenOnExit } from './harness/process.js';
 import { publish } from './harness/publish.js';
-import { BASELINE, formatNumber, table, verdict, writeResults, type Row } from './harness/report.js';
+import {
+  BASELINE,
+  formatNumber,
+  formatRatio,
+  table,
+  verdict,
+  readResults,
+  writeResults,
+  type Measurement,
+  type Row,
+} from './harness/report.js';
 import { measureStart, START_MEASURES } from './harness/start.js';
 import { recordVersion } from './harness/versions.js';
 import { MAIN_MEASURES, WIRE_MEASURES } from './harness/wire-measures.js';
 import { measureWire } from './harness/wires.js';
 import { KAFKA_MEASURES } from './kafka/measures.js';
+import { LIBRARY_MEASURES } from './real/libraries.js';
 import { measureReal, REAL_MEASURES } from './real/measures.js';
 import { buildVersion } from './server/polymq.js';
-
-interface Measurement {
-  readonly rows: readonly Row[];
-  readonly details: unknown;
-}
 
 interface Step {
   readonly id: string;
@@ -45,7 +52,8 @@ function steps<M extends { readonly id: string; readonly slow?: boolean }>(
 const MAIN = [
   ...steps(START_MEASURES, measureStart),
   ...steps(MAIN_MEASURES, measureWire),
-  ...steps(FLOOD_MEASURES, measureFlood),
+  ...steps(FLOOD_MEASURES, measureWire),
+  ...steps(LIBRARY_MEASURES, measureWire),
   ...steps(REAL_MEASURES, measureReal),
   ...steps(KAFKA_MEASURES, measureReal),
 ];
@@ -55,13 +63,19 @@ const OTHERS = [
   ...steps(WIRE_MEASURES, measureWire),
   ...steps(MEMORY_MEASURES, measureMemory),
   ...steps(IDLE_MEASURES, measureIdle),
-  ...steps(LATENCY_MEASURES, measureLatency),
+  ...steps(LATENCY_MEASURES, measureWire),
 ];
 
 async function main(): Promise<void> {
   const options = parseOptions(process.argv.slice(2));
   if (options.help) {
     console.log(HELP);
+    return;
+  }
+  if (options.agree.length > 0) {
+    const { text, agrees } = agreement(options.agree.map(readResults));
+    console.log(text);
+    if (!agrees) process.exitCode = 1;
     return;
   }
   const files = options.publishFrom.length > 0 ? options.publishFrom : [await measureAll(options)];
@@ -108,9 +122,10 @@ async function measureAll(options: BenchOptions): Promise<string> {
   return file;
 }
 
-function progressLine({ measure, unit, ours, against, other, note }: Row): string {
+function progressLine(row: Row): string {
+  const { measure, unit, ours, against, other, note } = row;
   if (ours === undefined && note !== undefined) return `${measure}: ${note}`;
-  return `${measure}: ${formatNumber(ours)} ${unit}${against === '' ? '' : `, ${against} ${formatNumber(other)}`}`;
+  return `${measure}: ${formatNumber(ours)} ${unit}${against === '' ? '' : `, ${against} ${formatNumber(other)}, ratio ${formatRatio(row)}`}`;
 }
 
 await main().catch((error: unknown) => {

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { build, stop } from 'esbuild';
 import { compile, isBuilt, root } from './compile.js';
 
-const needsDist = !process.argv.some((argument) => /^--(build|help|publish-from)(=|$)/.test(argument));
+const needsDist = !process.argv.some((argument) => /^--(agree|build|help|publish-from)(=|$)/.test(argument));
 if (needsDist && !isBuilt() && !compile()) process.exit(1);
 
 // The load generators run as plain JavaScript, so that no loader shares their core. The core measurements import src/.

@@ -8,8 +8,8 @@ import { describeUsage, usageFor, type Usage } from './usage.js';
 const RATIO_MAX = 0.33;
 /** A node that has started still compiles and collects garbage for a while. */
 const SETTLE_MS = 15_000;
-/** With the default of five seconds, this covers the longest regular interval, in which a node reads the health of NATS. */
-const PHASES = 9;
+/** This covers the longest regular interval, in which a node reads the health of NATS. */
+const IDLE_SECONDS = 45;
 /** The first seconds after the nodes have gone are not counted. */
 const ALONE = { settleMs: 1_000, seconds: 4 };
 
@@ -23,7 +23,7 @@ export async function measureIdleCluster(id: string, options: BenchOptions) {
   const earlier = earlierBuild(options);
   const shapes = [{ leaders: 3 }, ...(earlier ? [{ leaders: 3, main: earlier.main }] : [])];
   const details = await withClusters(shapes, async (clusters) => {
-    const [ours, theirs] = await idleUsages(clusters, options.seconds * PHASES);
+    const [ours, theirs] = await idleUsages(clusters, IDLE_SECONDS);
     const cluster = clusters[0]!;
     for (const node of [...cluster.nodes]) cluster.kill(node);
     await sleep(ALONE.settleMs);

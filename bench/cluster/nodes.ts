@@ -19,7 +19,7 @@ export interface Shape {
   readonly sharesServer?: boolean;
   readonly settings?: Readonly<Record<string, string>>;
   /** The entry point of another build. */
-  readonly main?: string;
+  readonly main?: string | undefined;
 }
 
 export interface ClusterNode {

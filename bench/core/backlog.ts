@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { runJson } from '../harness/measure.js';
+import { runJson } from '../harness/run-json.js';
 import { benchModule, PRODUCT_FLAGS } from '../harness/paths.js';
 import { Child } from '../harness/process.js';
 import { median } from '../harness/stats.js';

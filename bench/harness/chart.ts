@@ -3,6 +3,8 @@ export interface Bar {
   readonly label: string;
   readonly peer: string;
   readonly advantage: number;
+  /** The confidence interval includes 1. */
+  readonly isLevel: boolean;
 }
 
 const WIDTH = 940;
@@ -21,8 +23,9 @@ text { fill: #f0f6fc } .muted { fill: #9198a1 }
 
 /** The alternative text of the chart. */
 export function describeChart(bars: readonly Bar[]): string {
-  const behind = bars.filter(({ advantage }) => advantage < 1).length;
-  return `Bar chart of ${String(bars.length)} comparisons on a logarithmic scale. Polymq is ahead in ${String(bars.length - behind)} and behind in ${String(behind)}.`;
+  const level = bars.filter(({ isLevel }) => isLevel).length;
+  const behind = bars.filter(({ advantage, isLevel }) => !isLevel && advantage < 1).length;
+  return `Bar chart of ${String(bars.length)} comparisons on a logarithmic scale. Polymq is ahead in ${String(bars.length - level - behind)}, level in ${String(level)} and behind in ${String(behind)}.`;
 }
 
 /** Draws the bars as SVG on a logarithmic scale: wins to the right of 1, and losses to the left. */
@@ -40,16 +43,20 @@ export function drawChart(bars: readonly Bar[]): string {
     `<path class="${power === 0 ? 'level' : 'grid'}" d="M${x(power)} ${TOP - 4}V${bottom}"/>`,
     text([x(power), TOP - 10], `${2 ** Math.abs(power)}×`, 'middle', 'muted'),
   ]);
-  const rows = bars.flatMap(({ label, peer, advantage }, at) => {
+  const rows = bars.flatMap(({ label, peer, advantage, isLevel }, at) => {
     const y = TOP + at * ROW_HEIGHT + 4;
     const end = x(Math.log2(advantage));
     const isAhead = advantage >= 1;
     const factor = isAhead ? advantage : 1 / advantage;
     const value = `${factor.toFixed(factor >= 10 ? 0 : factor >= 2 ? 1 : 2)}×`;
     const size = `width="${Math.max(1, Math.abs(end - x(0)))}" height="${BAR_HEIGHT}"`;
-    return [
+    const titles = [
       ...(label === bars[at - 1]?.label ? [] : [text([16, y + 11], label, 'start')]),
       text([PLOT_LEFT - 44, y + 11], peer, 'end', 'muted'),
+    ];
+    if (isLevel) return [...titles, text([x(0) + 5, y + 11], 'level', 'start', 'muted')];
+    return [
+      ...titles,
       `<rect class="${isAhead ? 'ahead' : 'behind'}" x="${Math.min(end, x(0))}" y="${y}" ${size}/>`,
       isAhead ? text([end + 5, y + 11], value, 'start') : text([end - 5, y + 11], value, 'end', 'behind'),
     ];

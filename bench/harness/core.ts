@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { runJson } from './measure.js';
+import { runJson } from './run-json.js';
 import { benchModule, workFolder } from './paths.js';
 import type { BenchOptions } from './options.js';
 import type { Row } from './report.js';

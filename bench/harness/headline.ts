@@ -5,50 +5,63 @@ interface HeadlineRow extends Pick<Row, 'id' | 'measure' | 'against'> {
   readonly readme?: string;
 }
 
-/** The rows that open the performance page, in their order. `--headline` measures exactly these. */
+/** The rows of one id against one peer: each has its title, and perhaps another for the README. */
+function rowsOf(
+  id: string,
+  against: string,
+  ...titles: readonly (readonly [string, string?])[]
+): HeadlineRow[] {
+  return titles.map(([measure, readme]) => ({
+    id,
+    against,
+    measure,
+    ...(readme !== undefined && { readme }),
+  }));
+}
+
+/** The rows that open the performance page, in their order. Where the client limits both rates, the server's CPU time comes first. */
 export const HEADLINE_ROWS: readonly HeadlineRow[] = [
-  {
-    id: 'real-perftest',
-    measure: 'PerfTest durable, rate',
-    against: 'rabbitmq',
-    readme: 'AMQP with confirms (PerfTest)',
-  },
-  { id: 'real-perftest', measure: 'PerfTest durable, p99 latency', against: 'rabbitmq' },
-  { id: 'real-perftest', measure: 'PerfTest durable, peak memory', against: 'rabbitmq' },
-  {
-    id: 'kafka-rates',
-    measure: "Kafka's producer, 1 KiB",
-    against: 'kafka',
-    readme: 'Kafka, producing (Java client)',
-  },
-  {
-    id: 'kafka-rates',
-    measure: "Kafka's consumer, 1 KiB",
-    against: 'kafka',
-    readme: 'Kafka, consuming (Java client)',
-  },
-  { id: 'real-aws-sdk', measure: 'AWS SDK, send', against: 'fauxqs', readme: 'SQS, single sends (AWS SDK)' },
-  { id: 'real-aws-sdk', measure: 'AWS SDK, receive and delete in tens', against: 'elasticmq' },
-  {
-    id: 'real-pubsub-client',
-    measure: "Google's Node client, publish",
-    against: 'emulator',
-    readme: 'Pub/Sub, publishing (Node client)',
-  },
-  {
-    id: 'real-pubsub-client',
-    measure: "Google's Node client, subscribe",
-    against: 'emulator',
-    readme: 'Pub/Sub, receiving (Node client)',
-  },
-  { id: 'amqp-both', measure: 'AMQP publish with confirms while consuming', against: 'rabbitmq' },
-  {
-    id: 'kafka-start',
-    measure: 'Launch to the first record of a Kafka group',
-    against: 'kafka',
-    readme: 'Launch to the first Kafka record',
-  },
-  { id: 'start', measure: 'Start time, `dev`', against: 'fauxqs', readme: 'Launch to the first SQS answer' },
+  ...rowsOf(
+    'real-perftest',
+    'rabbitmq',
+    ['PerfTest durable, rate', 'AMQP with confirms (PerfTest)'],
+    ['PerfTest durable, p99 latency'],
+    ['PerfTest durable, peak memory'],
+  ),
+  ...rowsOf('real-unpinned', 'rabbitmq', ['PerfTest durable on all cores, rate']),
+  ...rowsOf('amqp-both', 'rabbitmq', ['AMQP publish with confirms while consuming']),
+  ...rowsOf(
+    'kafka-rates',
+    'kafka',
+    ["Kafka's producer, 1 KiB, server CPU time"],
+    ["Kafka's producer, 1 KiB, rate", 'Kafka, producing (Java client)'],
+    ["Kafka's consumer, 1 KiB, server CPU time"],
+    ["Kafka's consumer, 1 KiB, rate", 'Kafka, consuming (Java client)'],
+  ),
+  ...rowsOf(
+    'real-aws-sdk',
+    'fauxqs',
+    ['AWS SDK, send, server CPU time', 'SQS, CPU time of a send (AWS SDK)'],
+    ['AWS SDK, send, rate'],
+  ),
+  ...rowsOf(
+    'real-aws-sdk',
+    'elasticmq',
+    ['AWS SDK, receive and delete in tens, server CPU time'],
+    ['AWS SDK, receive and delete in tens, rate'],
+  ),
+  ...rowsOf(
+    'real-pubsub-client',
+    'emulator',
+    ["Google's Node client, publish, server CPU time", 'Pub/Sub, CPU time of a publish (Node client)'],
+    ["Google's Node client, publish, rate"],
+    ["Google's Node client, subscribe, rate", 'Pub/Sub, receiving (Node client)'],
+  ),
+  ...rowsOf('kafka-start', 'kafka', [
+    'Launch to the first record of a Kafka group',
+    'Launch to the first Kafka record',
+  ]),
+  ...rowsOf('start', 'fauxqs', ['Start time, `dev`', 'Launch to the first SQS answer']),
 ];
 
 export function headlineRowOf({ id, measure, against }: Row): HeadlineRow | undefined {

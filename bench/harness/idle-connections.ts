@@ -7,7 +7,7 @@ import type { Contender } from '../server/server.js';
 import { residentMiB } from './cpu.js';
 import type { BenchOptions } from './options.js';
 import type { Row } from './report.js';
-import { wanted } from './wires.js';
+import { wanted } from './contenders.js';
 
 const CONNECTIONS = 10_000;
 const CONNECTING_MAX = 50;

@@ -1,6 +1,6 @@
 import { residentMiB } from './cpu.js';
 import { median } from './stats.js';
-import { wanted } from './wires.js';
+import { wanted } from './contenders.js';
 import type { BenchOptions } from './options.js';
 import type { Row } from './report.js';
 import { polymq, polymqAmqpOnly } from '../server/polymq.js';

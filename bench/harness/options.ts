@@ -12,7 +12,10 @@ export interface BenchOptions {
   /** Another built checkout of Polymq to compare with. */
   readonly baseline: string | undefined;
   readonly seconds: number;
+  /** The least number of rounds. */
   readonly runs: number;
+  /** No further round begins after this many seconds. */
+  readonly timeLimit: number;
   /** A factor for the number of records in the Kafka rows, and of a cluster's definitions. */
   readonly scale: number;
   readonly quick: boolean;
@@ -21,6 +24,8 @@ export interface BenchOptions {
   readonly publish: boolean;
   /** Results files to publish without measuring. */
   readonly publishFrom: readonly string[];
+  /** Results files whose ratios are checked against each other. */
+  readonly agree: readonly string[];
   readonly help: boolean;
 }
 
@@ -45,11 +50,12 @@ const OTHER_SETUPS = [
   'own-sns',
 ];
 const ALL_PEERS = [...PEERS, ...OTHER_SETUPS];
-const DEFAULT_SECONDS = { full: '5', headline: '2', quick: '0.7' };
+const FULL = { seconds: '2', runs: '6', timeLimit: '90' };
+const QUICK = { seconds: '0.7', runs: '3', timeLimit: '1' };
 
 export const HELP = `npm run bench -- [options]
 
-  --headline           the twelve rows that open docs/performance.md
+  --headline           the rows that open docs/performance.md
   --quick              the main comparisons, with short runs (about five minutes)
   --only LIST          measurements to run, by id or by its first words: start, amqp, sqs, sqs-single, sns,
                        eventbridge, pubsub, service-bus, stomp, mqtt, native, real, kafka, core, trace, cluster,
@@ -57,12 +63,16 @@ export const HELP = `npm run bench -- [options]
   --peers LIST         ${PEERS.join(', ')},
                        ${OTHER_SETUPS.join(', ')}, or none (default: all)
   --build DIR          measure the build in DIR/dist instead of this checkout
-  --baseline DIR       also measure the build in DIR/dist; targets: 90 % of its throughput, half its start time
-  --seconds N          length of a timed phase (default ${DEFAULT_SECONDS.full}; ${DEFAULT_SECONDS.quick} with --quick, ${DEFAULT_SECONDS.headline} with --headline)
-  --runs N             timed runs, of which the median counts (default 3)
+  --baseline DIR       also measure the build in DIR/dist, with the target of 90 % of its throughput;
+                       --baseline . compares Polymq with itself
+  --seconds N          length of a timed phase (default ${FULL.seconds}; ${QUICK.seconds} with --quick)
+  --runs N             the least number of rounds (default ${FULL.runs}; ${QUICK.runs} with --quick)
+  --time-limit N       further rounds follow for up to N seconds, until every ratio's confidence interval is
+                       within 10 % (default ${FULL.timeLimit}; ${QUICK.timeLimit} with --quick)
   --scale N            multiplies the number of records in the Kafka rows, and of a cluster's definitions (default 1)
   --publish            write the results into the manual; with --headline, also the chart and the README
   --publish-from LIST  do that with these files from bench/results, without measuring
+  --agree LIST         check that the confidence intervals in these files from bench/results overlap
 `;
 
 export function parseOptions(args: readonly string[]): BenchOptions {
@@ -74,7 +84,9 @@ export function parseOptions(args: readonly string[]): BenchOptions {
       build: { type: 'string' },
       baseline: { type: 'string' },
       seconds: { type: 'string' },
-      runs: { type: 'string', default: '3' },
+      runs: { type: 'string' },
+      'time-limit': { type: 'string' },
+      agree: { type: 'string', default: '' },
       scale: { type: 'string', default: '1' },
       quick: { type: 'boolean', default: false },
       headline: { type: 'boolean', default: false },
@@ -85,19 +97,21 @@ export function parseOptions(args: readonly string[]): BenchOptions {
   });
   if (values.headline && (values.quick || values.only !== '' || values.baseline !== undefined))
     throw new Error('--headline has fixed rows, so it cannot be combined with --quick, --only or --baseline');
-  const length = values.headline ? 'headline' : values.quick ? 'quick' : 'full';
+  const defaults = values.quick ? QUICK : FULL;
   return {
     only: list(values.only),
     peers: list(values.peers),
     build: builtCheckout('--build', values.build),
     baseline: builtCheckout('--baseline', values.baseline),
-    seconds: positive('--seconds', values.seconds ?? DEFAULT_SECONDS[length]),
-    runs: positive('--runs', values.runs),
+    seconds: positive('--seconds', values.seconds ?? defaults.seconds),
+    runs: positive('--runs', values.runs ?? defaults.runs),
+    timeLimit: positive('--time-limit', values['time-limit'] ?? defaults.timeLimit),
     scale: positive('--scale', values.scale),
     quick: values.quick,
     headline: values.headline,
     publish: values.publish,
     publishFrom: list(values['publish-from']),
+    agree: list(values.agree),
     help: values.help,
   };
 }
@@ -109,7 +123,7 @@ export function selected(options: BenchOptions, id: string): boolean {
 
 /** The command that repeats a run. Folders of this machine are replaced or left out. */
 export function commandOf(options: BenchOptions): string {
-  const { quick, headline, only, peers, seconds, runs, scale, baseline } = options;
+  const { quick, headline, only, peers, seconds, runs, timeLimit, scale, baseline } = options;
   const mode = headline ? ['--headline'] : quick ? ['--quick'] : [];
   const usual = parseOptions(mode);
   const flags = [
@@ -118,6 +132,7 @@ export function commandOf(options: BenchOptions): string {
     peers.join() !== usual.peers.join() && `--peers ${peers.join() || 'none'}`,
     seconds !== usual.seconds && `--seconds ${String(seconds)}`,
     runs !== usual.runs && `--runs ${String(runs)}`,
+    timeLimit !== usual.timeLimit && `--time-limit ${String(timeLimit)}`,
     scale !== usual.scale && `--scale ${String(scale)}`,
     baseline !== undefined && '--baseline ../baseline',
   ].filter((flag) => flag !== false);

@@ -23,6 +23,7 @@ export interface SpawnOptions {
   readonly core?: number | undefined;
   readonly cwd?: string | undefined;
   readonly env?: Readonly<Record<string, string>> | undefined;
+  readonly hasInput?: boolean;
 }
 
 /** A child process, with the end of its output. */
@@ -33,7 +34,7 @@ export class Child {
   output = '';
   #onOutput: (() => void) | undefined;
 
-  constructor({ command, args, core, cwd, env }: SpawnOptions) {
+  constructor({ command, args, core, cwd, env, hasInput }: SpawnOptions) {
     const pinned = core !== undefined && canPin();
     this.launchedAt = performance.now();
     this.process = spawn(
@@ -42,7 +43,7 @@ export class Child {
       {
         cwd,
         env: { ...process.env, ...env },
-        stdio: ['ignore', 'pipe', 'pipe'],
+        stdio: [hasInput === true ? 'pipe' : 'ignore', 'pipe', 'pipe'],
       },
     );
     for (const stream of [this.process.stdout, this.process.stderr]) {
@@ -128,6 +129,13 @@ let pinning: boolean | undefined;
 export function canPin(): boolean {
   pinning ??= spawnSync('taskset', ['-c', String(GENERATOR_CORE), 'true']).status === 0;
   return pinning;
+}
+
+/** The servers and clients that start during `work` may use every core. */
+export async function withoutPinning<T>(work: () => Promise<T>): Promise<T> {
+  const usual = canPin();
+  pinning = false;
+  return work().finally(() => (pinning = usual));
 }
 
 function pinThread(id: number | string, core: number): void {

@@ -9,8 +9,11 @@ import {
   BASELINE,
   formatCpu,
   formatNumber,
+  formatRatio,
   markdownTable,
   ratio,
+  readResults,
+  standing,
   type Results,
   type Row,
 } from './report.js';
@@ -85,8 +88,7 @@ async function replaceResults(path: string, text: string): Promise<void> {
 }
 
 function readmeTable(rows: readonly Row[]): string {
-  const shown = (cells: readonly string[]): string[] =>
-    cells.filter((_, at) => HEAD[at] !== 'Ratio' && HEAD[at] !== 'Id');
+  const shown = (cells: readonly string[]): string[] => cells.filter((_, at) => HEAD[at] !== 'Id');
   const lines = rows.flatMap((row) => {
     const measure = headlineRowOf(row)?.readme;
     return measure === undefined ? [] : [shown(cellsOf({ ...row, measure }))];
@@ -96,18 +98,13 @@ function readmeTable(rows: readonly Row[]): string {
 
 function legendOf(rows: readonly Row[]): string[] {
   const showsCpu = rows.some((row) => formatCpu(row, 'ours') !== '');
-  return showsCpu ? ['In brackets is the server’s CPU time for each message.'] : [];
+  return showsCpu
+    ? ['In brackets are the server’s CPU time for each message, and the ratio’s 95 % confidence interval.']
+    : [];
 }
 
 function headlineSection(rows: readonly Row[], runs: readonly Results[]): string {
-  const isUsualRun =
-    runs.length === 1 && runs.every((run) => isHeadlineRun(run) && !run.command.includes('--runs'));
   return [
-    ...(isUsualRun
-      ? [
-          'All rows come from one run. Each figure is the median of three measurements, or of six for the start time, where Polymq runs on fauxqs’s Node.js.',
-        ]
-      : []),
     markdownTable(HEAD, rows.map(cellsOf)),
     ...legendOf(rows),
     `![${describeChart(barsOf(rows))} The table above has the figures.](${CHART})`,
@@ -158,31 +155,20 @@ function groupsOf(runs: readonly Results[]): { title: string; rows: Row[] }[] {
   ].filter((group) => group.rows.length > 0);
 }
 
-function readResults(file: string): Results {
-  const { at, command, machine, versions, table } = JSON.parse(
-    readFileSync(file, 'utf8'),
-  ) as Partial<Results>;
-  if (!at || !command || !machine || !versions || !table)
-    throw new Error(`Cannot publish ${file}: it is not a results file of this version of the benchmark.`);
-  // Notes can quote paths of the machine.
-  return { at, command, machine, versions, table: table.map((row) => ({ ...row, note: undefined })) };
-}
-
 function cellsOf(row: Row): string[] {
   const figure = (value: number | undefined): string =>
     Number.isFinite(value) ? `${formatNumber(value)} ${row.unit}` : 'not measured';
   const comparison = [
     peerOf(row),
     figure(row.other) + formatCpu(row, 'other'),
-    ratio(row) === undefined ? '–' : formatNumber(ratio(row)),
+    ratio(row) === undefined ? '–' : formatRatio(row),
   ];
-  const lead = advantage(row);
-  const ahead = lead === undefined ? '–' : lead >= 1 ? 'Polymq' : `**${peerOf(row)}**`;
+  const winners = { ahead: 'Polymq', behind: `**${peerOf(row)}**`, level: 'level', unknown: 'one sample' };
   return [
     row.measure,
     figure(row.ours) + formatCpu(row, 'ours'),
     ...(row.against === '' ? ['–', '–', '–'] : comparison),
-    ahead,
+    ratio(row) === undefined ? '–' : winners[standing(row) ?? 'unknown'],
     `\`${row.id}\``,
   ];
 }
@@ -195,7 +181,9 @@ function barsOf(rows: readonly Row[]): Bar[] {
   return rows.flatMap((row) => {
     const lead = advantage(row);
     const label = row.measure.replaceAll('`', '');
-    return lead === undefined ? [] : [{ label, peer: peerOf(row), advantage: lead }];
+    return lead === undefined
+      ? []
+      : [{ label, peer: peerOf(row), advantage: lead, isLevel: standing(row) === 'level' }];
   });
 }
 

@@ -1,12 +1,14 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { commandOf, type BenchOptions } from './options.js';
 import { RESULTS } from './paths.js';
+import type { Interval } from './stats.js';
 import { versions } from './versions.js';
 
 /** The name of the build that `--baseline` selects. */
 export const BASELINE = 'baseline';
+const REASON_CHARACTERS_MAX = 800;
 
 /** One line of the table: Polymq's figure, and the figure that it is compared with. */
 export interface Row {
@@ -17,6 +19,9 @@ export interface Row {
   /** The contender that `other` belongs to. Empty if there is no comparison. */
   readonly against: string;
   readonly other: number | undefined;
+  /** The 95 % confidence interval of `ours / other`. A single sample has none. */
+  readonly interval?: Interval | undefined;
+  readonly rounds?: number | undefined;
   /** Each server's CPU time for one message. It tells them apart when the client limits both rates. */
   readonly cpuMicros?: Readonly<Record<'ours' | 'other', number | undefined>> | undefined;
   /** The target for `ours / other`, or for `ours` itself if there is no comparison. */
@@ -24,6 +29,12 @@ export interface Row {
   /** Needed only if neither the unit nor the target shows that a smaller figure is better. */
   readonly lowerIsBetter?: boolean | undefined;
   readonly note?: string | undefined;
+}
+
+export interface Measurement {
+  readonly rows: readonly Row[];
+  /** The samples, for the results file. */
+  readonly details: unknown;
 }
 
 /** One run of the benchmark, as stored in bench/results. */
@@ -40,7 +51,7 @@ export interface Results {
   readonly table: readonly Row[];
 }
 
-export type Verdict = 'met' | 'NOT MET' | 'not measured' | '';
+export type Verdict = 'met' | 'NOT MET' | 'uncertain' | 'not measured' | '';
 
 export function ratio(row: Row): number | undefined {
   // A results file has null where a figure is not a number.
@@ -52,28 +63,54 @@ export function ratio(row: Row): number | undefined {
 export function advantage(row: Row): number | undefined {
   const value = ratio(row);
   if (row.against === '' || value === undefined || value === 0) return undefined;
-  const isCost = ['ms', 's', 'MiB'].includes(row.unit) || row.target?.kind === 'at-most';
+  const isCost = ['µs', 'ms', 's', 'MiB'].includes(row.unit) || row.target?.kind === 'at-most';
   return (row.lowerIsBetter ?? isCost) ? 1 / value : value;
 }
 
+/** Undefined without a confidence interval, because a single sample cannot tell. */
+export function standing(row: Row): 'ahead' | 'behind' | 'level' | undefined {
+  const lead = advantage(row);
+  if (lead === undefined || row.interval === undefined) return undefined;
+  if (row.interval[0] <= 1 && row.interval[1] >= 1) return 'level';
+  return lead > 1 ? 'ahead' : 'behind';
+}
+
+/** A target that lies within the confidence interval is neither met nor missed. */
 export function verdict(row: Row): Verdict {
-  if (row.target === undefined) return '';
+  const { target } = row;
+  if (target === undefined) return '';
   const value = ratio(row);
   if (value === undefined) return 'not measured';
-  const isMet = row.target.kind === 'at-least' ? value >= row.target.value : value <= row.target.value;
-  return isMet ? 'met' : 'NOT MET';
+  const isMet = (one: number): boolean =>
+    target.kind === 'at-least' ? one >= target.value : one <= target.value;
+  const ends = row.interval ?? [value];
+  if (ends.every(isMet)) return 'met';
+  return ends.some(isMet) ? 'uncertain' : 'NOT MET';
 }
 
 /** The table for the terminal, followed by the notes. */
 export function table(rows: readonly Row[]): string {
-  const head = ['measure', 'unit', 'ours', 'against', 'its figure', 'ratio', 'target', 'verdict'];
+  const head = [
+    'measure',
+    'unit',
+    'ours',
+    'against',
+    'its figure',
+    'ratio',
+    'rounds',
+    'standing',
+    'target',
+    'verdict',
+  ];
   const lines = rows.map((row) => [
     row.measure,
     row.unit,
     formatNumber(row.ours) + formatCpu(row, 'ours'),
     ...(row.against === ''
       ? ['–', '–', '–']
-      : [row.against, formatNumber(row.other) + formatCpu(row, 'other'), formatNumber(ratio(row))]),
+      : [row.against, formatNumber(row.other) + formatCpu(row, 'other'), formatRatio(row)]),
+    String(row.rounds ?? '–'),
+    standing(row) ?? '–',
     formatTarget(row),
     verdict(row),
   ]);
@@ -114,6 +151,29 @@ export function writeResults(
   const path = join(RESULTS, `${results.at.replaceAll(/[:.]/g, '-')}.json`);
   writeFileSync(path, `${JSON.stringify({ ...results, options, details }, undefined, 2)}\n`);
   return path;
+}
+
+export function readResults(file: string): Results {
+  const { at, command, machine, versions, table } = JSON.parse(
+    readFileSync(file, 'utf8'),
+  ) as Partial<Results>;
+  if (!at || !command || !machine || !versions || !table)
+    throw new Error(`${file} is not a results file of this version of the benchmark.`);
+  // Notes can quote paths of the machine.
+  return { at, command, machine, versions, table: table.map((row) => ({ ...row, note: undefined })) };
+}
+
+/** An error as one line of a note. A long one loses its middle, because a server's output ends with the cause. */
+export function reasonOf(error: unknown): string {
+  const text = error instanceof Error ? error.message : String(error);
+  const line = text.replaceAll(/[\s;]+/g, ' ');
+  const half = REASON_CHARACTERS_MAX / 2;
+  return line.length <= REASON_CHARACTERS_MAX ? line : `${line.slice(0, half)} … ${line.slice(-half)}`;
+}
+
+export function formatRatio(row: Row): string {
+  const interval = row.interval === undefined ? '' : ` (${row.interval.map(formatNumber).join('–')})`;
+  return formatNumber(ratio(row)) + interval;
 }
 
 /** What follows a rate in its cell. It is empty if the CPU time was not measured. */

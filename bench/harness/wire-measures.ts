@@ -23,6 +23,7 @@ import {
 } from '../server/polymq.js';
 import { rabbitmq, rabbitmqStomp } from '../server/rabbitmq.js';
 import type { Contender } from '../server/server.js';
+import type { Figure } from './figures.js';
 
 /** One comparison with a peer. */
 export interface Against {
@@ -35,6 +36,8 @@ export interface Against {
   readonly phase: number;
   /** The target for Polymq's rate divided by the peer's. */
   readonly atLeast?: number;
+  /** The targets for the ratios of the other figures. */
+  readonly atMost?: Partial<Record<Figure, number>>;
 }
 
 export interface WireMeasure {
@@ -48,7 +51,13 @@ export interface WireMeasure {
   readonly variant?: { readonly contender: Contender; readonly title: string; readonly atLeast: number };
   /** The title of each phase of the load. */
   readonly phases: readonly string[];
+  /** The rows of each phase. Default: one for the rate, under the phase's title. */
+  readonly figures?: readonly Figure[];
   readonly against: readonly Against[];
+  /** The npm package of a real client. */
+  readonly library?: string;
+  /** Left out of `--quick`. */
+  readonly slow?: true;
   /** A send phase also ends after this many messages. */
   readonly messagesMax?: number;
 }

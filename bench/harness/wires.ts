@@ -1,73 +1,93 @@
+// Compares servers under a load of `load/worker.ts`.
+import type { JobAnswer, LoadJob, Run } from '../load/job.js';
 import { polymq } from '../server/polymq.js';
-import type { Contender } from '../server/server.js';
-import { measure, noteOf, rate, serverMicros, type Measured, type MeasureRequest } from './measure.js';
+import { pidsOf, type Contender, type Server } from '../server/server.js';
+import { withClient, type ClientProcess } from './client-process.js';
+import type { Column } from './comparison.js';
+import { compareServers, contendersOf } from './contenders.js';
+import { FIGURES } from './figures.js';
 import type { BenchOptions } from './options.js';
-import { productMain } from './paths.js';
-import { BASELINE, type Row } from './report.js';
+import { benchModule, PRODUCT_FLAGS } from './paths.js';
+import { GENERATOR_CORE } from './process.js';
+import type { Measurement } from './report.js';
+import { recordPackageVersion } from './versions.js';
 import type { Against, WireMeasure } from './wire-measures.js';
 
-/** A peer's drain is cut short, because its rate shows early and only Polymq is checked for lost messages. */
-const PEER_DRAIN_SECONDS_MAX = 6;
-const QUICK_PEER_DRAIN_SECONDS_MAX = 2;
-export const BASELINE_RATIO_MIN = 0.9;
+/** A drain is abandoned after this time. A peer's is cut short, because its rate shows early and only Polymq is checked for lost messages. */
+const DRAIN_SECONDS_MAX = { polymq: 20, peer: 6, quickPeer: 2 };
+/** A send phase also ends here, so that backlogs are comparable and fit into the memory of the peers. */
+const MESSAGES_MAX = 200_000;
+/** A library has much more code to compile than a minimal client. */
+const LIBRARY_WARM_UP_SECONDS = { quick: 2, full: 8 };
 
-export interface Measurement {
-  readonly rows: readonly Row[];
-  readonly details: readonly Measured[];
-}
-
-/** Measures the throughput of Polymq and its peers in alternating runs. */
-export async function measureWire(wire: WireMeasure, options: BenchOptions): Promise<Measurement> {
-  const { id, load, messagesMax, ours = polymq, variant } = wire;
-  const peers = wire.against.filter(({ contender }) => wanted(contender, options));
-  const baseline = baselineOf(wire, options);
-  const common = { wire: wire.wire, options, messagesMax, load };
-  const peerDrainSeconds = options.quick ? QUICK_PEER_DRAIN_SECONDS_MAX : PEER_DRAIN_SECONDS_MAX;
-  const requests = new Map<Contender, MeasureRequest>();
-  for (const { contender, load: peerLoad = load, wire: peerWire = wire.wire } of peers) {
-    const drainSecondsMax = contender.isCeiling === true ? 0 : peerDrainSeconds;
-    requests.set(contender, { ...common, contender, load: peerLoad, wire: peerWire, drainSecondsMax });
-  }
-  for (const contender of [baseline[0]?.contender, variant?.contender, ours])
-    if (contender !== undefined) requests.set(contender, { ...common, contender });
-  const details = await measure([...requests.values()]);
-  const resultOf = (contender: Contender) => details[[...requests.keys()].indexOf(contender)] as Measured;
-
-  const rowsOf = (title: string, own: Measured, phase: number, all: readonly Against[]): Row[] => {
-    const base = { id, measure: title, unit: 'msg/s', ours: rate(own, phase) };
-    const compared = all.filter((one) => one.phase === phase);
-    if (compared.length === 0) return [{ ...base, against: '', other: undefined, note: noteOf(own, phase) }];
-    return compared.map(({ contender, atLeast }) => ({
-      ...base,
-      against: contender.name,
-      other: rate(resultOf(contender), phase),
-      // Only one of a cluster's processes is measured.
-      cpuMicros: ours.isCluster
-        ? undefined
-        : { ours: serverMicros(own, phase), other: serverMicros(resultOf(contender), phase) },
-      target: atLeast === undefined ? undefined : { kind: 'at-least', value: atLeast },
-      note: `${noteOf(own, phase)}; ${noteOf(resultOf(contender), phase)}`,
-    }));
+export function measureWire(wire: WireMeasure, options: BenchOptions): Promise<Measurement> {
+  const { id, library, ours = polymq, variant } = wire;
+  if (library !== undefined) recordPackageVersion(library);
+  const peers = [...new Set(wire.against.map(({ contender }) => contender))];
+  const contenders = [...contendersOf(ours, peers, options), ...(variant ? [variant.contender] : [])];
+  const worker = {
+    command: process.execPath,
+    args: [...PRODUCT_FLAGS, benchModule('load/worker.js')],
+    // A cluster shares all cores with its client.
+    core: ours.isCluster === true ? undefined : GENERATOR_CORE,
   };
-  const rows = wire.phases.flatMap((title, phase) =>
-    rowsOf(title, resultOf(ours), phase, [...peers, ...baseline]),
+  const clientWarmUpSeconds =
+    library === undefined ? 0 : LIBRARY_WARM_UP_SECONDS[options.quick ? 'quick' : 'full'];
+  return withClient(worker, (client) =>
+    compareServers(
+      {
+        id,
+        columns: columnsOf(wire),
+        contenders,
+        clientWarmUpSeconds,
+        takeTurn: (server, contender) => runJob(client, jobOf(wire, contender, server, options)),
+      },
+      options,
+    ),
   );
-  if (variant !== undefined) {
-    const { title, contender, atLeast } = variant;
-    const compared = peers.map((one) => (one.atLeast === undefined ? one : { ...one, atLeast }));
-    rows.push(...rowsOf(title, resultOf(contender), 0, compared));
-  }
-  return { rows, details };
 }
 
-/** With `--baseline`, every phase is also compared with that build, which runs with the same settings. */
-function baselineOf({ ours = polymq, phases }: WireMeasure, { baseline }: BenchOptions): Against[] {
-  if (baseline === undefined) return [];
-  const contender: Contender = { ...ours, name: BASELINE, start: () => ours.start(productMain(baseline)) };
-  return phases.map((_, phase) => ({ contender, phase, atLeast: BASELINE_RATIO_MIN }));
+function columnsOf({ phases, figures, against, variant }: WireMeasure): Column[] {
+  const targets = (phase: number, of: (one: Against) => number | undefined): Column['against'] =>
+    Object.fromEntries(
+      against.filter((one) => one.phase === phase).map((one) => [one.contender.name, of(one)]),
+    );
+  const columns = phases.flatMap((title, phase) =>
+    (figures ?? ['rate' as const]).map((figure): Column => ({
+      measure: figures === undefined ? title : `${title}, ${FIGURES[figure].title}`,
+      phase,
+      figure,
+      against: targets(phase, (one) => (figure === 'rate' ? one.atLeast : one.atMost?.[figure])),
+    })),
+  );
+  if (variant === undefined) return columns;
+  const ofVariant = targets(0, ({ atLeast }) => atLeast && variant.atLeast);
+  return [
+    ...columns,
+    { measure: variant.title, phase: 0, figure: 'rate', ours: variant.contender.name, against: ofVariant },
+  ];
 }
 
-/** Whether `--peers` selects a contender. The bare servers always take part. */
-export function wanted(contender: Contender, options: BenchOptions): boolean {
-  return contender.isCeiling === true || options.peers.includes(contender.name);
+function jobOf(wire: WireMeasure, contender: Contender, server: Server, options: BenchOptions): LoadJob {
+  const peer = wire.against.find((one) => one.contender === contender);
+  const listener = peer?.wire ?? wire.wire;
+  const port = server.ports[listener];
+  if (port === undefined) throw new Error(`no ${listener} port among ${JSON.stringify(server.ports)}`);
+  const drain = peer === undefined ? 'polymq' : options.quick ? 'quickPeer' : 'peer';
+  return {
+    load: peer?.load ?? wire.load,
+    port,
+    nodePorts: server.cluster?.amqpPorts ?? [port],
+    serverPids: pidsOf(server),
+    seconds: options.seconds,
+    messagesMax: wire.messagesMax ?? MESSAGES_MAX,
+    drainSecondsMax: contender.isCeiling === true ? 0 : DRAIN_SECONDS_MAX[drain],
+  };
+}
+
+async function runJob(client: ClientProcess, job: LoadJob): Promise<Run> {
+  const lines = await client.ask(JSON.stringify(job));
+  const answer = JSON.parse(lines.at(-1) ?? '') as JobAnswer;
+  if ('failure' in answer) throw new Error(answer.failure);
+  return answer;
 }

@@ -1,6 +1,5 @@
-import { createRequire } from 'node:module';
 import kafkajs, { type Admin, type Kafka } from 'kafkajs';
-import { recordVersion } from '../harness/versions.js';
+import { recordPackageVersion } from '../harness/versions.js';
 
 /** A server that is starting is asked again at once, for a minute. A growing pause would count as its start time. */
 const RETRY = { initialRetryTime: 20, maxRetryTime: 20, factor: 0, multiplier: 1, retries: 3000 };
@@ -8,8 +7,7 @@ const FIRST_RECORD_MS_MAX = 60_000;
 const FETCH_WAIT_MS = 100;
 
 function clientOf(port: number): Kafka {
-  const { version } = createRequire(import.meta.url)('kafkajs/package.json') as { version: string };
-  recordVersion('kafkajs', version);
+  recordPackageVersion('kafkajs');
   const brokers = [`127.0.0.1:${String(port)}`];
   return new kafkajs.Kafka({ brokers, retry: RETRY, logLevel: kafkajs.logLevel.NOTHING });
 }
@@ -29,6 +27,10 @@ export async function createTopic(
   const configEntries = Object.entries(settings).map(([name, value]) => ({ name, value }));
   const topics = [{ topic, numPartitions, replicationFactor: 1, configEntries }];
   await withAdmin(port, (admin) => admin.createTopics({ topics, waitForLeaders: false }));
+}
+
+export async function deleteTopic(port: number, topic: string): Promise<void> {
+  await withAdmin(port, (admin) => admin.deleteTopics({ topics: [topic] }));
 }
 
 /** The number of records in all partitions of a topic. */

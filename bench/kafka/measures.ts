@@ -1,17 +1,19 @@
+import { compare, type Side } from '../harness/comparison.js';
+import { contendersOf, wanted } from '../harness/contenders.js';
 import { residentMiB } from '../harness/cpu.js';
+import { timedRun } from '../harness/figures.js';
 import type { BenchOptions } from '../harness/options.js';
 import { productMain } from '../harness/paths.js';
 import { freePort, listening } from '../harness/process.js';
-import type { Row } from '../harness/report.js';
-import { median } from '../harness/stats.js';
+import { BASELINE, type Measurement, type Row } from '../harness/report.js';
+import type { Run } from '../load/job.js';
 import type { RealMeasure } from '../real/measures.js';
 import { kafka, kafkaLaunch } from '../server/kafka.js';
-import { KAFKA_SETTINGS, polymqLaunch, SERVE_ALL } from '../server/polymq.js';
+import { KAFKA_SETTINGS, polymqKafka, polymqLaunch, SERVE_ALL } from '../server/polymq.js';
 import { launch, type Contender } from '../server/server.js';
 import { firstRecordConsumedAt } from './light-client.js';
 import { measureRates, PLAIN, SMALL_LZ4 } from './rates.js';
-import { contendersOf } from './servers.js';
-import { produce } from './tools.js';
+import { produce, withTools } from './tools.js';
 import { idleFetchMs } from './idle-consumer.js';
 
 const START_RATIO_MAX = 0.1;
@@ -26,35 +28,33 @@ export const KAFKA_MEASURES: readonly RealMeasure[] = [
   { id: 'kafka-idle', slow: true, run: measureIdleConsumer },
 ];
 
+function bothServers(options: BenchOptions): Contender[] {
+  return wanted(kafka, options) ? [polymqKafka, kafka] : [polymqKafka];
+}
+
 /** `figures` has Polymq's, and then Kafka's if it took part. */
 function comparison([ours, other]: readonly number[], ratioMax: number) {
   const target: Row['target'] = other === undefined ? undefined : { kind: 'at-most', value: ratioMax };
   return { ours, other, target, against: other === undefined ? '' : kafka.name };
 }
 
-async function measureFirstRecord(id: string, options: BenchOptions) {
-  const sides = contendersOf(options).map((contender) => ({ contender, timesMs: [] as number[] }));
-  for (let run = 0; run < options.runs; run++)
-    for (const { contender, timesMs } of sides) timesMs.push(await timeFirstRecord(contender));
-  const figures = sides.map(({ timesMs }) => median(timesMs));
-  const row: Row = {
-    id,
-    measure: 'Launch to the first record of a Kafka group',
-    unit: 'ms',
-    ...comparison(figures, START_RATIO_MAX),
-    note: sides
-      .map(({ contender, timesMs }) => `${contender.name}: ${timesMs.map(Math.round).join(' ')} ms`)
-      .join('; '),
-  };
-  return { rows: [row], details: sides };
+function measureFirstRecord(id: string, options: BenchOptions): Promise<Measurement> {
+  const sides = contendersOf(polymqKafka, [kafka], options).map((contender): Side => {
+    const main = productMain(contender.name === BASELINE ? options.baseline : undefined);
+    const takeTurn = async (): Promise<Run> => timedRun('start', await timeFirstRecord(contender, main));
+    return { name: contender.name, warmUpSeconds: 0, takeTurn };
+  });
+  const measure = 'Launch to the first record of a Kafka group';
+  const columns = [{ measure, phase: 0, figure: 'time', against: { kafka: START_RATIO_MAX } } as const];
+  return compare({ id, columns, sides }, options);
 }
 
-async function timeFirstRecord(contender: Contender): Promise<number> {
+async function timeFirstRecord(contender: Contender, main: string): Promise<number> {
   const port = await freePort();
   const usual =
     contender === kafka
       ? await kafkaLaunch(port)
-      : polymqLaunch(productMain(), SERVE_ALL, { ...KAFKA_SETTINGS, CONNECTORS_KAFKA_PORT: String(port) });
+      : polymqLaunch(main, SERVE_ALL, { ...KAFKA_SETTINGS, CONNECTORS_KAFKA_PORT: String(port) });
   let ms = Number.NaN;
   const server = await launch({
     ...usual,
@@ -72,10 +72,10 @@ async function timeFirstRecord(contender: Contender): Promise<number> {
 async function measureStoredMemory(id: string, options: BenchOptions) {
   const records = Math.ceil(STORED.records * options.scale);
   const mebibytes: number[] = [];
-  for (const contender of contendersOf(options)) {
+  for (const contender of bothServers(options)) {
     const server = await contender.start();
     try {
-      await produce(server, 'stored', { ...STORED, records });
+      await withTools((tools) => produce(tools, server, 'stored', { ...STORED, records }));
       mebibytes.push(residentMiB(server.pid));
     } finally {
       await server.stop();
@@ -88,7 +88,7 @@ async function measureStoredMemory(id: string, options: BenchOptions) {
 
 async function measureIdleConsumer(id: string, options: BenchOptions) {
   const timesMs: number[] = [];
-  for (const contender of contendersOf(options)) {
+  for (const contender of bothServers(options)) {
     const server = await contender.start();
     timesMs.push(await idleFetchMs(server).finally(() => server.stop()));
   }

@@ -1,21 +1,18 @@
 import type { LedgerCounts } from '../client/ledger.js';
 import { machineSeconds, processSeconds } from '../harness/cpu.js';
+import { sum } from '../harness/stats.js';
 
-/** The work for one server. The load worker's argument is a JSON list of these. */
+/** One turn of one server. */
 export interface LoadJob {
   /** A key of `LOADS` in `load/worker.ts`. */
   readonly load: string;
   readonly port: number;
-  /** The server's process, to read its processor time. */
-  readonly serverPid: number;
+  /** The AMQP port of each node of a cluster, or else only `port`. */
+  readonly nodePorts: readonly number[];
+  /** The server's processes, to read their processor time. */
+  readonly serverPids: readonly number[];
   /** Length of a timed phase. */
   readonly seconds: number;
-  /** Untimed runs are repeated for this long before the timed ones. There is at least one. */
-  readonly warmUpSeconds: number;
-  /** Whether a run is repeated when other processes were busy during it. */
-  readonly repeatsDisturbedRuns: boolean;
-  /** Timed runs. */
-  readonly runs: number;
   /** A send phase also ends here. */
   readonly messagesMax: number;
   /** A drain is abandoned after this time, and losses then cannot be detected. */
@@ -28,7 +25,8 @@ export interface Phase {
   readonly messages: number;
   readonly seconds: number;
   readonly perSecond: number;
-  readonly latencyMs?: { readonly p50: number; readonly p99: number; readonly max: number };
+  readonly latencyMs?: { readonly p50: number; readonly p99: number };
+  readonly peakMiB?: number;
   readonly serverCores: number;
   readonly generatorCores: number;
   /** Load of everything else on the machine. */
@@ -38,23 +36,13 @@ export interface Phase {
 /** One run of a load. */
 export interface Run {
   readonly phases: readonly Phase[];
-  readonly counts: LedgerCounts;
+  /** Missing for a tool that does not number its messages. */
+  readonly counts?: LedgerCounts;
   /** Whether everything confirmed could be received in the time given. */
-  readonly drained: boolean;
+  readonly drained?: boolean;
 }
 
-/** The outcome of a job. */
-export interface JobResult {
-  readonly runs: readonly Run[];
-  /** The first run of a fresh server, which does not count. */
-  readonly warmUp?: Run;
-  /** Why there are no runs. */
-  readonly failure?: string;
-}
-
-export function failed(error: unknown): JobResult {
-  return { runs: [], failure: error instanceof Error ? error.message : String(error) };
-}
+export type JobAnswer = Run | { readonly failure: string };
 
 /** What one run is given. `label` is new for each run: part of the names of its queues. */
 export interface RunContext {
@@ -64,31 +52,47 @@ export interface RunContext {
 
 export type Load = (context: RunContext) => Promise<Run>;
 
-/** Times `work`, which gives the number of messages it handled. */
-export async function phase(name: string, job: LoadJob, work: () => Promise<number>): Promise<Phase> {
-  const before = [machineSeconds(), processSeconds(job.serverPid), ownSeconds()] as const;
-  const start = performance.now();
-  const messages = await work();
-  const seconds = (performance.now() - start) / 1000;
-  const server = processSeconds(job.serverPid) - before[1];
-  const own = ownSeconds() - before[2];
+/** The time, and the CPU seconds that have been used until then. */
+export interface Reading {
+  readonly seconds: number;
+  readonly machine: number;
+  readonly server: number;
+  readonly generator: number;
+}
+
+export function readUsage(serverPids: readonly number[], generator: number): Reading {
+  const server = sum(serverPids.map(processSeconds));
+  return { machine: machineSeconds(), server, generator, seconds: performance.now() / 1000 };
+}
+
+export function phaseBetween(name: string, messages: number, before: Reading, after: Reading): Phase {
+  const seconds = after.seconds - before.seconds;
+  const cores = (user: keyof Reading): number => (after[user] - before[user]) / seconds;
   return {
     name,
     messages,
     seconds,
     perSecond: messages / seconds,
-    serverCores: server / seconds,
-    generatorCores: own / seconds,
-    otherCores: Math.max(0, (machineSeconds() - before[0] - server - own) / seconds),
+    serverCores: cores('server'),
+    generatorCores: cores('generator'),
+    otherCores: Math.max(0, cores('machine') - cores('server') - cores('generator')),
   };
+}
+
+/** Times `work`, which gives the number of messages it handled. */
+export async function phase(name: string, job: LoadJob, work: () => Promise<number>): Promise<Phase> {
+  const before = readUsage(job.serverPids, ownSeconds());
+  const messages = await work();
+  const seconds = performance.now() / 1000;
+  return phaseBetween(name, messages, before, { ...readUsage(job.serverPids, ownSeconds()), seconds });
 }
 
 /** Several phases as one. */
 export function together(phases: readonly Phase[]): Phase {
-  const sum = (of: (one: Phase) => number): number => phases.reduce((total, one) => total + of(one), 0);
-  const seconds = sum((one) => one.seconds);
-  const messages = sum((one) => one.messages);
-  const cores = (of: (one: Phase) => number): number => sum((one) => of(one) * one.seconds) / seconds;
+  const total = (of: (one: Phase) => number): number => sum(phases.map(of));
+  const seconds = total((one) => one.seconds);
+  const messages = total((one) => one.messages);
+  const cores = (of: (one: Phase) => number): number => total((one) => of(one) * one.seconds) / seconds;
   return {
     name: phases[0]?.name ?? '',
     messages,

@@ -174,7 +174,7 @@ export const httpEcho: Load = async ({ job }) => {
 
 export function latencies(ledger: Ledger) {
   const all = ledger.latenciesMs;
-  return { p50: percentile(all, 0.5), p99: percentile(all, 0.99), max: percentile(all, 1) };
+  return { p50: percentile(all, 0.5), p99: percentile(all, 0.99) };
 }
 
 export interface Sender {

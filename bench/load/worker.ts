@@ -1,9 +1,11 @@
-import { processSeconds } from '../harness/cpu.js';
-import { withSpareCoreForCompiler } from '../harness/process.js';
+// The process that generates load. Each line of its input is a job, which it answers with a line of JSON.
+import { createInterface } from 'node:readline';
+import { END_OF_ANSWER } from '../harness/client-process.js';
+import { loadOfRound } from '../real/round.js';
 import { amqpBoth, amqpFlood, amqpLatency, amqpPublishThenConsume, amqpTransient } from './amqp.js';
 import { amqpFanOut, amqpTopic } from './amqp-routes.js';
 import { jetStreamClientBoth } from './jetstream-client.js';
-import { failed, sleep, type JobResult, type Load, type LoadJob, type Run } from './job.js';
+import type { JobAnswer, Load, LoadJob } from './job.js';
 import { mqttLoad } from './mqtt.js';
 import { natsBoth, natsBothR3, natsPublish, PENDING_MAX, PUBLISHES_OPEN } from './nats.js';
 import { nativeEvents, nativeRequests } from './native-live.js';
@@ -32,6 +34,10 @@ const LOADS: Readonly<Record<string, Load>> = {
   'amqp-publish': amqpPublishThenConsume,
   'amqp-topic': amqpTopic,
   'amqp-transient': amqpTransient,
+  'amqplib-one-at-a-time': async (context) => (await import('../real/amqplib.js')).oneAtATime(context),
+  'amqplib-six-queues': async (context) => (await import('../real/amqplib.js')).sixQueues(context),
+  'aws-sdk': loadOfRound(() => import('../real/aws-sdk.js')),
+  'google-client': loadOfRound(() => import('../real/google-client.js')),
   'http-echo': httpEcho,
   'http2-echo': http2Echo,
   'jetstream-client-both': jetStreamClientBoth,
@@ -55,6 +61,7 @@ const LOADS: Readonly<Record<string, Load>> = {
   'pubsub-publish100': pubsubPublish100,
   'pubsub-shallow': pubsubShallow,
   'service-bus-both': serviceBusBoth,
+  'service-bus-sdk': loadOfRound(() => import('../real/service-bus-sdk.js')),
   'stomp-both': stompBoth,
   'sns-publish10': snsPublish10,
   'sns-raw10': snsRaw10,
@@ -68,74 +75,25 @@ const LOADS: Readonly<Record<string, Load>> = {
   'sqs-single': (context) => sqsSendOnly(context, 1),
 };
 
-/** A run is repeated if other processes used more cores than this. The least disturbed runs count. */
-const OTHER_CORES_MAX = 0.2;
-const TRIES_MAX = 2;
-/** The servers are idle when they use at most one clock tick (10 ms) in a sample. */
-const IDLE = { sampleMs: 80, cpuSecondsMax: 0.015, samplesMax: 25 };
+// The libraries must not look for a cloud's metadata server, or for an emulator other than the one that they are given.
+process.env['METADATA_SERVER_DETECTION'] = 'none';
+process.env['AWS_EC2_METADATA_DISABLED'] = 'true';
+delete process.env['PUBSUB_EMULATOR_HOST'];
 
-/** Runs each job's load against its running server, by turns, and prints their results as one line of JSON. */
-async function main(): Promise<void> {
-  const jobs = JSON.parse(process.argv[2] ?? '[]') as LoadJob[];
-  // The longest warm-up goes first, because an idle Node.js process soon shrinks its heap and slows down again.
-  const ordered = [...jobs.entries()].sort(([, a], [, b]) => b.warmUpSeconds - a.warmUpSeconds);
-  const open = new Map(ordered.map(([at, job]) => [at, turnsOf(job)]));
-  const results: JobResult[] = [];
-  while (open.size > 0) {
-    for (const [at, turns] of open) {
-      await untilIdle(jobs);
-      const result = await turns.next().then(({ value }) => value, failed);
-      if (result === undefined) continue;
-      results[at] = result;
-      open.delete(at);
-    }
-  }
-  await new Promise((written) => process.stdout.write(`${JSON.stringify(results)}\n`, written));
-}
-
-/** Yields before each timed run, so that the jobs alternate. The warm-up comes first. */
-async function* turnsOf(job: LoadJob): AsyncGenerator<undefined, JobResult> {
-  const load = LOADS[job.load];
-  if (load === undefined) throw new Error(`no load is called ${job.load}`);
-  const id = `${String(process.pid)}-${Date.now().toString(36)}`;
-  const warmUp = await withSpareCoreForCompiler(job.serverPid, () => warmUpWith(load, job, id));
-  const runs: Run[] = [];
-  const quiet = () =>
-    runs.filter((run) => !job.repeatsDisturbedRuns || otherCores(run) <= OTHER_CORES_MAX).length;
-  while (runs.length < job.runs || (quiet() < job.runs && runs.length < job.runs * TRIES_MAX)) {
-    yield;
-    runs.push(await load({ job, label: `${id}-${String(runs.length)}` }));
-  }
-  const quietest = runs.toSorted((a, b) => otherCores(a) - otherCores(b)).slice(0, job.runs);
-  return { runs: runs.filter((run) => quietest.includes(run)), warmUp };
-}
-
-/** The servers share a core, so one that still compiles or collects garbage after its run would slow the next. */
-async function untilIdle(jobs: readonly LoadJob[]): Promise<void> {
-  const used = (): number => jobs.reduce((sum, { serverPid }) => sum + processSeconds(serverPid), 0);
-  for (let sample = 0; sample < IDLE.samplesMax; sample++) {
-    const before = used();
-    await sleep(IDLE.sampleMs);
-    if (used() - before <= IDLE.cpuSecondsMax) return;
+async function run(job: LoadJob, label: string): Promise<JobAnswer> {
+  try {
+    const load = LOADS[job.load];
+    if (load === undefined) throw new Error(`no load is called ${job.load}`);
+    return await load({ job, label });
+  } catch (error) {
+    return { failure: error instanceof Error ? error.message : String(error) };
   }
 }
 
-/**
- * Repeats whole runs, because a compiler discards optimized code when it first sees a queue deleted or a connection
- * closed. Returns the first run.
- */
-async function warmUpWith(load: Load, job: LoadJob, id: string): Promise<Run> {
-  const end = performance.now() + job.warmUpSeconds * 1000;
-  const first = await load({ job, label: `${id}-warm` });
-  for (let round = 0; performance.now() < end; round++)
-    await load({ job, label: `${id}-warm${String(round)}` });
-  return first;
+let jobs = 0;
+for await (const line of createInterface(process.stdin)) {
+  const answer = await run(JSON.parse(line) as LoadJob, `${String(process.pid)}-${String(jobs++)}`);
+  console.log(`${JSON.stringify(answer)}\n${END_OF_ANSWER}`);
 }
-
-function otherCores(run: Run): number {
-  return Math.max(...run.phases.map((phase) => phase.otherCores));
-}
-
-await main();
 // Sockets of an abandoned drain may still be open.
 process.exit(0);

@@ -24,14 +24,14 @@ export const round: Round = async ({ port, name, size, ledger, timed }) => {
     });
     return ledger.confirmed - before;
   };
-  await timed(() =>
+  await timed('send', () =>
     sendAll(SINGLE_SENDS, async () => {
       const sequence = ledger.send();
       await sqs.sendMessage({ QueueUrl, MessageBody: numberedBody(sequence) });
       ledger.confirm(sequence);
     }),
   );
-  await timed(() =>
+  await timed('send in tens', () =>
     sendAll(BATCH_SENDS, async () => {
       const sequences = Array.from({ length: BATCH }, () => ledger.send());
       const Entries = sequences.map((one) => ({ Id: String(one), MessageBody: numberedBody(one) }));
@@ -41,7 +41,7 @@ export const round: Round = async ({ port, name, size, ledger, timed }) => {
     }),
   );
 
-  await timed(async () => {
+  await timed('receive and delete', async () => {
     let lastArrival = performance.now();
     // Short polls, because a long poll on the emptied queue would add its wait to the time.
     await concurrently(async () => {

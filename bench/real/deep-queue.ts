@@ -5,7 +5,7 @@ import { bodyText, readSequence, writeSequence } from '../client/body.js';
 import { residentMiB } from '../harness/cpu.js';
 import type { BenchOptions } from '../harness/options.js';
 import type { Row } from '../harness/report.js';
-import { wanted } from '../harness/wires.js';
+import { wanted } from '../harness/contenders.js';
 import { polymq } from '../server/polymq.js';
 import { rabbitmq } from '../server/rabbitmq.js';
 import type { Contender, Server } from '../server/server.js';

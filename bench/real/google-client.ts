@@ -1,7 +1,7 @@
 import { PubSub, type Message } from '@google-cloud/pubsub';
 import { numberedBody, numberIn, SILENCE_MS_MAX, type Round } from './round.js';
 
-const MESSAGES = 8000;
+const MESSAGES = 12_000;
 /** Publishing goes on while earlier batches are under way, as in an application with a steady stream. */
 const UNCONFIRMED_MAX = 2000;
 
@@ -11,7 +11,7 @@ export const round: Round = async ({ port, name, size, ledger, timed }) => {
   const [topic] = await pubsub.createTopic(name);
   const [subscription] = await topic.createSubscription(name);
 
-  await timed(async () => {
+  await timed('publish', async () => {
     const publish = async (): Promise<void> => {
       while (ledger.sent < MESSAGES * size) {
         const sequence = ledger.send();
@@ -23,7 +23,7 @@ export const round: Round = async ({ port, name, size, ledger, timed }) => {
     return ledger.confirmed;
   });
 
-  await timed(async () => {
+  await timed('subscribe', async () => {
     let silence: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve, reject) => {
       silence = setTimeout(resolve, SILENCE_MS_MAX);

@@ -1,135 +1,70 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { runJson } from '../harness/measure.js';
-import type { BenchOptions } from '../harness/options.js';
-import { benchModule, REPOSITORY } from '../harness/paths.js';
-import { acquire, type AcquiredServer } from '../harness/pool.js';
-import { GENERATOR_CORE } from '../harness/process.js';
-import type { Row } from '../harness/report.js';
-import { recordVersion } from '../harness/versions.js';
-import { wanted } from '../harness/wires.js';
+import type { WireMeasure } from '../harness/wire-measures.js';
+import { threeHosts } from '../server/cluster.js';
 import { elasticmq } from '../server/elasticmq.js';
 import { emulator } from '../server/emulator.js';
 import { fauxqs } from '../server/fauxqs.js';
-import { polymq } from '../server/polymq.js';
-import type { Contender } from '../server/server.js';
-import { microsPerMessage, usageNote, type Usage } from './notes.js';
-import type { LibraryJob, LibraryResult, Target } from './worker.js';
+import { rabbitmq, rabbitmqCluster } from '../server/rabbitmq.js';
 
-/** For a server that needs no longer, or that an earlier measurement has warmed up. */
-const WARM_UP_SECONDS = { quick: 2, full: 5 };
+const AMQPLIB = { library: 'amqplib', wire: 'amqp', slow: true } as const;
+const ONE_AT_A_TIME = { ...AMQPLIB, load: 'amqplib-one-at-a-time', figures: ['p50', 'p99'] } as const;
+const NO_SLOWER = { phase: 0, atMost: { p50: 1, p99: 1 } };
 
-interface Library {
-  readonly name: LibraryJob['library'];
-  readonly listener: string;
-  readonly peers: readonly Contender[];
-  /** The titles of the phases that a round times. */
-  readonly phases: readonly string[];
-  /** For each phase, the target for Polymq's rate divided by the peer's. */
-  readonly atLeast?: readonly number[];
-}
-
-export const AWS_SDK: Library = {
-  name: '@aws-sdk/client-sqs',
-  listener: 'aws',
-  peers: [fauxqs, elasticmq],
-  phases: ['AWS SDK, send', 'AWS SDK, send in tens', 'AWS SDK, receive and delete in tens'],
-};
-
-export const GOOGLE_CLIENT: Library = {
-  name: '@google-cloud/pubsub',
-  listener: 'gcp',
-  peers: [emulator],
-  phases: ["Google's Node client, publish", "Google's Node client, subscribe"],
-  atLeast: [1.1, 1.5],
-};
-
-/** It has no peer, because Microsoft's emulator needs SQL Server. */
-export const SERVICE_BUS_SDK: Library = {
-  name: '@azure/service-bus',
-  listener: 'service-bus',
-  peers: [],
-  phases: [
-    'Service Bus SDK, send',
-    'Service Bus SDK, send in hundreds',
-    'Service Bus SDK, receive and complete',
-  ],
-};
-
-/** Compares Polymq with its peers through a Node.js client library, which runs in a process of its own. */
-export async function measureLibrary(id: string, library: Library, options: BenchOptions) {
-  const manifest = readFileSync(join(REPOSITORY, 'node_modules', library.name, 'package.json'), 'utf8');
-  recordVersion(library.name, (JSON.parse(manifest) as { version: string }).version);
-  const peers = library.peers.filter((peer) => wanted(peer, options));
-  const available = peers.filter((peer) => peer.absent() === undefined);
-  const details = await runWorker(library, [polymq, ...available], options);
-
-  const phaseOf = (contender: Contender, phase: number): { usage?: Usage; note: string } => {
-    const result = details.find(({ name }) => name === contender.name);
-    const usages = result?.rounds.flatMap((phases) => phases[phase] ?? []) ?? [];
-    const usage = usages.sort((a, b) => a.perSecond - b.perSecond)[usages.length >> 1];
-    if (result === undefined || result.failure !== undefined || usage === undefined)
-      return { note: `${contender.name}: ${result?.failure ?? `skipped: ${contender.absent() ?? ''}`}` };
-    return {
-      usage,
-      note: `${contender.name}, ${library.phases[phase] ?? ''}: ${countsNote(result)}, ${usageNote(usage)}`,
-    };
-  };
-  const rows = library.phases.flatMap((measure, phase) => {
-    const ours = phaseOf(polymq, phase);
-    const base = { id, measure, unit: 'msg/s', ours: ours.usage?.perSecond };
-    if (peers.length === 0) return [{ ...base, against: '', other: undefined, note: ours.note }];
-    const value = library.atLeast?.[phase];
-    return peers.map((peer): Row => {
-      const theirs = phaseOf(peer, phase);
-      return {
-        ...base,
-        against: peer.name,
-        other: theirs.usage?.perSecond,
-        target: value === undefined ? undefined : { kind: 'at-least', value },
-        cpuMicros: {
-          ours: ours.usage && microsPerMessage(ours.usage),
-          other: theirs.usage && microsPerMessage(theirs.usage),
-        },
-        note: `${ours.note}; ${theirs.note}`,
-      };
-    });
-  });
-  return { rows, details };
-}
-
-async function runWorker(
-  library: Library,
-  contenders: readonly Contender[],
-  options: BenchOptions,
-): Promise<LibraryResult[]> {
-  const servers: AcquiredServer[] = [];
-  const targets: Target[] = [];
-  const usual = options.quick ? WARM_UP_SECONDS.quick : WARM_UP_SECONDS.full;
-  try {
-    for (const contender of contenders) {
-      const server = await acquire(contender);
-      servers.push(server);
-      const warmUpSeconds = server.isWarm ? usual : (contender.warmUpSeconds ?? usual);
-      targets.push({
-        name: contender.name,
-        port: server.ports[library.listener] ?? 0,
-        pid: server.pid,
-        warmUpSeconds,
-      });
-    }
-    const job: LibraryJob = { library: library.name, targets, size: options.seconds, runs: options.runs };
-    return await runJson<LibraryResult[]>(
-      [benchModule('real/worker.js'), JSON.stringify(job)],
-      GENERATOR_CORE,
-    );
-  } finally {
-    await Promise.all(servers.map((server) => server.stop()));
-  }
-}
-
-function countsNote({ counts: { lost, duplicated, foreign } }: LibraryResult): string {
-  return lost + duplicated + foreign === 0
-    ? 'exact'
-    : `LOST ${lost} DUPLICATED ${duplicated} FOREIGN ${foreign}`;
-}
+/** Comparisons through Node.js client libraries. An SDK fills its core before the server does, so those rows also compare CPU time. */
+export const LIBRARY_MEASURES: readonly WireMeasure[] = [
+  {
+    id: 'real-aws-sdk',
+    library: '@aws-sdk/client-sqs',
+    load: 'aws-sdk',
+    wire: 'aws',
+    phases: ['AWS SDK, send', 'AWS SDK, send in tens', 'AWS SDK, receive and delete in tens'],
+    figures: ['cpu', 'rate'],
+    against: [fauxqs, elasticmq].flatMap((contender) => [0, 1, 2].map((phase) => ({ contender, phase }))),
+  },
+  {
+    id: 'real-pubsub-client',
+    library: '@google-cloud/pubsub',
+    load: 'google-client',
+    wire: 'gcp',
+    phases: ["Google's Node client, publish", "Google's Node client, subscribe"],
+    figures: ['cpu', 'rate'],
+    against: [
+      { contender: emulator, phase: 0, atLeast: 1, atMost: { cpu: 0.5 } },
+      { contender: emulator, phase: 1, atLeast: 1.5 },
+    ],
+  },
+  {
+    id: 'real-service-bus-sdk',
+    slow: true,
+    library: '@azure/service-bus',
+    load: 'service-bus-sdk',
+    wire: 'service-bus',
+    phases: [
+      'Service Bus SDK, send',
+      'Service Bus SDK, send in hundreds',
+      'Service Bus SDK, receive and complete',
+    ],
+    // Microsoft's emulator needs SQL Server.
+    against: [],
+  },
+  {
+    ...ONE_AT_A_TIME,
+    id: 'real-confirm',
+    phases: ['amqplib, one confirmed publish at a time'],
+    against: [{ ...NO_SLOWER, contender: rabbitmq }],
+  },
+  {
+    ...ONE_AT_A_TIME,
+    id: 'cluster-confirm',
+    ours: threeHosts,
+    phases: ['Three hosts, amqplib, one confirmed publish at a time'],
+    against: [{ ...NO_SLOWER, contender: rabbitmqCluster }],
+  },
+  {
+    ...AMQPLIB,
+    id: 'cluster-amqplib',
+    load: 'amqplib-six-queues',
+    ours: threeHosts,
+    phases: ['Three hosts, amqplib, six queues with 100 unconfirmed messages each'],
+    against: [{ contender: rabbitmqCluster, phase: 0, atLeast: 1.5 }],
+  },
+];

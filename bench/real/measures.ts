@@ -1,28 +1,20 @@
 import type { BenchOptions } from '../harness/options.js';
-import type { Row } from '../harness/report.js';
-import { measureDrainedMemory, measurePerfTest } from './amqp.js';
+import { reasonOf, type Measurement } from '../harness/report.js';
+import { measureDrainedMemory, measurePerfTest, measureUnpinned } from './amqp.js';
 import { compareDeepQueues, measureDeepQueue } from './deep-queue.js';
-import { AWS_SDK, GOOGLE_CLIENT, measureLibrary, SERVICE_BUS_SDK } from './libraries.js';
-import { reasonOf } from './notes.js';
 import { measureLongLog } from '../logs/long-logs.js';
 
 export interface RealMeasure {
   readonly id: string;
   /** Left out of `--quick`. */
   readonly slow?: true;
-  readonly run: (id: string, options: BenchOptions) => Promise<{ rows: Row[]; details: unknown }>;
+  readonly run: (id: string, options: BenchOptions) => Promise<Measurement>;
 }
 
-/** Measurements with the clients that applications use. */
+/** Measurements with PerfTest, and of large stores. */
 export const REAL_MEASURES: readonly RealMeasure[] = [
   { id: 'real-perftest', run: measurePerfTest },
-  { id: 'real-aws-sdk', run: (id, options) => measureLibrary(id, AWS_SDK, options) },
-  { id: 'real-pubsub-client', run: (id, options) => measureLibrary(id, GOOGLE_CLIENT, options) },
-  {
-    id: 'real-service-bus-sdk',
-    slow: true,
-    run: (id, options) => measureLibrary(id, SERVICE_BUS_SDK, options),
-  },
+  { id: 'real-unpinned', slow: true, run: measureUnpinned },
   { id: 'real-drained', slow: true, run: measureDrainedMemory },
   { id: 'deep-queue', slow: true, run: measureDeepQueue },
   { id: 'deep-rabbitmq', slow: true, run: compareDeepQueues },
@@ -31,10 +23,7 @@ export const REAL_MEASURES: readonly RealMeasure[] = [
 ];
 
 /** A failure becomes a row without a figure, so that the other measurements still run. */
-export async function measureReal(
-  { id, run }: RealMeasure,
-  options: BenchOptions,
-): Promise<{ rows: Row[]; details: unknown }> {
+export async function measureReal({ id, run }: RealMeasure, options: BenchOptions): Promise<Measurement> {
   try {
     return await run(id, options);
   } catch (error) {

@@ -1,120 +1,147 @@
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
-import type { Readable } from 'node:stream';
+import { AmqpConnection } from '../client/amqp.js';
 import { BODY_BYTES } from '../client/body.js';
+import { javaTools, withClient, type ClientProcess } from '../harness/client-process.js';
+import type { Column } from '../harness/comparison.js';
+import { compareServers, contendersOf } from '../harness/contenders.js';
 import { processSeconds, residentMiB } from '../harness/cpu.js';
+import { FIGURES, type Figure } from '../harness/figures.js';
 import { mavenClassPath } from '../harness/install.js';
-import { Child, GENERATOR_CORE } from '../harness/process.js';
+import type { BenchOptions } from '../harness/options.js';
+import { GENERATOR_CORE, type SpawnOptions } from '../harness/process.js';
+import type { Measurement } from '../harness/report.js';
 import { sum } from '../harness/stats.js';
 import { recordVersion } from '../harness/versions.js';
-import type { Usage } from './notes.js';
+import { phaseBetween, readUsage, type Phase, type Reading, type Run } from '../load/job.js';
+import { pidsOf, type Contender, type Server } from '../server/server.js';
 import { latencyPercentile, parseInterval, type Interval } from './perftest-output.js';
 
 const VERSION = '2.22.1';
 const MEMORY_SAMPLE_MS = 200;
-/** PerfTest is killed when it runs this much longer than planned. */
-const OVERRUN_SECONDS_MAX = 180;
+/** For each server. PerfTest's JVM compiles on the core that it runs on. */
+const WARM_UP_SECONDS = { quick: 3, full: 10 };
+/** A server has kept up if it delivered this share of a fixed rate. */
+const SUSTAINED_SHARE_MIN = 0.95;
 
-/** An interval, with the CPU seconds that both processes had used at its end. */
-interface Sampled extends Interval {
-  readonly serverSeconds: number;
-  readonly clientSeconds: number;
-}
-
-/** The AMQP port of each node, and all processes that serve them. */
-export interface Nodes {
-  readonly ports: readonly number[];
-  readonly pids: readonly number[];
-}
-
-export interface PerfTestRun {
-  readonly intervals: readonly Sampled[];
-  readonly peakMiB: number;
-}
-
-export interface PerfTestFigures extends Usage {
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-  readonly peakMiB: number;
+export interface Scenario {
+  readonly title: string;
+  readonly flags: readonly string[];
+  /** The queues that the flags declare. They are deleted after each turn. */
+  readonly queues?: readonly string[];
+  /** The fixed publishing rate, if there is one. */
+  readonly rate?: number;
+  /** A row for each, with its target. */
+  readonly figures: readonly (readonly [Figure, number?])[];
+  /** The folder that the flags' file names are relative to. */
+  readonly cwd?: string;
 }
 
 /** Downloads PerfTest on first use, and throws if that fails. */
-export function perfTestClassPath(): string {
+export function perfTestProcess(): SpawnOptions {
   recordVersion('PerfTest', VERSION);
-  return mavenClassPath(`com.rabbitmq:perf-test:${VERSION}`);
+  const classPath = mavenClassPath(`com.rabbitmq:perf-test:${VERSION}`);
+  return { ...javaTools(['-cp', classPath]), core: GENERATOR_CORE };
 }
 
-/** Runs PerfTest for `seconds`, or until the limits in `flags` are reached. Bodies are 1 KiB unless `flags` sets them. */
-export async function runPerfTest(
-  { ports, pids }: Nodes,
-  flags: readonly string[],
-  seconds?: number,
-  cwd?: string,
-): Promise<PerfTestRun> {
-  const child = new Child({
-    command: 'java',
-    cwd,
-    // The output is parsed, so it must not depend on the locale.
-    args: [
-      '-Duser.language=en',
-      '-Duser.country=US',
-      '-cp',
-      perfTestClassPath(),
-      'com.rabbitmq.perf.PerfTest',
-    ].concat(
-      ['--uris', ports.map((port) => `amqp://guest:guest@127.0.0.1:${String(port)}`).join()],
-      flags.includes('--size') || flags.includes('--body') ? [] : ['--size', String(BODY_BYTES)],
-      seconds === undefined ? [] : ['--time', String(seconds)],
-      flags,
+export function comparePerfTest(
+  id: string,
+  scenario: Scenario,
+  [ours, peer]: readonly [Contender, Contender],
+  options: BenchOptions,
+): Promise<Measurement> {
+  const columns = scenario.figures.map(([figure, target]): Column => ({
+    measure: `${scenario.title}, ${FIGURES[figure].title}`,
+    phase: 0,
+    figure,
+    against: { [peer.name]: target },
+  }));
+  // A cluster shares all cores with its client.
+  const jvm = {
+    ...perfTestProcess(),
+    cwd: scenario.cwd,
+    ...(ours.isCluster === true && { core: undefined }),
+  };
+  return withClient(jvm, (client) =>
+    compareServers(
+      {
+        id,
+        columns,
+        contenders: contendersOf(ours, [peer], options),
+        clientWarmUpSeconds: WARM_UP_SECONDS[options.quick ? 'quick' : 'full'],
+        takeTurn: (server) => takeTurn(client, server, scenario, Math.ceil(options.seconds)),
+      },
+      options,
     ),
-    // A cluster shares all cores with its client.
-    core: ports.length === 1 ? GENERATOR_CORE : undefined,
-  });
+  );
+}
+
+async function takeTurn(
+  client: ClientProcess,
+  server: Server,
+  scenario: Scenario,
+  seconds: number,
+): Promise<Run> {
+  const { title, flags, queues = [], rate } = scenario;
+  const { intervals, peakMiB } = await runPerfTest(client, server, [...flags, '--time', String(seconds + 1)]);
+  await deleteQueues(server, queues);
+  const phase = { ...timedPhase(title, intervals), peakMiB };
+  if (rate !== undefined && phase.perSecond < rate * SUSTAINED_SHARE_MIN)
+    throw new Error(`it delivered only ${phase.perSecond.toFixed(0)} messages a second`);
+  return { phases: [phase] };
+}
+
+export async function deleteQueues({ ports }: Server, queues: readonly string[]): Promise<void> {
+  const connection = await AmqpConnection.open({ port: ports['amqp'] ?? 0 });
+  try {
+    for (const queue of queues) await connection.deleteQueue(queue);
+  } finally {
+    connection.close();
+  }
+}
+
+/** An interval, with the usage at its end. */
+type Sampled = Interval & Reading;
+
+/** Runs PerfTest until a limit in `flags` is reached. Bodies are 1 KiB unless `flags` sets them. */
+export async function runPerfTest(
+  client: ClientProcess,
+  server: Server,
+  flags: readonly string[],
+): Promise<{ intervals: Sampled[]; peakMiB: number }> {
+  const pids = pidsOf(server);
+  const ports = server.cluster?.amqpPorts ?? [server.ports['amqp']];
+  const command = [
+    'com.rabbitmq.perf.PerfTest',
+    ...['--uris', ports.map((port) => `amqp://guest:guest@127.0.0.1:${String(port)}`).join()],
+    ...(flags.includes('--size') || flags.includes('--body') ? [] : ['--size', String(BODY_BYTES)]),
+    ...flags,
+  ];
   const intervals: Sampled[] = [];
-  createInterface(child.process.stdout as Readable).on('line', (line) => {
-    const interval = parseInterval(line);
-    if (interval === undefined) return;
-    intervals.push({
-      ...interval,
-      serverSeconds: sum(pids.map(processSeconds)),
-      clientSeconds: processSeconds(child.pid),
-    });
-  });
   let peakMiB = 0;
   const sampler = setInterval(
     () => (peakMiB = Math.max(peakMiB, sum(pids.map(residentMiB)))),
     MEMORY_SAMPLE_MS,
   );
-  const limit = setTimeout(() => child.kill(), ((seconds ?? 0) + OVERRUN_SECONDS_MAX) * 1000);
-  try {
-    const [code, signal] = (await once(child.process, 'close')) as [number | null, string | null];
-    if (code !== 0)
-      throw new Error(`PerfTest exited with ${String(code ?? signal)}: ${child.output.slice(-300)}`);
-    return { intervals, peakMiB };
-  } finally {
-    clearInterval(sampler);
-    clearTimeout(limit);
-  }
+  await client
+    .ask(command.join('\t'), (line) => {
+      const interval = parseInterval(line);
+      if (interval !== undefined)
+        intervals.push({ ...interval, ...readUsage(pids, processSeconds(client.pid)) });
+    })
+    .finally(() => clearInterval(sampler));
+  return { intervals, peakMiB };
 }
 
-/** The figures of the intervals after the warm-up. Peak memory is that of the whole run. */
-export function figuresOf({ intervals, peakMiB }: PerfTestRun, warmUpSeconds: number): PerfTestFigures {
-  // The last interval of the warm-up marks where the timed ones begin.
-  const [start, ...timed] = intervals.filter(({ time }) => Math.round(time) >= warmUpSeconds);
+/** The first interval is left out, because the windows of unconfirmed and prefetched messages fill up in it. */
+function timedPhase(name: string, [start, ...timed]: readonly Sampled[]): Phase {
   const end = timed.at(-1);
   if (start === undefined || end === undefined)
-    throw new Error('PerfTest printed no figures after the warm-up');
-  const seconds = end.time - start.time;
-  const received = timed.reduce(
-    (total, one, at) => total + one.receivedPerSecond * (one.time - (timed[at - 1] ?? start).time),
-    0,
+    throw new Error('PerfTest printed no figures after its first second');
+  const received = sum(
+    timed.map((one, at) => one.receivedPerSecond * (one.time - (timed[at - 1] ?? start).time)),
   );
   return {
-    perSecond: received / seconds,
-    serverCores: (end.serverSeconds - start.serverSeconds) / seconds,
-    clientCores: (end.clientSeconds - start.clientSeconds) / seconds,
-    p50Ms: latencyPercentile(timed, 0.5),
-    p99Ms: latencyPercentile(timed, 0.99),
-    peakMiB,
+    ...phaseBetween(name, received, start, end),
+    perSecond: received / (end.time - start.time),
+    latencyMs: { p50: latencyPercentile(timed, 0.5), p99: latencyPercentile(timed, 0.99) },
   };
 }

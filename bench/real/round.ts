@@ -1,5 +1,6 @@
 import { bodyText, SEQUENCE_DIGITS } from '../client/body.js';
-import type { Ledger } from '../client/ledger.js';
+import { Ledger } from '../client/ledger.js';
+import { phase, type Load, type Phase } from '../load/job.js';
 
 /** A consumer gives up when nothing arrives for this long. What is missing then counts as lost. */
 export const SILENCE_MS_MAX = 15_000;
@@ -14,11 +15,25 @@ export interface RoundContext {
   readonly size: number;
   readonly ledger: Ledger;
   /** Times a phase. `work` resolves with the number of messages that it handled. */
-  readonly timed: (work: () => Promise<number>) => Promise<void>;
+  readonly timed: (name: string, work: () => Promise<number>) => Promise<void>;
 }
 
 /** Creates resources, sends and receives messages through a client library, and deletes the resources. */
 export type Round = (context: RoundContext) => Promise<void>;
+
+/** Only the library that is measured is imported. */
+export function loadOfRound(importRound: () => Promise<{ round: Round }>): Load {
+  return async ({ job, label }) => {
+    const { round } = await importRound();
+    const ledger = new Ledger();
+    const phases: Phase[] = [];
+    const timed: RoundContext['timed'] = async (name, work) => {
+      phases.push(await phase(name, job, work));
+    };
+    await round({ port: job.port, name: `client-${label}`, size: job.seconds, ledger, timed });
+    return { phases, counts: ledger.counts(), drained: true };
+  };
+}
 
 export function numberedBody(sequence: number): string {
   return String(sequence).padStart(SEQUENCE_DIGITS, '0') + FILLER;

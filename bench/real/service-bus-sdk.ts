@@ -31,14 +31,14 @@ export const round: Round = async ({ port, name, size, ledger, timed }) => {
     await Promise.all(Array.from({ length: CONCURRENT_CALLS }, work));
     return ledger.confirmed - before;
   };
-  await timed(() => sendAll(SINGLE_SENDS, 1));
-  await timed(() => sendAll(BATCH_SENDS, BATCH));
+  await timed('send', () => sendAll(SINGLE_SENDS, 1));
+  await timed('send in hundreds', () => sendAll(BATCH_SENDS, BATCH));
 
   const receiver = client.createReceiver(name, {
     skipParsingBodyAsJson: true,
     maxAutoLockRenewalDurationInMs: 0,
   });
-  await timed(async () => {
+  await timed('receive and complete', async () => {
     while (!ledger.complete) {
       // The SDK waits for a second if it gets fewer messages than it has asked for.
       const wanted = Math.min(BATCH, ledger.sent - ledger.received);

@@ -1,12 +1,11 @@
 import { startNats } from '../cluster/nats-servers.js';
 import { startCluster, type Cluster, type Shape } from '../cluster/nodes.js';
-import { productMain } from '../harness/paths.js';
 import { nats as singleNats } from './nats.js';
 import { polymq } from './polymq.js';
 import type { Contender } from './server.js';
 
-/** Five processes compile their code and grow their heaps on the cores that also run the load. */
-const WARM_UP_SECONDS = 12;
+/** The nodes compile their code and grow their heaps on the cores that also run the load. */
+const WARM_UP_SECONDS = 25;
 
 function absent(): string | undefined {
   return singleNats.absent() ?? polymq.absent();
@@ -21,7 +20,12 @@ export const natsCluster: Contender = {
   start: async () => {
     const nats = await startNats();
     const port = nats.ports[0] ?? 0;
-    return { pid: nats.pids[0] ?? 0, ports: { amqp: port, 'native-grpc': port }, stop: () => nats.stop() };
+    return {
+      pid: nats.pids[0] ?? 0,
+      ports: { amqp: port, 'native-grpc': port },
+      cluster: { amqpPorts: [], pids: nats.pids },
+      stop: () => nats.stop(),
+    };
   },
 };
 
@@ -35,7 +39,7 @@ function cluster(name: string, shape: Shape, entry: number): Contender {
     absent,
     isCluster: true,
     warmUpSeconds: WARM_UP_SECONDS,
-    start: async (main = productMain()) => {
+    start: async (main) => {
       const key = JSON.stringify([shape, main]);
       const used = running.get(key) ?? { cluster: await startCluster({ ...shape, main }), users: 0 };
       running.set(key, used);
@@ -45,8 +49,9 @@ function cluster(name: string, shape: Shape, entry: number): Contender {
         running.delete(key);
         await used.cluster.stop();
       };
-      const { nodes } = used.cluster;
-      return { pid: nodes[0]!.child.pid, ports: nodes[entry]!.ports, stop };
+      const { nodes, nodePids, nats } = used.cluster;
+      const all = { amqpPorts: used.cluster.ports('amqp'), pids: [...nodePids, ...nats.pids] };
+      return { pid: nodes[0]!.child.pid, ports: nodes[entry]!.ports, cluster: all, stop };
     },
   };
 }
@@ -55,6 +60,8 @@ const TWO_LEADERS: Shape = { leaders: 2, sharesServer: true };
 const WITH_GATEWAY: Shape = { leaders: 1, gateways: 1, sharesServer: true };
 const APART: Shape = { leaders: 1, gateways: 1 };
 
+/** Three nodes, each with a NATS server of its own. */
+export const threeHosts = cluster('polymq', { leaders: 3 }, 0);
 /** The leader of the controller partition in a cluster of two nodes. */
 export const clusterOwner = cluster('cluster-owner', TWO_LEADERS, 0);
 /** The other node, which forwards its AMQP traffic to that leader. */

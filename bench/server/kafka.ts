@@ -33,10 +33,10 @@ export const kafka: Contender = {
   start: async () => launch(await kafkaLaunch(await freePort())),
 };
 
-/** The arguments of `java` for a class of Kafka's jars, which are downloaded on first use. Throws if that fails. */
-export function kafkaClass(name: string): string[] {
+/** The flags of `java` for Kafka's jars, which are downloaded on first use. Throws if that fails. */
+export function kafkaFlags(): string[] {
   recordVersion('Kafka', VERSION);
-  return ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', mavenClassPath(...ARTIFACTS), name];
+  return ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', mavenClassPath(...ARTIFACTS)];
 }
 
 /** Formats a new data folder, and returns how to start Kafka on it. */
@@ -54,6 +54,8 @@ export async function kafkaLaunch(port: number): Promise<Launch> {
     `advertised.listeners=${listeners}`,
     `log.dirs=${join(cwd, 'data')}`,
     'offsets.topic.replication.factor=1',
+    // By default, the files of a deleted topic would be removed a minute later, during another server's turn.
+    'log.segment.delete.delay.ms=0',
     // With their defaults, these two would add seconds to Kafka's first group.
     'offsets.topic.num.partitions=1',
     'group.initial.rebalance.delay.ms=0',
@@ -62,7 +64,7 @@ export async function kafkaLaunch(port: number): Promise<Launch> {
   const format = ['format', `--cluster-id=${randomBytes(16).toString('base64url')}`, '--config', file];
   const formatted = spawnSync(
     'java',
-    ['-XX:TieredStopAtLevel=1', ...kafkaClass('kafka.tools.StorageTool'), ...format],
+    ['-XX:TieredStopAtLevel=1', ...kafkaFlags(), 'kafka.tools.StorageTool', ...format],
     { encoding: 'utf8' },
   );
   if (formatted.status !== 0) {
@@ -73,7 +75,7 @@ export async function kafkaLaunch(port: number): Promise<Launch> {
   return {
     name: 'kafka',
     command: 'java',
-    args: [...BROKER_FLAGS, startLog, ...kafkaClass('kafka.Kafka'), file],
+    args: [...BROKER_FLAGS, startLog, ...kafkaFlags(), 'kafka.Kafka', file],
     core: SERVER_CORE,
     cwd,
     ready: (child) => child.says(/Kafka Server started/, START_SECONDS_MAX).then(() => ({ kafka: port })),

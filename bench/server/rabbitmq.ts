@@ -6,12 +6,12 @@ import { ensureInstalled, folderOf, runInstaller, type Package } from '../harnes
 import { REPOSITORY, workFolder } from '../harness/paths.js';
 import { freePort, listening, SERVER_CORE } from '../harness/process.js';
 import { recordVersion } from '../harness/versions.js';
-import type { Nodes } from '../real/perftest.js';
 import { launch, type Contender, type Server } from './server.js';
 
 const VERSION = '4.2.5';
 const ERLANG_VERSION = '27.3.4';
 const BOOT_SECONDS_MAX = 300;
+const CLUSTER_NODES = 3;
 
 /** `npm run test:setup` installs RabbitMQ here. */
 const TEST_PREFIX = join(REPOSITORY, '.cache', 'rabbitmq');
@@ -48,6 +48,8 @@ export const rabbitmq: Contender = {
   absent: () => ensureInstalled(PACKAGE),
   start: () => start(),
 };
+
+export const rabbitmqCluster: Contender = { ...rabbitmq, isCluster: true, start: startCluster };
 
 /** The same with the STOMP plugin. */
 export const rabbitmqStomp: Contender = { ...rabbitmq, start: () => start(STOMP) };
@@ -104,30 +106,33 @@ interface Membership {
   readonly cookie: string;
 }
 
-/** Runs a cluster during `work`. Its nodes are not pinned to a core. */
-export async function withRabbitmqCluster<T>(size: number, work: (nodes: Nodes) => Promise<T>): Promise<T> {
-  const absent = rabbitmq.absent();
-  if (absent !== undefined) throw new Error(absent);
+/** Its nodes are not pinned to a core. */
+async function startCluster(): Promise<Server> {
   const epmd = await startPortMapper();
   const cookie = randomUUID();
   const names: string[] = [];
   const nodes: Server[] = [];
+  const stop = async (): Promise<void> => {
+    await Promise.all(nodes.map((node) => node.stop()));
+    await epmd.stop();
+  };
   try {
-    while (nodes.length < size) {
+    while (nodes.length < CLUSTER_NODES) {
       const name = `bench${nodes.length}@localhost`;
       names.push(name);
       nodes.push(await startNode(epmd, undefined, { name, names, cookie }));
     }
-    const ports = nodes.map((node) => node.ports['amqp'] ?? 0);
+    const amqpPorts = nodes.map((node) => node.ports['amqp'] ?? 0);
     // A node that found no peer would run alone, and fail to see the first node's queue.
-    for (const [at, port] of ports.entries()) {
+    for (const [at, port] of amqpPorts.entries()) {
       const connection = await AmqpConnection.open({ port });
       await connection.declareQueue('clustered', at > 0).finally(() => connection.close());
     }
-    return await work({ ports, pids: nodes.map(({ pid }) => pid) });
-  } finally {
-    await Promise.all(nodes.map((node) => node.stop()));
-    await epmd.stop();
+    const { pid, ports } = nodes[0]!;
+    return { pid, ports, cluster: { amqpPorts, pids: nodes.map((node) => node.pid) }, stop };
+  } catch (error) {
+    await stop();
+    throw error;
   }
 }
 

@@ -9,10 +9,16 @@ export type Ports = Readonly<Record<string, number>>;
 export interface Server {
   readonly pid: number;
   readonly ports: Ports;
+  /** The AMQP port of each node of a cluster, and all its processes. */
+  readonly cluster?: { readonly amqpPorts: readonly number[]; readonly pids: readonly number[] };
   /** Stops the server and deletes its data. */
   stop(): Promise<void>;
   /** Ends the process with this signal, and starts another on the same data. */
   restart?(signal: NodeJS.Signals): Promise<Server & { readonly launchedAt: number }>;
+}
+
+export function pidsOf({ pid, cluster }: Server): readonly number[] {
+  return cluster?.pids ?? [pid];
 }
 
 /** A server that the benchmark can measure. */
@@ -26,7 +32,7 @@ export interface Contender {
   readonly warmUpSeconds?: number;
   /** With `--quick`, one process of such a server serves all measurements. */
   readonly isSlowToStart?: boolean;
-  /** True for several processes, whose CPU time does not count as a disturbance. */
+  /** True for several processes, which are not pinned to a core. */
   readonly isCluster?: boolean;
   /** `main` is the `dist/app/main.js` of another build of Polymq. Other servers ignore it. */
   start(main?: string): Promise<Server>;

@@ -1,0 +1,77 @@
+// Chooses the servers of a comparison, and keeps them running during it.
+import type { Run } from '../load/job.js';
+import type { Contender, Server } from '../server/server.js';
+import { compare, Skipped, type Column, type Side } from './comparison.js';
+import type { BenchOptions } from './options.js';
+import { productMain } from './paths.js';
+import { acquire } from './pool.js';
+import { BASELINE, type Measurement } from './report.js';
+
+/** What Node.js needs. */
+const WARM_UP_SECONDS = 3;
+/** A JVM that has run another load only has to compile the code that this load adds. */
+const SECOND_WARM_UP_SHARE = 0.15;
+
+export interface ServerComparison {
+  readonly id: string;
+  readonly columns: readonly Column[];
+  /** Polymq comes first. */
+  readonly contenders: readonly Contender[];
+  /** No server's warm-up is shorter. All servers share one client process, which compiles its code meanwhile. */
+  readonly clientWarmUpSeconds: number;
+  takeTurn(server: Server, contender: Contender): Promise<Run>;
+}
+
+/** Whether `--peers` selects a contender. The bare servers always take part. */
+export function wanted(contender: Contender, options: BenchOptions): boolean {
+  return contender.isCeiling === true || options.peers.includes(contender.name);
+}
+
+/** Polymq, the peers that `--peers` selects, and the build of `--baseline` with Polymq's settings. */
+export function contendersOf(
+  ours: Contender,
+  peers: readonly Contender[],
+  options: BenchOptions,
+): Contender[] {
+  const { baseline } = options;
+  const contenders = [ours, ...peers.filter((peer) => wanted(peer, options))];
+  if (baseline === undefined) return contenders;
+  return [...contenders, { ...ours, name: BASELINE, start: () => ours.start(productMain(baseline)) }];
+}
+
+/** Starts the servers, compares them, and stops them. One that cannot start gets rows without its figures. */
+export async function compareServers(
+  comparison: ServerComparison,
+  options: BenchOptions,
+): Promise<Measurement> {
+  const { id, columns, contenders, clientWarmUpSeconds } = comparison;
+  const servers: Server[] = [];
+  const sideOf = async (contender: Contender): Promise<Side> => {
+    const absent = contender.absent();
+    if (absent !== undefined) throw new Skipped(absent);
+    const server = await acquire(contender);
+    servers.push(server);
+    const seconds = (contender.warmUpSeconds ?? WARM_UP_SECONDS) * (server.isWarm ? SECOND_WARM_UP_SHARE : 1);
+    return {
+      name: contender.name,
+      pid: contender.isCluster === true ? undefined : server.pid,
+      warmUpSeconds: Math.max(seconds, clientWarmUpSeconds),
+      takeTurn: () => comparison.takeTurn(server, contender),
+    };
+  };
+  try {
+    const sides: Side[] = [];
+    for (const contender of contenders) {
+      const started = sideOf(contender);
+      const failed: Side = {
+        name: contender.name,
+        warmUpSeconds: 0,
+        takeTurn: async () => (await started).takeTurn(),
+      };
+      sides.push(await started.catch(() => failed));
+    }
+    return await compare({ id, columns, sides }, options);
+  } finally {
+    await Promise.all(servers.map((server) => server.stop()));
+  }
+}

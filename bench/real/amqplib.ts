@@ -1,0 +1,119 @@
+import { connect, type ChannelModel, type ConfirmChannel } from 'amqplib';
+import { inTurn } from '../client/bodies.js';
+import { SEQUENCE_DIGITS } from '../client/body.js';
+import { Ledger } from '../client/ledger.js';
+import { percentile } from '../harness/stats.js';
+import {
+  phase,
+  waitUntil,
+  type Load,
+  type LoadJob,
+  type Phase,
+  type Run,
+  type RunContext,
+} from '../load/job.js';
+
+const QUEUES = 6;
+const UNCONFIRMED = 100;
+const PREFETCH = 100;
+
+/** Random text, because Polymq compresses what it replicates. */
+const fillerOf = inTurn('random', (body) => body.slice(SEQUENCE_DIGITS));
+
+/** A confirm channel on a new connection to the node of this number. */
+type Open = (node: number) => Promise<ConfirmChannel>;
+
+interface Setup {
+  readonly open: Open;
+  /** Each queue with a channel to the node that declared it. RabbitMQ puts the queue's leader there. */
+  readonly queues: readonly { readonly name: string; readonly channel: ConfirmChannel }[];
+  readonly ledger: Ledger;
+  /** Resolves with the confirm. */
+  readonly publish: (channel: ConfirmChannel, queue: string) => Promise<void>;
+}
+
+/** Each queue has a publisher with a window of unconfirmed messages. */
+export const sixQueues: Load = (context) =>
+  withQueues(context, ({ queues, publish, ledger }) =>
+    phase('publish and consume', context.job, async () => {
+      const isOver = timerOf(context.job);
+      const keepPublishing = async ({ channel, name }: Setup['queues'][number]): Promise<void> => {
+        while (!isOver()) await publish(channel, name);
+      };
+      await Promise.all(
+        queues.flatMap((queue) => Array.from({ length: UNCONFIRMED }, () => keepPublishing(queue))),
+      );
+      await waitUntil(() => ledger.complete, context.job.drainSecondsMax);
+      return ledger.received;
+    }),
+  );
+
+/** Times each publish until its confirm. Every node publishes to every queue in turn, so the place of a leader favours neither server. */
+export const oneAtATime: Load = (context) =>
+  withQueues(context, async ({ open, queues, publish }) => {
+    const channels = await Promise.all(context.job.nodePorts.map((_, node) => open(node)));
+    const timesMs: number[] = [];
+    const timed = await phase('publish and confirm', context.job, async () => {
+      for (const isOver = timerOf(context.job); !isOver();) {
+        for (const channel of channels) {
+          for (const { name } of queues) {
+            const start = performance.now();
+            await publish(channel, name);
+            timesMs.push(performance.now() - start);
+          }
+        }
+      }
+      return timesMs.length;
+    });
+    return { ...timed, latencyMs: { p50: percentile(timesMs, 0.5), p99: percentile(timesMs, 0.99) } };
+  });
+
+function timerOf({ seconds }: LoadJob): () => boolean {
+  const end = performance.now() + seconds * 1000;
+  return () => performance.now() >= end;
+}
+
+/** Declares quorum queues, which both servers sync before they confirm. Each has a consumer on the next node. */
+async function withQueues({ job, label }: RunContext, work: (setup: Setup) => Promise<Phase>): Promise<Run> {
+  const ledger = new Ledger();
+  const connections: ChannelModel[] = [];
+  const open: Open = async (node) => {
+    const port = job.nodePorts[node % job.nodePorts.length]!;
+    const connection = await connect({ hostname: '127.0.0.1', port }, { noDelay: true });
+    connections.push(connection);
+    return connection.createConfirmChannel();
+  };
+  const publish: Setup['publish'] = (channel, queue) =>
+    new Promise((resolve, reject) => {
+      const sequence = ledger.send();
+      const body = Buffer.from(
+        String(sequence).padStart(SEQUENCE_DIGITS, '0') + fillerOf(sequence),
+        'latin1',
+      );
+      channel.sendToQueue(queue, body, { persistent: true }, (error: Error | null) => {
+        if (error === null) resolve(ledger.confirm(sequence));
+        else reject(error);
+      });
+    });
+  try {
+    const queues: Setup['queues'][number][] = [];
+    for (let node = 0; node < QUEUES; node++) {
+      const name = `bench-${label}-${node}`;
+      const [channel, consumer] = await Promise.all([open(node), open(node + 1)]);
+      await channel.assertQueue(name, { arguments: { 'x-queue-type': 'quorum' } });
+      await consumer.prefetch(PREFETCH);
+      await consumer.consume(name, (message) => {
+        if (message === null) return;
+        ledger.receive(Number(message.content.toString('latin1', 0, SEQUENCE_DIGITS)));
+        consumer.ack(message);
+      });
+      queues.push({ name, channel });
+    }
+    const timed = await work({ open, queues, ledger, publish });
+    await waitUntil(() => ledger.complete, job.drainSecondsMax);
+    for (const { name, channel } of queues) await channel.deleteQueue(name);
+    return { phases: [timed], counts: ledger.counts(), drained: true };
+  } finally {
+    await Promise.allSettled(connections.map((connection) => connection.close()));
+  }
+}
