@@ -27,6 +27,8 @@ export async function createTopic(
   const configEntries = Object.entries(settings).map(([name, value]) => ({ name, value }));
   const topics = [{ topic, numPartitions, replicationFactor: 1, configEntries }];
   await withAdmin(port, (admin) => admin.createTopics({ topics, waitForLeaders: false }));
+  // This is retried until the partitions serve. Kafka can refuse an idempotent producer's first batches for good if they come earlier.
+  await storedRecords(port, topic);
 }
 
 export async function deleteTopic(port: number, topic: string): Promise<void> {

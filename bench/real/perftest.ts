@@ -19,6 +19,7 @@ const VERSION = '2.22.1';
 const MEMORY_SAMPLE_MS = 200;
 /** For each server. PerfTest's JVM compiles on the core that it runs on. */
 const WARM_UP_SECONDS = { quick: 3, full: 10 };
+const TIMED_SECONDS_MIN = 2;
 /** A server has kept up if it delivered this share of a fixed rate. */
 const SUSTAINED_SHARE_MIN = 0.95;
 
@@ -67,7 +68,8 @@ export function comparePerfTest(
         columns,
         contenders: contendersOf(ours, [peer], options),
         clientWarmUpSeconds: WARM_UP_SECONDS[options.quick ? 'quick' : 'full'],
-        takeTurn: (server) => takeTurn(client, server, scenario, Math.ceil(options.seconds)),
+        takeTurn: (server) =>
+          takeTurn(client, server, scenario, Math.max(TIMED_SECONDS_MIN, Math.ceil(options.seconds))),
       },
       options,
     ),

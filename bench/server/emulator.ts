@@ -8,8 +8,8 @@ import { launch, type Contender, type Server } from './server.js';
 /** Google's Pub/Sub emulator keeps messages in memory. Google ships it only with gcloud, so the benchmark cannot install it. */
 export const emulator: Contender = {
   name: 'emulator',
-  // Its rate rises while the JVM compiles.
-  warmUpSeconds: 8,
+  // Its CPU time for a message falls to a quarter while the JVM compiles.
+  warmUpSeconds: 45,
   isSlowToStart: true,
   absent: () => {
     if (findProgram('java') === undefined) return 'install Java 17 or later';
