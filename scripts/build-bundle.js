@@ -31,6 +31,7 @@ const COMMON_FROM = 3;
 
 /** These change V8's flags, or import what does. They share no chunk with code that a test broker might load into its host's process. */
 const OWN_CHUNKS = {
+  'app/process/compile-cache': 'v8-settings',
   'app/process/node-modules': 'v8-settings',
   'app/process/v8-settings': 'v8-settings',
   'app/cli/broker/serve': 'serve-command',

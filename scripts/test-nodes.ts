@@ -10,6 +10,7 @@ const SHORT = [
   'test/conformance/drivers',
   'test/interop/security/tls-listeners',
   'test/process/lifecycle/serve',
+  'test/process/package/compile-cache',
 ];
 const CORE = [
   ...SHORT,

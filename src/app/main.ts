@@ -1,9 +1,11 @@
 #!/usr/bin/env node
 import { SystemClock } from '../base/clock.js';
 import { StandardOutput } from './cli/terminal/standard-output.js';
+import { cacheCompiledCode } from './process/compile-cache.js';
 import './process/node-modules.js';
 import './process/v8-settings.js';
 
+cacheCompiledCode(process.argv.slice(2));
 // Imported dynamically, so that the V8 flags are set before it loads.
 const { runProgram } = await import('./cli/program.js');
 const output = new StandardOutput();

@@ -23,6 +23,8 @@ const HEADROOM_BYTES = withinMemory(32 << 20, 1 / 8);
 /** The headroom after two full collections that were at most `BUSY_MS` apart. A moderate load is spared this memory. */
 const BUSY_HEADROOM_BYTES = withinMemory(96 << 20, 1 / 8);
 const BUSY_MS = 2000;
+/** A new broker's heap is smaller. Counting it as this size gives every start the same flags, which cached code needs. */
+const SMALL_HEAP_BYTES = 16 << 20;
 let collectedAt = -Infinity;
 
 /** Only a full collection finalizes a registered object, so the callback runs after each one. */
@@ -34,7 +36,7 @@ function keepHeadroom(): void {
   collectedAt = performance.now();
   const old = getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('new_'));
   const bytes = old.reduce((sum, space) => sum + space.space_used_size, 0);
-  const percent = bytes < headroom ? Math.ceil((100 * headroom) / bytes) : 0;
+  const percent = bytes < headroom ? Math.ceil((100 * headroom) / Math.max(bytes, SMALL_HEAP_BYTES)) : 0;
   setFlagsFromString(`--heap-growing-percent=${percent}`);
   fullCollections.register({}, undefined);
 }
