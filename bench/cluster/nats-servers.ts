@@ -10,7 +10,7 @@ export const REPLICAS = 3;
 const TRIES_MAX = 3;
 const ELECTION_SECONDS_MAX = 15;
 
-/** Three NATS servers that sync every write. None is pinned to a core, because there are more processes than cores. */
+/** Three NATS servers that sync every write, started as `polymq cluster init` starts them. None is pinned to a core, because there are more processes than cores. */
 export interface NatsServers {
   readonly ports: readonly number[];
   readonly pids: readonly number[];
@@ -36,7 +36,12 @@ export async function startNats(tries = TRIES_MAX): Promise<NatsServers> {
     all.push({ client: await freePort(), route: await freePort(), monitor: await freePort() });
   const children = all.map((own, at) => {
     writeFileSync(join(folder, `n${at}.conf`), configOf(`n${at}`, own, all));
-    return new Child({ command: natsProgram(), args: ['-c', `n${at}.conf`], cwd: folder });
+    return new Child({
+      command: natsProgram(),
+      args: ['-c', `n${at}.conf`],
+      cwd: folder,
+      env: { GOGC: '25' },
+    });
   });
   const stop = async (): Promise<void> => {
     await Promise.all(children.map((child) => child.stop('SIGKILL')));

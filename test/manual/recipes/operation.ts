@@ -100,7 +100,7 @@ export const OPERATION: Recipes = {
     needs: ['nats-server'],
     // The trial on one machine that cluster-hosts.md describes.
     setUp: `polymq cluster init cluster --hosts 127.0.0.2,127.0.0.3,127.0.0.4 --storage 1GiB
-      for host in cluster/127.*; do env -C $host nats-server --config nats.conf & done
+      for host in cluster/127.*; do env -C $host GOGC=25 nats-server --config nats.conf & done
       for host in cluster/127.*; do env -C $host NATS_PARTITIONS=2 polymq serve --config polymq.yaml & done &
       . cluster/admin.env`,
   },

@@ -150,7 +150,13 @@ export class Hosts extends NatsDeployment {
         { address, folder, prefix },
         { ...LOG_DISTURBANCES, ...environment },
       ),
-      server: new Program(`nats-${number}`, [...prefix, CURRENT_NATS.path, '--config', 'nats.conf']),
+      server: new Program(`nats-${number}`, [
+        ...prefix,
+        'GOGC=25',
+        CURRENT_NATS.path,
+        '--config',
+        'nats.conf',
+      ]),
       disk: new Disk(join(folder, 'data'), DISK_BYTES),
     };
   }

@@ -1,7 +1,8 @@
 // The units are templates whose instance name is the path of the host's folder, so that the folder can be anywhere.
 import { PUBLIC, type NewFile } from '../security/new-files.js';
 
-export const START_NATS = 'nats-server --config nats.conf';
+/** NATS's heap is mostly one file block for each stream, which is cheap to collect. By default, Go lets it double between collections. */
+export const START_NATS = 'GOGC=25 nats-server --config nats.conf';
 export const START_NODE = 'polymq serve --config polymq.yaml';
 
 const NATS_UNIT = unitText(
