@@ -35,7 +35,7 @@ export function measureStart({ id }: { readonly id: string }, options: BenchOpti
   if (wanted(fauxqs, options)) sides.push(sideOf(fauxqs.name, startFauxqs));
   if (options.baseline !== undefined)
     sides.push(sideOf(BASELINE, polymqStarter(productMain(options.baseline), ['dev'])));
-  const column = { phase: 0, figure: 'time', against: { [fauxqs.name]: 0.75 } } as const;
+  const column = { phase: 0, figure: 'time', against: { [fauxqs.name]: 0.5 } } as const;
   const columns: Column[] = [{ ...column, measure: 'Start time, `dev`' }];
   if (!options.headline) columns.push({ ...column, measure: 'Start time, `serve --all`', ours: 'serve' });
   return compare({ id, columns, sides }, options);

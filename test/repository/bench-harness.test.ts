@@ -69,10 +69,14 @@ describe('the published results', () => {
     expect([advantage(rate), advantage(time)]).toEqual([0.25, 4]);
   });
 
-  it('name the peer that is ahead, and no target', () => {
-    const text = section([run('bench', { ...rate, target: { kind: 'at-least', value: 1.2 } })]);
+  it.each([
+    [[0.2, 0.3], '0.25 (0.20–0.30) | **fauxqs**'],
+    [[0.06, 1.04], '0.25 (0.060–1.04) | level'],
+    [undefined, '0.25 | one sample'],
+  ] as const)('name a winner only if the interval %s leaves out 1, and no target', (interval, cells) => {
+    const text = section([run('bench', { ...rate, interval, target: { kind: 'at-least', value: 1.2 } })]);
     expect(text.replaceAll(/ +/g, ' ')).toContain(
-      '| Send | 500 msg/s | fauxqs | 2,000 msg/s | 0.25 | **fauxqs** | `sqs` |',
+      `| Send | 500 msg/s | fauxqs | 2,000 msg/s | ${cells} | `.concat('`sqs` |'),
     );
   });
 
@@ -120,8 +124,16 @@ describe('the published results', () => {
   });
 
   it('draw a loss as long as an equal win, on the other side', () => {
-    const svg = drawChart([4, 0.25].map((value) => ({ label: 'Send', peer: 'fauxqs', advantage: value })));
-    expect(svg).toContain('ahead in 1 and behind in 1');
+    const svg = drawChart(
+      [4, 0.25, 0.9].map((value) => ({
+        label: 'Send',
+        peer: 'fauxqs',
+        advantage: value,
+        isLevel: value === 0.9,
+      })),
+    );
+    expect(svg).toContain('ahead in 1, level in 1 and behind in 1');
+    expect(svg.match(/<rect class="(ahead|behind)"/g)).toHaveLength(2);
     const [win, loss] = ['ahead', 'behind'].map((style) => {
       const [, x, width] = new RegExp(`<rect class="${style}" x="(\\d+)" y="\\d+" width="(\\d+)"`).exec(svg)!;
       return { x: Number(x), width: Number(width) };
