@@ -167,10 +167,9 @@ export class Waits {
           ({ channel, ready, inFlight, lag }) =>
             `  ${channel}: ${lag ?? `${ready} ready, ${inFlight} in flight`}`,
         ),
-      busy.length === 0
-        ? 'Messages are still moving.'
-        : 'To wait for some queues only, give a channel pattern.',
     ];
+    if (busy.length === 0) lines.push('Messages are still moving.');
+    else if (query.channel === undefined) lines.push('To wait for some queues only, give a channel pattern.');
     throw new ExpectationFailed('timeout', lines.join('\n'), { busy });
   }
 

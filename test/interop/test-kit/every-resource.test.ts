@@ -193,7 +193,9 @@ describe('waits', () => {
     await mq.expectNoMessage({ channel, count: 2, ...NOW });
     // Unread dead letters and logs are no work.
     if ((role === 'queue' || role === 'topic') && sample.kind !== 'servicebus-dead-letter-queue')
-      await expect(mq.waitUntilIdle({ channel, ...NOW })).rejects.toThrow('did not become idle');
+      await expect(mq.waitUntilIdle({ channel, ...NOW })).rejects.toThrow(
+        /did not become idle(?![^]*channel pattern)/,
+      );
     const consumer = await consume('group');
     await consumer.ack(await take(consumer));
     await mq.waitUntilIdle({ channel, ...PATIENT });

@@ -73,6 +73,7 @@ describe('consumers and the messages that wait for them', () => {
     expect(out).toMatch(/consumer worker: prefetch 2, 2 unacknowledged \(connection amqp-\d+\S*, billing-1/);
     await channel.prefetch(1, true);
     expect((await waitOf('job-3'))?.sentence).toContain('shared prefetch limit of 1');
+    expect(await receiversAt('amqp.default.jobs')).toMatchObject([{ name: 'worker', prefetch: 1 }]);
     await channel.cancel('worker');
     await expect.poll(() => waitOf('job-3')).toMatchObject({ code: 'no-consumer', consumer: 'worker' });
   });

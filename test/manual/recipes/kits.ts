@@ -100,6 +100,11 @@ def test_calls(polymq):
       javac -proc:none -d classes -cp "$CACHE/sdks/kit-build/*" kits/java/src/main/java/polymq/testing/*.java`,
     blocks: {
       placesAnOrder: { ...junit('BLOCK'), replace: { 'class OrderTest': 'class OrderTest extends Shop' } },
+      SqsClient: junit(`import java.net.URI;
+        import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+        import software.amazon.awssdk.regions.Region;
+        import software.amazon.awssdk.services.sqs.SqsClient;
+        @PolymqTest class OrderTest { @Test void connects(TestBroker mq) { var sqs = BLOCK sqs.listQueues(); } }`),
       'install-file': {
         needs: ['"$CACHE/sdks/maven/org/apache/maven/plugins/maven-install-plugin"'],
         before: `printf '#!/bin/sh\\nexec %s --offline -Dmaven.repo.local=%s "$@"\\n' "$(command -v mvn)" "$CACHE/sdks/maven" > /run/bin/mvn

@@ -7,6 +7,8 @@ import type { ReadGrant } from '../../../../core/access/grants.js';
 
 /** The channel of a consumer, which decides how much credit the consumer gets. */
 export interface ConsumerChannel {
+  /** The prefetch that its consumers share; 0 = unlimited. */
+  readonly sharedPrefetch: number;
   /**
    * Refills the consumer's credit after acknowledgements, or after its deliveries were written to
    * the socket.
@@ -77,7 +79,9 @@ export class Consumer {
     this.channel = channel;
     this.#start = start;
     this.profile = {
-      prefetch: options.noAck ? 0 : options.prefetch,
+      get prefetch(): number {
+        return options.noAck ? 0 : Math.min(options.prefetch, channel.sharedPrefetch || Infinity);
+      },
       pause: () => {
         const reason = this.#hasEnded ? undefined : channel.pauseReason();
         return reason === undefined ? undefined : { reason };
