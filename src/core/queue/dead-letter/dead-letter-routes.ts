@@ -24,6 +24,8 @@ import { isReporting } from '../reports/reporting.js';
 
 /** Most full queues that pass one dead letter on to their own dead-letter targets; further ones drop it. */
 const REFUSALS_MAX = 64;
+/** The connectors register their routers after the broker has opened, so a missing one is reported only after this time. */
+const ROUTERS_DUE_MS = 30_000;
 
 /** What became of a held dead letter. `unavailable`: no other message of its queue can be forwarded now either. */
 export type Forwarding = 'left' | 'waits' | 'unavailable';
@@ -80,6 +82,7 @@ export class DeadLetterRoutes {
   readonly #underWay: PendingDeadLetters;
   readonly #keep: Sources['keep'];
   readonly #postpone: Sources['postpone'];
+  readonly #routersDueAt: number;
   logs: DeadLetterLogs | undefined;
 
   constructor(
@@ -93,6 +96,7 @@ export class DeadLetterRoutes {
     this.#underWay = parts.underWay;
     this.#keep = keep;
     this.#postpone = postpone;
+    this.#routersDueAt = core.clock.now() + ROUTERS_DUE_MS;
   }
 
   /** Routes a picked dead letter. Returns a promise if its copies for queues are written later. */
@@ -410,7 +414,7 @@ export class DeadLetterRoutes {
     const colon = route.indexOf(':');
     const router = this.#core.routers.get(route.slice(0, colon));
     if (router === undefined) {
-      // During startup, the route's connector may not have registered yet.
+      if (this.#core.clock.now() < this.#routersDueAt) return undefined;
       this.#core.log.warn(
         'No connector is registered for a dead-letter route; the message stays in its queue',
         { route },

@@ -54,6 +54,12 @@ describe('while the command follows', () => {
     expect(survey(1000)).toBeUndefined();
   });
 
+  it('goes on forwarding such a queue after somebody has peeked at it in Polymq', () => {
+    const { survey } = setUp();
+    expect(survey(10_000, { isPolled: true })).toBeUndefined();
+    expect(survey(1)).toBeUndefined();
+  });
+
   it('overtakes no message that a cancelled consumer holds', () => {
     const { watch, survey } = setUp({ consumers: 1 });
     watch.seeConsumers(0);

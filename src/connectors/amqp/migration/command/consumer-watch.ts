@@ -75,8 +75,9 @@ export class ConsumerWatch {
     if (isCurrent && (queue.messages_unacknowledged ?? 0) === 0) this.#isReleased = true;
     const expired = Math.max(usage.expired - this.inPolymq.expired, 0);
     this.inPolymq = usage;
-    if (this.#isUsedInPolymq) this.#hasHadConsumers = true;
-    else if (hasForwarded && this.#isUsedInRabbitMq) this.expired += expired;
+    // A poll may be an operator's peek, which does not mean that a client must be expected back.
+    if (usage.consumers > 0) this.#hasHadConsumers = true;
+    if (hasForwarded && !this.#isUsedInPolymq && this.#isUsedInRabbitMq) this.expired += expired;
   }
 
   /** Undefined if its messages may be forwarded. */

@@ -87,7 +87,10 @@ export class Drain {
     } while (clock.now() < until && !signal.aborted);
     this.#printProgress();
     this.#surveyedAt = clock.now();
-    this.#surveyFailure = await this.#look().then(() => undefined, reasonOf);
+    this.#surveyFailure = await this.#look().then(
+      () => undefined,
+      (caught: unknown) => reasonOf(caught).split('\n')[0],
+    );
     if (this.#migration.isFollowing) this.#consumers.update(this.#migration);
     if (this.#surveyFailure === undefined) return;
     this.#busyAt = clock.now();
@@ -133,7 +136,8 @@ export class Drain {
     let ready = 0;
     for (const move of this.#migration.moves.values()) {
       moved += move.moved;
-      ready += move.ready;
+      // A batch can take messages that arrived after the count.
+      ready += Math.max(move.ready, 0);
       if (move.failure !== undefined) this.warn(`Trying again: ${move.failure}`);
       else if (move.refusal !== undefined) this.warn(`Waiting with ${labelOf(move.target)}: ${move.refusal}`);
       if (move.consumers?.hasStranded === true)
