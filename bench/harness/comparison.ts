@@ -49,6 +49,9 @@ interface Outcome {
   failure?: string;
 }
 
+/** Runs `work` unless the side has failed before. Resolves with whether it succeeded. */
+type Attempt = (side: Side, work: (outcome: Outcome) => Promise<unknown>) => Promise<boolean>;
+
 /** The side cannot run on this machine. That is reported, and is no failure. */
 export class Skipped extends Error {}
 
@@ -59,18 +62,21 @@ export async function compare(
   now: () => number = () => performance.now(),
 ): Promise<Measurement> {
   const outcomes = new Map(sides.map((side): [Side, Outcome] => [side, { name: side.name, runs: [] }]));
-  const attempt = async (side: Side, work: (outcome: Outcome) => Promise<unknown>): Promise<void> => {
+  const attempt: Attempt = async (side, work) => {
     const outcome = outcomes.get(side)!;
-    if (outcome.failure !== undefined) return;
+    if (outcome.failure !== undefined) return false;
     await untilIdle(sides);
-    await work(outcome).catch((error: unknown) => {
+    try {
+      await work(outcome);
+      return true;
+    } catch (error) {
       outcome.failure = `${error instanceof Skipped ? 'skipped' : 'FAILED'}: ${reasonOf(error)}`;
-    });
+      return false;
+    }
   };
-  // The longest warm-up goes first, because an idle Node.js process soon shrinks its heap and slows down again.
-  const order = sides.toSorted((a, b) => b.warmUpSeconds - a.warmUpSeconds);
-  for (const side of order) await attempt(side, () => warmUp(side, now));
+  await warmUp(sides, attempt, now);
 
+  const order = [...sides];
   const details = [...outcomes.values()];
   const end = now() + options.timeLimit * 1000;
   for (let rounds = 1; ; rounds++) {
@@ -82,14 +88,23 @@ export async function compare(
   }
 }
 
-/** Repeats whole turns, because a compiler discards optimized code when it first sees a queue deleted or a connection closed. */
-function warmUp(side: Side, now: () => number): Promise<void> {
-  const end = now() + side.warmUpSeconds * 1000;
-  const work = async (): Promise<void> => {
-    do await side.takeTurn();
-    while (now() < end);
-  };
-  return side.pid === undefined ? work() : withSpareCoreForCompiler(side.pid, work);
+/**
+ * The side with the most time left goes next, so that all finish together: an idle Node.js process soon shrinks its heap and slows down
+ * again. Whole turns are repeated, because a compiler discards optimized code when it first sees a queue deleted or a connection closed.
+ */
+async function warmUp(sides: readonly Side[], attempt: Attempt, now: () => number): Promise<void> {
+  const leftMs = new Map(sides.map((side) => [side, side.warmUpSeconds * 1000]));
+  while (leftMs.size > 0) {
+    const [side, ms] = [...leftMs].reduce((most, one) => (one[1] > most[1] ? one : most));
+    const turn = (): Promise<Run> => side.takeTurn();
+    const start = now();
+    const hasRun = await attempt(side, () =>
+      side.pid === undefined ? turn() : withSpareCoreForCompiler(side.pid, turn),
+    );
+    const left = ms - (now() - start);
+    if (hasRun && left > 0) leftMs.set(side, left);
+    else leftMs.delete(side);
+  }
 }
 
 /** A server that still compiles or collects garbage after its turn would slow the next one on its core. */

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import kafkajs, { type Admin, type Kafka } from 'kafkajs';
 import { recordPackageVersion } from '../harness/versions.js';
 
@@ -27,8 +28,11 @@ export async function createTopic(
   const configEntries = Object.entries(settings).map(([name, value]) => ({ name, value }));
   const topics = [{ topic, numPartitions, replicationFactor: 1, configEntries }];
   await withAdmin(port, (admin) => admin.createTopics({ topics, waitForLeaders: false }));
-  // This is retried until the partitions serve. Kafka can refuse an idempotent producer's first batches for good if they come earlier.
-  await storedRecords(port, topic);
+  // Kafka can refuse an idempotent producer's first batches for good if they come before the partitions serve.
+  for (let polls = 1; (await storedRecords(port, topic).catch(() => undefined)) === undefined; polls++) {
+    if (polls === RETRY.retries) throw new Error(`the partitions of ${topic} have no leader`);
+    await sleep(RETRY.initialRetryTime);
+  }
 }
 
 export async function deleteTopic(port: number, topic: string): Promise<void> {

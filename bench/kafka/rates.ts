@@ -13,8 +13,8 @@ import type { Contender, Server } from '../server/server.js';
 import { deleteTopic } from './light-client.js';
 import { consume, produce, withTools, type Load } from './tools.js';
 
-/** For each server. Kafka's JVM and that of its tools both need this long. */
-const WARM_UP_SECONDS = 25;
+/** For each server. The JVM of Kafka's tools compiles on the core that it runs on. */
+const WARM_UP_SECONDS = 20;
 const kafkaSync: Contender = { ...kafka, name: 'kafka-sync' };
 
 export interface Workload {

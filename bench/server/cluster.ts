@@ -5,7 +5,7 @@ import { polymq } from './polymq.js';
 import type { Contender } from './server.js';
 
 /** The nodes compile their code and grow their heaps on the cores that also run the load. */
-const WARM_UP_SECONDS = 25;
+const WARM_UP_SECONDS = 50;
 
 function absent(): string | undefined {
   return singleNats.absent() ?? polymq.absent();

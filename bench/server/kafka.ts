@@ -29,6 +29,8 @@ const BROKER_FLAGS = [
 /** One process that is broker and controller. */
 export const kafka: Contender = {
   name: 'kafka',
+  // Its CPU time for a record falls to a third while the JVM compiles.
+  warmUpSeconds: 60,
   absent: () => ensureInstalled(mavenPackage(...ARTIFACTS)),
   start: async () => launch(await kafkaLaunch(await freePort())),
 };

@@ -37,11 +37,11 @@ describe('a comparison of the benchmark', () => {
 
   it('leaves out the warm-up, and reverses the order in each round', async () => {
     const { row, turns } = await simulate(
-      (second) => (second <= 2 ? 900 : 100),
+      (second) => (second <= 4 ? 900 : 100),
       (second) => (second <= 4 ? 900 : 400),
       ['--runs', '3'],
     );
-    expect(turns.join(' ')).toBe('ours ours peer peer ours peer peer ours ours peer');
+    expect(turns.join(' ')).toBe('ours peer ours peer ours peer peer ours ours peer');
     expect(row).toMatchObject({ ours: expect.closeTo(100), other: expect.closeTo(400), rounds: 3 });
     expect([standing(row), verdict(row)]).toEqual(['ahead', 'met']);
   });
