@@ -118,7 +118,8 @@ async function measureAll(options: BenchOptions): Promise<string> {
   const rows = options.headline ? headlineTable(measuredRows) : measuredRows;
   const file = writeResults(options, rows, details);
   console.log(`\n${table(rows)}\n\nWritten to ${file}`);
-  if (rows.some((row) => verdict(row) === 'NOT MET' || row.note?.includes('FAILED'))) process.exitCode = 1;
+  if (rows.some((row) => verdict(row) === 'NOT MET' || /FAILED|LOST [1-9]/.test(row.note ?? '')))
+    process.exitCode = 1;
   return file;
 }
 

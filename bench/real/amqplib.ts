@@ -91,8 +91,10 @@ async function withQueues({ job, label }: RunContext, work: (setup: Setup) => Pr
         'latin1',
       );
       channel.sendToQueue(queue, body, { persistent: true }, (error: Error | null) => {
-        if (error === null) resolve(ledger.confirm(sequence));
-        else reject(error);
+        if (error === null) {
+          ledger.confirm(sequence);
+          resolve();
+        } else reject(error);
       });
     });
   try {
