@@ -290,5 +290,8 @@ function tryAgain(message: string, requestContentType: string): { contentType: s
     return { contentType: 'application/x-amz-json-1.0', body };
   }
   const error = `<Type>Receiver</Type><Code>ServiceUnavailable</Code><Message>${message}</Message>`;
-  return { contentType: 'text/xml', body: `<ErrorResponse><Error>${error}</Error></ErrorResponse>` };
+  return {
+    contentType: 'text/xml',
+    body: `<?xml version="1.0"?><ErrorResponse><Error>${error}</Error></ErrorResponse>`,
+  };
 }

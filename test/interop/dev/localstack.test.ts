@@ -91,7 +91,12 @@ describe('a call to another AWS service', () => {
       ['s3', '/bucket/key?X-Amz-Credential=a%2F1%2Fr%2Fs3%2Faws4_request', {}, '<Error><Code>'],
       ['dynamodb', '/', { 'x-amz-target': 'DynamoDB_20120810.ListTables' }, '{"__type":"UnsupportedService"'],
       ['lambda', '/2015-03-31/functions', signedFor('lambda'), '{"__type":"UnsupportedService"'],
-      ['iam', '/', { ...signedFor('iam'), ...form }, '<ErrorResponse><Error><Type>Sender'],
+      [
+        'iam',
+        '/',
+        { ...signedFor('iam'), ...form },
+        '<?xml version="1.0"?><ErrorResponse><Error><Type>Sender',
+      ],
       ['ec2', '/', { ...signedFor('ec2'), ...form }, '<Response><Errors>'],
       [
         'kinesis',

@@ -91,7 +91,10 @@ function errorOf(
   if (service === 'ec2')
     return ['text/xml', `<Response><Errors><Error>${fields}</Error></Errors></Response>`];
   if (type.includes('x-www-form-urlencoded') || /[?&]Action=/.test(request.url) || REST_XML.includes(service))
-    return ['text/xml', `<ErrorResponse><Error><Type>Sender</Type>${fields}</Error></ErrorResponse>`];
+    return [
+      'text/xml',
+      `<?xml version="1.0"?><ErrorResponse><Error><Type>Sender</Type>${fields}</Error></ErrorResponse>`,
+    ];
   if (type.includes('cbor')) return [type, cborOf(error)];
   return [type.startsWith('application/x-amz-json') ? type : 'application/json', JSON.stringify(error)];
 }
