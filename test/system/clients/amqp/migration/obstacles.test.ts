@@ -101,9 +101,12 @@ describe.skipIf(!rabbitMq4Installed)('polymq migrate rabbitmq, with obstacles', 
     old.reject(await until(() => old.get(queue)));
     await killBeforeStore(1, urlOf(polymq, 'api'), migrate);
     old.reject(await until(() => old.get(queue)), false);
-    expect(await manage(rabbit, 'GET', `queues/last/${encodeURIComponent(queue)}`)).toMatchObject({
-      effective_policy_definition: policy.definition,
+    // RabbitMQ shows the policy only with the queue's first statistics.
+    const shown = await until(async () => {
+      const answer = await manage(rabbit, 'GET', `queues/last/${encodeURIComponent(queue)}`);
+      return (answer as { effective_policy_definition?: object }).effective_policy_definition;
     });
+    expect(shown).toEqual(policy.definition);
     await migrate('--apply').exitsWith(0);
 
     const messages = await takeAll(here, queue);
