@@ -151,8 +151,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
 
   onAllSettled(): void {
     if (!this.isDraining) return;
-    // The wait lets the dialect send the reply that belongs to the delivery.
-    setImmediate(() => {
+    const close = (): void => {
       if (!this.intake.hasUnsettled)
         this.close(
           this.#drainError ?? {
@@ -160,7 +159,9 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
             description: 'The broker is stopping',
           },
         );
-    });
+    };
+    // The wait lets the dialect send the reply that belongs to the delivery, and apply the settlements that have arrived.
+    setImmediate(() => this.#afterInput(close));
   }
 
   evict(): void {

@@ -16,6 +16,7 @@ export class SlicedInput {
   #heldBytes = 0;
   #pause: Promise<void> | undefined;
   #last: (() => void) | undefined;
+  #parsing = Promise.resolve();
 
   constructor(input: ConnectionInput, parse: Parse) {
     this.#input = input;
@@ -26,7 +27,7 @@ export class SlicedInput {
     const taken = this.#held.length === 0 ? this.#parse(chunk) : 0;
     if (taken === chunk.length) return;
     this.#count(chunk.length - taken);
-    if (this.#held.push(chunk.subarray(taken)) === 1) void this.#parseHeld();
+    if (this.#held.push(chunk.subarray(taken)) === 1) this.#parsing = this.#parseHeld();
   }
 
   /** For a parser that is about to stop for a reason of its own. A connection that has ended is not held. */
@@ -34,6 +35,11 @@ export class SlicedInput {
     if (this.#last !== undefined) return;
     this.#input.set(reason, true);
     this.#pause = pause.then(() => this.#input.set(reason, false));
+  }
+
+  /** Resolves when the input that only waits for its time slice has been handled. */
+  handled(): Promise<void> {
+    return this.#pause === undefined ? this.#parsing : Promise.resolve();
   }
 
   /** Calls `last` once all input has been handled. A client may close its connection right behind its last frames. */

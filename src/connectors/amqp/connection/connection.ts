@@ -219,6 +219,8 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.context.supervise(
       session.channels
         .publishesDone()
+        // The close would discard acknowledgements that have already arrived, and their messages would be delivered again.
+        .then(() => this.#frames.handled())
         .then(() => this.closeConnection(new ReplyError(320, 'broker is shutting down'), undefined)),
     );
   }

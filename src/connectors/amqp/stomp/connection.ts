@@ -88,6 +88,11 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   }
 
   drain(): void {
+    // Acknowledgements that have already arrived still count, or their messages would be delivered again.
+    if (this.#heldFor === 'time-slice') {
+      this.#heldFor = undefined;
+      this.#runFrames(true);
+    }
     if (this.#session === undefined) this.destroy();
     else this.#close(StompError.of(new ReplyError(320, 'broker is shutting down')));
   }
@@ -107,9 +112,9 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     this.#runFrames();
   }
 
-  #runFrames(): void {
+  #runFrames(isLastTurn = false): void {
     while (this.#heldFor === undefined && !this.#isClosing) {
-      if (this.#parser.pendingBytes > 0 && this.#slice.isSpent()) {
+      if (!isLastTurn && this.#parser.pendingBytes > 0 && this.#slice.isSpent()) {
         this.#waitFor('time-slice', this.#slice.next());
         break;
       }

@@ -135,6 +135,11 @@ export class Connection implements KitSession, PeerConnection {
   }
 
   drain(): void {
+    // Acknowledgements that have already arrived still count, or their messages would be delivered again.
+    if (this.#heldFor === 'time-slice') {
+      this.#heldFor = undefined;
+      this.#read(true);
+    }
     this.end(new MqttError(REASON.serverShuttingDown, 'The broker is shutting down'));
   }
 
@@ -191,11 +196,11 @@ export class Connection implements KitSession, PeerConnection {
     else if (this.#framer.heldBytes > SMALL_BYTES) this.#input.waitFor(this.#heldFor);
   }
 
-  #read(): void {
+  #read(isLastTurn = false): void {
     const framer = this.#framer;
     try {
       while (this.#state === 'open' || this.#state === 'gone') {
-        if ((framer.heldBytes > 0 || this.#state === 'gone') && this.#slice.isSpent()) {
+        if (!isLastTurn && (framer.heldBytes > 0 || this.#state === 'gone') && this.#slice.isSpent()) {
           this.#holdUntil(this.#slice.next(), 'time-slice');
           return;
         }
