@@ -40,7 +40,7 @@ const CLIENTS: Record<string, (server: RunningBroker) => Promise<() => void>> = 
     const deliveries: Delivery[] = [];
     connection
       .open_receiver({ source: '/queues/jobs', autoaccept: false })
-      .on('message', ({ delivery }) => deliveries.push(delivery!));
+      .on('message', ({ delivery }) => deliveries.push(delivery));
     const sender = connection.open_sender('/queues/jobs');
     await once(sender, 'sendable');
     for (const body of BODIES) sender.send({ body, durable: true });
