@@ -365,7 +365,8 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       this.#onConnectionMethod(method);
     } else if (method.name.startsWith('connection.')) {
       throw new ReplyError(503, 'unimplemented method');
-    } else {
+    } else if (!this.#draining || method.name !== 'tx.commit') {
+      // A drain drops publishes, so a commit could store only a part of its transaction. The close rolls it back.
       this.#runningChannels().onMethod(channel, method);
     }
   }
