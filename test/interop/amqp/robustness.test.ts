@@ -1,8 +1,10 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
+import { nextTurn } from '../../../src/base/turn.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { contentFrames, frame, methodFrame, RawAmqp, table } from '../../support/clients/raw-amqp.js';
+import { shortenSlices } from '../../support/core/short-slices.js';
 import type { AmqpServer } from './amqp-server.js';
 import { ONE_NODE, startAmqpServer } from './amqp-server.js';
 
@@ -327,6 +329,35 @@ it('a drain notifies clients and keeps what they sent', ONE_NODE, async () => {
   expect(await raw.rest(500)).toEqual(['CONN 320 CONNECTION_FORCED - broker is shutting down [0.0]', 'EOF']);
   await drained;
   expect(server.broker.queueStats('amqp.default.drained' as ChannelName)?.ready).toBe(1);
+});
+
+it('a drain commits no transaction whose later publishes it has dropped', ONE_NODE, async () => {
+  const raw = await RawAmqp.open(server.port);
+  await raw.declare('whole', { durable: true });
+  await raw.declare('begun');
+  await raw.call(1, 'tx.select', {});
+  await raw.call(2, 'channel.open', { reserved1: '' });
+  shortenSlices(1);
+  // All of it arrives in one chunk, and the drain begins when the first publishes have been handled.
+  raw.socket.cork();
+  for (let count = 0; count < 100; count++) {
+    raw.publish('whole', 'x');
+    if (count === 10)
+      raw.send(2, 'queue.delete', {
+        ticket: 0,
+        queue: 'begun',
+        ifUnused: false,
+        ifEmpty: false,
+        nowait: true,
+      });
+  }
+  raw.send(1, 'tx.commit', {});
+  raw.socket.uncork();
+  while (server.broker.queueStats('amqp.default.begun' as ChannelName) !== undefined) await nextTurn();
+  const drained = server.connector.drain(2_000);
+  const isCommitted = (await raw.rest(500)).some((answer) => answer.includes('commit'));
+  await drained;
+  expect(server.broker.queueStats('amqp.default.whole' as ChannelName)?.ready).toBe(isCommitted ? 100 : 0);
 });
 
 it('a shutdown logs nothing about the transient queues that it cannot delete', ONE_NODE, async () => {
