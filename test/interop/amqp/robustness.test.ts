@@ -331,17 +331,14 @@ it('a drain notifies clients and keeps what they sent', ONE_NODE, async () => {
   expect(server.broker.queueStats('amqp.default.drained' as ChannelName)?.ready).toBe(1);
 });
 
-it('a drain commits no transaction whose later publishes it has dropped', ONE_NODE, async () => {
-  const raw = await RawAmqp.open(server.port);
-  await raw.declare('whole', { durable: true });
+/** Sends 100 commands in one chunk, and begins a drain when the first have been handled. It returns the broker's answers. */
+async function drainDuring(raw: RawAmqp, send: (count: number) => void): Promise<readonly string[]> {
   await raw.declare('begun');
-  await raw.call(1, 'tx.select', {});
   await raw.call(2, 'channel.open', { reserved1: '' });
   shortenSlices(1);
-  // All of it arrives in one chunk, and the drain begins when the first publishes have been handled.
   raw.socket.cork();
-  for (let count = 0; count < 100; count++) {
-    raw.publish('whole', 'x');
+  for (let count = 1; count <= 100; count++) {
+    send(count);
     if (count === 10)
       raw.send(2, 'queue.delete', {
         ticket: 0,
@@ -351,13 +348,39 @@ it('a drain commits no transaction whose later publishes it has dropped', ONE_NO
         nowait: true,
       });
   }
-  raw.send(1, 'tx.commit', {});
   raw.socket.uncork();
   while (server.broker.queueStats('amqp.default.begun' as ChannelName) !== undefined) await nextTurn();
   const drained = server.connector.drain(2_000);
-  const isCommitted = (await raw.rest(500)).some((answer) => answer.includes('commit'));
+  const answers = await raw.rest(500);
   await drained;
-  expect(server.broker.queueStats('amqp.default.whole' as ChannelName)?.ready).toBe(isCommitted ? 100 : 0);
+  return answers;
+}
+
+const readyIn = (queue: string): number =>
+  server.broker.queueStats(`amqp.default.${queue}` as ChannelName)!.ready;
+
+it('a drain commits no transaction whose later publishes it has dropped', ONE_NODE, async () => {
+  const raw = await RawAmqp.open(server.port);
+  await raw.declare('whole', { durable: true });
+  await raw.call(1, 'tx.select', {});
+  const answers = await drainDuring(raw, (count) => {
+    raw.publish('whole', 'x');
+    if (count === 100) raw.send(1, 'tx.commit', {});
+  });
+  expect(readyIn('whole')).toBe(answers.some((answer) => answer.includes('commit')) ? 100 : 0);
+});
+
+it('a drain applies no acknowledgement that follows a publish which it has dropped', ONE_NODE, async () => {
+  const raw = await RawAmqp.open(server.port);
+  for (const queue of ['source', 'target']) await raw.declare(queue, { durable: true });
+  for (let count = 0; count < 100; count++) raw.publish('source', 'x');
+  for (let count = 0; count < 100; count++)
+    await raw.call(1, 'basic.get', { ticket: 0, queue: 'source', noAck: false });
+  await drainDuring(raw, (count) => {
+    raw.publish('target', 'x');
+    raw.send(1, 'basic.ack', { deliveryTag: count, multiple: false });
+  });
+  await expect.poll(() => readyIn('source') + readyIn('target')).toBeGreaterThanOrEqual(100);
 });
 
 it('a shutdown logs nothing about the transient queues that it cannot delete', ONE_NODE, async () => {

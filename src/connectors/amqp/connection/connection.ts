@@ -71,6 +71,8 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   #heartbeatSeconds = 0;
   #heartbeat: Heartbeat | undefined;
   #draining = false;
+  /** A later commit, acknowledgement or close could depend on that publish, so the drain drops those too. */
+  #hasDroppedPublish = false;
   #endsAtOpen = false;
   /**
    * Set after a protocol or framing error. All further input is discarded, because it cannot be
@@ -361,18 +363,19 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   #takeMethod(channel: number, method: Method): void {
     if (this.#phase === 'closing') {
       this.#onMethodWhileClosing(channel, method);
+    } else if (this.#hasDroppedPublish) {
+      return;
     } else if (channel === 0) {
       this.#onConnectionMethod(method);
     } else if (method.name.startsWith('connection.')) {
       throw new ReplyError(503, 'unimplemented method');
-    } else if (!this.#draining || method.name !== 'tx.commit') {
-      // A drain drops publishes, so a commit could store only a part of its transaction. The close rolls it back.
+    } else {
       this.#runningChannels().onMethod(channel, method);
     }
   }
 
   onPublish(channel: number, publish: PublishMethod, properties: Buffer, body: Buffer): void {
-    if (this.#phase === 'closing' || this.#draining) return;
+    if (this.#dropsPublish()) return;
     const bytes = properties.length + body.length;
     this.#publishedBytes += bytes + FRAMING_BYTES;
     const pause = this.#session?.quota?.pace({ messages: 1, bytes });
@@ -388,12 +391,17 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   }
 
   onOversize(channel: number, publish: PublishMethod, content: OversizeContent): void {
-    if (this.#phase === 'closing' || this.#draining) return;
+    if (this.#dropsPublish()) return;
     try {
       this.#runningChannels().onOversize(channel, publish, content);
     } catch (caught) {
       this.onError(caught, 'basic.publish');
     }
+  }
+
+  #dropsPublish(): boolean {
+    this.#hasDroppedPublish = this.#draining;
+    return this.#draining || this.#phase === 'closing';
   }
 
   #runningChannels(): Channels {
