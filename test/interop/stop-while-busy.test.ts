@@ -12,9 +12,13 @@ import { temporaryFolder } from '../support/harness/folder.js';
 
 /** As many as an MQTT client may hold. */
 const BODIES = Array.from({ length: 200 }, (_, at) => String(at));
+const QUEUES = ['jobs', 'copies'];
 
-/** Each sends and receives the messages, and returns a function that acknowledges them all, one by one. */
-const CLIENTS: Record<string, (server: RunningBroker) => Promise<() => void>> = {
+/**
+ * Each sends and receives the messages, and returns a function that acknowledges them all, one by one. A client that forwards
+ * publishes a copy before each acknowledgement, and does not wait for its confirmation.
+ */
+const CLIENTS: Record<string, (server: RunningBroker) => Promise<(forwards: boolean) => void>> = {
   async 'AMQP 0-9-1'(server) {
     const connection = await connect(
       { hostname: '127.0.0.1', port: server.address('amqp').port },
@@ -22,18 +26,24 @@ const CLIENTS: Record<string, (server: RunningBroker) => Promise<() => void>> = 
     );
     connection.on('error', () => undefined);
     const channel = await connection.createConfirmChannel();
-    await channel.assertQueue('jobs');
+    for (const queue of QUEUES) await channel.assertQueue(queue);
     for (const body of BODIES) channel.sendToQueue('jobs', Buffer.from(body), { persistent: true });
     await channel.waitForConfirms();
     const acks: (() => void)[] = [];
     await channel.consume('jobs', (message) => acks.push(() => channel.ack(message!)));
     await expect.poll(() => acks.length).toBe(BODIES.length);
-    return () => acks.forEach((ack) => ack());
+    return (forwards) => {
+      for (const ack of acks) {
+        if (forwards) channel.sendToQueue('copies', Buffer.from('copy'), { persistent: true });
+        ack();
+      }
+    };
   },
   async 'AMQP 1.0'(server) {
     const address = { host: '127.0.0.1', port: server.address('amqp').port };
     const declaring = await connect({ hostname: address.host, port: address.port });
-    await (await declaring.createChannel()).assertQueue('jobs');
+    const channel = await declaring.createChannel();
+    for (const queue of QUEUES) await channel.assertQueue(queue);
     await declaring.close();
     const connection = rhea.create_container().connect({ ...address, reconnect: false });
     for (const event of ['error', 'disconnected']) connection.on(event, () => undefined);
@@ -43,10 +53,20 @@ const CLIENTS: Record<string, (server: RunningBroker) => Promise<() => void>> = 
       .on('message', ({ delivery }) => deliveries.push(delivery));
     const sender = connection.open_sender('/queues/jobs');
     await once(sender, 'sendable');
+    const copier = connection.open_sender('/queues/copies');
+    await once(copier, 'sendable');
     for (const body of BODIES) sender.send({ body, durable: true });
     await expect.poll(() => deliveries.length).toBe(BODIES.length);
     // The client would join the acknowledgements of rising deliveries into one frame.
-    return () => deliveries.reverse().forEach((delivery) => delivery.accept());
+    return (forwards) => {
+      for (const delivery of deliveries.reverse()) {
+        if (forwards) {
+          expect(copier.sendable()).toBe(true);
+          copier.send({ body: 'copy', durable: true });
+        }
+        delivery.accept();
+      }
+    };
   },
   async STOMP(server) {
     const client = await RawStomp.open(server.address('stomp').port);
@@ -54,9 +74,12 @@ const CLIENTS: Record<string, (server: RunningBroker) => Promise<() => void>> = 
     client.send('SUBSCRIBE', ['id:1', 'destination:/queue/jobs', 'ack:client-individual']);
     for (const body of BODIES) client.send('SEND', ['destination:/queue/jobs', 'persistent:true'], body);
     await expect.poll(() => client.frames.length).toBe(BODIES.length);
-    return () =>
+    const copy = frame('SEND', ['destination:/queue/copies', 'persistent:true'], 'copy');
+    return (forwards) =>
       client.socket.write(
-        client.frames.map(({ headers }) => frame('ACK', [`id:${headers['ack']}`])).join(''),
+        client.frames
+          .map(({ headers }) => (forwards ? copy : '') + frame('ACK', [`id:${headers['ack']}`]))
+          .join(''),
       );
   },
   async MQTT(server) {
@@ -71,30 +94,48 @@ const CLIENTS: Record<string, (server: RunningBroker) => Promise<() => void>> = 
   },
 };
 
+/** Stops the broker in the middle of the client's input, and returns the number of messages after a restart. */
+async function messagesAfterStop(name: string, { forwards }: { forwards: boolean }): Promise<number> {
+  const folder = temporaryFolder();
+  onTestFinished(() => folder.remove());
+  const start = async (): Promise<RunningBroker> => {
+    const config = { connectors: { stomp: { enable: true } } };
+    const started = await startServer({
+      connectors: ['amqp', 'mqtt'],
+      alone: true,
+      folder: folder.path,
+      config,
+    });
+    onTestFinished(() => started.stop(0));
+    return started;
+  };
+  const server = await start();
+  const acknowledge = await CLIENTS[name]!(server);
+  await expect.poll(() => server.broker.stats().messages).toBe(BODIES.length);
+  shortenSlices(1);
+  acknowledge(forwards);
+  // By then all have been read from the socket, and wait for their turns.
+  const handled = (): number =>
+    server.broker
+      .queues('')
+      .map((queue) => server.broker.queueStats(queue)!)
+      .reduce((sum, { sent, acknowledged }) => sum + sent + acknowledged, -BODIES.length);
+  while (handled() < BODIES.length / 4) await nextTurn();
+  await server.stop(20_000);
+  return (await start()).broker.stats().messages;
+}
+
 it.each(Object.keys(CLIENTS))(
   'a busy broker that stops applies the %s acknowledgements that it has received',
   async (name) => {
-    const folder = temporaryFolder();
-    onTestFinished(() => folder.remove());
-    const start = async (): Promise<RunningBroker> => {
-      const config = { connectors: { stomp: { enable: true } } };
-      const started = await startServer({
-        connectors: ['amqp', 'mqtt'],
-        alone: true,
-        folder: folder.path,
-        config,
-      });
-      onTestFinished(() => started.stop(0));
-      return started;
-    };
-    const server = await start();
-    const acknowledge = await CLIENTS[name]!(server);
-    await expect.poll(() => server.broker.stats().messages).toBe(BODIES.length);
-    shortenSlices(1);
-    acknowledge();
-    // By then all have been read from the socket, and wait for their turns.
-    while (server.broker.stats().messages > BODIES.length * 0.75) await nextTurn();
-    await server.stop(20_000);
-    expect((await start()).broker.stats().messages).toBe(0);
+    expect(await messagesAfterStop(name, { forwards: false })).toBe(0);
+  },
+);
+
+// An MQTT client keeps each publish until its PUBACK, and sends it again when it resumes its session [MQTT-4.4.0-1].
+it.each(['AMQP 0-9-1', 'AMQP 1.0', 'STOMP'])(
+  'a busy broker that stops applies no %s acknowledgement without the publish before it',
+  async (name) => {
+    expect(await messagesAfterStop(name, { forwards: true })).toBeGreaterThanOrEqual(BODIES.length);
   },
 );
