@@ -5,6 +5,7 @@ import { buildForTests, runVitest } from './vitest.js';
 
 /** What `--short` runs: the transports and the disk, every protocol with a real client, TLS, and the product as a process. */
 const SHORT = [
+  'src/app/process/v8-settings',
   'src/transport/',
   'test/contract/journal',
   'test/conformance/drivers',

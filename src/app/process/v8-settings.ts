@@ -1,4 +1,4 @@
-import { performance } from 'node:perf_hooks';
+import { constants, performance, PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { withinMemory } from './memory-limit.js';
 
@@ -23,22 +23,23 @@ const HEADROOM_BYTES = withinMemory(32 << 20, 1 / 8);
 /** The headroom after two full collections that were at most `BUSY_MS` apart. A moderate load is spared this memory. */
 const BUSY_HEADROOM_BYTES = withinMemory(96 << 20, 1 / 8);
 const BUSY_MS = 2000;
-/** A new broker's heap is smaller. Counting it as this size gives every start the same flags, which cached code needs. */
+/** A new broker's heap counts as this size. That gives every start the same flags, which cached code needs. */
 const SMALL_HEAP_BYTES = 16 << 20;
 let collectedAt = -Infinity;
 
-/** Only a full collection finalizes a registered object, so the callback runs after each one. */
-const fullCollections = new FinalizationRegistry<undefined>(keepHeadroom);
-
 /** V8 takes the allowance as a percentage of the live heap. A heap larger than the headroom gets V8's default. */
-function keepHeadroom(): void {
+function setHeadroom(headroom: number, heapBytes: number): void {
+  const percent = heapBytes < headroom ? (100 * headroom) / Math.max(heapBytes, SMALL_HEAP_BYTES) : 0;
+  setFlagsFromString(`--heap-growing-percent=${Math.ceil(percent)}`);
+}
+
+function afterCollection({ detail }: PerformanceEntry): void {
+  if ((detail as { kind: number }).kind !== constants.NODE_PERFORMANCE_GC_MAJOR) return;
   const headroom = performance.now() - collectedAt < BUSY_MS ? BUSY_HEADROOM_BYTES : HEADROOM_BYTES;
   collectedAt = performance.now();
   const old = getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('new_'));
   const bytes = old.reduce((sum, space) => sum + space.space_used_size, 0);
-  const percent = bytes < headroom ? Math.ceil((100 * headroom) / Math.max(bytes, SMALL_HEAP_BYTES)) : 0;
-  setFlagsFromString(`--heap-growing-percent=${percent}`);
-  fullCollections.register({}, undefined);
+  setHeadroom(headroom, bytes);
 }
 
 let isServing = false;
@@ -50,5 +51,6 @@ export function growWithUse(): void {
   setFlagsFromString('--semi-space-growth-factor=2');
   if (Number.parseInt(process.versions.v8, 10) < V8_COUNTS_CALLS_FROM)
     setFlagsFromString(`--interrupt-budget=${OPTIMIZE_AFTER_BYTES}`);
-  keepHeadroom();
+  setHeadroom(HEADROOM_BYTES, SMALL_HEAP_BYTES);
+  new PerformanceObserver((list) => list.getEntries().forEach(afterCollection)).observe({ type: 'gc' });
 }

@@ -1,0 +1,37 @@
+import { execFileSync } from 'node:child_process';
+import { expect, it } from 'vitest';
+
+/** The heap's growth in per cent: at the start, and each time that these collections have set it. */
+function growthAfter(collections: readonly ('minor' | 'major')[], heapMiB = 16): number[] {
+  const script = `
+    import { syncBuiltinESMExports } from 'node:module';
+    import { setImmediate as nextTurn } from 'node:timers/promises';
+    import v8 from 'node:v8';
+    const { growWithUse } = await import(${JSON.stringify(new URL('v8-settings.ts', import.meta.url).href)});
+    v8.setFlagsFromString = console.log;
+    v8.getHeapSpaceStatistics = () => [{ space_name: 'old_space', space_used_size: ${heapMiB} << 20 }];
+    syncBuiltinESMExports();
+    performance.now = () => 0;
+    gc();
+    growWithUse();
+    for (const type of ${JSON.stringify(collections)}) {
+      if (type === 'major') gc();
+      else gc({ type });
+      for (let turn = 0; turn < 5; turn++) await nextTurn();
+    }`;
+  const flags = ['--expose-gc', '--no-incremental-marking', '--import', 'tsx', '--input-type=module'];
+  const output = execFileSync(process.execPath, [...flags, '--eval', script], { encoding: 'utf8' });
+  return (output.match(/(?<=heap-growing-percent=)\d+/g) ?? []).map(Number);
+}
+
+it('starts with the same flags whatever the size of the heap, because cached code needs them', () => {
+  expect(growthAfter([], 17)).toEqual([200]);
+});
+
+it('does not take collections of the young generation for heavy load', () => {
+  expect(growthAfter(['minor', 'minor', 'minor'])).toEqual([200]);
+});
+
+it('gives the heap more room after the second full collection in a short time', () => {
+  expect(growthAfter(['major', 'major'])).toEqual([200, 200, 600]);
+});
