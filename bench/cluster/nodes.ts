@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reservedPort } from '../../test/support/harness/free-port.js';
+import { freePort } from '../../test/support/harness/free-port.js';
 import { listenersOf, requireLoopback } from '../harness/loopback.js';
 import { PRODUCT_FLAGS, productMain } from '../harness/paths.js';
 import { Child } from '../harness/process.js';
@@ -93,9 +93,9 @@ export class Cluster {
     const env = {
       ...LOOPBACK_SETTINGS,
       // A node opens these ports again when it restarts or begins to lead the controller.
-      API_PORT: String(await reservedPort()),
-      CONNECTORS_AWS_PORT: String(await reservedPort()),
-      CONNECTORS_MQTT_PORT: String(await reservedPort()),
+      API_PORT: String(await freePort()),
+      CONNECTORS_AWS_PORT: String(await freePort()),
+      CONNECTORS_MQTT_PORT: String(await freePort()),
       STORE_ENGINE: 'nats',
       NATS_URL: [...servers.slice(first), ...servers.slice(0, first)].join(),
       NATS_IN_ORDER: 'true',

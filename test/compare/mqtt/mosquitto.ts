@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Program } from '../../rig/deployments/program.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { mosquittoServer } from '../../support/harness/foreign.js';
-import { reservedPort } from '../../support/harness/free-port.js';
+import { freePort } from '../../support/harness/free-port.js';
 import type { Server } from '../suite.js';
 
 /** More than any script has in flight, so that only a client's Receive Maximum holds messages back. */
@@ -12,7 +12,7 @@ export const IN_FLIGHT_MAX = 1000;
 /** Starts Mosquitto with one listener on loopback. It stores nothing. */
 export async function startMosquitto(): Promise<Server> {
   const folder = temporaryFolder();
-  const port = await reservedPort();
+  const port = await freePort();
   const file = join(folder.path, 'mosquitto.conf');
   const settings = [
     `listener ${port} 127.0.0.1`,

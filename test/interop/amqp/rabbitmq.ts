@@ -2,7 +2,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { reservedPort } from '../../support/harness/free-port.js';
+import { freePort } from '../../support/harness/free-port.js';
 
 /** The prefix under which Debian installs RabbitMQ. */
 const SYSTEM_PREFIX = '/usr';
@@ -49,8 +49,8 @@ export async function startRabbitMq(
     );
   }
   const folder = temporaryFolder();
-  const [port, managementPort] = [await reservedPort(), await reservedPort()];
-  const [distribution, mapper] = [await reservedPort(), await reservedPort()];
+  const [port, managementPort] = [await freePort(), await freePort()];
+  const [distribution, mapper] = [await freePort(), await freePort()];
   for (const name of ['home', 'data', 'log']) mkdirSync(join(folder.path, name));
   const stomp = stompPort === undefined ? '' : ',rabbitmq_stomp';
   writeFileSync(

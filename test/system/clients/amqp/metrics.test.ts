@@ -12,7 +12,7 @@ import {
   type Series,
 } from '../../../interop/amqp/metrics-traffic.js';
 import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../../interop/amqp/rabbitmq.js';
-import { reservedPort } from '../../../support/harness/free-port.js';
+import { freePort } from '../../../support/harness/free-port.js';
 
 const FAMILIES = ['coarse_metrics', 'consumer_count', 'metrics', 'delivery_metrics', 'exchange_metrics'];
 const PATHS = {
@@ -44,7 +44,7 @@ it.skipIf(!rabbitMq4Installed)(
   "serves RabbitMQ's names, labels and values under the same traffic",
   { timeout: 600_000 },
   async () => {
-    const port = await reservedPort();
+    const port = await freePort();
     const rabbit = await startRabbitMq(
       RABBITMQ_4,
       undefined,

@@ -8,7 +8,7 @@ import {
   startRabbitMq,
   type RabbitMq,
 } from '../../../../interop/amqp/rabbitmq.js';
-import { reservedPort } from '../../../../support/harness/free-port.js';
+import { freePort } from '../../../../support/harness/free-port.js';
 import { fill, manage, numbers, PASSWORD, setUpVhost, takeAll, until } from './parties.js';
 
 const PLUGINS = ['mqtt', 'federation', 'random_exchange', 'event_exchange'].map((name) => `rabbitmq_${name}`);
@@ -19,7 +19,7 @@ describe.skipIf(!rabbitMq4Installed)('the plan of polymq migrate rabbitmq', { ti
   let rabbit: RabbitMq;
   let mqttPort: number;
   beforeAll(async () => {
-    mqttPort = await reservedPort();
+    mqttPort = await freePort();
     rabbit = await startRabbitMq(RABBITMQ_4, undefined, PLUGINS, [
       `mqtt.listeners.tcp.1 = 127.0.0.1:${mqttPort}`,
       'mqtt.vhost = devices',
