@@ -16,6 +16,7 @@ import {
   formatRatio,
   table,
   verdict,
+  hasFailed,
   readResults,
   writeResults,
   type Measurement,
@@ -118,8 +119,7 @@ async function measureAll(options: BenchOptions): Promise<string> {
   const rows = options.headline ? headlineTable(measuredRows) : measuredRows;
   const file = writeResults(options, rows, details);
   console.log(`\n${table(rows)}\n\nWritten to ${file}`);
-  if (rows.some((row) => verdict(row) === 'NOT MET' || /FAILED|LOST [1-9]/.test(row.note ?? '')))
-    process.exitCode = 1;
+  if (rows.some((row) => verdict(row) === 'NOT MET' || hasFailed(row))) process.exitCode = 1;
   return file;
 }
 

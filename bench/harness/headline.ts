@@ -1,4 +1,4 @@
-import { advantage, type Row } from './report.js';
+import { advantage, hasFailed, type Row } from './report.js';
 
 interface HeadlineRow extends Pick<Row, 'id' | 'measure' | 'against'> {
   /** The row's title in the README, if it is shown there. */
@@ -73,7 +73,7 @@ export function headlineTable(rows: readonly Row[]): Row[] {
   return HEADLINE_ROWS.map((wanted) => {
     const { id, measure, against } = wanted;
     const row = rows.find((one) => headlineRowOf(one) === wanted);
-    if (row !== undefined && advantage(row) !== undefined && !/LOST [1-9]/.test(row.note ?? ''))
+    if (row !== undefined && advantage(row) !== undefined && !hasFailed(row))
       return { ...row, target: undefined };
     const reason = (row ?? rows.find((one) => one.id === id))?.note ?? 'not measured';
     return { id, measure, against, unit: '', ours: undefined, other: undefined, note: `FAILED: ${reason}` };

@@ -159,8 +159,16 @@ export function readResults(file: string): Results {
   ) as Partial<Results>;
   if (!at || !command || !machine || !versions || !table)
     throw new Error(`${file} is not a results file of this version of the benchmark.`);
+  const failed = table.find(hasFailed);
+  if (failed !== undefined)
+    throw new Error(`Cannot use ${file}, because the row "${failed.measure}" failed: ${failed.note ?? ''}`);
   // Notes can quote paths of the machine.
   return { at, command, machine, versions, table: table.map((row) => ({ ...row, note: undefined })) };
+}
+
+/** Whether a load of the row ended with an error or lost messages. */
+export function hasFailed({ note = '' }: Row): boolean {
+  return /FAILED|LOST [1-9]/.test(note);
 }
 
 /** An error as one line of a note. A long one loses its middle, because a server's output ends with the cause. */

@@ -1,11 +1,12 @@
-import { existsSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { drawChart } from '../../bench/harness/chart.js';
 import { HEADLINE_ROWS, headlineTable } from '../../bench/harness/headline.js';
 import { listenersOf, parseListeners, requireLoopback } from '../../bench/harness/loopback.js';
 import { commandOf, parseOptions } from '../../bench/harness/options.js';
 import { merge, section } from '../../bench/harness/publish.js';
-import { advantage, type Results, type Row } from '../../bench/harness/report.js';
+import { advantage, readResults, type Results, type Row } from '../../bench/harness/report.js';
 import { launch } from '../../bench/server/server.js';
 import { temporaryFolder } from '../support/harness/folder.js';
 
@@ -95,6 +96,14 @@ describe('the published results', () => {
       const table = headlineTable([{ ...rows[0]!, ...flaw }, ...rows.slice(1)]);
       expect(() => merge([], { ...headline, table })).toThrow('"PerfTest durable, rate" has no result');
     }
+  });
+
+  it.each(['polymq: LOST 1 DUPLICATED 0', 'polymq: FAILED: no answer'])('refuse a run with "%s"', (note) => {
+    const folder = temporaryFolder();
+    onTestFinished(() => folder.remove());
+    const file = join(folder.path, 'results.json');
+    writeFileSync(file, JSON.stringify(run('bench', { ...rate, note })));
+    expect(() => readResults(file)).toThrow(note);
   });
 
   it('separate real clients from minimal ones', () => {
