@@ -16,8 +16,8 @@ const MORE_NODES = 3;
 const PARTITIONS = 16;
 const MORE_PARTITIONS = 32;
 const QUEUES = 10_000;
-/** A leader inspects each partition's streams once in this time. */
-const IDLE_SECONDS = 20;
+/** A leader inspects each partition's streams three times in this time. */
+const IDLE_SECONDS = 60;
 const SETTLE_MS = 2_000;
 
 type Cost = readonly [title: string, value: number, unit: string];

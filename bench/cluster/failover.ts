@@ -1,16 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { compare, type Side } from '../harness/comparison.js';
+import { timedRun } from '../harness/figures.js';
 import type { BenchOptions } from '../harness/options.js';
 import { productMain } from '../harness/paths.js';
-import type { Row } from '../harness/report.js';
+import type { Measurement, Row } from '../harness/report.js';
+import { median, sum } from '../harness/stats.js';
 import { expect, waitUntil } from '../load/job.js';
 import { commitOffsets, createQueues } from './definitions.js';
-import { statusOf, withCluster, type Cluster, type ClusterNode } from './nodes.js';
+import { statusOf, withClusters, type Cluster, type ClusterNode } from './nodes.js';
 import { probeMqtt, probeQueue, type Probe } from './probes.js';
 import { earlierBuild } from './release.js';
 
 const QUEUES = 10_000;
 const OFFSETS = 150_000;
-const PAUSE_MS_MAX = 500;
+const LIMITS = [
+  { title: 'pause of a queue led elsewhere', figure: 'queueMs', unit: 'ms', summarize: median, value: 500 },
+  { title: 'other leader changes', figure: 'leaderChanges', unit: 'partitions', summarize: sum, value: 0 },
+] as const;
 /** The probes run for this long before the kill, and after everything has returned. */
 const MARGIN_MS = 3_000;
 const RETURN_SECONDS_MAX = 60;
@@ -24,48 +30,62 @@ interface Failover {
   readonly leaderChanges: number;
 }
 
-export async function measureFailover(id: string, options: BenchOptions) {
+interface KilledSide extends Side {
+  readonly kills: readonly Failover[];
+}
+
+/** A cluster of this build and one of an earlier build take turns, first empty and then with many definitions. */
+export function measureFailover(id: string, options: BenchOptions): Promise<Measurement> {
   const earlier = earlierBuild(options);
+  const builds = [{ name: 'polymq', main: productMain() }, ...(earlier ? [earlier] : [])];
   const queues = Math.ceil(QUEUES * options.scale);
   const offsets = Math.ceil(OFFSETS * options.scale);
-  const measure = (main: string): Promise<Record<'empty' | 'full', Failover>> =>
-    withCluster({ leaders: 3, main }, async (cluster) => {
-      const empty = await killController(cluster);
-      await cluster.add(1);
+  const size = `${queues.toLocaleString('en-US')} queues and ${offsets.toLocaleString('en-US')} offsets`;
+  const shapes = builds.map(({ main }) => ({ leaders: 3, main }));
+  return withClusters(shapes, async (clusters) => {
+    const compareKills = async (title: string): Promise<{ rows: readonly Row[]; sides: KilledSide[] }> => {
+      const sides = builds.map(({ name }, at) => killedSide(name, clusters[at]!));
+      const measure = `Controller killed, ${title}: pause of MQTT`;
+      const against = earlier ? { [earlier.name]: 1 } : {};
+      const columns = [{ measure, phase: 0, figure: 'time', against }] as const;
+      return { rows: (await compare({ id, columns, sides }, options)).rows, sides };
+    };
+    const empty = await compareKills('an empty cluster');
+    for (const cluster of clusters) {
       await createQueues(await controllerOf(cluster), queues);
       await commitOffsets(await controllerOf(cluster), offsets);
-      return { empty, full: await killController(cluster) };
-    });
-  const ours = await measure(productMain());
-  const theirs = earlier && (await measure(earlier.main));
-  const sizes = {
-    empty: 'an empty cluster',
-    full: `${queues.toLocaleString('en-US')} queues and ${offsets.toLocaleString('en-US')} offsets`,
-  };
-  const limited = (title: string, figure: keyof Failover, unit: string, value: number): Row => ({
-    id,
-    measure: `Controller killed, ${sizes.full}: ${title}`,
-    unit,
-    ours: ours.full[figure],
-    against: '',
-    other: undefined,
-    target: { kind: 'at-most', value },
-    note: theirs && `${earlier.name}, ${title}: ${theirs.full[figure].toFixed(0)} ${unit}`,
-  });
-  const rows = [
-    limited('pause of a queue led elsewhere', 'queueMs', 'ms', PAUSE_MS_MAX),
-    limited('other leader changes', 'leaderChanges', 'partitions', 0),
-    ...(['full', 'empty'] as const).map((size): Row => ({
+    }
+    const full = await compareKills(size);
+    const limited = LIMITS.map(({ title, figure, unit, summarize, value }): Row => ({
       id,
-      measure: `Controller killed, ${sizes[size]}: pause of MQTT`,
-      unit: 'ms',
-      ours: ours[size].mqttMs,
-      against: earlier?.name ?? '',
-      other: theirs?.[size].mqttMs,
-      target: theirs && { kind: 'at-most', value: 1 },
-    })),
-  ];
-  return { rows, details: { ours, theirs } };
+      measure: `Controller killed, ${size}: ${title}`,
+      unit,
+      ours: summarize(full.sides[0]!.kills.map((kill) => kill[figure])),
+      against: '',
+      other: undefined,
+      target: { kind: 'at-most', value },
+      note: full.sides
+        .map(
+          ({ name, kills }) => `${name}, ${title}: ${kills.map((kill) => kill[figure].toFixed(0)).join(' ')}`,
+        )
+        .join('; '),
+    }));
+    return {
+      rows: [...limited, ...full.rows, ...empty.rows],
+      details: { empty: empty.sides, full: full.sides },
+    };
+  });
+}
+
+function killedSide(name: string, cluster: Cluster): KilledSide {
+  const kills: Failover[] = [];
+  const takeTurn: Side['takeTurn'] = async () => {
+    const kill = await killController(cluster);
+    kills.push(kill);
+    await cluster.add(1);
+    return timedRun('pause of MQTT', kill.mqttMs);
+  };
+  return { name, warmUpSeconds: 0, kills, takeTurn };
 }
 
 async function killController(cluster: Cluster): Promise<Failover> {

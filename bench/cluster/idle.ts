@@ -6,8 +6,8 @@ import { earlierBuild } from './release.js';
 import { describeUsage, usageFor, type Usage } from './usage.js';
 
 const RATIO_MAX = 0.33;
-/** A node that has started still compiles and collects garbage for a while. */
-const SETTLE_MS = 15_000;
+/** A node that has started still compiles, and returns its memory after about 40 s. */
+const SETTLE_MS = 50_000;
 /** This covers the longest regular interval, in which a node reads the health of NATS. */
 const IDLE_SECONDS = 45;
 /** The first seconds after the nodes have gone are not counted. */

@@ -1,17 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { compare, type Column, type Side } from '../harness/comparison.js';
 import type { BenchOptions } from '../harness/options.js';
-import type { Row } from '../harness/report.js';
+import type { Measurement } from '../harness/report.js';
 import { NODE_SHARE, shareAbsent, withShares } from '../harness/share.js';
-import { withCluster, type Cluster } from './nodes.js';
+import { withClusters, type Cluster } from './nodes.js';
 import { UNCOMPRESSED, withTraffic, type Entry, type Protocol } from './traffic.js';
-import { describeUsage, usageFor, type Usage } from './usage.js';
+import { runOf, usageFor } from './usage.js';
 
 const RATIO_MIN = 2.2;
 /** Each node compiles its code, without a limit, until it has used this much CPU time. */
-const WARM_UP_CPU_SECONDS = 5;
-const WARM_UP_SECONDS_MAX = 25;
-/** The queues of requests fill up under the limit before the timing starts. */
+const WARM_UP_CPU_SECONDS = 15;
+const WARM_UP_SECONDS_MAX = 50;
+/** The clients start without the limit for this long. Their requests then queue up under it for as long, before the timing starts. */
 const SETTLE_MS = 1_500;
+/** A limited node answers in waves, so its turns are longer than `--seconds`. */
+const TURN_FACTOR = 3;
 
 /** A limited node does everything more slowly, so its lease is longer by the same factor. */
 const SETTINGS = { ...UNCOMPRESSED, NATS_LEASE_MS: String(Math.round(2_000 / NODE_SHARE)) };
@@ -23,51 +26,49 @@ export interface Scaling {
   readonly alsoAtLeaders?: true;
 }
 
-/** Measures one node, adds two, and measures again with the same clients. */
+/** A cluster of three nodes and a cluster of one take turns with the same clients. */
 export async function measureScaling(
   id: string,
   { title, protocol, alsoAtLeaders }: Scaling,
   options: BenchOptions,
-) {
+): Promise<Measurement> {
   const absent = shareAbsent();
   if (absent !== undefined) {
-    const row: Row = {
-      id,
-      measure: title,
-      unit: '',
-      ours: undefined,
-      against: '',
-      other: undefined,
-      note: `skipped: ${absent}`,
-    };
-    return { rows: [row], details: absent };
+    const row = { id, measure: title, unit: '', ours: undefined, against: '', other: undefined };
+    return { rows: [{ ...row, note: `skipped: ${absent}` }], details: absent };
   }
-  const details = await withCluster({ leaders: 1, settings: SETTINGS }, async (cluster) => {
-    const measure = (entry: Entry): Promise<Usage> =>
+  const sideOf = (name: string, cluster: Cluster, entry: Entry): Side => ({
+    name,
+    warmUpSeconds: 0,
+    takeTurn: () =>
       withTraffic(cluster, { protocol, entry }, async (received) => {
-        if (entry === 'any') await warmUp(cluster);
+        await sleep(SETTLE_MS);
         return withShares(cluster.nodePids, async () => {
           await sleep(SETTLE_MS);
-          return usageFor(cluster, options.seconds * options.runs, received);
+          return runOf(title, await usageFor(cluster, options.seconds * TURN_FACTOR, received));
         });
-      });
-    const one = await measure('any');
-    await cluster.add(2);
-    return { one, three: await measure('any'), atLeaders: alsoAtLeaders && (await measure('leader')) };
+      }),
   });
-  const { one, three, atLeaders } = details;
-  const rowOf = (usage: Usage, suffix: string): Row => ({
-    id,
+  const columnOf = (ours: string, suffix: string, target?: number): Column => ({
     measure: `Three nodes of ${NODE_SHARE.toFixed(2)} core each, ${title}${suffix}`,
-    unit: 'msg/s',
-    ours: usage.messages,
-    against: 'one-node',
-    other: one.messages,
-    note: `one node: ${describeUsage(one)}; three nodes${suffix}: ${describeUsage(usage)}`,
+    phase: 0,
+    figure: 'rate',
+    ours,
+    against: { 'one-node': target },
   });
-  const rows: Row[] = [{ ...rowOf(three, ''), target: { kind: 'at-least', value: RATIO_MIN } }];
-  if (atLeaders) rows.push(rowOf(atLeaders, ', if clients knew their queue’s leader'));
-  return { rows, details };
+  const shapes = [3, 1].map((leaders) => ({ leaders, settings: SETTINGS }));
+  return withClusters(shapes, async (clusters) => {
+    for (const cluster of clusters)
+      await withTraffic(cluster, { protocol, entry: 'any' }, () => warmUp(cluster));
+    const [three, one] = clusters as [Cluster, Cluster];
+    const sides = [sideOf('three-nodes', three, 'any'), sideOf('one-node', one, 'any')];
+    const columns = [columnOf('three-nodes', '', RATIO_MIN)];
+    if (alsoAtLeaders) {
+      sides.push(sideOf('at-leaders', three, 'leader'));
+      columns.push(columnOf('at-leaders', ', if clients knew their queue’s leader'));
+    }
+    return compare({ id, columns, sides }, options);
+  });
 }
 
 export async function warmUp(cluster: Cluster): Promise<void> {

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { machineSeconds, threadSeconds } from '../harness/cpu.js';
 import { sum } from '../harness/stats.js';
+import type { Run } from '../load/job.js';
 import type { Cluster } from './nodes.js';
 
 /** What a cluster used in each second. */
@@ -8,6 +9,8 @@ export interface Usage {
   readonly seconds: number;
   readonly nodeCores: number;
   readonly natsCores: number;
+  /** This process, which has the clients. */
+  readonly clientCores: number;
   /** All processes of the machine. */
   readonly machineCores: number;
   readonly natsMessages: number;
@@ -24,6 +27,7 @@ export async function usageDuring(
     seconds: performance.now() / 1000,
     nodeCores: sum(cluster.nodePids.map(threadSeconds)),
     natsCores: sum(cluster.nats.pids.map(threadSeconds)),
+    clientCores: threadSeconds(process.pid),
     machineCores: machineSeconds(),
     messages: messages(),
   });
@@ -36,6 +40,7 @@ export async function usageDuring(
     seconds,
     nodeCores: rate('nodeCores'),
     natsCores: rate('natsCores'),
+    clientCores: rate('clientCores'),
     machineCores: rate('machineCores'),
     natsMessages: rate('natsMessages'),
     messages: rate('messages'),
@@ -44,6 +49,13 @@ export async function usageDuring(
 
 export function usageFor(cluster: Cluster, seconds: number, messages?: () => number): Promise<Usage> {
   return usageDuring(cluster, () => sleep(seconds * 1000), messages);
+}
+
+/** A usage as a turn of a comparison, in which the nodes are the server. */
+export function runOf(name: string, { seconds, messages, nodeCores, clientCores, machineCores }: Usage): Run {
+  const otherCores = machineCores - nodeCores - clientCores;
+  const cores = { serverCores: nodeCores, generatorCores: clientCores, otherCores };
+  return { phases: [{ name, seconds, messages: messages * seconds, perSecond: messages, ...cores }] };
 }
 
 export function describeUsage({ nodeCores, natsCores, machineCores, natsMessages }: Usage): string {
