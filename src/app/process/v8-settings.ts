@@ -33,8 +33,8 @@ function setHeadroom(headroom: number, heapBytes: number): void {
   setFlagsFromString(`--heap-growing-percent=${Math.ceil(percent)}`);
 }
 
-function afterCollection({ detail }: PerformanceEntry): void {
-  if ((detail as { kind: number }).kind !== constants.NODE_PERFORMANCE_GC_MAJOR) return;
+function afterCollection({ detail }: PerformanceEntry & { readonly detail?: { kind: number } }): void {
+  if (detail?.kind !== constants.NODE_PERFORMANCE_GC_MAJOR) return;
   const headroom = performance.now() - collectedAt < BUSY_MS ? BUSY_HEADROOM_BYTES : HEADROOM_BYTES;
   collectedAt = performance.now();
   const old = getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('new_'));
