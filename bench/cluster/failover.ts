@@ -3,7 +3,7 @@ import { compare, type Side } from '../harness/comparison.js';
 import { timedRun } from '../harness/figures.js';
 import type { BenchOptions } from '../harness/options.js';
 import { productMain } from '../harness/paths.js';
-import type { Measurement, Row } from '../harness/report.js';
+import { hasFailed, type Measurement, type Row } from '../harness/report.js';
 import { median, sum } from '../harness/stats.js';
 import { expect, waitUntil } from '../load/job.js';
 import { commitOffsets, createQueues } from './definitions.js';
@@ -56,17 +56,18 @@ export function measureFailover(id: string, options: BenchOptions): Promise<Meas
       await commitOffsets(await controllerOf(cluster), offsets);
     }
     const full = await compareKills(size);
+    const kills = full.rows.some(hasFailed) ? undefined : full.sides[0]!.kills;
     const limited = LIMITS.map(({ title, figure, unit, summarize, value }): Row => ({
       id,
       measure: `Controller killed, ${size}: ${title}`,
       unit,
-      ours: summarize(full.sides[0]!.kills.map((kill) => kill[figure])),
+      ours: kills && summarize(kills.map((kill) => kill[figure])),
       against: '',
       other: undefined,
       target: { kind: 'at-most', value },
       note: full.sides
         .map(
-          ({ name, kills }) => `${name}, ${title}: ${kills.map((kill) => kill[figure].toFixed(0)).join(' ')}`,
+          (side) => `${side.name}, ${title}: ${side.kills.map((kill) => kill[figure].toFixed(0)).join(' ')}`,
         )
         .join('; '),
     }));
