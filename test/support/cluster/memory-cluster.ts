@@ -21,7 +21,9 @@ const TURNS = 30;
 const EXTENT_BYTES = 4096;
 
 export type MemoryClusterOptions = Pick<NodeParts, 'partitions'> &
-  Partial<Pick<NodeParts, 'clock' | 'events' | 'limitsOf' | 'largeBytes' | 'controllerPrefixes'>> & {
+  Partial<
+    Pick<NodeParts, 'clock' | 'clusterClock' | 'events' | 'limitsOf' | 'largeBytes' | 'controllerPrefixes'>
+  > & {
     /** The journals of an earlier cluster, to restart from. */
     readonly journals?: ReadonlyMap<number, WatchedJournal>;
     /** How long the catalog leader waits for a follower that does not answer. */
@@ -49,10 +51,10 @@ export class MemoryCluster {
   /** The most recently opened journal of each partition. */
   readonly journals: Map<number, WatchedJournal>;
   readonly #options: MemoryClusterOptions;
-  readonly #clock: Clock = new SystemClock();
   readonly #net = new Map<string, MemoryBus>();
   readonly #leaderships = new Map<string, { epoch: number; owner: string | undefined }>();
   readonly #watchers = new Set<() => void>();
+  readonly #crashed = new Set<string>();
   #joined = 0;
 
   constructor(options: MemoryClusterOptions) {
@@ -68,10 +70,11 @@ export class MemoryCluster {
     const id = `n${this.#joined++}`;
     const bus = new MemoryBus({ id }, this.#net);
     const coordinator = this.#coordinatorOf(id);
+    const clock = this.#clockOf(id);
     const node = new ClusterNode({
       controllerPrefixes: [],
       limitsOf: () => ({}),
-      clock: this.#clock,
+      clock,
       ...this.#options,
       coordinator,
       bus,
@@ -81,7 +84,7 @@ export class MemoryCluster {
         await leaderEpoch;
         return this.#open(partition);
       },
-      clusterClock: this.#clock,
+      clusterClock: clock,
       monotonicMs: () => performance.now(),
       ids: new SystemIds(),
       log: silentLog,
@@ -122,8 +125,7 @@ export class MemoryCluster {
         void bus.close();
         bus.cut();
         for (const state of this.#leaderships.values()) if (state.owner === id) state.owner = undefined;
-        // Closed only to stop its timers. A crashed journal never finishes closing.
-        node.close().catch(() => undefined);
+        this.#halt(joined);
         this.#notify();
       },
     };
@@ -153,13 +155,29 @@ export class MemoryCluster {
     const left = [...this.journals].map(
       ([at, journal]) => [at, new WatchedJournal({ image: journal.crash(0) })] as const,
     );
-    // Close the nodes only to stop their timers. Do not wait, because a crashed journal never finishes closing.
-    for (const { node } of this.nodes.splice(0)) node.close().catch(() => undefined);
+    for (const node of this.nodes.splice(0)) this.#halt(node);
     return new Map(left);
   }
 
   async stop(): Promise<void> {
     await Promise.all([...this.nodes].map((node) => node.stop()));
+  }
+
+  /** A node with a crashed journal may never finish closing. Its timers are stopped, or they would run on in later test files. */
+  #halt({ id, node }: MemoryNode): void {
+    this.#crashed.add(id);
+    node.close().catch(() => undefined);
+  }
+
+  #clockOf(id: string): Clock {
+    const clock = this.#options.clusterClock ?? new SystemClock();
+    return {
+      now: () => clock.now(),
+      after: (delayMs, run) =>
+        clock.after(delayMs, () => {
+          if (!this.#crashed.has(id)) run();
+        }),
+    };
   }
 
   #open(partition: number): WatchedJournal {

@@ -1,4 +1,5 @@
 import type { ManualClock } from '../../../src/base/clock.js';
+import { nextTurn } from '../../../src/base/turn.js';
 
 const TURNS_MAX = 20_000;
 
@@ -6,6 +7,15 @@ const TURNS_MAX = 20_000;
 export async function turn(clock: ManualClock): Promise<void> {
   clock.advance(1);
   await new Promise((resolve) => setImmediate(resolve));
+}
+
+/** Moves a manual clock in steps. After each, the work that it has woken goes on, and can set its next timer. */
+export async function passTime(clock: ManualClock, ms: number, stepMs: number): Promise<void> {
+  await nextTurn();
+  for (let left = ms; left > 0; left -= stepMs) {
+    clock.advance(Math.min(left, stepMs));
+    await nextTurn();
+  }
 }
 
 /** Lets `work` come to its end in the time of a manual clock. */
