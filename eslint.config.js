@@ -104,6 +104,15 @@ export default tseslint.config(
       'max-lines-per-function': 'off',
       'no-console': 'off',
       'no-restricted-syntax': 'off',
+      'no-restricted-properties': [
+        'error',
+        ...['useFakeTimers', 'setSystemTime'].map((property) => ({
+          object: 'vi',
+          property,
+          message:
+            'Pass a ManualClock. Test files share a process, so this would also move the time of other files.',
+        })),
+      ],
       '@typescript-eslint/no-non-null-assertion': 'off',
       '@typescript-eslint/no-unsafe-assignment': 'off',
       '@typescript-eslint/no-unsafe-argument': 'off',

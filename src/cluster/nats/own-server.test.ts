@@ -1,12 +1,14 @@
 import type { NatsConnection } from '@nats-io/transport-node';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { SystemClock } from '../../base/clock.js';
+import { describe, expect, it } from 'vitest';
+import { passTime } from '../../../test/support/harness/finish.js';
+import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import type { Coordinator } from '../contract.js';
 import { aboutOf } from '../partitions/reports.js';
 import { OwnServer } from './own-server.js';
 
 function rig() {
+  const clock = new ManualClock();
   const world = { term: 1, othersTake: 16, state: 'behind' as 'behind' | 'current' | 'unknown' };
   const nc = {
     info: { cluster: 'c' },
@@ -28,21 +30,18 @@ function rig() {
     identity: { name: 'test' },
     streams: ['stream'],
     stateIn: () => Promise.resolve(world.state),
-    clock: new SystemClock(),
-    monotonicMs: () => Date.now(),
+    clock,
+    monotonicMs: () => clock.now(),
     log: silentLog,
   });
   const isReadyAfter = async (ms: number): Promise<boolean> => {
-    if (!server.isReady) await vi.advanceTimersByTimeAsync(ms);
+    if (!server.isReady) await passTime(clock, ms, 100);
     return server.isReady;
   };
   return { world, isReadyAfter };
 }
 
 describe('a node that joins', () => {
-  beforeEach(() => void vi.useFakeTimers());
-  afterEach(() => void vi.useRealTimers());
-
   it('takes no partitions until its NATS server has caught up, and waits again only in a new term', async () => {
     const { world, isReadyAfter } = rig();
     expect(await isReadyAfter(60_000)).toBe(false);

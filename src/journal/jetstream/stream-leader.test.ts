@@ -1,18 +1,19 @@
 import { PermissionViolationError, type NatsConnection } from '@nats-io/transport-node';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { SystemClock } from '../../base/clock.js';
+import { describe, expect, it, vi } from 'vitest';
+import { passTime } from '../../../test/support/harness/finish.js';
+import { ManualClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { keepLeaderPlaced } from './placement.js';
 import { StreamLeader } from './stream-leader.js';
 
-const clock = new SystemClock();
-
 /** A stream on the servers `own`, `other` and `third`, seen through `own`. */
 function rig(version = '2.12.0') {
-  const stream = { leader: 'other', since: Date.now() - 60_000, lag: 0, isDenied: false, ownMessages: 5 };
+  const clock = new ManualClock();
+  const pass = (ms: number) => passTime(clock, ms, ms > 1_000 ? 250 : 5);
+  const stream = { leader: 'other', since: clock.now() - 60_000, lag: 0, isDenied: false, ownMessages: 5 };
   const stepDowns: string[] = [];
   const info = (): object => ({
-    ts: new Date().toISOString(),
+    ts: new Date(clock.now()).toISOString(),
     state: { messages: stream.leader === 'own' ? stream.ownMessages : 5 },
     cluster: {
       leader: stream.leader,
@@ -26,48 +27,45 @@ function rig(version = '2.12.0') {
     stepDowns.push(preferred);
     if (stream.isDenied)
       throw new Error('denied', { cause: new PermissionViolationError('', 'publish', subject) });
-    Object.assign(stream, { leader: preferred, since: Date.now() });
+    Object.assign(stream, { leader: preferred, since: clock.now() });
     return { json: () => ({ success: true }) };
   };
   const nc = { info: { version, server_name: 'own' }, request } as unknown as NatsConnection;
   const leader = new StreamLeader({ nc, name: 'stream', clock });
   const place = () => keepLeaderPlaced({ placeLeader: () => leader.place() }, clock);
-  return { stream, stepDowns, leader, place };
+  return { stream, stepDowns, leader, place, clock, pass };
 }
 
 describe("a stream's NATS leader", () => {
-  beforeEach(() => void vi.useFakeTimers());
-  afterEach(() => void vi.useRealTimers());
-
   it("moves to this node's server once, when that has caught up", async () => {
-    const { stream, stepDowns, place } = rig();
+    const { stream, stepDowns, place, pass } = rig();
     stream.lag = 1_000;
     place();
-    await vi.advanceTimersByTimeAsync(60_000);
+    await pass(60_000);
     expect(stepDowns).toEqual([]);
     stream.lag = 0;
-    await vi.advanceTimersByTimeAsync(600_000);
+    await pass(600_000);
     expect(stepDowns).toEqual(['own']);
   });
 
   it('moves between two publishes', async () => {
-    const { stream, stepDowns, leader } = rig();
+    const { stream, stepDowns, leader, pass } = rig();
     const answer = deferred<number>();
     void leader.publish(() => answer.promise);
     void leader.place();
-    await vi.advanceTimersByTimeAsync(10);
+    await pass(10);
     const next = leader.publish(async () => (stream.leader === 'own' ? 2 : -1));
     expect(stepDowns).toEqual([]);
     answer.resolve(1);
-    await vi.advanceTimersByTimeAsync(100);
+    await pass(100);
     expect(await next).toBe(2);
   });
 
   it('returns from a replica that lacks messages, and is tried there ever more rarely', async () => {
-    const { stream, stepDowns, place } = rig();
+    const { stream, stepDowns, place, pass } = rig();
     stream.ownMessages = 4;
     place();
-    await vi.advanceTimersByTimeAsync(600_000);
+    await pass(600_000);
     expect(stream.leader).toBe('other');
     expect(stepDowns.filter((server) => server === 'own')).toHaveLength(7);
   });
@@ -76,21 +74,21 @@ describe("a stream's NATS leader", () => {
     ['without the permission', '2.12.0', 1],
     ['with an old NATS', '2.9.10', 0],
   ])('stays %s', async (_when, version, requests) => {
-    const { stream, stepDowns, place } = rig(version);
+    const { stream, stepDowns, place, pass } = rig(version);
     stream.isDenied = true;
     place();
-    await vi.advanceTimersByTimeAsync(600_000);
+    await pass(600_000);
     expect(stepDowns).toHaveLength(requests);
   });
 
   it('ends the wait for an unanswered publish when it changes, and not before', async () => {
-    const { stream, leader } = rig();
+    const { stream, leader, clock, pass } = rig();
     const failed = vi.fn();
     leader.publish(() => new Promise(() => undefined)).catch(failed);
-    await vi.advanceTimersByTimeAsync(1_000);
+    await pass(1_000);
     expect(failed).not.toHaveBeenCalled();
-    Object.assign(stream, { leader: 'third', since: Date.now() });
-    await vi.advanceTimersByTimeAsync(200);
+    Object.assign(stream, { leader: 'third', since: clock.now() });
+    await pass(200);
     expect(failed).toHaveBeenCalledWith(expect.objectContaining({ failure: 'unknown' }));
   });
 });
