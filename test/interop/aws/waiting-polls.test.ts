@@ -1,8 +1,9 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { processSeconds, residentMiB } from '../../../bench/harness/cpu.js';
+import { SystemClock } from '../../../src/base/clock.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 import { SCALE, scaled } from '../../support/harness/switches.js';
@@ -189,10 +190,11 @@ describe('long polls', () => {
 
   it('share their timers', async () => {
     const queue = await sqs.make();
-    const timers = (): number => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
+    const timers = vi.spyOn(SystemClock.prototype, 'after');
     const polls = Array.from({ length: 200 }, () => poll(queue));
     await waiting(200);
-    expect(timers()).toBeLessThan(20);
+    const pollTimers = timers.mock.calls.filter(([delayMs]) => delayMs > 15_000 && delayMs <= 20_000);
+    expect(pollTimers.length).toBeLessThan(20);
     for (let i = 0; i < 200; i++) await sqs.send(queue, String(i));
     const bodies = (await Promise.all(polls)).flat();
     expect(new Set(bodies).size).toBe(200);
