@@ -32,7 +32,7 @@ const shared = {
   },
 } as const;
 
-/** Tests that look at V8 and its heap, in a folder whose other files share a process. */
+/** Tests that depend on the state of V8 or its heap, in a folder whose other files share a process. */
 const ALONE = '{src,test}/**/*.alone.test.ts';
 /** Tests that replace a module of the product, which vitest can do only if it loads the sources itself. */
 const MOCKED = 'test/**/*.mocked.test.ts';

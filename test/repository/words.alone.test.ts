@@ -1,3 +1,4 @@
+// V8 stops optimizing regular expressions in a process that has compiled many. This scan then takes nine times as long, so it runs alone.
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
