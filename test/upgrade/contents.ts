@@ -87,6 +87,9 @@ export const STORES: readonly ReleasedStore[] = [
   { name: 'c7eba409', samples: everyProtocol, hasBackup: true },
   { name: 'c7eba409/secured', samples: formatsUpTo12, hasBackup: true, hasUsers: true, isolatesUsers: true },
   { name: 'c7eba409/cluster', samples: spreadOverPartitions, isCluster: true },
+  { name: '5f5888db', samples: everyProtocol, hasBackup: true },
+  { name: '5f5888db/secured', samples: formatsUpTo12, hasBackup: true, hasUsers: true, isolatesUsers: true },
+  { name: '5f5888db/cluster', samples: spreadOverPartitions, isCluster: true },
 ];
 
 export const RELEASES = STORES.map(({ name }) => name).filter((name) => !name.includes('/'));
