@@ -51,7 +51,10 @@ export class SingleNodeRoot implements Instance, RunningBroker {
         this.#storeStage(),
         this.#brokerStage(),
         serving.testApiStage(() => ({ broker: started(this.#broker), hasStoredData: this.#hasStoredData })),
-        serving.connectorsStage(() => serving.startWithRoutes(() => serving.startConnectors())),
+        serving.connectorsStage(
+          () => serving.startWithRoutes(() => serving.startConnectors()),
+          () => this.#broker,
+        ),
         serving.apiStage(() => this.#apiSources()),
         this.#initScriptsStage(),
       ],
@@ -157,8 +160,6 @@ export class SingleNodeRoot implements Instance, RunningBroker {
         this.#serving.serve(this.#broker);
         await this.#serving.memory.whileStarting(() => this.#serving.setAliases());
       },
-      // Long polls end at once, and new sends get their protocol's retryable error.
-      drain: async () => this.#broker?.drain(),
       stop: async () => this.#broker?.close(),
     };
   }

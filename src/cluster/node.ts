@@ -287,6 +287,13 @@ export class ClusterNode {
     await this.#balancer.leave(endsAt - monotonicMs());
   }
 
+  /** Prepares for closing this node's connections. Its partitions go on serving the other nodes. */
+  beginStop(): void {
+    this.broker.beginStop();
+    this.#live.service.close();
+    for (const { broker } of this.own.all()) broker.endWaits();
+  }
+
   /** Rejects new messages and ends waits. Operations in progress continue. */
   drain(): void {
     this.broker.drain();

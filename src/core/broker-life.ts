@@ -277,16 +277,25 @@ export class BrokerLife {
     return groupedQueues;
   }
 
-  drain(): void {
-    this.queues.admission.draining = true;
-    this.core.pipeline.refuseWaiters(new BrokerError('draining', 'The broker is shutting down'), true);
+  endWaits(): void {
     const groupedQueues = this.#groupedQueues();
     this.queues.dispatcher.endWaits(groupedQueues);
     for (const groupedQueue of groupedQueues) this.queues.locks.endWaits(groupedQueue);
+  }
+
+  beginStop(): void {
+    this.queues.admission.stopping = true;
+    this.endWaits();
     this.queues.pendingDeadLetters.endWaits();
+    this.live.close();
+  }
+
+  drain(): void {
+    this.queues.admission.draining = true;
+    this.core.pipeline.refuseWaiters(new BrokerError('draining', 'The broker is shutting down'), true);
+    this.beginStop();
     this.#outboxPort?.stop();
     this.logs.closeAll();
-    this.live.close();
   }
 
   /** Applies registry changes. If they use a store feature for the first time, the store's format is raised first. */

@@ -106,7 +106,11 @@ export interface OpenBroker extends OwnBroker {
   empty(): Promise<void>;
   /** Resolves when everything that was written so far is durable. */
   flush(): Promise<void>;
-  /** Refuses new messages and ends long polls. Operations in progress continue. */
+  /** Gives the receives that wait now an empty answer. */
+  endWaits(): void;
+  /** Ends waits and refuses changes of definitions. Messages are still stored and settled. */
+  beginStop(): void;
+  /** Like `beginStop`, and refuses new messages too. Operations in progress continue. */
   drain(): void;
   /** Loads the test API's fault injection. Call it at most once. */
   loadFaults(): Promise<Faults>;

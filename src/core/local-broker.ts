@@ -134,7 +134,7 @@ export class LocalBroker implements OpenBroker {
   settle(request: SettleRequest): Promise<SettleResult> {
     if (!this.#core.leadership.held) return this.#queues.refuseToSettle(request);
     if (this.#outboxPort !== undefined) return this.#outboxPort.settle(request);
-    const isHandingOver = this.#queues.admission.draining && this.#core.leadership !== UNCONTESTED;
+    const isHandingOver = this.#queues.admission.stopping && this.#core.leadership !== UNCONTESTED;
     return this.#queues.settle(isHandingOver ? asInterrupted(request) : request);
   }
 
@@ -328,6 +328,14 @@ export class LocalBroker implements OpenBroker {
 
   flush(): Promise<void> {
     return this.#life.flush();
+  }
+
+  endWaits(): void {
+    this.#life.endWaits();
+  }
+
+  beginStop(): void {
+    this.#life.beginStop();
   }
 
   drain(): void {

@@ -1,9 +1,11 @@
 import { once } from 'node:events';
 import { connect } from 'amqplib';
 import rhea, { type Delivery } from 'rhea';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../src/app/index.js';
 import { nextTurn } from '../../src/base/turn.js';
+import type { ChannelName } from '../../src/core/channel-name.js';
+import { MemoryJournal } from '../../src/journal/memory/index.js';
 import { startServer } from '../support/broker/server.js';
 import { persistent, RawMqtt } from '../support/clients/mqtt-wire.js';
 import { frame, RawStomp } from '../support/clients/raw-stomp.js';
@@ -13,6 +15,7 @@ import { temporaryFolder } from '../support/harness/folder.js';
 /** As many as an MQTT client may hold. */
 const BODIES = Array.from({ length: 200 }, (_, at) => String(at));
 const QUEUES = ['jobs', 'copies'];
+const WITH_STOMP = { connectors: { stomp: { enable: true } } };
 
 /**
  * Each sends and receives the messages, and returns a function that acknowledges them all, one by one. A client that forwards
@@ -99,12 +102,11 @@ async function messagesAfterStop(name: string, { forwards }: { forwards: boolean
   const folder = temporaryFolder();
   onTestFinished(() => folder.remove());
   const start = async (): Promise<RunningBroker> => {
-    const config = { connectors: { stomp: { enable: true } } };
     const started = await startServer({
       connectors: ['amqp', 'mqtt'],
       alone: true,
       folder: folder.path,
-      config,
+      config: WITH_STOMP,
     });
     onTestFinished(() => started.stop(0));
     return started;
@@ -133,9 +135,55 @@ it.each(Object.keys(CLIENTS))(
 );
 
 // An MQTT client keeps each publish until its PUBACK, and sends it again when it resumes its session [MQTT-4.4.0-1].
-it.each(['AMQP 0-9-1', 'AMQP 1.0', 'STOMP'])(
-  'a busy broker that stops applies no %s acknowledgement without the publish before it',
-  async (name) => {
-    expect(await messagesAfterStop(name, { forwards: true })).toBeGreaterThanOrEqual(BODIES.length);
+describe.each(['AMQP 0-9-1', 'AMQP 1.0', 'STOMP'])(
+  'a relay of %s that does not wait for its confirms',
+  (name) => {
+    it('neither loses nor repeats a message when a busy broker stops', async () => {
+      expect(await messagesAfterStop(name, { forwards: true })).toBe(BODIES.length);
+    });
+
+    async function start() {
+      const journal = new MemoryJournal();
+      const server = await startServer({ connectors: ['amqp'], journal, config: WITH_STOMP });
+      onTestFinished(() => {
+        journal.faults.holdCommits = false;
+        journal.commit();
+        return server.stop(0);
+      });
+      const relay = await CLIENTS[name]!(server);
+      const [jobs, copies] = QUEUES.map((queue) => `amqp.default.${queue}` as ChannelName);
+      const counts = (): number[] => [
+        server.broker.queueStats(jobs!)!.acknowledged,
+        server.broker.queueStats(copies!)?.ready ?? 0,
+      ];
+      // STOMP declares a queue with its first send.
+      if (name === 'STOMP') {
+        const connection = await connect({ hostname: '127.0.0.1', port: server.address('amqp').port });
+        await (await connection.createChannel()).assertQueue('copies');
+        await connection.close();
+      }
+      return { journal, server, counts, relay: () => relay(true) };
+    }
+
+    it('keeps each original until its copy is stored', async () => {
+      const { journal, server, counts, relay } = await start();
+      journal.faults.holdCommits = true;
+      relay();
+      await expect.poll(() => server.broker.stats().messages).toBe(2 * BODIES.length);
+      expect(counts()).toEqual([0, 0]);
+      journal.faults.holdCommits = false;
+      journal.commit();
+      await expect.poll(counts).toEqual([BODIES.length, BODIES.length]);
+    });
+
+    it('has its copies stored by a stop during a resource alarm', async () => {
+      const { journal, server, counts, relay } = await start();
+      Object.assign(journal.faults, { lowSpace: true, moveRoomBytes: 2 ** 20 });
+      relay();
+      // Its 200 publishes and acknowledgements arrive within the time that a stop gives to consumers.
+      await server.stop(20_000);
+      const [acknowledged, copies] = counts();
+      expect(copies).toBeGreaterThanOrEqual(Math.max(acknowledged!, 1));
+    });
   },
 );

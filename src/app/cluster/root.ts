@@ -30,7 +30,7 @@ import type { Config } from '../settings.js';
 import { leaderSources, nodeSources } from './api-sources.js';
 import { clusterLimits } from './cluster-limits.js';
 import { clusterNodes } from './cluster-nodes.js';
-import { answerWaitingClients, clientGraceMs, handOverController } from './departure.js';
+import { answerWaitingClients, clientGraceMsMax, handOverController } from './departure.js';
 import { withInterimProbes } from './interim-probes.js';
 import { Membership, requirePartitions } from './membership.js';
 import { SelfChecks } from './self-checks.js';
@@ -96,7 +96,11 @@ export class ClusterRoot implements Instance, RunningBroker {
         ? leaderSources(started(this.#controller), membership, phase)
         : nodeSources(this.#node, membership, phase),
     );
-    const connectors = serving.connectorsStage(() => this.#startConnectors());
+    const connectors = serving.connectorsStage(
+      () => this.#startConnectors(),
+      () => this.#node ?? this.#controller?.broker,
+      (name) => clientGraceMsMax(election, name),
+    );
     this.#life = new Lifecycle(
       [
         serving.securityStage(),
@@ -200,12 +204,10 @@ export class ClusterRoot implements Instance, RunningBroker {
       membership: this.#membership,
       serving: this.#serving,
       clock: this.#clock,
-      log: this.#log,
     };
-    if (this.#node !== undefined) this.#node.broker.isClosingConnections = true;
     if (isServing) await handOverController(departure, graceMs);
     if (isServing && graceMs === 0) await answerWaitingClients(departure);
-    const stopped = this.#life.stop(clientGraceMs(this.#election, graceMs));
+    const stopped = this.#life.stop(graceMs);
     // A node that will join again stops without grace, which takes seconds if NATS does not answer.
     await (graceMs === 0 ? withInterimProbes(this.#parts, this.#serving, stopped) : stopped);
   }
@@ -255,7 +257,6 @@ export class ClusterRoot implements Instance, RunningBroker {
           log: this.#log,
         });
       },
-      drain: async () => (this.#node ?? this.#controller?.broker)?.drain(),
       stop: async () => {
         this.#election.cancel();
         await this.#takingOver.catch(() => undefined);

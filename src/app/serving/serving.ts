@@ -5,6 +5,7 @@ import { MovableClock } from '../../base/movable-clock.js';
 import { within } from '../../base/within.js';
 import { stateQueueTest } from '../../connectors/kit/channel-prefixes.js';
 import type { Address, Connector } from '../../connectors/kit/connector.js';
+import { stopInPhases, type StoppingCore } from '../../connectors/kit/hosting/stop-in-phases.js';
 import type { Lifetime } from '../../connectors/kit/lifetime.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { TopicBridge } from '../../connectors/kit/topic-bridge.js';
@@ -40,6 +41,9 @@ import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.js'
 import type { StorageQuotaHost } from '../../ops/storage-quota-host.js';
 import { describeError } from '../../core/errors.js';
 
+/** Milliseconds for the connector of this name. */
+type GraceOf = (connector: string) => number;
+
 interface Served {
   readonly broker: OwnBroker;
   readonly gate: Gatekeeper;
@@ -73,7 +77,6 @@ export class Serving {
   readonly #doors = new Map<string, (socket: Socket) => void>();
   /** The connectors that have finished starting and have not begun to stop. */
   readonly #running: Connector[] = [];
-  readonly #drained = new Set<Connector>();
   #security: Security | undefined;
   #storage: StorageQuotaHost | undefined;
   #routesStarted: Promise<undefined> | undefined;
@@ -344,24 +347,33 @@ export class Serving {
     }
   }
 
-  /** Drains the `wanted` connectors that have not been drained yet. */
-  async drainConnectors(graceMs: number, wanted: (name: string) => boolean = () => true): Promise<void> {
-    const due = this.connectors.filter((one) => wanted(one.name) && !this.#drained.has(one));
-    for (const connector of due) this.#drained.add(connector);
-    const routes = within(this.clock, graceMs, this.#routes.stop());
-    await Promise.all([routes, ...due.map((connector) => connector.drain(graceMs))]);
+  /** Closes the connections of the `wanted` connectors, each after `graceMsOf` it at most, and stops the routes. */
+  async drainConnectors(graceMsOf: GraceOf, wanted: (name: string) => boolean = () => true): Promise<void> {
+    const due = this.connectors.filter((one) => wanted(one.name));
+    const routes = within(this.clock, graceMsOf('routes'), this.#routes.stop());
+    await Promise.all([routes, ...due.map((connector) => connector.drain(graceMsOf(connector.name)))]);
   }
 
-  connectorsStage(start: () => Promise<void>): Stage {
+  /** `graceMsMax` can give a connector's clients less time to leave than the stop has. */
+  connectorsStage(
+    start: () => Promise<void>,
+    coreOf: () => StoppingCore | undefined,
+    graceMsMax: GraceOf = () => Infinity,
+  ): Stage {
+    const { connectors, clock } = this;
+    const drainConnectors = (leftMs: number): Promise<void> =>
+      this.drainConnectors((name) => Math.min(leftMs, graceMsMax(name)));
     return {
       name: 'connectors',
       start: () => this.memory.whileStarting(start),
-      drain: (graceMs) => this.drainConnectors(graceMs),
+      drain: (graceMs) => stopInPhases({ connectors, core: coreOf(), clock, drainConnectors }, graceMs),
       stop: async () => {
+        // A stop without a grace period has not done this yet.
+        coreOf()?.beginStop();
         this.#running.length = 0;
         // A batch that has not finished while draining ends when the broker closes.
         void this.#routes.stop();
-        await Promise.all(this.connectors.map((connector) => connector.stop()));
+        await Promise.all(connectors.map((connector) => connector.stop()));
       },
     };
   }

@@ -58,8 +58,6 @@ export interface ClusterBrokerParts {
  * of the channel's partition.
  */
 export class ClusterBroker extends ChannelCalls implements OwnBroker {
-  /** Set before a stopping node closes its clients' connections. */
-  isClosingConnections = false;
   readonly live: LiveTraffic;
   readonly registry: RegistryView;
   readonly batches: BatchLogs;
@@ -71,6 +69,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   readonly #catalog: Catalog;
   readonly #dispatcher: Dispatcher;
   readonly #counts: Counts;
+  #isStopping = false;
   #isDraining = false;
 
   constructor(parts: ClusterBrokerParts) {
@@ -91,7 +90,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
       ...shared,
       holdings: this.holdings,
       at: (queue, call) => this.#at(QUEUES, queue, call),
-      isDraining: () => this.#isDraining,
+      isStopping: () => this.#isStopping,
     });
     this.#counts = new Counts({
       ...parts,
@@ -106,8 +105,14 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     });
   }
 
-  /** Refuses new messages and changes. */
+  /** Refuses changes. What its clients hold is requeued without being counted. */
+  beginStop(): void {
+    this.#isStopping = true;
+  }
+
+  /** Refuses new messages too. */
   drain(): void {
+    this.beginStop();
     this.#isDraining = true;
   }
 
@@ -174,7 +179,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   }
 
   settle(asked: queues.SettleRequest): Promise<queues.SettleResult> {
-    const request = this.isClosingConnections ? asInterrupted(asked) : asked;
+    const request = this.#isStopping ? asInterrupted(asked) : asked;
     const answer = settleEventually(
       (call) => this.#access.pass(call),
       () => settle(this.#dispatcher, request),
@@ -278,7 +283,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   // Registry and names ---------------------------------------------------------------------------------------
 
   change(changes: readonly Change[]): Promise<readonly number[]> {
-    if (this.#isDraining) return Promise.reject(draining());
+    if (this.#isStopping) return Promise.reject(draining());
     return this.#access.change(changes);
   }
 

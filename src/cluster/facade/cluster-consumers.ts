@@ -19,7 +19,7 @@ export interface ClusterConsumersParts {
   readonly holdings: Holdings;
   /** Makes a call on the leader of a queue. */
   readonly at: (queue: ChannelName, call: Call<void>) => Promise<void>;
-  readonly isDraining: () => boolean;
+  readonly isStopping: () => boolean;
   readonly clock: Clock;
 }
 
@@ -38,7 +38,7 @@ export class ClusterConsumers {
   }
 
   consume(request: ConsumeRequest, record: ChannelRecord): Consumer {
-    const { catalog, at, isDraining, clock } = this.#parts;
+    const { catalog, at, isStopping, clock } = this.#parts;
     const { channel } = request;
     const consumers = (this.#byPartition[record.partition] ??= new Set());
     let place: ConsumerPlace = { id: ++this.#lastId, since: clock.now() };
@@ -61,7 +61,7 @@ export class ClusterConsumers {
       goesOn: (reason) => {
         last = reason;
         place = { ...place, wasActive: consumer.active };
-        return reason.kind === 'unavailable' && !isDraining();
+        return reason.kind === 'unavailable' && !isStopping();
       },
       onEnd: () => consumers.delete(consumer),
     });

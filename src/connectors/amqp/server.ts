@@ -1,3 +1,4 @@
+import { within } from '../../base/within.js';
 import type { ClientConnection } from '../../transport/net/client-connection.js';
 import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
@@ -215,8 +216,12 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     this.#shared.shovels.start();
   }
 
-  drain(graceMs: number): Promise<void> {
-    return this.#shared.shovels.stop(graceMs);
+  async drain(graceMs: number, closed: Promise<unknown>): Promise<void> {
+    // The last publishes of a connection may still be on their way when it has closed.
+    const stored = closed.then(async () => {
+      while (this.#working.size > 0) await Promise.all(this.#working);
+    });
+    await Promise.all([this.#shared.shovels.stop(graceMs), within(this.#context.clock, graceMs, stored)]);
   }
 
   async stop(): Promise<void> {

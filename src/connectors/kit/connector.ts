@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { DrainablePeer } from '../../transport/net/consumers-first.js';
 import type { MemoryAccount } from '../../base/memory/account.js';
 import type { ClusterNodes } from './cluster-nodes.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
@@ -62,6 +63,10 @@ export interface Connector {
   lead?(): Promise<void>;
   /** Serves a connection that another node accepted on its listener of that name, behind its TLS. Unknown names are closed. */
   admit(listener: string, socket: Socket): void;
+  /** Closes its ports. Open connections are served as before. */
+  stopAccepting(): void;
+  /** Its open connections, for `stopInPhases`. */
+  peers(): Iterable<readonly [Socket, DrainablePeer]>;
   /** Stops accepting, tells peers, lets running calls end; resolves at the latest after `graceMs`. */
   drain(graceMs: number): Promise<void>;
   /** Closes everything left, at once. */

@@ -39,7 +39,7 @@ export async function raiseFormat<T>(
           'unavailable',
           `Cannot prepare the store for ${features.join(', ')}: no checkpoint could be written. Try again later`,
         );
-      if (state.queues.admission.draining) throw new BrokerError('draining', 'The broker is shutting down');
+      if (state.queues.admission.stopping) throw new BrokerError('draining', 'The broker is shutting down');
       await journal.flush();
       await housekeeping.run();
     }

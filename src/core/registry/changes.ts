@@ -86,7 +86,7 @@ export class Changes {
 
   /** A cluster's draining leader still removes entries, because the publishes that it waits for may wait for a deletion hold to end. */
   #passesDrain(changes: readonly Change[]): boolean {
-    const isLeaving = this.#parts.queues.admission.draining && this.#core.leadership !== UNCONTESTED;
+    const isLeaving = this.#parts.queues.admission.stopping && this.#core.leadership !== UNCONTESTED;
     return isLeaving && changes.length > 0 && changes.every((change) => change.do === 'remove');
   }
 
@@ -138,7 +138,7 @@ export class Changes {
   #run(batch: Waiting): void {
     let steps: readonly Step[];
     try {
-      if (this.#parts.queues.admission.draining && !this.#passesDrain(batch.changes)) {
+      if (this.#parts.queues.admission.stopping && !this.#passesDrain(batch.changes)) {
         throw new BrokerError('draining', 'The broker is shutting down');
       }
       steps = this.#steps.of(batch.changes);

@@ -16,7 +16,8 @@ export class SlicedInput {
   #heldBytes = 0;
   #pause: Promise<void> | undefined;
   #last: (() => void) | undefined;
-  #parsing = Promise.resolve();
+  /** The call of `handled` that waits, with the bytes that are left of its input. */
+  #awaited: { bytes: number; readonly resolve: () => void } | undefined;
 
   constructor(input: ConnectionInput, parse: Parse) {
     this.#input = input;
@@ -27,7 +28,7 @@ export class SlicedInput {
     const taken = this.#held.length === 0 ? this.#parse(chunk) : 0;
     if (taken === chunk.length) return;
     this.#count(chunk.length - taken);
-    if (this.#held.push(chunk.subarray(taken)) === 1) this.#parsing = this.#parseHeld();
+    if (this.#held.push(chunk.subarray(taken)) === 1) void this.#parseHeld();
   }
 
   /** For a parser that is about to stop for a reason of its own. A connection that has ended is not held. */
@@ -37,9 +38,10 @@ export class SlicedInput {
     this.#pause = pause.then(() => this.#input.set(reason, false));
   }
 
-  /** Resolves when the input that only waits for its time slice has been handled. */
+  /** Resolves when the input that now waits for its time slice has been handled, whatever arrives meanwhile. Call it only once. */
   handled(): Promise<void> {
-    return this.#pause === undefined ? this.#parsing : Promise.resolve();
+    if (this.#heldBytes === 0 || this.#pause !== undefined) return Promise.resolve();
+    return new Promise((resolve) => (this.#awaited = { bytes: this.#heldBytes, resolve }));
   }
 
   /** Calls `last` once all input has been handled. A client may close its connection right behind its last frames. */
@@ -49,12 +51,20 @@ export class SlicedInput {
     else last();
   }
 
+  /** Like `end`, and resolves when `last` has run. */
+  ended(last: () => void): Promise<void> {
+    return new Promise((resolve) => this.end(() => resolve(last())));
+  }
+
   async #parseHeld(): Promise<void> {
     const held = this.#held;
     await this.#wait();
     for (let chunk = held[0]; chunk !== undefined; chunk = held[0]) {
       const taken = this.#pause === undefined ? this.#parse(chunk) : 0;
       this.#count(-taken);
+      const awaited = this.#awaited;
+      if (awaited !== undefined && ((awaited.bytes -= taken) <= 0 || this.#pause !== undefined))
+        awaited.resolve();
       if (taken === chunk.length) held.shift();
       else {
         held[0] = chunk.subarray(taken);

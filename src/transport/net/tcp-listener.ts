@@ -13,15 +13,14 @@ import { HANDED_OVER, joinedSockets, SHARED_PORT_LIMITS, SharedPort, type PortGu
 import { chargeSocket } from './socket-memory.js';
 import { TlsGate, type TlsSource } from './tls-gate.js';
 import { inputOf } from './connection-input.js';
+import { dismissConsumers, type DrainablePeer } from './consumers-first.js';
 import type { OutageMode } from '../../core/ports/faults.js';
 
 /** Emitted on a forwarded socket whose forwarding is about to end. The listener then drains only that connection. */
 export const LEAVING = Symbol('leaving');
 
 /** One client of a TCP listener: what the listener needs to drain and stop it. */
-export interface PeerConnection {
-  /** Asks the peer to disconnect, and closes the socket once the work in progress has finished. */
-  drain(): void;
+export interface PeerConnection extends DrainablePeer {
   /** Closes the socket at once. */
   destroy(): void;
   /** The details for the list of connections. */
@@ -67,6 +66,8 @@ export class TcpListener {
   /** Resolves when the last connection closes during a drain or a stop. */
   readonly #idle = deferred<undefined>();
   #draining = false;
+  /** The forwarded connections that are about to be drained. */
+  readonly #leaving = new Set<Socket>();
   #outage: OutageMode | undefined;
   acceptedConnections = 0;
   refusedConnections = 0;
@@ -141,7 +142,21 @@ export class TcpListener {
   /** Serves a connection that another node accepted and decrypted, and drains it on `LEAVING`. */
   admit(socket: Socket): void {
     this.serve(socket);
-    (socket as EventEmitter).once(LEAVING, () => this.#peers.get(socket)?.drain());
+    (socket as EventEmitter).once(LEAVING, () => {
+      if (this.#leaving.add(socket).size === 1) void this.#drainLeaving();
+    });
+  }
+
+  async #drainLeaving(): Promise<void> {
+    const peers = (): (readonly [Socket, PeerConnection])[] =>
+      [...this.peers()].filter(([socket]) => this.#leaving.has(socket));
+    await dismissConsumers(peers, this.#options.clock, Infinity);
+    for (const [, peer] of peers()) peer.drain();
+    this.#leaving.clear();
+  }
+
+  peers(): Iterable<readonly [Socket, PeerConnection]> {
+    return this.#peers;
   }
 
   /** Like `admit`, but ignores `LEAVING`. */
@@ -164,7 +179,7 @@ export class TcpListener {
 
   /** Stops accepting, drains every connection, and resolves when all are closed or after `graceMs`. */
   async drain(graceMs: number): Promise<void> {
-    this.#stopAccepting();
+    this.stopAccepting();
     if (this.#peers.size === 0) return;
     const gone = within(this.#options.clock, graceMs, this.#idle.promise);
     for (const peer of [...this.#peers.values()]) peer.drain();
@@ -173,13 +188,13 @@ export class TcpListener {
 
   /** Closes the port and every socket; resolves when all are closed. */
   async stop(): Promise<void> {
-    this.#stopAccepting();
+    this.stopAccepting();
     if (this.#peers.size === 0) return;
     for (const peer of [...this.#peers.values()]) peer.destroy();
     await this.#idle.promise;
   }
 
-  #stopAccepting(): void {
+  stopAccepting(): void {
     this.#draining = true;
     this.unbind();
     this.#gate?.stop();

@@ -53,7 +53,11 @@ export function serveRabbitMq(context: ConnectionContext, session: SessionContex
   );
   return {
     describe: () => ({ consumes: [] }),
-    drain: () => served.drain(forcedClose('The broker is stopping', dialect?.mayBeRabbitMqPython === true)),
+    endDeliveries: () => dialect?.session?.endDeliveries(),
+    drain() {
+      if (dialect?.session !== undefined) dialect.session.isLeaving = true;
+      served.drain(forcedClose('The broker is stopping', dialect?.mayBeRabbitMqPython === true));
+    },
     destroy: () => served.destroy(),
   };
 }
@@ -84,6 +88,10 @@ class RabbitMqDialect implements Dialect {
       authenticate: (mechanism, response) =>
         this.#logIn(mechanism, credentialsOf(mechanism, response, certificateName)),
     };
+  }
+
+  get session(): TranslatedConnection['session'] | undefined {
+    return this.#connection?.session;
   }
 
   async open({ containerId, hostname = '', channelMax, properties }: OpenRequest): Promise<OpenAnswer> {

@@ -6,6 +6,7 @@ import { ReplyError } from '../wire/reply.js';
 import { AckTimeouts } from './ack-timeouts.js';
 import type { Consumer } from './consuming/consumer.js';
 import type { ChannelHost, SettleHow } from './host.js';
+import type { PendingPublishes } from './pending-publishes.js';
 import type { HeldSettlement, Transaction } from './transaction.js';
 import { isOfDeletedQueue, isStreamDelivery, UnackedDeliveries, type Unacked } from './unacked.js';
 import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
@@ -20,6 +21,7 @@ export interface AckedChannel {
   readonly transaction: Transaction | undefined;
   readonly closed: boolean;
   readonly counts: MessageCounts;
+  readonly publishes: PendingPublishes;
   /** Removes a consumer. Returns false if it was already removed. */
   dropConsumer(consumer: Consumer): boolean;
   fail(error: ReplyError): void;
@@ -132,7 +134,8 @@ export class Acknowledgements {
     if (isStreamDelivery(unacked) || isOfDeletedQueue(unacked)) return;
     const { host } = this.#channel;
     if (how === 'ack' || how === 'reject') {
-      host.settle(unacked, how);
+      // The client may have published the message's copy without waiting for the confirm.
+      host.settle(unacked, how, this.#channel.publishes);
       return;
     }
     const { queue, receiveCount, consumer } = unacked;

@@ -13,6 +13,7 @@ import type { DeliveredContent, ReplyConsumer } from '../topology/direct-replies
 import { Confirms } from './confirms.js';
 import { type ConsumerOptions, Consumer, inExclusiveUse } from './consuming/consumer.js';
 import type { ChannelHost } from './host.js';
+import { PendingPublishes } from './pending-publishes.js';
 import { StreamReader } from './consuming/stream-reader.js';
 import { ChannelCredit } from './consuming/channel-credit.js';
 import { rulesOf } from '../rabbitmq-versions.js';
@@ -42,16 +43,15 @@ export class AmqpChannel implements AckedChannel {
   lastQueue = '';
   /** Prefetch of consumers started from now on; 0 = unlimited. */
   prefetch = 0;
-  /** The number of publishes that were passed to the broker and have no outcome yet. */
-  publishesInFlight = 0;
+  readonly publishes: PendingPublishes;
   closed = false;
   /** For a link of AMQP 1.0 with filters. */
   selector: Pick<ConsumeRequest, 'selector' | 'selectorSource'> | undefined;
-  #onPublishesDone: (() => void)[] = [];
 
   constructor(number: number, host: ChannelHost) {
     this.number = number;
     this.host = host;
+    this.publishes = new PendingPublishes(host.busyChannels);
   }
 
   /**
@@ -70,21 +70,16 @@ export class AmqpChannel implements AckedChannel {
     });
   }
 
-  /** Resolves when the outcome of every publish so far is known; undefined when there is nothing to wait for. */
+  /**
+   * Resolves when the outcome of every publish so far is known, and the acknowledgements behind them have gone to the broker.
+   * Undefined when there is nothing to wait for.
+   */
   publishesDone(): Promise<void> | undefined {
-    if (this.publishesInFlight === 0) return undefined;
-    return new Promise((resolve) => this.#onPublishesDone.push(resolve));
+    return this.publishes.done()?.then(() => this.host.flushSettlements());
   }
 
   returnUnroutable(content: Content): void {
     if (!this.closed) this.host.writer.return(this.number, 312, 'NO_ROUTE', content);
-  }
-
-  /** Records that a publish has its outcome. */
-  publishEnded(): void {
-    this.publishesInFlight--;
-    if (this.publishesInFlight > 0 || this.#onPublishesDone.length === 0) return;
-    for (const resolve of this.#onPublishesDone.splice(0)) resolve();
   }
 
   // Consuming

@@ -12,6 +12,7 @@ import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { ReplyError } from '../wire/reply.js';
 import type { AmqpChannel } from './amqp-channel.js';
+import type { PendingPublishes } from './pending-publishes.js';
 import type { ClientWriter } from './client-writer.js';
 import type { Consumer } from './consuming/consumer.js';
 import type { DirectReplies } from '../topology/direct-replies.js';
@@ -74,8 +75,15 @@ export interface ChannelHost extends SessionServices {
   readonly capabilities: ClientCapabilities;
   /** Flushes the frame writer at the end of this tick. */
   flushSoon(): void;
-  /** Settles a delivery. All settlements of one tick are passed to the broker together. */
-  settle(token: LeaseToken, how: SettleHow | Retry): void;
+  /**
+   * Settles a delivery. All settlements of one tick are passed to the broker together. With `after`, it first waits for the outcomes
+   * of those publishes.
+   */
+  settle(token: LeaseToken, how: SettleHow | Retry, after?: PendingPublishes): void;
+  /** Only where a client publishes and acknowledges on different channels of the model: those that have pending publishes. */
+  readonly busyChannels?: Set<PendingPublishes> | undefined;
+  /** A stop has begun, so consumers get no more messages. */
+  readonly hasEndedDeliveries?: boolean;
   /** Refills the consumer's credit together with the pending settlements, so that it competes for the messages that it has requeued. */
   requeuedBy(consumer: Consumer): void;
   /** Passes the pending settlements to the broker now. */

@@ -126,11 +126,12 @@ export class SendQueues implements PartitionedSender {
   }
 
   async #store(batch: Batch): Promise<readonly SendOutcome[]> {
-    const { messages, options } = batch;
+    const { messages } = batch;
     let append: readonly OutgoingMessage[] = batch.events;
     try {
       for (;;) {
         append = withoutDeletedStreams(this.#host, append);
+        const options = this.#host.isLeaving === true ? { ...batch.options, isMove: true } : batch.options;
         try {
           const outcomes = await this.#grant.send(
             messages,

@@ -117,8 +117,20 @@ export class Channels {
       deleteUnused(this.#host, left, this.#host.connectionId),
       ...all.flatMap(({ channel }) => channel.publishesDone() ?? []),
       ...this.#slow.values(),
-      this.#host.settlementsDone(),
     ]);
+    await this.#host.settlementsDone();
+  }
+
+  /** Resolves when no command is running any more, and the publishes up to then have their outcomes. */
+  async finished(): Promise<void> {
+    while (this.#slow.size > 0) await Promise.all(this.#slow.values());
+    await this.publishesDone();
+  }
+
+  /** Whether a client will never learn what became of a publish on this channel. */
+  isUnanswered(number: number): boolean {
+    const channel = this.#open.get(number)?.channel;
+    return channel !== undefined && (channel.confirms ?? channel.transaction) === undefined;
   }
 
   /** Resolves when every publish so far has its outcome. */
@@ -291,11 +303,8 @@ export class Channels {
     queue.clear();
     const left = channel.end();
     this.#host.flushSettlements();
-    await Promise.all([
-      deleteUnused(this.#host, left),
-      channel.publishesDone(),
-      this.#host.settlementsDone(),
-    ]);
+    await Promise.all([deleteUnused(this.#host, left), channel.publishesDone()]);
+    await this.#host.settlementsDone();
     this.#host.writer.method(channel.number, 'channel.close-ok', {});
     this.#host.flushSoon();
   }

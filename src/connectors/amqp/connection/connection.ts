@@ -36,8 +36,11 @@ import { inputOf, type ConnectionInput, type PauseReason } from '../../../transp
 import { FRAMING_BYTES } from './publish-scheduler.js';
 import { ProtocolHeader } from '../wire/protocol-header.js';
 
-/** header → handshake → running → closing (we sent connection.close) → closed. */
-type Phase = 'header' | 'handshake' | 'running' | 'closing' | 'closed';
+/**
+ * header → handshake → running → closing (we sent connection.close) → closed. A stop closes a connection through `leaving` instead, in which
+ * it still stores the publishes whose outcome the client will never learn. It sends everything else again after it has reconnected.
+ */
+type Phase = 'header' | 'handshake' | 'running' | 'leaving' | 'closing' | 'closed';
 
 /** The pauses that the management API shows as `blocked`. */
 const BLOCKING = ['resource-alarm', 'quota', 'request-memory', 'pending-writes', 'pending-requests'] as const;
@@ -70,9 +73,6 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   readonly #connectedAt: number;
   #heartbeatSeconds = 0;
   #heartbeat: Heartbeat | undefined;
-  #draining = false;
-  /** A later commit, acknowledgement or close could depend on that publish, so the drain drops those too. */
-  #hasDroppedPublish = false;
   #endsAtOpen = false;
   /**
    * Set after a protocol or framing error. All further input is discarded, because it cannot be
@@ -125,7 +125,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     socket.on('data', (chunk: Buffer) => this.#frames.push(chunk));
     // Connection resets are routine, and the close event follows.
     socket.on('error', () => undefined);
-    socket.once('close', () => this.#frames.end(() => this.#onSocketClosed()));
+    socket.once('close', () => context.supervise(this.#frames.ended(() => this.#onSocketClosed())));
   }
 
   get slice(): Slice {
@@ -133,7 +133,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   }
 
   get running(): boolean {
-    return this.#phase === 'running';
+    return this.#phase === 'running' || this.#phase === 'leaving';
   }
 
   get hasLoggedIn(): boolean {
@@ -209,6 +209,10 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
 
   // Lifecycle
 
+  endDeliveries(): boolean | undefined {
+    return this.#session?.endDeliveries();
+  }
+
   drain(): void {
     const session = this.#session;
     if (this.#phase !== 'running' || session === undefined) {
@@ -216,15 +220,20 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       else this.#socket.destroy();
       return;
     }
-    this.#draining = true;
-    session.endOfTick();
-    this.context.supervise(
-      session.channels
-        .publishesDone()
-        // The close would discard acknowledgements that have already arrived, and their messages would be delivered again.
-        .then(() => this.#frames.handled())
-        .then(() => this.closeConnection(new ReplyError(320, 'broker is shutting down'), undefined)),
-    );
+    this.context.supervise(this.#leave(session));
+  }
+
+  async #leave(session: OpenSession): Promise<void> {
+    session.endDeliveries();
+    await this.#frames.handled();
+    if (!this.running) return;
+    this.#phase = 'leaving';
+    session.isLeaving = true;
+    await session.channels.finished();
+    if (!(this.running as boolean)) return;
+    this.#writeClose(new ReplyError(320, 'broker is shutting down'), undefined);
+    this.out.flush();
+    this.out.isMuted = true;
   }
 
   destroy(): void {
@@ -237,22 +246,26 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
    */
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void {
     if (this.#phase === 'closing' || this.#phase === 'closed') return;
-    this.context.counters.refused_commands_total++;
     if (error.setting !== undefined) logRefusal(this.context, error.setting, error.message);
-    const shape = error.culprit ?? (culprit === undefined ? { classId: 0, methodId: 0 } : shapeOf(culprit));
     this.#phase = 'closing';
     // Publishes that were read before the problem stay published.
     this.#session?.publisher.batches.flush();
+    this.#writeClose(error, culprit);
+    this.#endSession();
+    this.out.flushSoon();
+    this.input.waitFor(undefined);
+  }
+
+  #writeClose(error: ReplyError, culprit: MethodName | undefined): void {
+    const shape = error.culprit ?? (culprit === undefined ? { classId: 0, methodId: 0 } : shapeOf(culprit));
+    this.context.counters.refused_commands_total++;
     this.out.writer.method(0, 'connection.close', {
       replyCode: error.code,
       replyText: error.replyText,
       failedClassId: shape.classId,
       failedMethodId: shape.methodId,
     });
-    this.#endSession();
-    this.out.flushSoon();
     this.#destroyAfter(AMQP_LIMITS.closeTimeoutMs);
-    this.input.waitFor(undefined);
   }
 
   /**
@@ -363,8 +376,9 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   #takeMethod(channel: number, method: Method): void {
     if (this.#phase === 'closing') {
       this.#onMethodWhileClosing(channel, method);
-    } else if (this.#hasDroppedPublish) {
-      return;
+    } else if (this.#phase === 'leaving') {
+      // An answer to the client's own close would say that all its commands have run.
+      if (this.out.isMuted && method.name.startsWith('connection.close')) this.#socket.end();
     } else if (channel === 0) {
       this.#onConnectionMethod(method);
     } else if (method.name.startsWith('connection.')) {
@@ -375,7 +389,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   }
 
   onPublish(channel: number, publish: PublishMethod, properties: Buffer, body: Buffer): void {
-    if (this.#dropsPublish()) return;
+    if (this.#dropsPublish(channel)) return;
     const bytes = properties.length + body.length;
     this.#publishedBytes += bytes + FRAMING_BYTES;
     const pause = this.#session?.quota?.pace({ messages: 1, bytes });
@@ -391,7 +405,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   }
 
   onOversize(channel: number, publish: PublishMethod, content: OversizeContent): void {
-    if (this.#dropsPublish()) return;
+    if (this.#dropsPublish(channel)) return;
     try {
       this.#runningChannels().onOversize(channel, publish, content);
     } catch (caught) {
@@ -399,13 +413,13 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     }
   }
 
-  #dropsPublish(): boolean {
-    this.#hasDroppedPublish = this.#draining;
-    return this.#draining || this.#phase === 'closing';
+  #dropsPublish(channel: number): boolean {
+    if (this.#phase !== 'leaving') return this.#phase === 'closing';
+    return this.#session?.channels.isUnanswered(channel) !== true;
   }
 
   #runningChannels(): Channels {
-    if (this.#session === undefined || this.#phase !== 'running') {
+    if (this.#session === undefined || !this.running) {
       throw new ReplyError(504, 'unexpected method before connection.open');
     }
     return this.#session.channels;

@@ -7,6 +7,7 @@ import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { ClientWriter } from '../channel/client-writer.js';
 import type { Consumer } from '../channel/consuming/consumer.js';
 import type { ClientCapabilities, SettleHow } from '../channel/host.js';
+import type { PendingPublishes } from '../channel/pending-publishes.js';
 import { HeldBytes, type Commit } from '../channel/transaction.js';
 import { AMQP_LIMITS } from '../config.js';
 import { isTransient, replyErrorOf } from '../errors.js';
@@ -83,12 +84,19 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   readonly #requeuers = new Set<Consumer>();
   /** Why the session has no room for more from its client. */
   backPressure: PauseReason | undefined;
+  readonly busyChannels: Set<PendingPublishes> | undefined;
+  hasEndedDeliveries = false;
+  /** A stop is closing the connection. Later acknowledgements must be ignored, because the client's other connections are closing too. */
+  isLeaving = false;
+  #settledAtLastPoll = 0;
   #ended: Promise<void> | undefined;
 
   constructor(line: SessionLine, session: Session) {
     const { context } = line;
     super(context, session.vhost, session.identity, line.isAmqp10);
     this.#line = line;
+    // A shovel's `ack-mode` says what its acknowledgements wait for.
+    if (line.listener !== undefined && line.isMoving === undefined) this.busyChannels = new Set();
     this.faults = context.faults;
     this.strict = context.strict;
     this.vhost.churn.connections++;
@@ -125,8 +133,34 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     return this.#line.isMoving;
   }
 
-  settle(token: LeaseToken, how: SettleHow | Retry): void {
-    this.#settlements.add(token, how);
+  settle(token: LeaseToken, how: SettleHow | Retry, after?: PendingPublishes): void {
+    const publishes = after && this.#earlierPublishes(after);
+    if (publishes === undefined) this.#settlements.add(token, how);
+    else this.#settlements.addAfter(publishes, token, how);
+  }
+
+  #earlierPublishes(own: PendingPublishes): Promise<boolean> | undefined {
+    const busy = this.busyChannels;
+    if (busy === undefined) return own.done();
+    if (busy.size === 0 || this.#consumesWhileBlocked) return undefined;
+    const all = Array.from(busy, (channel) => channel.done() as Promise<boolean>);
+    return all.length === 1 ? all[0] : Promise.all(all).then((results) => results.every(Boolean));
+  }
+
+  /** As in RabbitMQ, a connection of AMQP 1.0 can end the resource alarm that blocks its own senders. */
+  get #consumesWhileBlocked(): boolean {
+    return this.#line.isAmqp10 === true && this.publisher.batches.isBlocked;
+  }
+
+  /** See `DrainablePeer`. */
+  endDeliveries(): boolean {
+    const channels = this.channels.all();
+    const hasSettled = this.#settledAtLastPoll !== this.#settlements.settled;
+    this.#settledAtLastPoll = this.#settlements.settled;
+    if (this.hasEndedDeliveries) return hasSettled || channels.some((one) => one.acknowledgements.size > 0);
+    this.hasEndedDeliveries = true;
+    for (const { credit } of channels) credit.pauseAll();
+    return true;
   }
 
   requeuedBy(consumer: Consumer): void {
@@ -183,6 +217,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   }
 
   onBlocked(reason: string | undefined): void {
+    if (this.#consumesWhileBlocked) this.#settlements.releaseHeld();
     if (this.#line.running && this.capabilities.connectionBlocked) {
       if (reason === undefined) this.writer.method(0, 'connection.unblocked', {});
       else this.writer.method(0, 'connection.blocked', { reason: reason.slice(0, 200) });

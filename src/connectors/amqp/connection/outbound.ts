@@ -11,6 +11,8 @@ import { writeOutput } from '../../../transport/net/socket-memory.js';
 export class Outbound {
   readonly writer = new FrameWriter();
   readonly #socket: Duplex;
+  /** Set after connection.close, which no other frame may follow. */
+  isMuted = false;
   #scheduled = false;
   /** Consumers that need new credit, because they acknowledged or their deliveries were written. */
   #due: Consumer[] = [];
@@ -44,7 +46,7 @@ export class Outbound {
   flush(): void {
     const buffers = this.writer.take();
     const socket = this.#socket;
-    if (!socket.writable) {
+    if (!socket.writable || this.isMuted) {
       this.#due = [];
       return;
     }

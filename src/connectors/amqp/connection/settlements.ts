@@ -8,6 +8,11 @@ const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return', 'retu
 
 type Context = Pick<ChannelHost, 'broker' | 'faults' | 'sharing'>;
 
+interface Held {
+  readonly token: LeaseToken;
+  readonly how: SettleHow | Retry;
+}
+
 /** The broker trims a queue to its length limit after each run of its tokens, so several runs could reorder its dead letters. */
 function groupedByQueue(tokens: readonly LeaseToken[]): readonly LeaseToken[] {
   if (tokens.every(({ channel }) => channel === tokens[0]?.channel)) return tokens;
@@ -36,6 +41,9 @@ export class Settlements {
   #count = 0;
   /** Those that a request through another node could overtake, and deliveries that never reached the client. */
   readonly #unanswered = new Set<Promise<unknown>>();
+  /** Those that wait for earlier publishes. */
+  readonly #held = new Set<Held>();
+  #flushesSoon = false;
   /** Counted since the connection opened. */
   settled = 0;
 
@@ -55,6 +63,29 @@ export class Settlements {
     const group = this.#retries.get(key) ?? { retry: how, tokens: [] };
     group.tokens.push(token);
     this.#retries.set(key, group);
+  }
+
+  /** If one of the publishes is discarded, the message is requeued instead, because that publish may have been its only copy. */
+  addAfter(publishes: Promise<boolean>, token: LeaseToken, how: SettleHow | Retry): void {
+    const held = { token, how };
+    this.#held.add(held);
+    void publishes.then((areStored) => this.#release(held, areStored));
+  }
+
+  /** Applies the settlements that wait for publishes. */
+  releaseHeld(): void {
+    for (const held of this.#held) this.#release(held, true);
+  }
+
+  #release(held: Held, applies: boolean): void {
+    if (!this.#held.delete(held)) return;
+    this.add(held.token, applies ? held.how : 'return-uncounted');
+    if (this.#flushesSoon) return;
+    this.#flushesSoon = true;
+    queueMicrotask(() => {
+      this.#flushesSoon = false;
+      this.flush();
+    });
   }
 
   get done(): Promise<unknown> | undefined {

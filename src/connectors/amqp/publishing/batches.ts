@@ -1,9 +1,10 @@
 import { realTime, type Timer } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
+import { BrokerError, isOutage } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
+import type { PublishGroup } from '../channel/pending-publishes.js';
 import type { SessionBroker } from '../channel/host.js';
 import { AMQP_LIMITS } from '../config.js';
 import { queueLock } from '../topology/lock-names.js';
@@ -45,6 +46,8 @@ export class PendingPublish {
   /** A publish to very many queues is in several batches. */
   batchesLeft = 0;
   isStored = true;
+  /** Its place among its channel's publishes, from its first batch on. */
+  group: PublishGroup | undefined;
 
   constructor(channel: AmqpChannel, number: number, content: Published, queues: readonly Queue[]) {
     this.channel = channel;
@@ -117,9 +120,13 @@ export class Batches {
     return this.#held.length > 0 || this.#sender?.isBlocked === true;
   }
 
+  get #passesAlarm(): boolean {
+    return this.#host.isLeaving === true || this.#host.isMoving?.() === true;
+  }
+
   /** The reason for `connection.blocked` during a resource alarm. As in RabbitMQ, a publish that stores nothing blocks too. */
   alarm(): string | undefined {
-    return this.#host.isMoving?.() === true ? undefined : this.#host.broker.resourceAlarm();
+    return this.#passesAlarm ? undefined : this.#host.broker.resourceAlarm();
   }
 
   /** Adds a publish, or a part of one, to the current batch. `copies[i]` is for `queues[i]`, and each has `copyBytes`. */
@@ -135,7 +142,7 @@ export class Batches {
       this.flush();
     const batch = this.#batch;
     if (publish.batchesLeft++ === 0) {
-      publish.channel.publishesInFlight++;
+      publish.group = publish.channel.publishes.begin();
       this.#bodyBytes += publish.content.body.length;
       batch.bytes += publish.content.body.length;
     }
@@ -207,7 +214,7 @@ export class Batches {
     const direct = this.#router.grant;
     const grant =
       commit === undefined ? ((this.#sender ??= sharing.openSender(this.#host, direct)) ?? direct) : direct;
-    const isMove = this.#host.isMoving?.() === true;
+    const isMove = this.#passesAlarm;
     if (commit === undefined && events.length === 0 && !isMove) return grant.send(messages, EARLY);
     const append = withoutDeletedStreams(this.#host, events);
     const options =
@@ -240,7 +247,7 @@ export class Batches {
         channel.host.traffic.publishing.confirmed++;
       }
       if (publishes[i + 1]?.channel !== channel) channel.confirms?.flush();
-      channel.publishEnded();
+      channel.publishes.end(publish.group as PublishGroup);
     }
     batch.commit?.done(isAllStored);
     this.#host.flushSoon();
@@ -274,6 +281,7 @@ export class Batches {
       const owner = owners[i];
       if (isRolledBack || outcome.error.kind !== 'not-found' || queueExists(this.#host, copy.channel)) {
         if (owner !== undefined) owner.isStored = false;
+        if (isOutage(outcome.error)) owner?.channel.publishes.onDiscarded();
         this.#reportRefused([copy], outcome.error);
         count++;
         continue;
@@ -315,7 +323,11 @@ export class Batches {
     if (batch.isFinished) return;
     for (const copy of [...batch.messages, ...batch.events])
       if (copy.provenance?.isKept !== true) dropCopy(this.#host, copy, NOT_STORED);
-    for (const publish of batch.publishes) if (publish.queues.length > 0) publish.isStored = false;
+    for (const publish of batch.publishes) {
+      if (publish.queues.length === 0) continue;
+      publish.isStored = false;
+      publish.channel.publishes.onDiscarded();
+    }
     this.#confirm(batch, false);
   }
 

@@ -29,7 +29,10 @@ export class FaultyPublisher extends Publisher {
   }
 
   override publish(channel: AmqpChannel, publish: PublishMethod, properties: Buffer, body: Buffer): void {
-    if (this.#isCut && channel.transaction === undefined) return;
+    if (this.#isCut && channel.transaction === undefined) {
+      channel.publishes.onDiscarded();
+      return;
+    }
     if (!this.#faults.isActive) {
       super.publish(channel, publish, properties, body);
       return;

@@ -139,11 +139,10 @@ export class Publisher {
     const missed = new Set(orphans.map((copy) => streamOf(copy.channel)));
     const reached = [...(pending.reached ?? []), ...queues.filter((queue) => !missed.has(queue.channel))];
     const deleted = queues.filter((queue) => missed.has(queue.channel));
-    channel.publishesInFlight++;
-    Promise.resolve(topology.deletionsSettle(vhost, deleted))
-      .then(() => this.#routeAgain(pending, reached, deleted))
-      .catch((caught: unknown) => this.#host.onFailure(caught))
-      .finally(() => channel.publishEnded());
+    const settled = Promise.resolve(topology.deletionsSettle(vhost, deleted));
+    channel.publishes
+      .later(settled, () => this.#routeAgain(pending, reached, deleted), pending.group)
+      .catch((caught: unknown) => this.#host.onFailure(caught));
   }
 
   /** Stores a publish as if it had come after the deletion of its queues, except where it is stored already. */

@@ -56,6 +56,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   #stopHeartbeats: (() => void) | undefined;
   /** What the next frame has to wait for. */
   #heldFor: PauseReason | undefined;
+  #lastWait: Promise<void> | undefined;
   #hasInputEnded = false;
   /** No more frames are run. */
   #isClosing = false;
@@ -87,14 +88,31 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     return this.#session !== undefined && !this.#isClosing;
   }
 
+  endDeliveries(): boolean | undefined {
+    return this.#amqp?.session.endDeliveries();
+  }
+
   drain(): void {
     // Acknowledgements that have already arrived still count, or their messages would be delivered again.
     if (this.#heldFor === 'time-slice') {
       this.#heldFor = undefined;
       this.#runFrames(true);
     }
-    if (this.#session === undefined) this.destroy();
-    else this.#close(StompError.of(new ReplyError(320, 'broker is shutting down')));
+    if (this.#amqp === undefined) this.destroy();
+    else if (!this.#isClosing) this.#context.amqp.supervise(this.#leave(this.#amqp));
+  }
+
+  /** Ends only the output. The input is read to its end, for the sends whose outcome the client will never learn. */
+  async #leave(amqp: TranslatedConnection): Promise<void> {
+    amqp.session.endDeliveries();
+    amqp.session.isLeaving = true;
+    await this.#lastWait;
+    await amqp.publishesDone();
+    if (this.#isClosing) return;
+    StompError.of(new ReplyError(320, 'broker is shutting down')).writeTo(this.#output, {});
+    this.#output.flush();
+    this.#line.socket.end();
+    this.#destroyAfter(AMQP_LIMITS.closeTimeoutMs);
   }
 
   destroy(): void {
@@ -136,6 +154,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   }
 
   #run(frame: Frame): void {
+    if (this.#amqp?.session.isLeaving === true && !isUnansweredSend(frame)) return;
     const session = this.#session;
     const behind = session && this.#context.amqp.topology.sharing.catchUp();
     const paced = session && frame.command === 'SEND' ? this.#countSend(frame) : undefined;
@@ -152,14 +171,13 @@ export class StompConnection implements PeerConnection, BudgetedLine {
 
   #waitFor(reason: PauseReason, running: Promise<unknown>, frame?: Frame): void {
     this.#heldFor = reason;
-    this.#context.amqp.supervise(
-      running
-        .catch((caught: unknown) => this.#refuse(frame, caught))
-        .then(() => {
-          this.#heldFor = undefined;
-          this.#runFrames();
-        }),
-    );
+    this.#lastWait = running
+      .catch((caught: unknown) => this.#refuse(frame, caught))
+      .then(() => {
+        this.#heldFor = undefined;
+        this.#runFrames();
+      });
+    this.#context.amqp.supervise(this.#lastWait);
   }
 
   /** Returns the pause that the user's quota asks for. */
@@ -292,6 +310,10 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     this.#timer?.cancel();
     this.#timer = realTime(this.#context.amqp.clock).after(delayMs, () => this.destroy());
   }
+}
+
+function isUnansweredSend({ command, headers }: Frame): boolean {
+  return command === 'SEND' && !headers.has('receipt') && !headers.has('transaction');
 }
 
 /** These decide themselves when their receipt is due. */

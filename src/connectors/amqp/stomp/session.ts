@@ -149,8 +149,8 @@ export class StompSession {
     for (const tag of subscription.takeAll()) this.channel.settle(tag, 'requeue');
   }
 
-  /** Settles the messages of an ACK or NACK frame, now or at the commit of its transaction. */
-  settle(frame: Frame, how: SettleHow): void {
+  /** Settles the messages of an ACK or NACK frame, after the earlier sends or at the commit of its transaction. Its receipt waits for the result. */
+  settle(frame: Frame, how: SettleHow): Promise<void> | undefined {
     const { command, headers } = frame;
     const header = this.version === '1.2' ? 'id' : 'message-id';
     const id = headers.get(header);
@@ -171,7 +171,10 @@ export class StompSession {
     if (headers.has('transaction')) {
       const transaction = this.transactions.of(frame);
       this.transactions.holdAck(transaction, { subscription, tags: subscription.take(tag), how });
-    } else for (const one of subscription.take(tag)) this.channel.settle(one, how);
+      return undefined;
+    }
+    for (const one of subscription.take(tag)) this.channel.settle(one, how);
+    return headers.has('receipt') ? this.sends.model.publishesDone() : undefined;
   }
 
   #onDelivery(delivery: ChannelDelivery): void {

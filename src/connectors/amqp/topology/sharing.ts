@@ -52,6 +52,8 @@ export interface SendingClient {
   readonly events: MessageEvents;
   /** Charged for the publishes that wait while it is blocked. */
   readonly memory?: Holder;
+  /** A stop is closing its connection. What it has sent passes a resource alarm, because it may have acknowledged the originals. */
+  readonly isLeaving?: boolean;
   /** Gets the reason when the broker stops accepting publishes, and undefined when it accepts them again. */
   onBlocked?(reason: string | undefined): void;
   /** Called when the bytes of its pending publishes have gone down. */

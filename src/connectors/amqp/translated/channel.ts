@@ -102,13 +102,11 @@ export class TranslatedChannel {
       this.#publishNow(target, properties, body, done);
       return;
     }
-    model.publishesInFlight++;
-    const delayed = behind
-      .then(() => this.#publishNow(target, properties, body, done))
+    const delayed = model.publishes
+      .later(behind, () => this.#publishNow(target, properties, body, done))
       .catch((caught: unknown) => model.fail(replyErrorOf(caught)))
       .finally(() => {
         if (this.#delayed === delayed) this.#delayed = undefined;
-        model.publishEnded();
       });
     this.#delayed = delayed;
   }

@@ -29,6 +29,7 @@ export class HostedConnection implements PeerConnection {
   readonly #loginDeadline: LoginDeadline;
   #session: Session | undefined;
   #user: string | undefined;
+  #isDrained = false;
   #unwatchToken: (() => void) | undefined;
 
   /** `opening` resolves with the function that opens a session. It is up to its owner to report a rejection. */
@@ -88,7 +89,13 @@ export class HostedConnection implements PeerConnection {
     return { user: this.#user, ...this.#session?.describe() };
   }
 
+  endDeliveries(): boolean | undefined {
+    return this.#session?.endDeliveries?.();
+  }
+
   drain(): void {
+    if (this.#isDrained) return;
+    this.#isDrained = true;
     if (this.#session === undefined) this.#socket.destroy();
     else this.#session.drain();
   }

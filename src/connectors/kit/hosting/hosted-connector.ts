@@ -204,6 +204,14 @@ export class HostedConnector implements Connector {
     this.#ports.admit(listener, socket);
   }
 
+  stopAccepting(): void {
+    this.#ports.stopAccepting();
+  }
+
+  peers(): ReturnType<Connector['peers']> {
+    return this.#ports.peers();
+  }
+
   async drain(graceMs: number): Promise<void> {
     const closed = this.#ports.drain(graceMs);
     await Promise.all([closed, this.#server?.drain?.(graceMs, closed)]);

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { ClientConnection } from '../../../transport/net/client-connection.js';
 import { listenOrYield, type ListenerPlan } from '../../../transport/net/listener-plan.js';
-import { TcpListener } from '../../../transport/net/tcp-listener.js';
+import { TcpListener, type PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { Address, ConnectorContext } from '../connector.js';
 import type { ConnectionRules } from '../descriptor.js';
 import { HostedConnection } from './hosted-connection.js';
@@ -93,6 +93,14 @@ export class Ports implements HostedPorts {
     if (port === undefined) socket.destroy();
     else if (port.rules.ignoresLeaving === true) port.listener.serve(socket);
     else port.listener.admit(socket);
+  }
+
+  stopAccepting(): void {
+    for (const { listener } of this.#ports) listener.stopAccepting();
+  }
+
+  *peers(): Iterable<readonly [Socket, PeerConnection]> {
+    for (const { listener } of this.#ports) yield* listener.peers();
   }
 
   async drain(graceMs: number): Promise<void> {

@@ -5,6 +5,7 @@ import type { Session, SessionContext } from './protocol.js';
 export function peerSession({ socket }: SessionContext, peer: PeerConnection): Session {
   return {
     describe: () => ({ consumes: [] }),
+    endDeliveries: () => peer.endDeliveries?.(),
     drain: () => peer.drain(),
     destroy() {
       // After a close by the client, the connection may still have to run what the client sent last.

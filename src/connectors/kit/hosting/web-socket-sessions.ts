@@ -59,6 +59,7 @@ export function webSocketSessions(port: PortContext, protocol: WebSocketProtocol
     const http = server.serve(context.socket);
     return {
       describe: () => upgraded?.session.describe() ?? { consumes: [] },
+      endDeliveries: () => upgraded?.session.endDeliveries?.(),
       drain: () => (upgraded?.session ?? http).drain(),
       destroy: () => upgraded?.session.destroy(),
     };

@@ -30,6 +30,9 @@ export class Admission implements StoredState {
   readonly #core: CoreContext;
   /** Undefined unless a storage quota is configured. */
   readonly quotas: QuotaCheck | undefined;
+  /** Set when a stop begins to close connections. Definitions no longer change. */
+  stopping = false;
+  /** Set when they have closed. Messages are refused too. */
   draining = false;
   /** The node's stored state when `check` last admitted a batch, or 0 for a move that cannot wait. */
   #checkedBytes = 0;

@@ -22,7 +22,7 @@ interface Parts {
   readonly channels: Channels;
   readonly effects: Effects;
   readonly sweeper: Sweeper;
-  readonly admission: { readonly draining: boolean };
+  readonly admission: { readonly stopping: boolean };
   readonly serveDirty: () => void;
 }
 
@@ -110,7 +110,7 @@ export class Purger {
       });
       if (slice.isSpent()) await slice.next();
       if (!core.leadership.held) throw notLeader();
-      if (this.#parts.admission.draining) throw new BrokerError('draining', 'The broker is shutting down');
+      if (this.#parts.admission.stopping) throw new BrokerError('draining', 'The broker is shutting down');
     }
     return count;
   }

@@ -1,13 +1,7 @@
 import { readError } from '../delivery-state.js';
 import { framingError } from '../frames/frame-reader.js';
 import { readBegin, type Begin } from '../frames/performatives.js';
-import {
-  readDisposition,
-  readFlow,
-  readTransfer,
-  type Disposition,
-  type FieldReader,
-} from '../frames/traffic.js';
+import { readDisposition, readFlow, readTransfer, type FieldReader } from '../frames/traffic.js';
 import { CODES, Composite } from '../types/composite.js';
 import { Decoder } from '../types/decoder.js';
 import { AmqpError, CONDITIONS, decodeError, type ErrorInfo } from '../types/errors.js';
@@ -28,7 +22,6 @@ export class Sessions {
   channelMax = 0;
   readonly #connection: ConnectionState;
   readonly #sessions = new Map<number, SessionEndpoint>();
-  #hasTransferInDrain = false;
 
   constructor(connection: ConnectionState) {
     this.#connection = connection;
@@ -49,10 +42,8 @@ export class Sessions {
       session.end(readPerformative(fields.bytes).get(0, readError), true);
       this.#sessions.delete(channel);
     } else if (session.isEnded) this.#ignore(code, fields);
-    else if (code === CODES.transfer) {
-      this.#hasTransferInDrain = this.#connection.isDraining;
-      session.onTransfer(readTransfer(fields));
-    } else if (code === CODES.disposition) this.#onDisposition(session, readDisposition(fields));
+    else if (code === CODES.transfer) session.onTransfer(readTransfer(fields));
+    else if (code === CODES.disposition) session.onDisposition(readDisposition(fields));
     else if (code === CODES.flow) session.onFlow(readFlow(fields));
     else if (code === CODES.attach) session.onAttach(readPerformative(fields.bytes));
     else session.onDetach(readPerformative(fields.bytes));
@@ -64,16 +55,6 @@ export class Sessions {
     this.#sessions.clear();
     for (const session of sessions) session.silence();
     for (const session of sessions) session.endLinks('connection', error);
-  }
-
-  /**
-   * A stopping broker refuses messages. A client that forwards one may accept the original without waiting, which would lose both.
-   * So the original stays, unless the client waits for an answer to its outcome or has put it into a transaction.
-   */
-  #onDisposition(session: SessionEndpoint, disposition: Disposition): void {
-    const { isReceiver, isSettled, state } = disposition;
-    if (this.#hasTransferInDrain && isReceiver && isSettled && state?.kind !== 'transactional') return;
-    session.onDisposition(disposition);
   }
 
   #ignore(code: number, fields: FieldReader): void {

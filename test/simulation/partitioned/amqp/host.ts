@@ -1,7 +1,7 @@
 import { clusterNodes } from '../../../../src/app/cluster/cluster-nodes.js';
 import {
   answerWaitingClients,
-  clientGraceMs,
+  clientGraceMsMax,
   handOverController,
 } from '../../../../src/app/cluster/departure.js';
 import type { Membership } from '../../../../src/app/cluster/membership.js';
@@ -58,7 +58,7 @@ export class Host implements Connectors {
     this.id = coordinator.self.id;
     this.serving = serving;
     this.log = log;
-    this.#departure = { node, election, membership, serving, clock, log };
+    this.#departure = { node, election, membership, serving, clock };
   }
 
   get isAlive(): boolean {
@@ -107,15 +107,21 @@ export class Host implements Connectors {
     await this.#takingOver?.catch(() => undefined);
     await handOverController(this.#departure, graceMs);
     if (graceMs === 0) return answerWaitingClients(this.#departure);
-    const leftMs = clientGraceMs(this.#departure.election, graceMs);
-    const drained = [this.serving.drainConnectors(leftMs), ...this.workers.map((one) => one.drain(leftMs))];
-    this.member.drain();
-    await Promise.all(drained);
+    const leftMs = Math.min(graceMs, clientGraceMsMax(this.#departure.election, 'workers'));
+    await Promise.all([this.#stage().drain?.(graceMs), ...this.workers.map((one) => one.drain(leftMs))]);
+  }
+
+  #stage() {
+    const { member, serving } = this;
+    return serving.connectorsStage(
+      () => Promise.resolve(),
+      () => ({ beginStop: () => member.node.beginStop(), drain: () => member.drain() }),
+      (name) => clientGraceMsMax(this.#departure.election, name),
+    );
   }
 
   async stop(): Promise<void> {
-    const connectors = this.serving.connectorsStage(() => Promise.resolve());
-    await Promise.all([connectors.stop(), ...this.workers.map((one) => one.stop())]);
+    await Promise.all([this.#stage().stop(), ...this.workers.map((one) => one.stop())]);
     await this.serving.securityStage().stop();
     this.#isStopped = true;
   }

@@ -267,7 +267,7 @@ class ConsumerLink {
   }
 
   #onDisposition(delivery: OutgoingDelivery<number>, state: DeliveryState | undefined = RELEASED): void {
-    if (state.kind === 'received' && !delivery.isSettled) return;
+    if (this.#connection.session.isLeaving || (state.kind === 'received' && !delivery.isSettled)) return;
     const isAnnotated = state.kind === 'modified' && (state.annotations?.size ?? 0) > 0;
     // As in RabbitMQ, other types of queue ignore the annotations.
     if (isAnnotated && this.#queue?.type === 'quorum') this.#settleAnnotated(delivery.context, state);

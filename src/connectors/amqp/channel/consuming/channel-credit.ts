@@ -48,7 +48,7 @@ export class ChannelCredit implements ConsumerChannel {
   setSharedPrefetch(count: number): void {
     this.sharedPrefetch = count;
     if (this.#sharedRoom <= 0) {
-      this.#pauseAll();
+      this.pauseAll();
       return;
     }
     for (const consumer of this.#channel.consumers.values()) consumer.limitCredit(this.#sharedRoom);
@@ -58,7 +58,7 @@ export class ChannelCredit implements ConsumerChannel {
   setFlow(active: boolean): void {
     this.flowing = active;
     if (active) this.#resumeAll();
-    else this.#pauseAll();
+    else this.pauseAll();
   }
 
   pauseReason(): string | undefined {
@@ -70,6 +70,7 @@ export class ChannelCredit implements ConsumerChannel {
 
   /** Whether the client may be sent a message from this queue now. */
   admits(queue: Queue): boolean {
+    if (this.#channel.host.hasEndedDeliveries === true) return false;
     return this.flowing && this.#sharedRoom > 0 && !this.#isRecalling(queue);
   }
 
@@ -77,7 +78,7 @@ export class ChannelCredit implements ConsumerChannel {
   afterDeliveries(consumer: Consumer, hasSurplus: boolean): void {
     if (this.sharedPrefetch > 0) this.#serveLast(consumer);
     // Pausing comes first, or the requeued messages would come straight back.
-    if (this.#sharedRoom <= 0) this.#pauseAll();
+    if (this.#sharedRoom <= 0) this.pauseAll();
     if (hasSurplus) this.#recall(consumer.options.queue);
   }
 
@@ -133,7 +134,7 @@ export class ChannelCredit implements ConsumerChannel {
       .catch((caught: unknown) => this.#channel.fail(replyErrorOf(caught)));
   }
 
-  #pauseAll(): void {
+  pauseAll(): void {
     for (const consumer of this.#channel.consumers.values()) this.pause(consumer);
   }
 

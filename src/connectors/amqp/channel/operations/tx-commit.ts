@@ -45,7 +45,7 @@ async function commit(
   const orphans = publishes.flatMap(({ queues, messages }) =>
     messages.filter((_, i) => queues[i]?.alive !== true),
   );
-  channel.publishesInFlight++;
+  const group = channel.publishes.begin();
   let stored: boolean;
   try {
     stored = await host.commit({
@@ -57,7 +57,7 @@ async function commit(
     channel.acknowledgements.restore(settlements);
     throw host.sharing.commits.errorFor(caught, 'the outcome of the transaction is unknown');
   } finally {
-    channel.publishEnded();
+    channel.publishes.end(group);
   }
   if (!stored) {
     // Another node may have deleted a queue meanwhile. Nothing was stored, so the commit can be routed again.

@@ -209,7 +209,7 @@ export class Views {
       confirm: channel.confirms !== undefined,
       transactional: channel.transaction !== undefined,
       messages_unacknowledged: channel.acknowledgements.size,
-      messages_unconfirmed: channel.confirms === undefined ? 0 : channel.publishesInFlight,
+      messages_unconfirmed: channel.confirms === undefined ? 0 : channel.publishes.count,
       messages_uncommitted: channel.transaction?.publishes.length ?? 0,
       acks_uncommitted: channel.transaction?.settlements.length ?? 0,
       message_stats: this.statistics.show([channelStats(channel)], CLIENT_STATS, 'msg_rates'),
