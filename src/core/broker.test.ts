@@ -290,6 +290,38 @@ describe('a broker', () => {
     expect(world.broker.queueStats(on('dead'))?.ready).toBe(1);
   });
 
+  it.each([
+    ['its own limit', {}, { maxReceiveCount: 2 }],
+    [
+      "its queue's limit",
+      { deadLetter: { target: { channel: on('dead') }, maxReceiveCount: 2, reasons: ['max-receives'] } },
+      {},
+    ],
+  ] as const)(
+    'never takes the last delivery of a message with %s by a restart',
+    async (_, settings, policy) => {
+      let world = await open();
+      await world.broker.change([
+        { do: 'create-queue', channel: queue, settings },
+        { do: 'create-queue', channel: on('dead') },
+      ]);
+      await world.broker.send([{ ...message('x'), policy }]);
+      const take = () =>
+        world.broker.receive({
+          channel: queue,
+          max: 1,
+          waitMs: 0,
+          dispatchMode: { kind: 'lease', leaseMs: 0 },
+        });
+      expect(await take()).toMatchObject([{ receiveCount: 1 }]);
+      for (let crashes = 0; crashes < 3; crashes++) {
+        world = await replay(world);
+        world.clock.advance(20);
+        expect(await take()).toMatchObject([{ receiveCount: 2, redelivered: true }]);
+      }
+    },
+  );
+
   it('restores its deliveries, moves and purges from its records', async () => {
     let world = await open();
     const { broker } = world;

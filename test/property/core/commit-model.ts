@@ -51,10 +51,11 @@ export class CommitModel {
     this.messages = [...this.messages.filter((one) => !due.includes(one)), ...due];
   }
 
-  /** The state after a restart, which ends all leases. */
+  /** The state after a restart, which ends all leases and never takes a last delivery. */
   restarted(): CommitModel {
     const next = this.copy();
-    for (const one of next.in('in-flight')) next.settle(one, 'nack');
+    for (const one of next.in('in-flight'))
+      next.settle(one, one.receives >= DELIVERY_LIMIT ? 'uncounted' : 'nack');
     return next;
   }
 

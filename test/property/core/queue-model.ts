@@ -412,8 +412,12 @@ export class QueueModel {
     const endless = [...this.messages.values()].filter((m) => m.state === 'inFlight' && m.leaseEndsAt === 0);
     for (const m of endless.sort((a, b) => a.sequence - b.sequence)) {
       // Messages leave their queue at the first sweep, once the routers are registered.
-      if (this.overLimit(m) || (m.expiresAt > 0 && m.expiresAt <= this.now)) m.leaseEndsAt = this.now;
-      else this.#makeReady(m, true);
+      if (m.expiresAt > 0 && m.expiresAt <= this.now) m.leaseEndsAt = this.now;
+      else {
+        // A restart never takes the last delivery.
+        if (this.overLimit(m)) m.count--;
+        this.#makeReady(m, true);
+      }
     }
     // The requeued messages may exceed a limit.
     this.trim();

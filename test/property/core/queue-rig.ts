@@ -173,18 +173,19 @@ export abstract class QueueRig {
 
   protected async crash(seed: number): Promise<void> {
     const { syncs } = this.journal.stats();
-    // A lease that had used up its deliveries, or its life, may be dropped as the broker opens.
-    const spent = [...this.model.messages.values()].filter((m) => {
-      const over = this.model.overLimit(m) || (m.expiresAt > 0 && m.expiresAt <= this.model.now);
-      return m.state === 'inFlight' && over;
-    });
+    // A leased message that has expired may be dropped as the broker opens.
+    const spent = [...this.model.messages.values()].filter(
+      (m) => m.state === 'inFlight' && m.expiresAt > 0 && m.expiresAt <= this.model.now,
+    );
     for (const m of spent) this.traces.note(m.text, undefined, 0);
     const image = this.journal.crash(seed);
     this.model.held = false;
     await this.reopen(image);
     const seen = inside(this.journal.memory);
     expect(seen.problems).toEqual([]);
-    this.traces.afterCrash(seen.messages, syncs);
+    this.traces.afterCrash(seen.messages, syncs, (one) =>
+      this.model.overLimit({ ...fromSeen(one), count: one.count + 1 }),
+    );
     this.forgetMemory();
     this.adopt(seen);
     this.seen = seen;

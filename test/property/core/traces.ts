@@ -51,7 +51,7 @@ export class Traces {
   }
 
   /** Checks what a crash left, and goes on from there. `syncs`: how often the journal had synced. */
-  afterCrash(messages: readonly Seen[], syncs: number): void {
+  afterCrash(messages: readonly Seen[], syncs: number, hasOneDeliveryLeft: (seen: Seen) => boolean): void {
     this.#fresh = [];
     const found = new Map<string, Seen>();
     for (const seen of messages) {
@@ -62,7 +62,8 @@ export class Traces {
     for (const [text, traces] of [...this.#traces]) {
       const possible = sinceSafe(traces, syncs);
       const seen = found.get(text);
-      check(text, possible, seen);
+      // A restart gives the last delivery back.
+      check(text, possible, seen && hasOneDeliveryLeft(seen) ? { ...seen, count: seen.count + 1 } : seen);
       if (seen !== undefined) this.#traces.set(text, [{ mark: -1, at: seen.channel, count: seen.count }]);
       else {
         // The new broker may have dropped it as it opened, which is not on disk yet.
@@ -86,7 +87,7 @@ function sinceSafe(traces: readonly Trace[], syncs: number): readonly Trace[] {
 
 function check(text: string, possible: readonly Trace[], seen: Seen | undefined): void {
   const places = new Set(possible.map((trace) => trace.at));
-  // A lease without an end that had used up its deliveries was dead-lettered, or dropped, as the broker opened.
+  // It was dead-lettered as the broker opened, because it had expired or its queue was too long.
   const moved = seen !== undefined && places.has(seen.reRoutedFrom);
   if (!moved && !places.has(seen?.channel)) {
     const where = [...places].map((at) => at ?? 'gone').join(' or ');

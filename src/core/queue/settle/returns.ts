@@ -160,25 +160,23 @@ export class Returns {
   }
 
   /**
-   * Requeues leases without a deadline at startup. Those that must leave their queue wait for the first
-   * sweep, because dead-letter routers register after the broker has opened. After a change of leader, the delivery does not count.
+   * Requeues leases without a deadline at startup. Expired messages wait for the first sweep, because dead-letter routers register
+   * after the broker has opened. The delivery does not count after a change of leader, nor if it was the message's last: the journal
+   * does not say whether a client had it, or a route, a move or a shovel.
    */
   returnEndless(groupedQueue: GroupedQueue, slots: readonly number[], isNewLeader: boolean): void {
     const now = this.#core.clock.now();
-    const back: number[] = [];
-    for (const slot of slots) {
-      const leaves =
-        this.#deadLetters.pastLife(slot, now) ||
-        this.#deadLetters.pastRetention(groupedQueue, slot, now) ||
-        (!isNewLeader && this.#deadLetters.overLimit(this.#core.queues.queueOf(slot), slot));
-      if (leaves) this.#core.queues.extend(slot, now);
-      else back.push(slot);
+    const interrupted: number[] = [];
+    const counted: number[] = [];
+    for (const slot of this.#bySequence(slots)) {
+      if (this.#deadLetters.pastLife(slot, now) || this.#deadLetters.pastRetention(groupedQueue, slot, now))
+        this.#core.queues.extend(slot, now);
+      else if (isNewLeader || this.#deadLetters.overLimit(this.#core.queues.queueOf(slot), slot))
+        interrupted.push(slot);
+      else counted.push(slot);
     }
-    this.requeue(
-      groupedQueue,
-      this.#bySequence(back),
-      isNewLeader ? INTERRUPTED : { kind: 'nack', to: 'origin' },
-    );
+    this.requeue(groupedQueue, interrupted, INTERRUPTED);
+    this.requeue(groupedQueue, counted, { kind: 'nack', to: 'origin' });
     this.#core.scheduler.poke();
   }
 

@@ -17,9 +17,7 @@ import type { Sender } from '../channels/topics.js';
 import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
 import { MOVE } from '../security/rights.js';
 
-/** Lease of the messages that are being moved. It runs out only when the move fails halfway. */
-const MOVE_LEASE_MS = 30_000;
-/** Most messages that one request moves to a topic, so that publishing them takes far less time than the lease lasts. */
+/** Most messages that one request moves to a topic, which a crash can repeat. */
 const TOPIC_MOVE_MESSAGES_MAX = 100;
 
 const MOVE_REASON = 'moved through the admin API';
@@ -45,21 +43,21 @@ export async function moveToQueue({ client, senderId, from, max }: Move, to: Cha
     );
   const leased = await lease(broker, from, max);
   if (leased.length === 0) return 0;
-  const takeRoom = await roomForMove(broker, to);
-  const tokens = leased.filter(({ message }) => takeRoom(message.body));
-  await release(broker, leased.slice(tokens.length));
-  if (tokens.length === 0)
-    throw new BrokerError(
-      'precondition',
-      `Cannot move more messages, so they are still in '${from}': ${noRoomText(to)}`,
-    );
   try {
+    const takeRoom = await roomForMove(broker, to);
+    const tokens = leased.filter(({ message }) => takeRoom(message.body));
+    if (tokens.length === 0)
+      throw new BrokerError(
+        'precondition',
+        `Cannot move more messages, so they are still in '${from}': ${noRoomText(to)}`,
+      );
+    await release(broker, leased.slice(tokens.length));
     const settlement = { kind: 'move', channel: to } as const;
     const report = { reason: MOVE_REASON, client: senderId };
     const { refused } = await broker.settle({ tokens, settlement, durable: true, report });
     return tokens.length - refused.length;
   } catch (error) {
-    await release(broker, tokens);
+    await release(broker, leased);
     throw error;
   }
 }
@@ -76,12 +74,13 @@ export async function moveToTopic(
   const convert = await moveConverter(manager, source, request);
   const deliveries = await lease(broker, from, Math.min(max, TOPIC_MOVE_MESSAGES_MAX));
   if (deliveries.length === 0) return { moved: 0, warnings: [] };
-  const { ids, error, omitted } = await publishConverted(deliveries, convert, (messages) =>
-    publishWhileTaken(manager, { ...request, messages }),
-  ).catch(async (caught: unknown) => {
+  const releaseAll = async (caught: unknown): Promise<never> => {
     await release(broker, deliveries);
     throw caught;
-  });
+  };
+  const { ids, error, omitted } = await publishConverted(deliveries, convert, (messages) =>
+    publishWhileTaken(manager, { ...request, messages }),
+  ).catch(releaseAll);
   const published = deliveries.slice(0, ids.length);
   if (published.length > 0) {
     const copyIds = Object.fromEntries(published.map(({ sequence }, i) => [sequence, ids[i] ?? '']));
@@ -93,7 +92,9 @@ export async function moveToTopic(
       targetKind: topic.usesLog ? 'log' : undefined,
       copyIds,
     } as const;
-    await broker.settle({ tokens: published, settlement: { kind: 'ack' }, durable: true, report });
+    await broker
+      .settle({ tokens: published, settlement: { kind: 'ack' }, durable: true, report })
+      .catch(releaseAll);
   }
   await release(broker, deliveries.slice(ids.length));
   if (error !== undefined) {
@@ -146,8 +147,9 @@ async function publishWhileTaken(manager: ResourceManager, request: PublishReque
   return { ...result, error: new BrokerError('precondition', text) };
 }
 
+/** The leases have no end, because one that expired would count as a delivery. So every path must settle or release them. */
 function lease(broker: Broker, channel: ChannelName, max: number): Promise<readonly Delivery[]> {
-  const dispatchMode = { kind: 'lease', leaseMs: MOVE_LEASE_MS } as const;
+  const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
   return broker.receive({
     channel,
     max,

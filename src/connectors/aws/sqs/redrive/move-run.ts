@@ -14,8 +14,6 @@ import type { QueueContext } from '../queues/queue-registry.js';
 /** Limits on the messages and body bytes moved in one step. */
 const STEP_MESSAGES_MAX = 100;
 const STEP_BYTES_MAX = 4 * 1024 * 1024;
-/** The lease on a step's messages, far longer than a step takes. */
-const LEASE_MS = 60_000;
 /** The pause between rate-limited steps. */
 const RATE_STEP_MS = 100;
 
@@ -35,7 +33,7 @@ export class MoveRun {
   /** The start of this run or the end of its last pause, from which the rate limit is measured. */
   #beganAt: number;
   #movedHere = 0;
-  /** Messages that a failed step received but did not move. */
+  /** Messages that a failed step received but did not move. Their leases have no end, because one that expired would count as a delivery. */
   #held: readonly Delivery[] = [];
   #cancelled = false;
   #isPaused: boolean;
@@ -95,8 +93,10 @@ export class MoveRun {
   }
 
   /** Stops after the current step. The task stays RUNNING in the registry, so that it can resume. */
-  stop(): Promise<void> {
-    return this.#loop.stop();
+  async stop(): Promise<void> {
+    await this.#loop.stop();
+    // If this fails, the queue's broker has stopped, and its next one requeues them.
+    await this.#requeue(this.#held).catch(() => undefined);
   }
 
   /** Runs one step. Returns whether more is left, or how long to wait for the rate limit. */
@@ -134,7 +134,7 @@ export class MoveRun {
       maxBytes: STEP_BYTES_MAX,
       waitMs: 0,
       isIntermediary: true,
-      dispatchMode: { kind: 'lease', leaseMs: LEASE_MS },
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
     });
     this.#held = deliveries;
     const byTarget = new Map<ChannelName, Delivery[]>();
@@ -212,6 +212,7 @@ export class MoveRun {
   }
 
   async #end(status: MoveTaskStatus, failureReason?: string): Promise<false> {
+    await this.#requeue(this.#held);
     const task = { ...this.#task, status, moved: this.#moved, failureReason };
     await this.#save(task);
     this.#task = task;
