@@ -15,6 +15,14 @@ export interface ShovelRecord {
   readonly owner?: string | undefined;
   /** The queue that collects the messages of a source exchange. Absent if the source is a queue. */
   readonly copyQueue?: string | undefined;
+  /** How earlier definitions collected their messages. A binding of the present queue is removed, and no listed queue expires. */
+  readonly formerBindings?: readonly CopyBinding[] | undefined;
+}
+
+export interface CopyBinding {
+  readonly queue: string;
+  readonly exchange: string;
+  readonly key: string;
 }
 
 export interface ShovelStatus {

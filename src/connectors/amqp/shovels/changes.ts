@@ -8,14 +8,14 @@ import type { Table } from '../../../input/schemas/read.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { resourceKey } from '../topology/records.js';
 import { SHOVEL_LIMITS } from './limits.js';
-import { InvalidShovel, planOf, type ShovelPlan } from './plan.js';
+import { copyBindingOf, InvalidShovel, planOf, type ShovelPlan } from './plan.js';
 import { COPY_QUEUE_PREFIX } from './descriptor.js';
-import { SHOVEL_KIND, type ShovelRecord } from '../model/shovels.js';
+import { SHOVEL_KIND, type CopyBinding, type ShovelRecord } from '../model/shovels.js';
 import { HIDDEN, mapUris, withoutPasswords } from './uri.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import type { AdminContext } from './running.js';
 
-type NewShovel = Omit<ShovelRecord, 'value' | 'copyQueue'> & { readonly value: unknown };
+type NewShovel = Omit<ShovelRecord, 'value' | 'copyQueue' | 'formerBindings'> & { readonly value: unknown };
 
 /** Creates or replaces a shovel. An unchanged one keeps running. The caller must be an administrator. Throws InvalidShovel. */
 export function putShovel(
@@ -36,12 +36,19 @@ export function putShovel(
       throw new InvalidShovel(`There can be at most ${SHOVEL_LIMITS.shovels} shovels`);
     if (before?.owner === owner && isDeepStrictEqual(before?.value, value)) return;
     const kept =
-      before !== undefined && hasSameSource(planOf(before.value), plan) ? before.copyQueue : undefined;
+      before !== undefined && hasSameBroker(planOf(before.value), plan) ? before.copyQueue : undefined;
     const copyQueue = plan.source.queue === undefined ? (kept ?? COPY_QUEUE_PREFIX + ids.uuid()) : undefined;
-    const record: ShovelRecord = { vhost, name, value, owner, copyQueue };
+    const formerBindings = before && bindingsBefore(before, copyBindingOf(plan, copyQueue));
+    const record: ShovelRecord = { vhost, name, value, owner, copyQueue, formerBindings };
     await ownBrokerOf(context).change([
       { do: 'put', kind: SHOVEL_KIND, key, value: record, expected: entry?.version ?? 0 },
     ]);
+    // Only a shovel that is running unbinds that queue, and deletes it if it is empty.
+    if (before?.copyQueue !== undefined && before.copyQueue !== copyQueue)
+      context.log.warn(
+        'A shovel no longer reads the queue of its former source. If that queue remains, move its messages and delete it',
+        { vhost, shovel: name, queue: before.copyQueue },
+      );
   });
 }
 
@@ -90,8 +97,20 @@ function checkEndpoints(
   }
 }
 
-/** Whether the copies that wait for one plan are the right ones for the other. */
-function hasSameSource({ source: one }: ShovelPlan, { source: other }: ShovelPlan): boolean {
-  const isSameBroker = one.uris.some(({ shown }) => other.uris.some((uri) => uri.shown === shown));
-  return isSameBroker && one.exchange === other.exchange && one.key === other.key;
+/** Whether the queue in which one plan has collected its copies is within the reach of the other. */
+function hasSameBroker({ source: one }: ShovelPlan, { source: other }: ShovelPlan): boolean {
+  return one.uris.some(({ shown }) => other.uris.some((uri) => uri.shown === shown));
+}
+
+function bindingsBefore(
+  before: ShovelRecord,
+  next: CopyBinding | undefined,
+): readonly CopyBinding[] | undefined {
+  const former = [
+    ...(before.formerBindings ?? []),
+    copyBindingOf(planOf(before.value), before.copyQueue) ?? [],
+  ]
+    .flat()
+    .filter((one) => !isDeepStrictEqual(one, next));
+  return former.length === 0 ? undefined : former;
 }

@@ -15,6 +15,8 @@ export const SHOVEL_LIMITS = {
   retryMsMax: 10_000,
   /** How long each step of a stop waits for the other broker. */
   stopStepMs: 2000,
-  /** The queue of a source exchange is deleted by its broker when the shovel has been away for this long. */
+  /** The queue of a source exchange in this broker expires this long after its shovel is gone, if a crash has kept it from being deleted. */
   copyQueueExpiresMs: 24 * 60 * 60 * 1000,
+  /** How often a waiting shovel renews that queue in another broker, where an earlier release or the user has given it an expiry. */
+  copyQueueRenewalMs: 60 * 60 * 1000,
 } as const;

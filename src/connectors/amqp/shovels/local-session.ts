@@ -124,8 +124,18 @@ export class LocalSession implements Session {
     });
   }
 
-  async deleteQueue(queue: string): Promise<void> {
-    await this.#channel.call('queue.delete', { ...COMMON, queue, ifUnused: false, ifEmpty: false });
+  async unbind(queue: string, exchange: string, routingKey: string): Promise<void> {
+    await this.#channel.call('queue.unbind', {
+      ticket: 0,
+      queue,
+      exchange,
+      routingKey,
+      arguments: EMPTY_TABLE,
+    });
+  }
+
+  async deleteQueue(queue: string, ifEmpty: boolean): Promise<void> {
+    await this.#channel.call('queue.delete', { ...COMMON, queue, ifUnused: false, ifEmpty });
   }
 
   async consume(subscription: Subscription): Promise<void> {

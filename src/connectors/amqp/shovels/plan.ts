@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { isObject } from '../../../base/json.js';
 import { readShape, type Table } from '../../../input/schemas/read.js';
 import { tableFromJson } from '../mapping/json-headers.js';
+import type { CopyBinding } from '../model/shovels.js';
 import type { Properties } from '../wire/properties.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import { parseUri, type ShovelUri } from './uri.js';
@@ -223,4 +224,10 @@ function explained<T>(subject: string, read: () => T): T {
   } catch (caught) {
     throw caught instanceof RangeError ? new InvalidShovel(`${subject} ${caught.message}`) : caught;
   }
+}
+
+/** Undefined if the source is a queue. */
+export function copyBindingOf({ source }: ShovelPlan, queue: string | undefined): CopyBinding | undefined {
+  const { exchange, key = '' } = source;
+  return queue === undefined || exchange === undefined ? undefined : { queue, exchange, key };
 }

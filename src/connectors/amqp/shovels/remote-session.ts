@@ -101,8 +101,15 @@ export class RemoteSession implements Session {
     await this.#channel.bindQueue(queue, exchange, key);
   }
 
-  async deleteQueue(queue: string): Promise<void> {
-    await this.#channel.deleteQueue(queue);
+  async unbind(queue: string, exchange: string, key: string): Promise<void> {
+    const channel = await this.#model.createChannel();
+    channel.on('error', () => undefined);
+    await channel.unbindQueue(queue, exchange, key);
+    await Promise.race([channel.close(), this.ended]);
+  }
+
+  async deleteQueue(queue: string, ifEmpty: boolean): Promise<void> {
+    await this.#channel.deleteQueue(queue, { ifEmpty });
   }
 
   async consume(subscription: Subscription): Promise<void> {

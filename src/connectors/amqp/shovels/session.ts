@@ -33,7 +33,9 @@ export interface Session {
   /** Declares a durable queue. */
   declare(queue: string, args: Table): Promise<void>;
   bind(queue: string, exchange: string, key: string): Promise<void>;
-  deleteQueue(queue: string): Promise<void>;
+  /** A missing binding is no error, and a refusal does not end the session. */
+  unbind(queue: string, exchange: string, key: string): Promise<void>;
+  deleteQueue(queue: string, ifEmpty: boolean): Promise<void>;
   consume(subscription: Subscription): Promise<void>;
   /** Pauses or resumes deliveries, if the broker can. The consumer stays, because its queue may be deleted without one. */
   setFlow(active: boolean): Promise<void>;

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { realTime, type Clock } from '../../../base/clock.js';
+import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import { pause } from '../../kit/delivery/pause.js';
 import type { Table } from '../../../input/schemas/read.js';
 import { channelOf } from '../mapping/queue-channel.js';
@@ -9,8 +9,8 @@ import { clusterNameOf } from '../topology/cluster-name.js';
 import { ANY_MESSAGE, CYCLE, Cycles } from './cycles.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import { LocalSession } from './local-session.js';
-import { type ShovelPlan, planOf, type EndpointPlan } from './plan.js';
-import { type ShovelStatus, type ShovelRecord, SHOVEL_KIND } from '../model/shovels.js';
+import { copyBindingOf, type ShovelPlan, planOf, type EndpointPlan } from './plan.js';
+import { type CopyBinding, type ShovelStatus, type ShovelRecord, SHOVEL_KIND } from '../model/shovels.js';
 import { rewrite } from './rewrite.js';
 import { reasonOf, type Session } from './session.js';
 import { Transfer } from './transfer.js';
@@ -155,10 +155,10 @@ export class Shovel implements Worker<unknown> {
     await this.cleanUp();
   }
 
-  /** After a stop: deletes the queue of a source exchange, if the registry's definition no longer has it. */
+  /** After a stop: deletes the queue of a source exchange, if the registry's definition no longer has it. Only a removal deletes a backlog. */
   async cleanUp(): Promise<void> {
     const now = this.#context.broker.registry.get<ShovelRecord>(SHOVEL_KIND, this.#definition.key);
-    if (now?.value.copyQueue !== this.record.copyQueue) await this.#deleteCopyQueue();
+    if (now?.value.copyQueue !== this.record.copyQueue) await this.#deleteCopyQueue(now !== undefined);
   }
 
   /**
@@ -272,18 +272,10 @@ export class Shovel implements Worker<unknown> {
   async #serveSource(session: Session): Promise<string> {
     const { source, destination, consumerName, consumerArguments, deleteAfter, prefetch } = this.#plan;
     const queue = source.queue ?? this.record.copyQueue ?? '';
-    if (source.exchange === undefined) await ensureQueue(session, queue, source);
-    else {
-      const queueArguments: Table = {
-        'x-expires': SHOVEL_LIMITS.copyQueueExpiresMs,
-        ...source.queueArguments,
-      };
-      await ensureQueue(session, queue, { queueArguments, isPredeclared: false });
-      await session.bind(queue, source.exchange, source.key ?? '');
-      this.#onPrepared();
-    }
+    const binding = copyBindingOf(this.#plan, this.record.copyQueue);
+    await (binding === undefined ? ensureQueue(session, queue, source) : this.#collect(session, binding));
     // Each delivery that cannot be passed on counts towards the source's delivery limit, and is kept from other consumers.
-    const ended = await Promise.race([this.#transfer.whenReady(), session.ended]);
+    const ended = await this.#untilReady(session, binding);
     if (ended !== undefined) return ended;
     if (deleteAfter === 'queue-length')
       this.#remaining = ((await session.countReady(queue)) ?? 0) + this.#transfer.size;
@@ -316,6 +308,43 @@ export class Shovel implements Worker<unknown> {
       forget();
       this.#transfer.forgetUnacknowledged();
     }
+  }
+
+  async #collect(session: Session, { queue, exchange, key }: CopyBinding): Promise<void> {
+    // Another broker does not know that the shovel still exists, so it would let the queue expire with a backlog.
+    const queueArguments: Table = {
+      ...(this.#source.uri.remote === undefined && { 'x-expires': SHOVEL_LIMITS.copyQueueExpiresMs }),
+      ...this.#plan.source.queueArguments,
+    };
+    await ensureQueue(session, queue, { queueArguments, isPredeclared: false });
+    try {
+      await session.bind(queue, exchange, key);
+    } finally {
+      // They go after the new binding has come, so that no message that matches both is missed.
+      for (const former of this.record.formerBindings ?? [])
+        if (former.queue === queue)
+          await session
+            .unbind(queue, former.exchange, former.key)
+            .catch((caught: unknown) =>
+              this.#warn('Failed to unbind a former source of a shovel', queue, caught),
+            );
+    }
+    this.#onPrepared();
+  }
+
+  /** Resolves when the destination takes messages, or with the reason why the source's session has ended. */
+  async #untilReady(session: Session, binding: CopyBinding | undefined): Promise<string | undefined> {
+    let timer: Timer | undefined;
+    const renewLater = (queue: string): void => {
+      timer = this.#clock.after(SHOVEL_LIMITS.copyQueueRenewalMs, () => {
+        renewLater(queue);
+        session.countReady(queue).catch(() => session.close());
+      });
+    };
+    if (binding !== undefined && this.#source.uri.remote !== undefined) renewLater(binding.queue);
+    const ended = await Promise.race([this.#transfer.whenReady(), session.ended]);
+    timer?.cancel();
+    return ended ?? undefined;
   }
 
   async #serveDestination(session: Session): Promise<string> {
@@ -353,28 +382,32 @@ export class Shovel implements Worker<unknown> {
     if (--this.#remaining === 0) this.#finish();
   }
 
-  async #deleteCopyQueue(): Promise<void> {
-    const { copyQueue: queue, vhost, name } = this.record;
+  async #deleteCopyQueue(ifEmpty: boolean): Promise<void> {
+    const binding = copyBindingOf(this.#plan, this.record.copyQueue);
     const { uri } = this.#source;
-    if (queue === undefined || (uri.remote ?? this.#context.topology.vhosts.known(uri.vhost)) === undefined)
+    if (binding === undefined || (uri.remote ?? this.#context.topology.vhosts.known(uri.vhost)) === undefined)
       return;
+    const { queue, exchange, key } = binding;
     const timeout = new AbortController();
     const timer = this.#clock.after(SHOVEL_LIMITS.stopStepMs, () => timeout.abort());
     try {
-      await this.#withSession(this.#source, timeout.signal, (session) => session.deleteQueue(queue));
+      await this.#withSession(this.#source, timeout.signal, async (session) => {
+        if (ifEmpty) await session.unbind(queue, exchange, key);
+        await session.deleteQueue(queue, ifEmpty);
+      });
     } catch (caught) {
-      this.#context.log.warn(
-        'Failed to delete the queue of a removed shovel; its broker deletes it when it expires',
-        {
-          vhost,
-          shovel: name,
-          queue,
-          reason: reasonOf(caught),
-        },
-      );
+      const text = ifEmpty
+        ? "The queue of a shovel's former source remains"
+        : 'Failed to delete the queue of a removed shovel; delete it, because it goes on collecting messages';
+      this.#warn(text, queue, caught);
     } finally {
       timer.cancel();
     }
+  }
+
+  #warn(text: string, queue: string, caught: unknown): void {
+    const { vhost, name } = this.record;
+    this.#context.log.warn(text, { vhost, shovel: name, queue, reason: reasonOf(caught) });
   }
 
   /** Logs a reason once, until another one comes or the shovel has caught up. */

@@ -5,6 +5,7 @@ import { IgnoredSettings } from '../mapping/ignored-settings.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import type { OrderingSettings } from '../../../core/queue-types.js';
 import { hasRoute } from '../../../core/queue-state.js';
+import { isKeptByShovel } from '../shovels/descriptor.js';
 import { creationOf, deletionOf, isDurable, quorumUpdateOf, updateOf } from './channel-settings.js';
 import { IdleQueues } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
@@ -93,7 +94,8 @@ export class Topology {
     this.vhosts = new Vhosts(broker, this);
     this.#idle = new IdleQueues({
       clock,
-      lastUse: (queue) => this.sharing.lastUse(queue),
+      lastUse: (queue) =>
+        isKeptByShovel(broker.registry, queue.name) ? Infinity : this.sharing.lastUse(queue),
       onIdle: (queue) => {
         const vhost = this.vhosts.of(queue);
         if (vhost !== undefined) supervise(this.sharing.expire(vhost, queue));
