@@ -3,12 +3,29 @@ import { createClients } from '../../connectors/kit/access/clients.js';
 import type { Connector, ConnectorContext } from '../../connectors/kit/connector.js';
 import { installHooks, type HookTargets } from '../../connectors/kit/core-hooks.js';
 import type { Config } from '../settings.js';
-import { CHANNELS, registerTranslators, type Descriptor } from './connectors.js';
+import {
+  CHANNELS,
+  DESCRIPTORS,
+  enabledConnectors,
+  registerTranslators,
+  type Descriptor,
+} from './connectors.js';
 import { plannedListeners } from './listeners.js';
 import { HostedConnector } from '../../connectors/kit/hosting/hosted-connector.js';
 
 /** What the composition root has for its connectors. */
 export type ConnectorHost = HookTargets & Omit<ConnectorContext, 'ownBroker' | 'clients' | 'prefixOf'>;
+
+/** Lets the topics of the `wanted` connectors that are disabled reach their subscriptions. */
+export async function keepDisabledFanOuts(
+  { broker, placement }: Pick<ConnectorHost, 'broker' | 'placement'>,
+  config: Config,
+  wanted: (name: string) => boolean,
+): Promise<void> {
+  const enabled = enabledConnectors(config);
+  for (const one of DESCRIPTORS)
+    if (wanted(one.name) && !enabled.includes(one)) await one.keepFanOut?.(broker, placement);
+}
 
 /** Creates a connector, lets it restore its state and installs its hooks. It is ready to start then. */
 export async function openConnector(

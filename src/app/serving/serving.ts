@@ -28,7 +28,7 @@ import { memoryLimits } from '../core-limits.js';
 import { createApiPort, type ApiSources } from './api-port.js';
 import { CHANNELS, enabledConnectors, isShared, openResources, runsOnController } from './connectors.js';
 import { portGuests } from './port-guests.js';
-import { openConnector } from './open-connectors.js';
+import { keepDisabledFanOuts, openConnector } from './open-connectors.js';
 import type { InstanceParts } from '../instance.js';
 import type { Stage } from './lifecycle.js';
 import { VERSION } from '../version.js';
@@ -299,6 +299,7 @@ export class Serving {
       consolePort: () => this.addresses.find(({ name }) => name === 'api')?.port,
       version: VERSION,
     };
+    await keepDisabledFanOuts(this.#serves(), config, wanted);
     const connectors: Connector[] = [];
     for (const descriptor of enabledConnectors(config).filter(({ name }) => wanted(name))) {
       const connector = await openConnector(descriptor, config, context).catch(cannotStart(descriptor));

@@ -133,5 +133,11 @@ export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
       endpoint: connectors.pubSub.advertisedEndpoint || `${host}:${port}`,
     }),
   loadStored: async () => (await import('./stored.js')).stored,
+  async keepFanOut(broker, { isPartitioned }) {
+    // Only in a partitioned cluster can a topic be created meanwhile, through another node.
+    if (!isPartitioned && !broker.registry.hasKinds('gcp.')) return;
+    const { Catalog } = await import('./registry/catalog.js');
+    new Catalog(broker).open();
+  },
   importer: { loadTerraform: async () => (await import('./import/terraform.js')).terraform },
 };

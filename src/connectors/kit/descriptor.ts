@@ -3,7 +3,7 @@ import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Translator } from '../../core/message.js';
 import type { Endpoint } from './cluster-nodes.js';
-import type { RoutingTarget } from '../../core/ports/placement.js';
+import type { Placement, RoutingTarget } from '../../core/ports/placement.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import type { DialectDescription } from '../../transport/amqp10/sharing/description.js';
 import type { ChannelPrefix, PrefixFinder } from './channel-prefixes.js';
@@ -108,6 +108,11 @@ export interface ConnectorDescriptor<
   readonly code: ConnectorCode<Settings>;
   /** Imports the code that reads the connector's data where the connector is not running. */
   loadStored(): Promise<StoredData<Settings>>;
+  /**
+   * For a connector whose logs feed queues. A node that does not run it calls this before it serves, because other protocols and other
+   * nodes can still append to those logs. It sets their fan-out, and follows the registry for as long as the broker is open.
+   */
+  readonly keepFanOut?: (broker: OwnBroker, placement: Placement) => Promise<void>;
   /** Reads the variables of the product that the connector replaces, for `dev`. It is loaded only if a variable has the prefix, or one of them. */
   readonly foreignVariables?: { readonly prefix: string | readonly string[]; load(): Promise<ForeignReader> };
   readonly importer?: ImportSupport;
