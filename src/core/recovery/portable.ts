@@ -5,12 +5,14 @@ import type { Journal, Position } from '../ports/journal.js';
 import { featuresInUse, formatFor } from '../ports/store-features.js';
 import { State } from '../queue/state/message-table.js';
 import { BodyWriter, Losses } from '../records/body-writer.js';
+import { RecordType } from '../records/records.js';
 import { readCheckpoint, writeCheckpoint, type PartitionState } from './checkpoint.js';
 import { readOrDamage, setAsidePicked } from '../queue/state/damaged-bodies.js';
 import { Recovery } from './recovery.js';
 import { emptyState, recoveredState, type StoppedParts } from './stopped-state.js';
 import { Bodies } from './bodies.js';
 import { CheckpointDraft } from './checkpoint-draft.js';
+import { IMPORT_BEGUN } from './unfinished-import.js';
 import { requireExportable } from './whole-indexes.js';
 
 /**
@@ -101,7 +103,7 @@ export async function* exportStates(
   return stats;
 }
 
-/** Imports into an empty store, or rejects with `precondition`. The store is unusable until this resolves. */
+/** Imports into an empty store, or rejects with `precondition`. Nothing opens the store until this resolves. */
 export function importState(parts: StoppedParts, items: AsyncIterable<PortableItem>): Promise<PortableStats> {
   return importStates([parts], items, (whole) => [whole]);
 }
@@ -125,6 +127,9 @@ export async function importStates(
         else shares[i]?.bodies.setPlace(from, to);
       }),
   );
+  await writers[0]?.add(IMPORT_BEGUN, new Uint8Array(0));
+  await writers[0]?.flush();
+  placedEarly.clear();
   const stats = { messages: 0, events: 0, bodies: 0, bytes: 0 };
   const described: Uint8Array[] = [];
   const divided = (): readonly Share[] => {
@@ -159,10 +164,11 @@ export async function importStates(
   return stats;
 }
 
-/** Rejects with `precondition` when the journal holds anything. */
+/** Rejects with `precondition` when the journal holds anything but the bodies that an unfinished import has left. */
 export async function mustBeEmpty(journal: Journal): Promise<void> {
   let entries = (await journal.checkpoint()) === undefined ? 0 : 1;
-  if (entries === 0) await journal.replay(0, () => entries++);
+  if (entries === 0)
+    await journal.replay(0, (_position, [type]) => (entries += type === RecordType.relocate ? 0 : 1));
   if (entries > 0)
     throw new BrokerError('precondition', 'The store is not empty. Import into a new, empty store');
 }

@@ -19,6 +19,7 @@ import { DEFAULT_QUEUE_SETTINGS } from '../queue-types.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { MessageView, mintedId } from '../message-codec.js';
 import { StagedSlots } from './staged-slots.js';
+import { IMPORT_BEGUN, unfinishedImport } from './unfinished-import.js';
 import type {
   BatchEdit,
   EnqueueRecord,
@@ -343,6 +344,9 @@ export class Recovery implements RecordVisitor {
   /** Call after the last record. Updates the positions of moved bodies and drops empty message groups. `placeOf` moves further bodies. */
   finish(placeOf?: (position: number) => number | undefined): void {
     const { core, logs } = this.#parts;
+    // A store with channels has been served since, and has lost its checkpoint.
+    if (this.#moved.has(IMPORT_BEGUN) && core.queues.byId.size + logs.byId.size === 0)
+      throw unfinishedImport();
     if (this.#moved.size > 0) relocateBodies(core, logs, (position) => this.#placeOf(position));
     if (placeOf !== undefined) relocateBodies(core, logs, placeOf);
     this.#staged.dropAll();

@@ -276,6 +276,14 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
       );
       expect([name, code, error]).toEqual([name, 1, expect.stringMatching(says)]);
     }
+    const unfinished = /import into this store did not finish/;
+    expect(await polymq('store', 'verify', path('into-cut'))).toMatchObject({
+      code: 1,
+      error: expect.stringMatching(unfinished) as unknown,
+    });
+    await expect(start({ engine: 'disk', path: path('into-cut') })).rejects.toThrow(unfinished);
+    expect((await polymq('store', 'import', file, '--store-path', path('into-cut'))).code).toBe(0);
+    expect((await polymq('store', 'verify', path('into-cut'))).code).toBe(0);
     appendFileSync(path('cut'), whole.subarray(whole.length - 20));
     appendFileSync(path('cut'), 'x');
     expect((await polymq('store', 'import', path('cut'), '--store-path', path('long'))).error).toMatch(

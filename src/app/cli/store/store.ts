@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { SystemIds } from '../../../base/ids.js';
 import type { PortableStats } from '../../../core/recovery/portable.js';
+import { beginsImport, unfinishedImport } from '../../../core/recovery/unfinished-import.js';
 import { repairStore, verifyStore, type RepairStep, type StoreReport } from '../../../journal/disk/index.js';
 import { processUsingStore } from '../../../journal/disk/lock/lock.js';
 import { requireStoreFile } from '../../store/store-file.js';
@@ -68,9 +69,14 @@ async function carry(
 }
 
 async function verify(directory: string, terminal: Terminal): Promise<void> {
-  const report = await whileUnused(directory, () => verifyStore(directory));
+  let isUnfinished = false as boolean;
+  const report = await whileUnused(directory, () =>
+    verifyStore(directory, undefined, (_position, entry) => (isUnfinished ||= beginsImport(entry))),
+  );
   if (report.format === undefined)
     throw new CommandFailure(EXIT.failed, [`there is no store in ${directory}`]);
+  if (isUnfinished && report.checkpoints.length === 0)
+    throw new CommandFailure(EXIT.failed, [unfinishedImport().message]);
   terminal.out(linesOf(report));
   if (isWhole(report)) return;
   throw new CommandFailure(EXIT.failed, [

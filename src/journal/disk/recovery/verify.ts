@@ -7,7 +7,7 @@ import type { FileLayer } from '../files/file-layer.js';
 import { readFormat, type StoreFormat } from '../format.js';
 import { checkpointName } from '../layout.js';
 import { nodeFiles } from '../files/node-files.js';
-import { scanLog, type Damage, type LogScan } from './recovery.js';
+import { scanLog, type Damage, type LogScan, type Visit } from './recovery.js';
 import { findSegments, searchSegment, walkSegment, withSegmentBytes, type FoundSegment } from './scan.js';
 
 export interface CheckpointReport {
@@ -46,13 +46,17 @@ export interface StoreReport {
   readonly damages: readonly Damage[];
 }
 
-/** Reads all of a store and reports on it. Changes nothing. The store should not be in use meanwhile. */
-export async function verifyStore(directory: string, files: FileLayer = nodeFiles): Promise<StoreReport> {
+/** Reads all of a store and reports on it. Changes nothing. The store should not be in use meanwhile. `visit` sees the entries to replay. */
+export async function verifyStore(
+  directory: string,
+  files: FileLayer = nodeFiles,
+  visit: Visit = () => undefined,
+): Promise<StoreReport> {
   const format = await readFormat(files, directory);
   const checkpoints = await reportCheckpoints(files, directory);
   const segments = await findSegments(files, directory, format?.extentBytes ?? 1);
   const replayFrom = checkpoints.filter((checkpoint) => checkpoint.whole).at(-1)?.position ?? 0;
-  const scan = await scanLog(files, segments, replayFrom, () => undefined);
+  const scan = await scanLog(files, segments, replayFrom, visit);
   const old = new OldSegments(files, segments, { scan, replayFrom, extentBytes: format?.extentBytes ?? 1 });
   for (const segment of segments) await old.walk(segment);
   return {
