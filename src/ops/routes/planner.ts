@@ -17,10 +17,10 @@ import type { OpenTarget } from './local-target.js';
 import { placeName, tracedAs } from './message.js';
 import { writeNote } from './note.js';
 import type { RouteParts } from './parts.js';
-import { deadLetterQueueOf, routeLabel, type RouteRecord } from './records.js';
+import { deadLetterQueueOf, isDeadLetterQueue, routeLabel, type RouteRecord } from './records.js';
 import { asSideCopy } from '../../core/message.js';
 
-/** Dead-letter queues can be routed in a circle too. A message that has made this many hops is dropped. */
+/** Dead-letter queues can be routed in a circle too. A message that has made this many hops stays in its dead-letter queue. */
 const DEAD_LETTER_HOPS_MAX = 2 * HOPS_MAX;
 const REASON_CHARS_MAX = 500;
 
@@ -179,13 +179,15 @@ export class Planner {
 
   #stopLoop(taken: Taken): Step | undefined {
     if (taken.hops < HOPS_MAX) return undefined;
-    if (taken.hops < DEAD_LETTER_HOPS_MAX)
+    if (taken.hops < DEAD_LETTER_HOPS_MAX || !isDeadLetterQueue(taken.stored.channel))
       return this.deadLetter(
         taken,
         `The message has passed ${HOPS_MAX} routes, which is the limit. They probably form a loop.`,
       );
-    const reason = `${this.#label} found it in a loop of dead-letter queues`;
-    return { taken, result: { event: 'dropped', dropReason: 'loop', reason } };
+    throw new BrokerError(
+      'precondition',
+      `A message in '${taken.stored.channel}' has passed ${DEAD_LETTER_HOPS_MAX} routes, so dead-letter queues are routed in a circle. Pause the route, and receive or discard that message.`,
+    );
   }
 
   #move(given: Taken, target: OpenTarget): Step | Promise<Step> {

@@ -266,6 +266,21 @@ describe('a route', () => {
     ]);
   });
 
+  it('keeps a message that goes round dead-letter queues, and waits', async () => {
+    await create(['native-queue', { name: 'a' }], ['sqs-queue', { name: 'b' }]);
+    await create(
+      ['route', { name: 'first', from: 'a', to: 'sqs.b' }],
+      ['route', { name: 'one', from: 'routes.first.dead-letters', to: 'sqs.b' }],
+    );
+    await publish('a', '\0');
+    await poll(() => bodies('routes.one.dead-letters').catch(() => [])).toHaveLength(1);
+    await api().call('DELETE', pathOf('route', 'first'));
+    await create(['route', { name: 'first', from: 'routes.one.dead-letters', to: 'sqs.b' }]);
+    await poll(() => problemOf('first')).toMatch(/has passed 32 routes/);
+    await api().call('PATCH', pathOf('route', 'first'), { paused: true });
+    await poll(() => bodies('routes.one.dead-letters')).toEqual(['\0']);
+  });
+
   it('delivers what a deleted source has left, removes its internal subscription, and follows a new source', async () => {
     await create(['pubsub-topic', { name: 'top' }], ['route', { name: 'r', from: 'gcp.top', to: 'sqs.q' }]);
     expect((await api().topology()).nodes.filter(({ id }) => id.includes('polymq-route'))).toEqual([]);
