@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { withoutStacks } from './stacks.js';
 import { World } from './world.js';
-import { repeatAlone, sampled, seedOr } from '../support/harness/switches.js';
+import { repeatAlone, scaled, seedOr } from '../support/harness/switches.js';
 
 /** At scale 1, as many as the planted bugs need. */
-const SEEDS = sampled(2_000);
+const SEEDS = scaled(2_000);
 const FIRST_SEED = seedOr(1);
 
 /** Every second seed, so that two files share the work of two cores. */
