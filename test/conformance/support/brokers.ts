@@ -9,7 +9,12 @@ import { DESCRIPTORS } from '../../../src/app/serving/connectors.js';
 import { startPolymq, type RunningBroker, type StartOptions } from '../../../src/app/start.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.js';
-import { spawnBroker, type BrokerProcess, type ProcessOptions } from '../../support/broker/process.js';
+import {
+  spawnBroker,
+  UNOPTIMIZED,
+  type BrokerProcess,
+  type ProcessOptions,
+} from '../../support/broker/process.js';
 import type { Variables } from '../drivers/driver.js';
 import { DRIVERS } from '../drivers/index.js';
 
@@ -32,7 +37,7 @@ export const MAIN = join(import.meta.dirname, '../../../src/app/main.ts');
 
 /** `earlier` flags come before the import that loads the descriptors. */
 export function nodeFlags(earlier: readonly string[] = []): readonly string[] {
-  return ['--import', 'tsx', ...earlier, '--import', supportUrl('add-example.ts')];
+  return [...UNOPTIMIZED, '--import', 'tsx', ...earlier, '--import', supportUrl('add-example.ts')];
 }
 
 export function supportUrl(file: string): string {

@@ -85,6 +85,9 @@ export function loopbackEnvironment(folder: string): Readonly<Record<string, str
   };
 }
 
+/** Flags of node for a broker that has little load. Optimizing its code would take a third of its CPU time. */
+export const UNOPTIMIZED = ['--no-opt'];
+
 /** Listeners that `--all` leaves out, on free ports. */
 export const EVERY_LISTENER: Readonly<Record<string, string>> = {
   CONNECTORS_AMQP_MANAGEMENT_ENABLE: 'true',

@@ -3,7 +3,7 @@ import { vi } from 'vitest';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import type { ClusterStatus } from '../../../src/ops/cluster-status.js';
-import { spawnBroker, type BrokerProcess } from '../broker/process.js';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../broker/process.js';
 import { startServer, type ServerOptions } from '../broker/server.js';
 import { temporaryFolder } from '../harness/folder.js';
 import type { NatsServers } from './nats-server.js';
@@ -45,7 +45,7 @@ export class AmqpNodes {
       '--connectors-amqp10-enable',
       '--grpc-enable',
     ];
-    const node = await spawnBroker({ folder: this.#folder.path, args, environment });
+    const node = await spawnBroker({ folder: this.#folder.path, nodeFlags: UNOPTIMIZED, args, environment });
     this.#started.push(node);
     return node;
   }

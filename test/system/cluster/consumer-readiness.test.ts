@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { freePort } from '../../support/harness/free-port.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
 
 const PATIENTLY = { timeout: 60_000 };
 
@@ -24,6 +24,7 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
       onTestFinished(() => folder.remove());
       const node = await spawnBroker({
         folder: folder.path,
+        nodeFlags: UNOPTIMIZED,
         // With several partitions no node is a standby.
         line: partitions > 1 ? 'ready' : line,
         args: ['--rest-enable'],

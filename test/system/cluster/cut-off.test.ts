@@ -4,7 +4,7 @@ import { ServiceBusClient } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HeldCalls } from '../../../src/cluster/held-calls.js';
 import { emulatorConnectionString } from '../../support/clients/service-bus.js';
-import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
 import { startNatsNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
@@ -64,7 +64,7 @@ describe.skipIf(natsMissing !== undefined)('a node that has lost NATS', { timeou
         CONNECTORS_AWS_PORT: String(await freePort()),
       };
       const args = ['--connectors-aws-enable', '--connectors-kafka-enable'];
-      nodes.push(await spawnBroker({ folder: folder.path, line, args, environment }));
+      nodes.push(await spawnBroker({ folder: folder.path, nodeFlags: UNOPTIMIZED, line, args, environment }));
     };
     await start(3, 'ready');
     await start(3, 'ready');

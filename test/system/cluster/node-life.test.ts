@@ -8,7 +8,12 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { freePort } from '../../support/harness/free-port.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { programArguments, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import {
+  programArguments,
+  spawnBroker,
+  UNOPTIMIZED,
+  type BrokerProcess,
+} from '../../support/broker/process.js';
 
 const PATIENTLY = { timeout: 60_000 };
 const CREATE = 'Action=CreateQueue&QueueName=late';
@@ -59,6 +64,7 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
       // With several partitions, every node serves clients.
       const started = await spawnBroker({
         folder: folder.path,
+        nodeFlags: UNOPTIMIZED,
         line: partitions > 1 ? 'ready' : line,
         args,
         environment,

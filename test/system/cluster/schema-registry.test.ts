@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { record, registryAt } from '../../interop/kafka/schema-registry/registry-client.js';
 import { folderWith } from '../../support/broker/dev.js';
-import { spawnBroker } from '../../support/broker/process.js';
+import { spawnBroker, UNOPTIMIZED } from '../../support/broker/process.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 
 it.skipIf(natsMissing !== undefined)(
@@ -18,7 +18,7 @@ it.skipIf(natsMissing !== undefined)(
       CONNECTORS_KAFKA_SCHEMA_REGISTRY_PORT: '0',
     };
     const start = async () => {
-      const broker = await spawnBroker({ folder: folderWith({}), environment });
+      const broker = await spawnBroker({ folder: folderWith({}), nodeFlags: UNOPTIMIZED, environment });
       onTestFinished(async () => {
         await broker.kill();
       });

@@ -13,7 +13,7 @@ import { SystemClock } from '../../../src/base/clock.js';
 import { runProgram } from '../../../src/app/cli/program.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
 
 const SENDERS = 4;
 const QUEUE = 'orders';
@@ -139,6 +139,7 @@ describe.skipIf(natsMissing !== undefined)('nodes with one partition on three NA
   async function node(line: 'ready' | 'standby'): Promise<BrokerProcess> {
     const started = await spawnBroker({
       folder: folder.path,
+      nodeFlags: UNOPTIMIZED,
       line,
       args: [],
       environment: {
