@@ -1,6 +1,7 @@
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { builtModules } from './scripts/built-modules.js';
+import { memoryFolder } from './scripts/memory-folder.js';
 import { HEAVY, SLOW_CLIENTS, SLOW_UNITS } from './scripts/suite-files.js';
 
 /*
@@ -9,7 +10,7 @@ import { HEAVY, SLOW_CLIENTS, SLOW_UNITS } from './scripts/suite-files.js';
  */
 
 // eslint-disable-next-line no-restricted-syntax -- the test commands set these
-const { POLYMQ_TEST_BUILT, POLYMQ_TEST_CLUSTER, POLYMQ_TEST_STALLS } = process.env;
+const { POLYMQ_TEST_BUILT, POLYMQ_TEST_CLUSTER, POLYMQ_TEST_STALLS, TMPDIR = memoryFolder() } = process.env;
 
 const shared = {
   pool: 'forks',
@@ -29,6 +30,8 @@ const shared = {
     AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
     // Tests download nothing: `npm run test:setup` has filled npm's cache.
     npm_config_offline: 'true',
+    // If it names a file, each Node.js process parses all root certificates, which takes longer than the rest of its start.
+    NODE_EXTRA_CA_CERTS: '',
   },
 } as const;
 
@@ -50,8 +53,8 @@ const WITH_EXAMPLE = [
 const SERVERS = [
   'test/system/{browser,cluster,deploy,examples,nats,shells,store}/*.test.ts',
   'test/process/{cli,store}/*.test.ts',
-  'test/fault/{*,ledgers/*}.test.ts',
 ];
+const TUTORIAL = 'test/manual/tutorial.test.ts';
 const CLUSTER_FAULTS = 'test/fault/cluster/**/*.test.ts';
 
 /** Simulations allocate much that is soon garbage. */
@@ -80,9 +83,12 @@ const quick = { ...shared, testTimeout: 20_000, hookTimeout: 20_000, sequence: {
 // Hooks delete installed packages, which takes over a minute on a disk that other tests keep syncing.
 const real = { ...shared, testTimeout: 120_000, hookTimeout: 300_000, sequence: { groupOrder: 1 } };
 
+/** Temporary folders in memory spare these the waits for the disk. The journal's tests and the searches for lost messages keep them. */
+const inMemory = { ...real, env: { ...shared.env, ...(TMPDIR !== undefined && { TMPDIR }) } };
+
 /** These tests wait a third of their time and start few processes. Against a cluster, each has three nodes. */
 const clients = {
-  ...real,
+  ...inMemory,
   maxWorkers: POLYMQ_TEST_CLUSTER === undefined ? 3 : 2,
   sequence: { groupOrder: 2 },
   isolate: false,
@@ -123,28 +129,31 @@ export default defineConfig({
       },
       {
         name: 'system:conformance',
-        ...real,
+        ...inMemory,
         include: WITH_EXAMPLE,
         exclude: [CORE_CONFORMANCE],
         isolate: false,
       },
       { name: 'system:explorer', ...real, include: ['test/explorer/**/*.test.ts'] },
       { name: 'system:compare', ...real, include: ['test/compare/**/*.test.ts'] },
-      { name: 'system:rights', ...real, include: ['test/rights/**/*.test.ts'] },
-      { name: 'system:mocked', ...real, include: [MOCKED] },
+      {
+        name: 'system:disk',
+        ...real,
+        include: ['test/fault/**/*.test.ts', TUTORIAL],
+        exclude: [ALONE, MOCKED, CLUSTER_FAULTS, ...HEAVY],
+        isolate: false,
+      },
+      { name: 'system:rights', ...inMemory, include: ['test/rights/**/*.test.ts'] },
+      { name: 'system:mocked', ...inMemory, include: [MOCKED] },
       {
         name: 'system:process',
-        ...real,
-        include: [
-          'test/{fault,fuzz,install,process,system}/**/*.test.ts',
-          'test/manual/tutorial.test.ts',
-          ALONE,
-        ],
-        exclude: [FOREIGN_CLIENTS, CLUSTER_FAULTS, MOCKED, ...WITH_EXAMPLE, ...SERVERS, ...HEAVY],
+        ...inMemory,
+        include: ['test/{fuzz,install,process,system}/**/*.test.ts', ALONE],
+        exclude: [FOREIGN_CLIENTS, MOCKED, ...WITH_EXAMPLE, ...SERVERS, ...HEAVY],
       },
       {
         name: 'system:servers',
-        ...real,
+        ...inMemory,
         include: SERVERS,
         exclude: [MOCKED, ...WITH_EXAMPLE, ...HEAVY],
         isolate: false,
