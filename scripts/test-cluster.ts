@@ -15,23 +15,24 @@ const args = process.argv.slice(2);
 const partitions = args.find((arg) => arg.startsWith('--partitions='))?.split('=')[1];
 const given = args.filter((arg) => !/^--(short$|sample$|balanced$|partitions=)/.test(arg));
 
-async function run(balanced: boolean, vitestArgs: readonly string[]): Promise<Counts> {
-  const nats = await startNats({ servers: 3 });
+buildForTests();
+const nats = await startNats({ servers: 3 });
+
+function run(balanced: boolean, vitestArgs: readonly string[]): Promise<Counts> {
   const cluster: TestCluster = {
     url: nats.url,
     balanced,
     partitions: partitions === undefined ? undefined : Number(partitions),
   };
-  try {
-    return await runVitest(vitestArgs, { env: { POLYMQ_TEST_CLUSTER: JSON.stringify(cluster) } });
-  } finally {
-    await nats.stop();
-  }
+  return runVitest(vitestArgs, { env: { POLYMQ_TEST_CLUSTER: JSON.stringify(cluster) } });
 }
 
-buildForTests();
 const selection = args.includes('--sample') ? SAMPLE_RUN : SHORT_RUN;
 const balancedSelection = args.includes('--sample') ? SAMPLE_BALANCED_RUN : SHORT_BALANCED_RUN;
-if (args.includes('--short') || args.includes('--sample'))
-  report([await run(false, [...selection, ...given]), await run(true, [...balancedSelection, ...given])]);
-else report([await run(args.includes('--balanced'), [...CLIENT_PROJECTS, ...given])]);
+try {
+  if (args.includes('--short') || args.includes('--sample'))
+    report([await run(false, [...selection, ...given]), await run(true, [...balancedSelection, ...given])]);
+  else report([await run(args.includes('--balanced'), [...CLIENT_PROJECTS, ...given])]);
+} finally {
+  await nats.stop();
+}
