@@ -49,8 +49,9 @@ function installPythonSdk(sdk: PythonSdk): boolean {
   if (pythonWithSdk(sdk) !== undefined) return true;
   const { folder, python, requirements, installed } = sdk;
   if (!run(program('python3'), ['-m', 'venv', '--clear', folder])) return false;
-  if (!run(python, ['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', '-r', requirements]))
-    return false;
+  // Python compiles a module at its first import, and the tests import few of them.
+  const options = ['--quiet', '--disable-pip-version-check', '--no-compile'];
+  if (!run(python, ['-m', 'pip', 'install', ...options, '-r', requirements])) return false;
   copyFileSync(requirements, installed);
   return true;
 }
