@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import type { Reporter, TestModule } from 'vitest/node';
 import type { Counts } from './counts.js';
 
-const SLOWEST_FILES = Number(process.env['POLYMQ_TEST_SLOWEST'] ?? 5);
+const SLOWEST_FILES = Number(process.env['POLYMQ_TEST_SLOWEST'] ?? 15);
 const PROGRESS_EVERY_MS = 15_000;
 const REASON_LENGTH_MAX = 300;
 

@@ -4,12 +4,20 @@ export interface Counts {
   skipped: number;
 }
 
+export function sum(results: readonly Counts[]): Counts {
+  const total = (name: keyof Counts): number => results.reduce((all, counts) => all + counts[name], 0);
+  return { passed: total('passed'), failed: total('failed'), skipped: total('skipped') };
+}
+
+export function formatCounts({ passed, failed, skipped }: Counts): string {
+  return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
+}
+
 /** Prints the line with which every test command ends, and which .ci/run reads, and sets the exit code. */
 export function report(results: readonly Counts[]): void {
-  const total = (name: keyof Counts): number => results.reduce((sum, counts) => sum + counts[name], 0);
-  const skipped = total('skipped') > 0 ? `, ${total('skipped')} skipped` : '';
-  console.log(`${total('passed')} passed, ${total('failed')} failed${skipped}`);
-  process.exitCode = total('failed') > 0 ? 1 : 0;
+  const counts = sum(results);
+  console.log(formatCounts(counts));
+  process.exitCode = counts.failed > 0 ? 1 : 0;
 }
 
 /** The counts in a line that `report` has printed. */

@@ -1,16 +1,21 @@
 // `npm run test:extended [-- PART [filters]]`: runs what is too slow for CI. It needs `npm run test:setup -- --extended`.
 import { spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { RELEASE_BEFORE_FINALIZE } from './build-release.js';
 import { root } from './compile.js';
-import { parseCounts, report, type Counts } from './counts.js';
+import { formatCounts, parseCounts, report, sum, type Counts } from './counts.js';
 import { buildForTests, runVitest } from './vitest.js';
 
 /** How a test takes its size from POLYMQ_TEST_SCALE, itself or through a helper. */
 const SCALES = /\b(scaled|sampled|simulationOfSeeds)\(|\/budget\.js'/;
+/** These have no real clients or processes, and need only one core. */
+const SIMULATED = /^(src|test.(property|simulation))\b/;
+const SCALE = { POLYMQ_TEST_SCALE: process.env['POLYMQ_TEST_SCALE'] ?? '1' };
+const NEW_SEEDS_MINUTES = 5;
 
 function randomizedFiles(): string[] {
   return ['src', 'test']
@@ -33,33 +38,88 @@ async function runScript(script: string, args: readonly string[]): Promise<Count
   return parseCounts(lastLine) ?? { passed: 0, failed: 1, skipped: 0 };
 }
 
+function runScaled(isSimulated: boolean, filters: readonly string[]): Promise<Counts> {
+  const files = randomizedFiles().filter((path) => SIMULATED.test(path) === isSimulated);
+  const workers = isSimulated ? ['--maxWorkers=1'] : [];
+  return runVitest([...workers, ...(filters.length > 0 ? filters : files)], { env: SCALE });
+}
+
+function compare(protocol: string, seed: string): Promise<Counts> {
+  return runScript('../test/compare/run.ts', [protocol, '--seed', seed, '--scripts', '30']);
+}
+
+function runSeeded(files: readonly string[], seed: string): Promise<Counts> {
+  return runVitest(files, { env: { POLYMQ_TEST_SEED: seed, POLYMQ_TEST_SCALE: '0.1' } });
+}
+
+/** Each takes about a minute or less. */
+const SEARCHES: Readonly<Record<string, (seed: string) => Promise<Counts>>> = {
+  explorer: (seed) => runScript('../test/explorer/run.ts', ['--seed', seed, '--minutes', '1']),
+  simulations: (seed) => runSeeded(['simulation/seeds-', 'partitioned/seeds', 'partitioned/amqp/'], seed),
+  amqp: (seed) => compare('amqp', seed),
+  mqtt: (seed) => compare('mqtt', seed),
+  kafka: (seed) => compare('kafka', seed),
+  'kills and parsers': (seed) => runSeeded(['test/fault/kill', 'test/fuzz/parsers'], seed),
+};
+
+/** The searches take turns, each with a random seed. None begins after the time is up. */
+async function tryNewSeeds([minutes = String(NEW_SEEDS_MINUTES)]: readonly string[]): Promise<Counts> {
+  if (!(Number(minutes) > 0)) refuse('Usage: npm run test:extended -- new-seeds [MINUTES]');
+  const endsAt = performance.now() + Number(minutes) * 60_000;
+  const searches = Object.entries(SEARCHES);
+  const results: Counts[] = [];
+  do {
+    const [name, search] = searches[results.length % searches.length]!;
+    const seed = String(randomInt(2 ** 30));
+    console.log(`Searching from seed ${seed}: ${name}`);
+    results.push(await search(seed));
+  } while (performance.now() < endsAt);
+  return sum(results);
+}
+
+function refuse(usage: string): never {
+  console.error(usage);
+  process.exit(2);
+}
+
+/** In the order in which they run. The upgrades come first, so that a run that is stopped has their result. */
 const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts>>> = {
-  programs: (args) => runScript('test.ts', ['extended', ...args]),
-  seeds: (args) =>
-    runVitest(args.length > 0 ? args : randomizedFiles(), {
-      env: { POLYMQ_TEST_SCALE: process.env['POLYMQ_TEST_SCALE'] ?? '1' },
-    }),
-  manual: (pages) => runVitest(['--project=manual:pages'], { env: { POLYMQ_TEST_PAGES: pages.join(' ') } }),
-  examples: (args) => runScript('test-examples.ts', args),
-  azure: (args) => runScript('../test/system/clients/service-bus/vendor/run.ts', ['go', ...args]),
-  cluster: (args) => runScript('test-cluster.ts', ['--short', ...args]),
   upgrade: (args) => runScript('test-upgrade.ts', args),
   finalize: (args) =>
     runScript('test-upgrade.ts', ['--from', RELEASE_BEFORE_FINALIZE, '--partitions', '4', ...args]),
+  programs: (args) => runScript('test.ts', ['extended', ...args]),
+  seeds: (args) => runScaled(false, args),
+  cluster: (args) => runScript('test-cluster.ts', ['--short', ...args]),
   'newest-node': (args) => runScript('test-nodes.ts', ['--newest', ...args]),
   arm64: (args) => runScript('test-arm64.ts', args),
+  azure: (args) => runScript('../test/system/clients/service-bus/vendor/run.ts', ['go', ...args]),
+  simulations: (args) => runScaled(true, args),
+  manual: (pages) => runVitest(['--project=manual:pages'], { env: { POLYMQ_TEST_PAGES: pages.join(' ') } }),
+  examples: (args) => runScript('test-examples.ts', args),
+  'new-seeds': tryNewSeeds,
 };
+/** These run one test at a time, so the simulations go on beside them on the second core. */
+const BESIDE_SIMULATIONS = ['manual', 'examples'];
 
 const [chosen, ...args] = process.argv.slice(2);
 const parts = Object.entries(PARTS).filter(([name]) => chosen === undefined || name === chosen);
-if (parts.length === 0) {
-  console.error(`Usage: npm run test:extended -- [${Object.keys(PARTS).join('|')}] [filters]`);
-  process.exit(2);
-}
+if (parts.length === 0) refuse(`Usage: npm run test:extended -- [${Object.keys(PARTS).join('|')}] [filters]`);
 buildForTests();
 const results: Counts[] = [];
+const summary: string[] = [];
+const secondsSince = (ms: number): string => ((performance.now() - ms) / 1000).toFixed(0);
+let simulations: Promise<void> | undefined;
 for (const [name, run] of parts) {
-  console.log(`== ${name}`);
-  results.push(await run(args));
+  if (!BESIDE_SIMULATIONS.includes(name)) await simulations;
+  console.log(`== ${name} (after ${secondsSince(0)} s)`);
+  const startedAt = performance.now();
+  const finished = run(args).then((counts) => {
+    results.push(counts);
+    summary.push(`${name.padEnd(12)} ${secondsSince(startedAt).padStart(5)} s (${formatCounts(counts)})`);
+  });
+  if (name === 'simulations') simulations = finished;
+  else await finished;
 }
+await simulations;
+console.log([`== ${secondsSince(0)} s in all`, ...summary].join('\n'));
 report(results);
