@@ -36,6 +36,8 @@ const NODE_FEATURES = [
   'admin.typed-publish',
   'aws-admin-publish',
   'outbox.search',
+  // It routes a dead letter again whose target was deleted on its way.
+  'outbox.routing',
 ] as const;
 
 export type NodeFeature = (typeof NODE_FEATURES)[number];
@@ -55,6 +57,16 @@ export function announces({ about }: Member, feature: string): boolean {
   return String(about?.['features'] ?? '')
     .split(' ')
     .includes(feature);
+}
+
+/** A node whose first heartbeat has not arrived does not count. */
+export function isOnAllNodes(
+  coordinator: Pick<Coordinator, 'self' | 'members'>,
+  feature: NodeFeature,
+): boolean {
+  return coordinator
+    .members()
+    .every((one) => one.id === coordinator.self.id || one.about === undefined || announces(one, feature));
 }
 
 /** Whether the member lacks any feature of this version. False until its first heartbeat has arrived. */

@@ -15,6 +15,7 @@ import type { StorageQuotas } from '../core/storage-quotas/storage-quotas.js';
 import { Catalog, knownBy } from './catalog/catalog.js';
 import { CatalogAccess } from './catalog/catalog-access.js';
 import { HeldNames } from './catalog/held-names.js';
+import { isOnAllNodes } from './features.js';
 import type { Bus, Coordinator, MemberAbout } from './contract.js';
 import { ClusterBroker, type OwnPartitions } from './facade/cluster-broker.js';
 import { ClusterPlacement } from './facade/cluster-placement.js';
@@ -152,6 +153,7 @@ export class ClusterNode {
       extensions,
       live: this.#live.service,
       messageClock: parts.clock,
+      placement: () => this.placement,
     });
     const { holdings, consumers } = this.broker;
     this.#reclaims = new Reclaims({ ...shared, links, routes, holdings, consumers });
@@ -376,6 +378,7 @@ export class ClusterNode {
       hasLostData: (this.#parts.generationOf?.(partition) ?? 0) > 0,
       ...knownBy(access.catalog),
       isBeingDeleted: (name) => this.#heldNames.ended(name) !== undefined,
+      routesAgain: () => isOnAllNodes(this.#parts.coordinator, 'outbox.routing'),
       isStale: () => !access.isCurrent,
       deliver: (target, batch) => this.#routes.run(target, (one) => one.acceptOutboxMessages(batch)),
       createOnController: async (queues) => {

@@ -124,7 +124,7 @@ export interface Broker {
 
   // Registry and names ---------------------------------------------------------------------------------------
   readonly registry: RegistryView;
-  /** Applies all changes atomically. Resolves when durable, with each put's version and 0 for others. */
+  /** Applies all changes atomically. Resolves when durable, with each put's version, the count of a deletion that `isCounted`, and 0 for others. */
   change(changes: readonly Change[]): Promise<readonly number[]>;
   /** The names of all queues or logs, unsorted. Channels may be created and deleted during the iteration. */
   channelNames(kind: 'queue' | 'log'): Iterable<ChannelName>;

@@ -19,7 +19,20 @@ export interface DeadLetterCopy {
   readonly refusable?: true;
   /** Set by the core while events are observed. */
   readonly provenance?: Provenance | undefined;
+  /** Set by the core in a cluster, for the case that the channel is gone when the copy arrives. */
+  readonly routing?: Routing | undefined;
+  /** Set by the core on a copy for a channel whose deletion is being written. It matters only if that write fails. */
+  readonly isSpare?: true;
 }
+
+/** A dead letter's route, and all channels to which that has sent it. */
+export interface Routing {
+  readonly route: string;
+  readonly channels: readonly ChannelName[];
+}
+
+/** Whether a target is to be treated as deleted, although the router may still know it. */
+export type IsGone = (target: Pick<DeadLetterCopy, 'channel' | 'toLog'>) => boolean;
 
 export interface DeadLetter {
   readonly message: StoredMessage;
@@ -36,7 +49,9 @@ export interface DeadLetter {
 
 /** Synchronously resolves `rest` of a route `scheme:rest`. Returning no copies drops the message. */
 export interface DeadLetterRouter {
-  (rest: string, letter: DeadLetter): readonly DeadLetterCopy[];
+  (rest: string, letter: DeadLetter, isGone?: IsGone): readonly DeadLetterCopy[];
+  /** The present targets of a copy that it has returned earlier. Only a router that chooses among targets has it. */
+  readonly again?: (rest: string, copy: StoredMessage, isGone: IsGone) => readonly DeadLetterCopy[];
   /** Asked when a message of a group expires before other ready ones, in a queue with this route. True expires those too. It must not throw. */
   readonly expiresGroup?: (rest: string) => boolean;
 }

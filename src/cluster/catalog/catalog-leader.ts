@@ -142,7 +142,7 @@ export class CatalogLeader {
       let next = 0;
       return translated.map((change, i) => {
         const version = change === undefined ? 0 : (versions[next++] ?? 0);
-        return changes[i]?.do === 'put' ? version : 0;
+        return changes[i]?.do === 'put' || change?.do === 'delete-queue' ? version : 0;
       });
     } finally {
       translation.end();

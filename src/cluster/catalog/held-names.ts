@@ -56,7 +56,11 @@ export class HeldNames {
   async take(names: readonly string[]): Promise<DeletionHold> {
     const key = this.#parts.ids.uuid();
     await this.#parts.access.change([{ do: 'put', kind: HOLD_KIND, key, value: names }]);
-    return { end: { do: 'remove', kind: HOLD_KIND, key, expected: 1 }, release: () => this.#release(key) };
+    return {
+      end: { do: 'remove', kind: HOLD_KIND, key, expected: 1 },
+      isHeld: () => this.#byKey.has(key),
+      release: () => this.#release(key),
+    };
   }
 
   close(): void {

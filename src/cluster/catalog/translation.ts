@@ -79,7 +79,7 @@ export class Translation {
     if (change.do === 'delete-queue' && change.ifEmpty === true)
       throw new BrokerError(
         'precondition',
-        `Cannot delete queue '${change.channel}' with if-empty: it is on another partition, where emptiness cannot be checked atomically`,
+        `Cannot delete queue '${change.channel}' with if-empty: it is on another partition, where that cannot be checked until the cluster is finalized`,
       );
     const place = { kind: RECORD_KINDS[kind], key: name };
     if (change.do === 'delete-queue' || change.do === 'delete-log') {

@@ -7,6 +7,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { LiveTraffic } from '../../core/live/types.js';
 import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage, Translator } from '../../core/message.js';
+import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { DeadLetterRouter } from '../../core/dead-letter-types.js';
 import type { QueueStats } from '../../core/queue-stats-types.js';
@@ -25,6 +26,7 @@ import { clusterBatches } from './cluster-batches.js';
 import { commitInPartition } from './cluster-commits.js';
 import { Counts } from './counts.js';
 import { Dispatcher, type Scope } from './dispatcher.js';
+import { deleteInPhases, dependsOnMessages } from './phased-deletion.js';
 import type { Call, Routes } from './route.js';
 import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 import type { OwnBroker } from '../../core/own-broker.js';
@@ -51,6 +53,8 @@ export interface ClusterBrokerParts {
   readonly clock: Clock;
   /** The clock for the deadlines of messages and locks. */
   readonly messageClock: Clock;
+  /** A function, because the placement needs the broker. */
+  readonly placement: () => { readonly isSpread: boolean; readonly holds: DeletionHolds };
 }
 
 /**
@@ -284,7 +288,9 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
 
   change(changes: readonly Change[]): Promise<readonly number[]> {
     if (this.#isStopping) return Promise.reject(draining());
-    return this.#access.change(changes);
+    const { isSpread, holds } = this.#parts.placement();
+    if (!isSpread || !changes.some(dependsOnMessages)) return this.#access.change(changes);
+    return deleteInPhases({ access: this.#access, broker: this, holds }, changes);
   }
 
   resolve(name: ChannelName): ChannelName {

@@ -5,7 +5,7 @@ import type { Placement } from '../../core/ports/placement.js';
 import { jsonOf } from '../catalog/frames.js';
 import type { HeldNames } from '../catalog/held-names.js';
 import type { Coordinator } from '../contract.js';
-import { announces, type NodeFeature } from '../features.js';
+import { isOnAllNodes, type NodeFeature } from '../features.js';
 import type { OwnPartitions } from './cluster-broker.js';
 
 const SERVICE: NodeFeature = 'outbox.search';
@@ -29,6 +29,7 @@ export function clusterHolds(
   // The placement serves a call only with a current catalog, so this node knows the caller's hold.
   const searchHere = async ({ partition, channels }: Search): Promise<boolean> => {
     const led = own.get(partition);
+    await led?.broker.flush();
     await Promise.all(channels.flatMap((channel) => led?.broker.pendingDeadLetters(channel) ?? []));
     const found = await Promise.all(
       channels.flatMap((channel) => led?.broker.hasOutboxMessageFor(channel) ?? []),
@@ -41,20 +42,22 @@ export function clusterHolds(
     const answer = await placement.call(SERVICE, { partition }, Buffer.from(JSON.stringify(question)));
     return answer === 'here' ? searchHere(question) : answer[0] === 1;
   };
+  const searchAll = async (some: readonly number[], channels: readonly ChannelName[]): Promise<boolean> => {
+    // An older node cannot be asked, and deletions must keep working during an upgrade.
+    if (!isOnAllNodes(coordinator, SERVICE)) return false;
+    return (await Promise.all(some.map((partition) => search({ partition, channels })))).includes(true);
+  };
   placement.serve(SERVICE, {
     call: async (body) => Uint8Array.of(Number(await searchHere(jsonOf(body) as Search))),
   });
   return {
     take: (names) => heldNames.take(names),
     ended: (name) => heldNames.ended(name),
-    async hasMessagesOnTheirWay(channels) {
-      // An older node cannot be asked, and deletions must keep working during an upgrade.
-      const others = coordinator
-        .members()
-        .filter(({ id, about }) => id !== coordinator.self.id && about !== undefined);
-      if (!others.every((member) => announces(member, SERVICE))) return false;
-      const searches = Array.from({ length: partitions }, (_, partition) => search({ partition, channels }));
-      return (await Promise.all(searches)).includes(true);
-    },
+    finishWrites: (some) => searchAll(some, []),
+    hasMessagesOnTheirWay: (channels) =>
+      searchAll(
+        Array.from({ length: partitions }, (_, partition) => partition),
+        channels,
+      ),
   };
 }

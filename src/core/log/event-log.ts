@@ -65,6 +65,11 @@ export class EventLog extends MeteredChannel {
     return this.batches?.end ?? this.committed + 1;
   }
 
+  /** False also while its first event is being written. */
+  get isEmpty(): boolean {
+    return this.pages.length === 0 && this.index.size === 0;
+  }
+
   /** The sequence that readers see for a key. */
   sequenceOfKey(key: number): number {
     return this.batches === undefined ? key : key + 1;

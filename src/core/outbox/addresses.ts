@@ -1,5 +1,6 @@
 import { channelName, type ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
+import type { DeadLetterCopy } from '../dead-letter-types.js';
 import { BrokerError } from '../errors.js';
 import type { LogService } from '../log/log-service.js';
 import type { OutgoingMessage } from '../message.js';
@@ -57,6 +58,10 @@ export class Addresses implements OutboxPort {
 
   isBeingDeleted(name: ChannelName): boolean {
     return this.#peerPartitions.isBeingDeleted?.(this.#peerPartitions.resolve(name)) === true;
+  }
+
+  routesAgain(): boolean {
+    return this.#peerPartitions.routesAgain?.() !== false;
   }
 
   isStale(): boolean {
@@ -208,6 +213,14 @@ export class Addresses implements OutboxPort {
     const real = this.#peerPartitions.resolve(queue);
     const place = this.#peerPartitions.queueAt(real);
     return place === undefined ? undefined : { ...this.#address(real, place.partition), createMissing: true };
+  }
+
+  forDeadLetter({ channel, toLog }: DeadLetterCopy): Address | undefined {
+    if (toLog !== true) return this.afterDeletion(channel) ?? this.forMove(channel, true);
+    const { partition } = this.#peerPartitions;
+    const mustWait = this.isBeingDeleted(channel) || this.#outboxes.hasOutboxMessagesFor(partition);
+    const real = this.#peerPartitions.resolve(channel);
+    return this.forEvent(channel) ?? (mustWait ? { ...this.#address(real, partition), toLog } : undefined);
   }
 
   forCopies(queue: ChannelName, refusable: boolean): Address | undefined {

@@ -39,6 +39,8 @@ export interface Incoming {
   readonly content: Uint8Array;
   /** The outbox to forward it through, or undefined if its channel is on this partition. */
   readonly onward: Address | undefined;
+  /** The new targets of a dead letter whose channel is gone. */
+  readonly instead?: readonly DeadLetterCopy[];
 }
 
 /** What one outbox message added to the entry. */
@@ -92,7 +94,7 @@ export class IntakeEntry {
     for (const written of this.#written.reverse()) written.lose(error);
   }
 
-  #take({ envelope, at, content, onward }: Incoming): void {
+  #take({ envelope, at, content, onward, instead: rerouted }: Incoming): void {
     const { core, queues, addresses } = this.#parts;
     const view = new MessageView(content, core.translators);
     const message: EncodedMessage = {
@@ -102,7 +104,13 @@ export class IntakeEntry {
       encoded: content,
       provenance: envelope.provenance,
     };
-    if (onward !== undefined) {
+    if (rerouted !== undefined) {
+      const { reRoutedFrom = '', provenance, priority } = envelope;
+      this.#deadLetter(
+        view,
+        rerouted.map((copy) => ({ ...copy, reRoutedFrom, provenance, priority })),
+      );
+    } else if (onward !== undefined) {
       this.#store(onward.outbox, addresses.enter(onward, envelope, at), message);
     } else if (envelope.toLog === true) {
       this.#appendEvent(message);
@@ -181,9 +189,10 @@ export class IntakeEntry {
         priority: message.priority,
         reRoutedFrom: copy.reRoutedFrom,
         provenance: copy.provenance,
+        routing: copy.routing,
       };
       const toLog = copy.toLog === true;
-      const address = toLog ? addresses.forEvent(copy.channel) : addresses.forMove(copy.channel, true);
+      const address = addresses.forDeadLetter(copy);
       if (address !== undefined) this.#store(address.outbox, addresses.enter(address, handling, at), message);
       else if (toLog) this.#appendEvent(message);
       else this.#enqueue(queues.channels.forEnqueue(copy.channel, false), message, { handling, at, view });

@@ -87,7 +87,7 @@ export class Intake {
   #candidates(incoming: readonly Incoming[]): Candidate[] {
     const { core, queues } = this.#parts;
     return incoming
-      .filter(({ onward, envelope }) => onward === undefined && envelope.toLog !== true)
+      .filter(({ onward, instead, envelope }) => (onward ?? instead) === undefined && envelope.toLog !== true)
       .flatMap(({ number, envelope: { to, sender }, content }) => {
         const queue = queues.channels.find(to) ?? core.queues.directory.groupedQueueOf(to)?.base;
         const { bodyBytes } = new MessageView(content, core.translators);
@@ -96,7 +96,7 @@ export class Intake {
   }
 
   #missing(outboxMessages: readonly Opened[]): ChannelName[] {
-    const wanted = outboxMessages.filter(({ envelope }) => envelope.createMissing === true);
+    const wanted = outboxMessages.filter(({ envelope }) => createsItsQueue(envelope));
     const names = new Set(wanted.map(({ envelope }) => this.#peerPartitions.resolve(envelope.to)));
     return [...names].filter((name) => this.#peerPartitions.queueAt(name) === undefined);
   }
@@ -109,8 +109,11 @@ export class Intake {
     const { toLog, incarnation, createMissing } = envelope;
     const partition = this.#partitionOf(envelope);
     if (partition === undefined) {
-      const { core } = this.#parts;
+      const { core, queues } = this.#parts;
       const message = new MessageView(outboxMessage.content, core.translators);
+      const instead = envelope.routing && queues.deadLetters.routeAgain(message, envelope.routing);
+      if (instead !== undefined && instead.length > 0)
+        return { ...outboxMessage, onward: undefined, instead };
       core.events.countDrops('deleted', 1);
       const enqueue = isReporting(core) ? reportReceived(core, to, message, envelope) : undefined;
       if (enqueue !== undefined)
@@ -130,9 +133,10 @@ export class Intake {
     return { ...outboxMessage, envelope, onward: undefined };
   }
 
-  #partitionOf({ to, toLog, incarnation, createMissing }: Envelope): number | undefined {
+  #partitionOf(envelope: Envelope): number | undefined {
+    const { to, toLog, incarnation } = envelope;
     const place = toLog === true ? this.#peerPartitions.logAt(to) : this.#peerPartitions.queueAt(to);
-    if (place === undefined) return createMissing === true ? CONTROLLER : undefined;
+    if (place === undefined) return createsItsQueue(envelope) ? CONTROLLER : undefined;
     return incarnation === undefined || incarnation === place.incarnation ? place.partition : undefined;
   }
 
@@ -164,6 +168,10 @@ export class Intake {
       highWaterMarks.cursors.set(highWaterMark.source, highWaterMark.after);
     });
   }
+}
+
+function createsItsQueue({ createMissing, routing }: Envelope): boolean {
+  return createMissing === true && routing === undefined;
 }
 
 const NOTHING = (): void => undefined;

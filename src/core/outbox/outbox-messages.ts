@@ -52,6 +52,7 @@ export function sealed({ to, toLog, incarnation, createMissing }: Address, handl
     deliveries: deliveries === 0 ? undefined : deliveries,
     refusable,
     provenance,
+    routing: handling.routing,
   };
   return JSON.stringify(envelope);
 }

@@ -1,4 +1,5 @@
 import type { ChannelName } from '../channel-name.js';
+import type { DeletionHolds } from './deletion-holds.js';
 import type { PartitionRecords, PartitionStore } from './partition-state.js';
 import { CONTROLLER } from './peer-partitions.js';
 
@@ -46,6 +47,8 @@ export interface Placement {
   /** Whether the partitions work without the controller, as they do once a cluster is finalized (ADR-0087). `watch` reports the change. */
   readonly isSpread: boolean;
   readonly state: PartitionRecords;
+  /** Absent on a single node, where no message is on its way for long. */
+  readonly holds?: Pick<DeletionHolds, 'hasMessagesOnTheirWay'>;
   /** Where the broker's own work on a source runs: at the source if `isSpread`, and otherwise on the controller (ADR-0085). */
   workTarget(source: RoutingTarget): RoutingTarget;
   /** Where that work stores its progress. Undefined: in the registry. */

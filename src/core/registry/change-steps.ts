@@ -9,9 +9,9 @@ import { ChannelKind, RecordType, writeOpenChannel } from '../records/records.js
 import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../queue-types.js';
-import { versionConflict } from './conflicts.js';
+import { notIdle, versionConflict } from './conflicts.js';
 import type { RegistryStore } from './registry-store.js';
-import type { Change } from './types.js';
+import type { Change, Deletion } from './types.js';
 import { isEmpty } from '../queue/state/bounds.js';
 
 /** Largest registry value, as JSON. */
@@ -87,17 +87,26 @@ export class ChangeSteps {
         this.#checkAlias(change);
         return;
       case 'delete-queue':
-        if (change.ifEmpty === true) this.#checkEmpty(change.channel);
-        return;
       case 'delete-log':
+        this.#checkCondition(change);
+        return;
       case 'remove-alias':
     }
   }
 
   /** Later sends are journaled after the deletion and fail with `not-found`, so they need no check. */
-  #checkEmpty(name: ChannelName): void {
-    const groupedQueue = this.#parts.queues.channels.find(name)?.groupedQueue;
-    if (!isEmpty(groupedQueue)) throw new BrokerError('precondition', `Queue '${name}' is not empty`);
+  #checkCondition(deletion: Deletion): void {
+    const { channel, ifEmpty } = deletion;
+    if (deletion.do === 'delete-log') {
+      if (ifEmpty === true && this.#parts.logs.find(channel)?.isEmpty === false)
+        throw new BrokerError('precondition', `Log '${channel}' is not empty`);
+      return;
+    }
+    const groupedQueue = this.#parts.queues.channels.find(channel)?.groupedQueue;
+    if (groupedQueue === undefined) return;
+    if (ifEmpty === true && !isEmpty(groupedQueue))
+      throw new BrokerError('precondition', `Queue '${channel}' is not empty`);
+    if (groupedQueue.nextSequence - 1 > (deletion.ifLastSequence ?? Infinity)) throw notIdle(channel);
   }
 
   #checkNew(name: ChannelName, ifMissing: boolean, found: unknown): void {
@@ -164,7 +173,7 @@ export class ChangeSteps {
       case 'update-queue':
         return this.#updateQueue(this.#groupedQueue(change.channel), change.settings);
       case 'delete-queue':
-        return this.#deleteQueue(change.channel, change.ifEmpty === true);
+        return this.#deleteQueue(change.channel, change.isCounted === true);
       case 'create-log':
         return this.#createLog(change.channel, {
           ...DEFAULT_LOG_SETTINGS,
@@ -284,14 +293,15 @@ export class ChangeSteps {
     };
   }
 
-  #deleteQueue(name: ChannelName, ifEmpty: boolean): Step {
+  #deleteQueue(name: ChannelName, isCounted: boolean): Step {
     const queue = this.#parts.queues.channels.find(name);
     if (queue === undefined || queue.isGroup) return { version: 0 };
     const { groupedQueue } = queue;
     const { beingDeleted } = this.#parts.queues.channels;
-    if (ifEmpty) beingDeleted.add(queue.name);
+    beingDeleted.add(queue.name);
     return {
-      version: 0,
+      // What is being written is stored, and confirmed, before the deletion.
+      version: isCounted ? groupedQueue.ready + queue.arriving : 0,
       write: (w) => {
         if (!groupedQueue.settings.durable) return;
         w.u8(RecordType.deleteChannel);
@@ -327,6 +337,8 @@ export class ChangeSteps {
   #deleteLog(name: ChannelName): Step {
     const log = this.#parts.logs.find(name);
     if (log === undefined) return { version: 0 };
+    const { beingDeleted } = this.#parts.queues.channels;
+    beingDeleted.add(log.name);
     return {
       version: 0,
       write: (w) => {
@@ -334,8 +346,10 @@ export class ChangeSteps {
         w.u32(log.id);
       },
       apply: () => {
+        beingDeleted.delete(log.name);
         if (!log.deleted) this.#parts.logs.delete(log);
       },
+      lose: () => void beingDeleted.delete(log.name),
     };
   }
 

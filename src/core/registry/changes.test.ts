@@ -209,3 +209,16 @@ function kindOf(outcome: PromiseSettledResult<unknown>): string {
 function turn(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));
 }
+
+it('deletes a queue with ifLastSequence only if no message has been sent since', async () => {
+  const { broker } = await open();
+  const channel = on('idle');
+  await broker.change([{ do: 'create-queue', channel }]);
+  const remove = (ifLastSequence: number) => broker.change([{ do: 'delete-queue', channel, ifLastSequence }]);
+  const { lastSequence } = broker.queueStats(channel)!;
+  const sent = broker.send([{ channel, body: Buffer.from('m') }]);
+  await expect(remove(lastSequence)).rejects.toMatchObject({ kind: 'precondition' });
+  await sent;
+  await remove(broker.queueStats(channel)!.lastSequence);
+  expect(broker.queueStats(channel)).toBeUndefined();
+});

@@ -65,3 +65,8 @@ async function retry<T>(update: () => T | Promise<T>): Promise<T> {
     }
   }
 }
+
+/** The refusal of a deletion with `ifLastSequence`. */
+export function notIdle(channel: string): BrokerError {
+  return new BrokerError('precondition', `Queue '${channel}' has just been sent a message`);
+}

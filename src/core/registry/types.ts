@@ -25,11 +25,7 @@ export type Change =
       readonly isSpread?: boolean;
     }
   | { readonly do: 'update-queue'; readonly channel: ChannelName; readonly settings: Partial<QueueSettings> }
-  /**
-   * Deletes the queue with its groups and messages, if it exists. `ifEmpty` fails with `precondition` while
-   * it has a message in any state, and always outside the controller partition: use `at: ON_CONTROLLER`.
-   */
-  | { readonly do: 'delete-queue'; readonly channel: ChannelName; readonly ifEmpty?: boolean }
+  | Deletion
   | {
       readonly do: 'create-log';
       readonly channel: ChannelName;
@@ -40,7 +36,6 @@ export type Change =
       readonly isSpread?: boolean;
     }
   | { readonly do: 'update-log'; readonly channel: ChannelName; readonly settings: Partial<LogSettings> }
-  | { readonly do: 'delete-log'; readonly channel: ChannelName }
   /** Makes `alias` a name of `channel`. Fails if it is a channel, or with `keep` an alias of another one. */
   | {
       readonly do: 'set-alias';
@@ -49,3 +44,20 @@ export type Change =
       readonly keep?: boolean;
     }
   | { readonly do: 'remove-alias'; readonly alias: ChannelName };
+
+/**
+ * Deletes a channel with its groups and messages, if it exists. A condition that does not hold fails the batch with `precondition`.
+ * So does `ifEmpty` on a queue outside the controller partition, until the cluster is finalized.
+ */
+export type Deletion =
+  | {
+      readonly do: 'delete-queue';
+      readonly channel: ChannelName;
+      /** It has no message in any state, and none is on its way to it. */
+      readonly ifEmpty?: boolean;
+      /** This is still its `lastSequence`, and no message is on its way to it. */
+      readonly ifLastSequence?: number;
+      /** Its result is the number of ready messages that went with it. */
+      readonly isCounted?: boolean;
+    }
+  | { readonly do: 'delete-log'; readonly channel: ChannelName; readonly ifEmpty?: boolean };

@@ -31,7 +31,7 @@ import { INTERNAL_SUBSCRIPTION_PREFIX } from '../../core/channel-name.js';
 import { compileFilter } from './filter.js';
 import { usesKey } from './key-template.js';
 import type { Change } from '../../core/registry/types.js';
-import { routesFrom, isEmpty } from '../../core/queue-state.js';
+import { routesFrom } from '../../core/queue-state.js';
 import type { Broker } from '../../core/broker-api.js';
 import { BATCH } from './endpoints.js';
 
@@ -354,7 +354,8 @@ async function moveDeadLetters(broker: Broker, fromRoute: string, toRoute: strin
     if (tokens.length === 0) break;
     await broker.settle({ tokens, settlement: { kind: 'move', channel: target }, durable: true });
   }
-  await broker.refresh([channel]);
-  const left = broker.queueStats(channel);
-  if (left !== undefined && isEmpty(left)) await broker.change([{ do: 'delete-queue', channel }]);
+  // The old route may still be running. What it has added meanwhile stays in its queue.
+  await broker.change([{ do: 'delete-queue', channel, ifEmpty: true }]).catch((caught: unknown) => {
+    if (BrokerError.from(caught).kind !== 'precondition') throw caught;
+  });
 }

@@ -141,10 +141,11 @@ async function openInternalSubscription(
 
 /** Whether the queue has messages that arrived by `endedAt`. In doubt it does. */
 async function holdsMessages(
-  { broker }: RouteParts,
+  { broker, placement }: RouteParts,
   queue: ChannelName,
   endedAt: number | undefined,
 ): Promise<boolean> {
+  if ((await placement.holds?.hasMessagesOnTheirWay([queue]).catch(() => true)) === true) return true;
   await broker.refresh([queue]);
   const stats = broker.queueStats(queue);
   if (stats === undefined || isEmpty(stats)) return false;

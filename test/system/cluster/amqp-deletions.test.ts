@@ -2,6 +2,7 @@ import type { GetMessage, Options } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { deferred } from '../../../src/base/deferred.js';
+import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
 import { HOLD_LIMITS } from '../../../src/cluster/catalog/held-names.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { OwnPartition } from '../../../src/cluster/partitions/own-partition.js';
@@ -53,9 +54,15 @@ function pauseNext(prototype: object, method: string, isMeant = (_args: unknown[
   return { reached: reached.promise, isReached: () => isReached, resume };
 }
 
+function cutOutboxes() {
+  return vi
+    .spyOn(OwnPartition.prototype, 'acceptOutboxMessages')
+    .mockRejectedValue(new BrokerError('unavailable', 'cut off'));
+}
+
 function pauseAfterCheck(holdMs = LONGER_THAN_A_TEST_MS) {
   vi.spyOn(HOLD_LIMITS, 'ageMs', 'get').mockReturnValue(holdMs);
-  return pauseNext(ClusterBroker.prototype, 'change', (args) =>
+  return pauseNext(CatalogAccess.prototype, 'change', (args) =>
     JSON.stringify(args).includes('delete-queue'),
   );
 }
@@ -145,12 +152,53 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
   it('counts a dead letter that waits in another partition', async () => {
     const queue = await queueIn(1);
     const source = await queueIn(2, { deadLetterExchange: '', deadLetterRoutingKey: queue, maxLength: 1 });
-    const cut = vi
-      .spyOn(OwnPartition.prototype, 'acceptOutboxMessages')
-      .mockRejectedValue(new BrokerError('unavailable', 'cut off'));
+    const cut = cutOutboxes();
     for (const body of ['dead', 'alive']) await publish(admin, '', source, body);
     await vi.waitFor(() => expect(cut).toHaveBeenCalled(), PATIENTLY);
     await expect(deleteIfEmpty(queue)).rejects.toThrow('not empty');
+  });
+
+  it("counts one for the admin API's deletion too, and deletes an empty queue of any partition", async () => {
+    const [channel, source] = [channelName('native'), await queueIn(2)];
+    const at = { queue: channelOf(neighbour) };
+    const settings = { deadLetter: { target: { channel }, reasons: ['rejected'] } } as const;
+    await leader.broker.change([
+      { do: 'create-queue', channel, at },
+      { do: 'update-queue', channel: channelOf(source), settings },
+    ]);
+    const cut = cutOutboxes();
+    await publish(admin, '', source, 'dead');
+    admin.channel.reject((await admin.channel.get(source)) as GetMessage, false);
+    await admin.channel.checkQueue(source);
+    const remove = () => gateway.broker.change([{ do: 'delete-queue', channel, ifEmpty: true }]);
+    await expect(remove()).rejects.toMatchObject({ kind: 'precondition' });
+    cut.mockRestore();
+    await advanceUntil(async () => (await leader.broker.peek(channel, 1)).length > 0);
+    await leader.broker.purge(channel, { ready: true, delayed: false, inFlight: false });
+    await vi.waitFor(remove, PATIENTLY);
+  });
+
+  it('routes a dead letter again that was in an outbox during an unconditional deletion', async () => {
+    const queue = await queueIn(1);
+    const { exchange, bodies } = await exchangeWithAlternate(queue);
+    const source = await queueIn(2, { deadLetterExchange: exchange, maxLength: 1 });
+    const cut = cutOutboxes();
+    for (const body of ['dead', 'alive']) await publish(admin, '', source, body);
+    await admin.channel.checkQueue(source);
+    await admin.channel.deleteQueue(queue);
+    cut.mockRestore();
+    await advanceUntil(() => bodies.length > 0);
+    expect(bodies).toEqual(['dead']);
+  });
+
+  it('counts a message that an unconditional deletion drops after its first count', async () => {
+    const queue = await queueIn(1);
+    const pause = pauseNext(ClusterBroker.prototype, 'change');
+    const deleting = (await clientOf(gateway)).channel.deleteQueue(queue);
+    await pause.reached;
+    await leader.broker.send([{ channel: channelOf(queue), body: Buffer.from('late') }]);
+    await pause.resume();
+    expect(await deleting).toEqual({ messageCount: 1 });
   });
 
   it('refuses a queue with messages without waiting for other partitions', async () => {
@@ -242,10 +290,29 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
       expect(bodies).toEqual(['dead']);
     });
 
-    it('routes an at-most-once dead letter to the alternate exchange', async () => {
+    it.each(['classic', 'stream'])(
+      'routes an at-most-once one past a %s queue, also if its source goes too',
+      async (type) => {
+        const queue = await queueIn(1, { arguments: { 'x-queue-type': type } });
+        const { exchange, bodies } = await exchangeWithAlternate(queue);
+        const source = await queueIn(partition, { deadLetterExchange: exchange });
+        await rejectDuringDeletion(source, queue);
+        await admin.channel.deleteQueue(source);
+        await advanceUntil(() => bodies.length > 0);
+        expect(bodies).toEqual(['dead']);
+      },
+    );
+
+    it('routes what a full queue passes on to the alternate exchange', async () => {
       const queue = await queueIn(1);
       const { exchange, bodies } = await exchangeWithAlternate(queue);
-      await rejectDuringDeletion(await queueIn(partition, { deadLetterExchange: exchange }), queue);
+      const full = await queueIn(partition, {
+        deadLetterExchange: exchange,
+        maxLength: 0,
+        arguments: { 'x-overflow': 'reject-publish-dlx' },
+      });
+      const source = await queueIn(partition, { deadLetterExchange: '', deadLetterRoutingKey: full });
+      await rejectDuringDeletion(source, queue);
       await advanceUntil(() => bodies.length > 0);
       expect(bodies).toEqual(['dead']);
     });

@@ -1,10 +1,6 @@
-import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { DeletionHold } from '../../../core/ports/deletion-holds.js';
-import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
-import { isEmpty } from '../../../core/queue-state.js';
 import { queueLock } from '../topology/lock-names.js';
-import { delayQueueOf } from '../topology/stream-delays.js';
 import type { QueueDeletion } from '../topology/topology.js';
 import type { Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
@@ -17,8 +13,8 @@ type Where = QueueDeletion['where'];
 interface Conditional extends Omit<QueueDeletion, 'prepare'> {
   /** Fetches from the other nodes what `where` and `check` read. */
   readonly refresh: () => Promise<void>;
-  /** What must be held so that a queue's condition stays true: its lock against new uses, its channels against new messages. */
-  readonly namesToHold: (queue: Queue) => readonly string[];
+  /** Whether new uses of the queue must wait, so that its condition stays true. The broker does that for new messages. */
+  readonly needsHold: (queue: Queue) => boolean;
 }
 
 /** Deletes queues under a condition that the clients of other nodes could make false. See docs/adr/0086. */
@@ -32,26 +28,14 @@ export class QueueDeletions {
   }
 
   /** A client's deletion with `if-unused` or `if-empty`. It rejects like `Topology.deleteQueue`. */
-  deleteIf(vhost: Vhost, queue: Queue, { ifUnused, ifEmpty, check }: DeletionConditions): Promise<void> {
-    const { context, placement } = this.#nodes;
-    const waiting: ChannelName = queue.type === 'stream' ? delayQueueOf(queue.channel) : queue.channel;
-    const channels = [...new Set([queue.channel, waiting])];
+  deleteIf(vhost: Vhost, queue: Queue, { ifUnused, ...conditions }: DeletionConditions): Promise<void> {
     return this.#delete(vhost, [queue.name], {
+      ...conditions,
       where: (found) => found === queue,
-      check,
-      ifEmpty: ifEmpty && placement.partitionOf({ queue: waiting }) === CONTROLLER,
-      namesToHold: () => [queueLock(vhost, queue.name), ...(ifEmpty ? channels : [])],
+      needsHold: () => ifUnused,
       refresh: async () => {
-        await context.broker.refresh(channels);
+        await this.#nodes.context.broker.refresh([queue.channel]);
         if (ifUnused && !(await this.#uses.recount(vhost, [queue]))) throw unanswered();
-        if (!ifEmpty || !queue.alive) return;
-        // Refuse early if possible, because the search of the outboxes waits for every partition.
-        check();
-        const isAwaited = await this.#nodes.peers.holds.hasMessagesOnTheirWay(channels);
-        // A message that has left its outbox meanwhile is in the queue now.
-        await context.broker.refresh(channels);
-        if (isAwaited || (queue.type === 'stream' && !isEmpty(context.broker.queueStats(waiting))))
-          throw new BrokerError('precondition', `Queue '${queue.name}' has messages that have yet to arrive`);
       },
     });
   }
@@ -68,7 +52,7 @@ export class QueueDeletions {
     const doubtful = new Set<Queue>();
     await this.#delete(vhost, names, {
       where: (queue) => where(queue) && !doubtful.has(queue),
-      namesToHold: (queue) => (isOpenToAll(queue) ? [queueLock(vhost, queue.name)] : []),
+      needsHold: isOpenToAll,
       refresh: async () => {
         const open = names.flatMap((name) => vhost.queues.get(name) ?? []).filter(isOpenToAll);
         if (open.length > 0 && !(await this.#uses.recount(vhost, open)))
@@ -84,7 +68,7 @@ export class QueueDeletions {
     let lastUse = idleSince;
     return this.#delete(vhost, [queue.name], {
       where: (found) => found === queue && Math.max(lastUse, queue.usedAt) <= idleSince,
-      namesToHold: () => [queueLock(vhost, queue.name)],
+      needsHold: () => true,
       refresh: async () => {
         lastUse = await this.#uses.lastUse(vhost, queue);
       },
@@ -95,7 +79,7 @@ export class QueueDeletions {
   async #delete(
     vhost: Vhost,
     names: readonly string[],
-    { refresh, namesToHold, ...deletion }: Conditional,
+    { refresh, needsHold, ...deletion }: Conditional,
   ): Promise<void> {
     const { context, peers } = this.#nodes;
     const holds: DeletionHold[] = [];
@@ -105,7 +89,9 @@ export class QueueDeletions {
       await refresh();
       const queues = names.flatMap((name) => vhost.queues.get(name) ?? []);
       for (const queue of queues) if (!where(queue)) spared.add(queue);
-      const held = queues.filter(where).flatMap(namesToHold);
+      const held = queues
+        .filter((one) => where(one) && needsHold(one))
+        .map(({ name }) => queueLock(vhost, name));
       if (held.length === 0 || this.#nodes.listed === undefined) return [];
       deletion.check?.();
       holds.push(await peers.holds.take(held));

@@ -95,18 +95,31 @@ async function route(context: DueContext, from: DelayQueue, delivery: Delivery):
   const keys = [routingKey, ...read.extraKeys, ...(parts.bcc ?? [])];
   const queues = vhost.route(exchange, keys, () => decodeProperties(read.bytes));
   const deleting = topology.deletionsSettle(vhost, queues);
-  if (deleting !== undefined) await deleting.then(() => route(context, from, delivery));
-  else if (queues.length > 0) await store(context, delivery, read, { queues, publication });
-  else await drop(`exchange '${name}' routed it to no queue with key '${routingKey}' when the delay ended`);
+  if (deleting !== undefined) return deleting.then(() => route(context, from, delivery));
+  if (queues.length === 0)
+    return drop(`exchange '${name}' routed it to no queue with key '${routingKey}' when the delay ended`);
+  const refusals = await store(context, delivery, read, { queues, publication });
+  // A send that stores nothing may leave its acknowledgement undone.
+  if (refusals.length > 0 && ownBrokerOf(context).holds(delivery)) {
+    // Another node may have deleted the queues meanwhile.
+    await topology.deletionsSettle(vhost, queues);
+    if (refusals.length === queues.length && queues.every(({ alive }) => !alive))
+      return route(context, from, delivery);
+    await remove(context, delivery);
+  }
+  for (const refusal of refusals) events.countRefusedCopy(refusal);
 }
 
-/** The last journal entry also removes the waiting message, so a crash can repeat copies of a very wide fan-out but not lose one. */
+/**
+ * Returns the errors of the copies that were refused. The last journal entry also removes the waiting message, so a crash can repeat
+ * copies of a very wide fan-out but not lose one.
+ */
 async function store(
   context: DueContext,
   delivery: Delivery,
   { policy, priority, bytes }: PublishProperties,
   { queues, publication }: { readonly queues: readonly Queue[]; readonly publication: number | undefined },
-): Promise<void> {
+): Promise<readonly BrokerError[]> {
   const { events } = context;
   const broker = ownBrokerOf(context);
   const { id, body, origin, clientId, note } = delivery.message;
@@ -124,6 +137,7 @@ async function store(
   });
   const fitting = Math.floor(AMQP_LIMITS.batchBytes / (body.length + bytes.length));
   const step = Math.max(1, Math.min(AMQP_LIMITS.widePublish, fitting));
+  const refusals: BrokerError[] = [];
   for (let start = 0; start < queues.length; start += step) {
     const some = queues.slice(start, start + step);
     const isLast = start + step >= queues.length;
@@ -132,10 +146,9 @@ async function store(
     const outcomes = await (isLast
       ? move(broker, { ...NO_WAITING, deliveries: [delivery], sends, appends })
       : broker.send(sends, { append: appends, quotas: NO_WAITING.quotas }));
-    for (const outcome of outcomes) if (!outcome.ok) events.countRefusedCopy(outcome.error);
-    // A send that stores nothing may leave its acknowledgement undone.
-    if (isLast && appends.length === 0 && !outcomes.some(({ ok }) => ok)) await remove(context, delivery);
+    for (const outcome of outcomes) if (!outcome.ok) refusals.push(outcome.error);
   }
+  return refusals;
 }
 
 /** Removes a message that no queue has taken. Its drop is reported at its exchange, or at the queues that refused it. */

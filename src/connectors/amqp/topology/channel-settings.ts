@@ -96,14 +96,14 @@ function ownerChange(broker: BrokerView, { channel, owner }: QueueDefinition): r
 export function deletionOf(
   broker: BrokerView,
   { type, channel }: Queue,
-  ifEmpty: boolean,
+  { ifEmpty = false, isCounted = false },
 ): readonly Change[] {
   // If the name is an operator's alias, the channel belongs to something else, so only the AMQP
   // queue is removed.
   const isOwn = broker.resolve(channel) === channel;
-  if (type !== 'stream') return isOwn ? [{ do: 'delete-queue', channel, ifEmpty }] : [];
+  if (type !== 'stream') return isOwn ? [{ do: 'delete-queue', channel, ifEmpty, isCounted }] : [];
   const delayed: Change = { do: 'delete-queue', channel: delayQueueOf(channel), ifEmpty: ifEmpty && isOwn };
-  return isOwn ? [delayed, { do: 'delete-log', channel }] : [delayed];
+  return isOwn ? [delayed, { do: 'delete-log', channel, ifEmpty }] : [delayed];
 }
 
 /** The changes that apply a queue's effective arguments to its channel. */

@@ -1,5 +1,10 @@
 import type { Origin } from '../../../core/message.js';
-import type { DeadLetter, DeadLetterRouter } from '../../../core/dead-letter-types.js';
+import type {
+  DeadLetter,
+  DeadLetterCopy,
+  DeadLetterRouter,
+  IsGone,
+} from '../../../core/dead-letter-types.js';
 import {
   type Death,
   type DeathEntry,
@@ -31,19 +36,39 @@ const FOREIGN_FRAME_BYTES = 4096;
  * by the message's own keys, with the trail of deaths in the headers and without its expiration.
  */
 export function deadLetterRouter(topology: Topology): DeadLetterRouter {
-  return (rest, deadLetter) => {
+  const router: DeadLetterRouter = (rest, deadLetter, isGone) => {
     const route = JSON.parse(rest) as DeadLetterRoute;
     const parts =
       partsOf(deadLetter.message) ?? foreignParts(deadLetter.message, route.queue, FOREIGN_FRAME_BYTES);
-    const { queues, origin, priority } = routed(topology, route, deadLetter, parts);
-    return queues.map(({ type, channel }) => ({
-      channel,
-      toLog: type === 'stream',
+    const { queues, origin, priority } = routed(topology, { route, isGone }, deadLetter, parts);
+    return queues.map((queue) => ({
+      ...targetOf(queue),
       priority,
       originBytes: origin.bytes,
       originProtocol: origin.protocol,
     }));
   };
+  // The copy has the dead-letter exchange, its keys and the latest death already.
+  const again: DeadLetterRouter['again'] = (rest, copy, isGone) => {
+    const { vhost, exchange } = JSON.parse(rest) as DeadLetterRoute;
+    const parts = partsOf(copy);
+    if (parts === undefined) return [];
+    const properties = readableProperties(parts.properties);
+    const headers = properties.headers ?? EMPTY_TABLE;
+    const keys = [decodeRoute(parts.route).routingKey, ...keysOf(headers), ...(parts.bcc ?? [])];
+    const queues = topology.vhosts.known(vhost)?.routeByName(
+      exchange,
+      keys,
+      () => properties,
+      (queue) => isGone(targetOf(queue)),
+    );
+    return queues?.filter(({ name }) => !isCycle(deathsOf(headers), name)).map(targetOf) ?? [];
+  };
+  return Object.assign(router, { again });
+}
+
+function targetOf({ type, channel }: Queue): DeadLetterCopy {
+  return { channel, toLog: type === 'stream' };
 }
 
 interface Routed {
@@ -56,7 +81,7 @@ const NO_ORIGIN: Origin = { protocol: '', bytes: new Uint8Array(0) };
 
 function routed(
   topology: Topology,
-  route: DeadLetterRoute,
+  { route, isGone }: { readonly route: DeadLetterRoute; readonly isGone: IsGone | undefined },
   deadLetter: DeadLetter,
   parts: MessageParts,
 ): Routed {
@@ -84,7 +109,12 @@ function routed(
     route.routingKey === undefined ? parts.bcc : undefined,
   );
   const queues = vhost
-    .routeByName(route.exchange, keys, () => ({ ...properties, headers: newHeaders }))
+    .routeByName(
+      route.exchange,
+      keys,
+      () => ({ ...properties, headers: newHeaders }),
+      isGone && ((queue) => isGone(targetOf(queue))),
+    )
     .filter((queue) => deadLetter.reason === 'rejected' || !isCycle(deaths, queue.name));
   return { queues, origin: withSections(origin, parts.sections), priority: properties.priority };
 }

@@ -47,7 +47,7 @@ export function localSharing(broker: Broker, topology: Topology): Sharing {
     beforeDeclare: nothing,
     afterCancel: nothing,
     beforeCancelNotice: nothing,
-    deleteQueue: (vhost, queue, { check, ifEmpty }) => topology.deleteQueue(vhost, queue, { check, ifEmpty }),
+    deleteQueue: (vhost, queue, conditions) => topology.deleteQueue(vhost, queue, conditions),
     deleteUnused: (vhost, names, where) => topology.deleteQueues(vhost, names, { where }),
     expire: (vhost, queue) => topology.deleteQueue(vhost, queue),
     forget: () => [],

@@ -75,6 +75,8 @@ export interface DeletionConditions {
   readonly ifEmpty: boolean;
   /** Throws if a condition does not hold. */
   readonly check: () => void;
+  /** See `QueueDeletion`. */
+  readonly onCounted: (count: number) => void;
 }
 
 export type QueueLease = LeaseToken & { readonly queue: Queue };
@@ -181,8 +183,8 @@ export interface Sharing {
   expire(vhost: Vhost, queue: Queue): Promise<void>;
   /** The changes that remove what else is recorded about a queue. */
   forget(vhost: Vhost, queue: Queue): readonly Change[];
-  /** Like `Topology.settles`, for any node's deletion that has a condition. It may resolve early, so ask again. */
-  holdEnded(lock: string): Promise<void> | undefined;
+  /** Like `Topology.settles`, for any node's deletion that holds this lock or channel. It may resolve early, so ask again. */
+  holdEnded(name: string): Promise<void> | undefined;
 
   // Requests that a failover can interrupt
 

@@ -48,6 +48,8 @@ export interface QueueDeletion {
   readonly where: (queue: Queue) => boolean;
   readonly check?: (() => void) | undefined;
   readonly ifEmpty?: boolean;
+  /** Gets the number of ready messages that went with the queues. */
+  readonly onCounted?: ((count: number) => void) | undefined;
   /** Fetches what `where` and `check` need from other nodes, once the queues are locked. Its changes join the deletion. */
   readonly prepare?: (() => Promise<readonly Change[]>) | undefined;
 }
@@ -274,8 +276,10 @@ export class Topology {
 
   /** Resolves when each of these queues is deleted, or no deletion of it is pending. Undefined if that is so already. */
   deletionsSettle(vhost: Vhost, queues: readonly Queue[]): Promise<void> | undefined {
-    for (const { name, alive } of queues) {
-      const pending = alive ? this.settles(queueLock(vhost, name)) : undefined;
+    for (const { name, channel, alive } of queues) {
+      const pending = alive
+        ? (this.settles(queueLock(vhost, name)) ?? this.sharing.holdEnded(channel))
+        : undefined;
       if (pending !== undefined) return pending.then(() => this.deletionsSettle(vhost, queues));
     }
     return undefined;
@@ -295,7 +299,7 @@ export class Topology {
    */
   async deleteQueues(vhost: Vhost, names: readonly string[], options: QueueDeletion): Promise<void> {
     if (names.length === 0) return;
-    const { where, check, prepare, ifEmpty = false } = options;
+    const { where, check, prepare, onCounted, ifEmpty = false } = options;
     const selected = (): Queue[] =>
       [...new Set(names)].flatMap((name) => vhost.queues.get(name) ?? []).filter(where);
     const bindings = (): Binding[] =>
@@ -310,7 +314,7 @@ export class Topology {
         if (queues.length === 0) return;
         check?.();
         const changes = queues.flatMap((queue) => [
-          ...deletionOf(this.#broker, queue, ifEmpty),
+          ...deletionOf(this.#broker, queue, { ifEmpty, isCounted: onCounted !== undefined }),
           ...recorded(this.sharing, isDurable(queue), {
             do: 'remove',
             kind: QUEUE_KIND,
@@ -318,7 +322,10 @@ export class Topology {
           }),
           ...this.sharing.forget(vhost, queue),
         ]);
-        await this.#broker.change([...changes, ...gone.changes]);
+        const results = await this.#broker.change([...changes, ...gone.changes]);
+        onCounted?.(
+          changes.reduce((sum, one, i) => sum + (one.do === 'delete-queue' ? (results[i] ?? 0) : 0), 0),
+        );
         gone.apply();
         for (const { name } of queues) this.#removeQueue(vhost, name);
       },

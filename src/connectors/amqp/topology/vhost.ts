@@ -39,6 +39,7 @@ interface Walk {
   readonly keys: readonly string[];
   readonly properties: () => Properties;
   readonly reached: Set<Queue>;
+  readonly isGone?: ((queue: Queue) => boolean) | undefined;
   /** Whether each exchange has led to a queue. It is false until that is known, so a cycle alone routes nothing. */
   readonly visited: Map<string, boolean>;
 }
@@ -256,8 +257,9 @@ export class Vhost {
     exchange: Exchange | undefined,
     keys: readonly string[],
     properties: () => Properties,
+    isGone?: Walk['isGone'],
   ): readonly Queue[] {
-    const walk: Walk = { keys, properties, reached: new Set(), visited: new Map() };
+    const walk: Walk = { keys, properties, isGone, reached: new Set(), visited: new Map() };
     if (exchange === undefined) {
       for (const key of keys) this.#reachQueue(key, walk);
     } else {
@@ -267,9 +269,14 @@ export class Vhost {
   }
 
   /** Like `route`, for a message that was accepted earlier. Its exchange may be gone by now. */
-  routeByName(name: string, keys: readonly string[], properties: () => Properties): readonly Queue[] {
+  routeByName(
+    name: string,
+    keys: readonly string[],
+    properties: () => Properties,
+    isGone?: Walk['isGone'],
+  ): readonly Queue[] {
     const exchange = this.exchanges.get(name);
-    return exchange === undefined && name !== '' ? [] : this.route(exchange, keys, properties);
+    return exchange === undefined && name !== '' ? [] : this.route(exchange, keys, properties, isGone);
   }
 
   /** The exchanges that `route` goes through, in order, beginning with `exchange`. */
@@ -310,8 +317,9 @@ export class Vhost {
 
   #reachQueue(name: string, walk: Walk): boolean {
     const queue = this.queues.get(name);
-    if (queue !== undefined) walk.reached.add(queue);
-    return queue !== undefined;
+    if (queue === undefined || walk.isGone?.(queue) === true) return false;
+    walk.reached.add(queue);
+    return true;
   }
 }
 

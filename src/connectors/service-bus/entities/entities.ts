@@ -224,16 +224,26 @@ export class Entities {
     });
   }
 
-  /** Deletes the entity with its messages, and a topic with its subscriptions. */
-  async delete(client: Client | undefined, path: string): Promise<void> {
+  /** Deletes the entity with its messages, and a topic with its subscriptions. `isIdle`: fails with `precondition` if a send comes first. */
+  async delete(client: Client | undefined, path: string, { isIdle = false } = {}): Promise<void> {
     const { ownBroker } = this.#context;
     requireNeeds(client, ENTITY_CHANGE.entity, path);
     await retryOnConflict(ownBroker, async () => {
       const entity = requireEntity(ownBroker.registry, path);
       const subscriptions = subscriptionsOf(ownBroker.registry, entity);
-      for (let i = 0; i < subscriptions.length; i += DELETIONS_PER_CHANGE)
-        await ownBroker.change(subscriptions.slice(i, i + DELETIONS_PER_CHANGE).flatMap(deletionOf));
-      await ownBroker.change(deletionOf(entity));
+      const changesOf = (one: Entity): readonly Change[] => {
+        const ifLastSequence = ownBroker.queueStats(one.channel)?.lastSequence;
+        // Messages that nobody receives do not keep a subscription alive, but they do keep its topic.
+        if (!isIdle || entity.kind === 'subscription' || ifLastSequence === undefined) return deletionOf(one);
+        return deletionOf(one).map((change) =>
+          change.do === 'delete-queue' && change.channel === one.channel
+            ? { ...change, ifLastSequence }
+            : change,
+        );
+      };
+      const all = [...subscriptions, entity].map(changesOf);
+      for (let i = 0; i < all.length; i += DELETIONS_PER_CHANGE)
+        await ownBroker.change(all.slice(i, i + DELETIONS_PER_CHANGE).flat());
       client?.noteChange(`delete-${entity.kind}`, entity.channel);
     });
   }

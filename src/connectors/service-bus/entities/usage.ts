@@ -1,6 +1,7 @@
 import { expiryTime } from '../../../base/expiry.js';
 import { periodOf, type Timer, type Clock } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
 import type { RegistryIndex } from '../../../core/registry/types.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import { scheduledIn } from './counts.js';
@@ -203,10 +204,14 @@ export class Usage {
       // An earlier deletion has taken time, in which this entity may have been used, changed or deleted.
       const entity = findEntity(ownBroker.registry, key);
       if (this.#isStopped || entity === undefined || !this.#isIdle(entity)) continue;
-      await this.#entities.delete(undefined, key);
-      log.info('Deleted a Service Bus entity that was idle for its autoDeleteOnIdle', {
-        entity: entity.path,
-      });
+      try {
+        await this.#entities.delete(undefined, key, { isIdle: true });
+        log.info('Deleted a Service Bus entity that was idle for its autoDeleteOnIdle', {
+          entity: entity.path,
+        });
+      } catch (caught) {
+        if (BrokerError.from(caught).kind !== 'precondition') throw caught;
+      }
     }
   }
 

@@ -1,6 +1,5 @@
 import { countDrops, reportDrop } from '../reports/drops.js';
 import { ByteWriter } from '../../../base/bytes.js';
-import { BrokerError } from '../../errors.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import type { OutgoingMessage } from '../../message.js';
@@ -10,6 +9,7 @@ import type { Channels } from '../state/channels.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { Death, HeldDeadLetter } from './held-dead-letters.js';
 import type { PendingDeadLetters } from './pending-dead-letters.js';
+import type { RouteTargets } from './route-targets.js';
 import { copyOf, type Mover } from './mover.js';
 import type { DeadLetter, DeadLetterCopy } from '../../dead-letter-types.js';
 import type { DeadLetterReason } from '../../queue-types.js';
@@ -22,10 +22,8 @@ import {
 } from '../reports/departures.js';
 import { isReporting } from '../reports/reporting.js';
 
-/** Most full queues that pass one dead letter on to their own dead-letter targets; further ones drop it. */
+/** Most full queues that pass one dead letter on to their own dead-letter targets; the next one exceeds its limit. */
 const REFUSALS_MAX = 64;
-/** The connectors register their routers after the broker has opened, so a missing one is reported only after this time. */
-const ROUTERS_DUE_MS = 30_000;
 
 /** What became of a held dead letter. `unavailable`: no other message of its queue can be forwarded now either. */
 export type Forwarding = 'left' | 'waits' | 'unavailable';
@@ -66,37 +64,28 @@ interface PartedCopies {
   readonly toLogs: readonly DeadLetterCopy[];
 }
 
-/** The ways to leave a picked dead letter in its queue. */
-interface Sources {
-  /** For one that cannot be moved now. */
-  readonly keep: (from: DeadLetterPlace) => void;
-  /** See `HeldDeadLetterRetries.postpone`. */
-  readonly postpone: (from: DeadLetterPlace, death: Death, isInDoubt: boolean) => boolean;
-}
-
 /** Moves dead letters to the targets of a route: queues, logs or both. */
 export class DeadLetterRoutes {
   readonly #core: CoreContext;
   readonly #channels: Channels;
   readonly #mover: Mover;
   readonly #underWay: PendingDeadLetters;
-  readonly #keep: Sources['keep'];
-  readonly #postpone: Sources['postpone'];
-  readonly #routersDueAt: number;
+  readonly #targets: RouteTargets;
+  readonly #keep: (from: DeadLetterPlace) => void;
   logs: DeadLetterLogs | undefined;
 
+  /** `keep` leaves a picked dead letter that cannot be moved now in its queue. */
   constructor(
     core: CoreContext,
-    parts: { channels: Channels; mover: Mover; underWay: PendingDeadLetters },
-    { keep, postpone }: Sources,
+    parts: { channels: Channels; mover: Mover; underWay: PendingDeadLetters; targets: RouteTargets },
+    keep: (from: DeadLetterPlace) => void,
   ) {
     this.#core = core;
     this.#channels = parts.channels;
     this.#mover = parts.mover;
     this.#underWay = parts.underWay;
     this.#keep = keep;
-    this.#postpone = postpone;
-    this.#routersDueAt = core.clock.now() + ROUTERS_DUE_MS;
+    this.#targets = parts.targets;
   }
 
   /** Routes a picked dead letter. Returns a promise if its copies for queues are written later. */
@@ -106,11 +95,10 @@ export class DeadLetterRoutes {
   ): Promise<void> | undefined {
     const routable = this.#routable(from, { reason: letter.reason, at: this.#core.clock.now() }, letter.body);
     const copies = this.#resolve(letter.route, routable);
-    if (copies === undefined || this.#core.storageQuotas?.holdsBack(copies) === true) {
+    if (copies === undefined || this.#mustWait(copies)) {
       this.#keep(from);
       return undefined;
     }
-    if (this.#postpone(from, routable, this.#isInDoubt(copies))) return undefined;
     return this.#sendOnce(from, routable, copies);
   }
 
@@ -123,18 +111,18 @@ export class DeadLetterRoutes {
     const from = { queue, slot: letter.slot };
     const routable = this.#routable(from, letter, body);
     const copies = this.#resolve(route, routable);
-    if (copies === undefined || this.#core.storageQuotas?.holdsBack(copies) === true) return 'waits';
-    if (this.#isInDoubt(copies)) return 'unavailable';
+    if (copies === undefined || this.#mustWait(copies)) return 'waits';
     this.#core.queues.pick(queue, letter.slot);
     return this.#outcomeOf(from, this.#sendOnce(from, routable, copies));
   }
 
-  /**
-   * Whether a target may be about to go, so that the route would give other targets. A stale catalog does not count: it comes with many
-   * failovers, and a source that expires during the wait would take its dead letters along.
-   */
-  #isInDoubt(copies: readonly DeadLetterCopy[]): boolean {
-    return copies.some((copy) => this.#isBeingDeleted(copy));
+  /** A node of the previous release would drop a copy whose target is deleted. */
+  #mustWait(copies: readonly DeadLetterCopy[]): boolean {
+    const { outboxPort } = this.#channels;
+    if (this.#core.storageQuotas?.holdsBack(copies) === true) return true;
+    return copies.some(
+      ({ channel }) => outboxPort?.isBeingDeleted(channel) === true && !outboxPort.routesAgain(),
+    );
   }
 
   #isBeingDeleted({ channel }: DeadLetterCopy): boolean {
@@ -175,7 +163,9 @@ export class DeadLetterRoutes {
     const provenance = provenanceFrom(core, from.queue, view);
     // A message that was read from disk may not be tracked yet.
     core.queues.tracked.track(from.slot, provenance?.parentId ?? '');
-    const targets = copies.map(({ channel }) => this.#channels.resolve(channel));
+    const targets = copies.flatMap(({ channel, isSpare }) =>
+      isSpare ? [] : this.#channels.resolve(channel),
+    );
     reportDeadLetter(core, from, reason, targets);
     return copies.map((copy) => ({ ...copy, provenance }));
   }
@@ -207,7 +197,7 @@ export class DeadLetterRoutes {
       return this.#outcomeOf(from, this.#leave(from, view, this.#reported(from, routable, copies)));
     }
     // A write to a log may fail later, so logs get their copy in the last step.
-    const early = this.#reported(from, routable, parted(free).toQueues).map((copy) => ({
+    const early = this.#reported(from, routable, this.#parted(free).toQueues).map((copy) => ({
       ...copy,
       reRoutedFrom: queue.name,
     }));
@@ -242,8 +232,8 @@ export class DeadLetterRoutes {
   }
 
   /** The target of a copy, if it is full. A queue in another partition is checked there, on delivery. */
-  #refusing({ channel, toLog }: DeadLetterCopy, view: MessageView): Queue | undefined {
-    const target = toLog === true ? undefined : this.#channels.find(channel);
+  #refusing({ channel, toLog, isSpare }: DeadLetterCopy, view: MessageView): Queue | undefined {
+    const target = toLog === true || isSpare === true ? undefined : this.#channels.find(channel);
     return target !== undefined && refusesDeadLetter(target, view.bodyBytes) ? target : undefined;
   }
 
@@ -264,15 +254,17 @@ export class DeadLetterRoutes {
           reportRefused(this.#core, target, { message: view, provenance: copy.provenance }, onward);
       };
       const passesOn = overflow === 'reject-dead-letter' && deadLetter?.reasons.includes('overflow') === true;
-      if (!passesOn || budget.refusals-- <= 0) {
+      if (!passesOn) {
         report([]);
         return [];
       }
+      if (budget.refusals-- <= 0) return [copy];
       target.groupedQueue.deadLettered++;
       const provenance = copy.provenance && provenanceFrom(this.#core, target, view);
       if ('channel' in deadLetter.target) {
         report([deadLetter.target]);
-        return [{ ...copy, channel: deadLetter.target.channel, reRoutedFrom: target.name, provenance }];
+        const { channel } = deadLetter.target;
+        return [{ ...copy, channel, reRoutedFrom: target.name, provenance, routing: undefined }];
       }
       const w = new ByteWriter(view.payload.length + (copy.originBytes?.length ?? 0));
       encodeMessage(w, copyOf(view, copy, true), target.groupedQueue.mintId, 0);
@@ -284,6 +276,7 @@ export class DeadLetterRoutes {
         ...copy,
         toLog: false,
         provenance,
+        routing: undefined,
         ...next,
       }));
     });
@@ -313,7 +306,7 @@ export class DeadLetterRoutes {
     view: MessageView,
     copies: readonly DeadLetterCopy[],
   ): Promise<void> | undefined {
-    const { toQueues, toLogs } = parted(copies);
+    const { toQueues, toLogs } = this.#parted(copies);
     if (toLogs.length > 0 && toQueues.length > 0)
       return this.#sendToBoth(from, view.payload, { toQueues, toLogs });
     this.#trying(from, () => {
@@ -334,7 +327,7 @@ export class DeadLetterRoutes {
 
   /** Writes the dead letters of a message that a full queue rejected. */
   resend(queue: Queue, view: MessageView, copies: readonly DeadLetterCopy[]): void {
-    const { toQueues, toLogs } = parted(copies);
+    const { toQueues, toLogs } = this.#parted(copies);
     if (toQueues.length > 0) this.#mover.resend(view, toQueues, undefined);
     if (toLogs.length === 0) return;
     this.#forward(view, toLogs, undefined, (written) => {
@@ -353,11 +346,13 @@ export class DeadLetterRoutes {
     const view = new MessageView(Buffer.from(body), this.#core.translators);
     return new Promise((resolve) => {
       const ended = (written: boolean): void => {
+        // A copy would create a queue that has been deleted meanwhile.
+        const left = toQueues.filter((copy) => this.#targets.exists(copy));
         if (!written) this.#keep(from);
         else if (from.queue.deleted) {
-          this.#mover.resend(view, toQueues, undefined);
+          this.#mover.resend(view, left, undefined);
           this.#core.queues.discardPicked(from.slot);
-        } else this.#trying(from, () => this.#mover.resend(view, toQueues, from));
+        } else this.#trying(from, () => this.#mover.resend(view, left, from));
         resolve();
       };
       const begun = this.#trying(from, () => this.#forward(view, toLogs, undefined, ended));
@@ -404,45 +399,17 @@ export class DeadLetterRoutes {
     }
   }
 
-  #exists({ channel, toLog }: DeadLetterCopy): boolean {
-    if (toLog !== true) return this.#channels.exists(channel);
-    return this.#channels.outboxPort?.hasLog(channel) ?? this.logs?.has(channel) === true;
+  /** A copy for a log that goes through an outbox is written like one for a queue. */
+  #parted(copies: readonly DeadLetterCopy[]): PartedCopies {
+    const toLogs = copies.filter(
+      (copy) => copy.toLog === true && this.#channels.outboxPort?.forDeadLetter(copy) === undefined,
+    );
+    return { toQueues: toLogs.length === 0 ? copies : copies.filter((one) => !toLogs.includes(one)), toLogs };
   }
 
-  /** The existing targets that a route gives for the message. Undefined if routing fails. */
   #resolve(route: string, letter: Routable): readonly DeadLetterCopy[] | undefined {
-    const colon = route.indexOf(':');
-    const router = this.#core.routers.get(route.slice(0, colon));
-    if (router === undefined) {
-      if (this.#core.clock.now() < this.#routersDueAt) return undefined;
-      this.#core.log.warn(
-        'No connector is registered for a dead-letter route; the message stays in its queue',
-        { route },
-      );
-      return undefined;
-    }
-    try {
-      const copies = router(route.slice(colon + 1), {
-        message: letter.view,
-        channel: letter.queue.name,
-        reason: letter.reason,
-        receiveCount: letter.receiveCount,
-        reRoutedFrom: letter.reRoutedFrom,
-        place: letter.place,
-        now: letter.at,
-      });
-      return copies.filter((copy) => this.#exists(copy));
-    } catch (caught) {
-      this.#core.log.error('Failed to route a dead letter; the message stays in its queue', {
-        route,
-        error: BrokerError.from(caught).message,
-      });
-      return undefined;
-    }
+    const { view: message, queue, reason, receiveCount, reRoutedFrom, place, at: now } = letter;
+    const channel = queue.name;
+    return this.#targets.of(route, { message, channel, reason, receiveCount, reRoutedFrom, place, now });
   }
-}
-
-function parted(copies: readonly DeadLetterCopy[]): PartedCopies {
-  const toLogs = copies.filter((copy) => copy.toLog === true);
-  return { toLogs, toQueues: toLogs.length === 0 ? copies : copies.filter((copy) => copy.toLog !== true) };
 }

@@ -18,7 +18,7 @@ import { HeldDeadLetterRetries } from './held-dead-letter-retries.js';
 import { DeadLetterRoutes, type DeadLetterLogs } from './dead-letter-routes.js';
 import type { PendingDeadLetters } from './pending-dead-letters.js';
 import type { Mover } from './mover.js';
-import type { DeadLetterCopy } from '../../dead-letter-types.js';
+import type { DeadLetterCopy, Routing } from '../../dead-letter-types.js';
 import type { DeadLetterReason, DeadLetterTarget } from '../../queue-types.js';
 import {
   provenanceFrom,
@@ -27,6 +27,7 @@ import {
   reportTtlEnded,
 } from '../reports/departures.js';
 import { isReporting } from '../reports/reporting.js';
+import { RouteTargets } from './route-targets.js';
 import { expireGroupWith } from './group-expiry.js';
 
 /** Pause before retrying a dead letter that could not be moved. */
@@ -43,6 +44,7 @@ export class DeadLetters {
   readonly #bodies: Bodies;
   readonly #mover: Mover;
   readonly #underWay: PendingDeadLetters;
+  readonly #targets: RouteTargets;
   readonly #routes: DeadLetterRoutes;
   readonly #held: HeldDeadLetterRetries;
   /** The last pending body read of each queue. Later dead letters wait for it, to keep their order. */
@@ -67,10 +69,10 @@ export class DeadLetters {
     this.#bodies = parts.bodies;
     this.#mover = parts.mover;
     this.#underWay = parts.underWay;
-    this.#routes = new DeadLetterRoutes(core, parts, {
-      keep: ({ queue, slot }) => this.#keep(queue, slot),
-      postpone: (from, death, isInDoubt) => this.#held.postpone(from, death, isInDoubt),
-    });
+    this.#targets = new RouteTargets(core, parts.channels, () => this.#routes.logs);
+    this.#routes = new DeadLetterRoutes(core, { ...parts, targets: this.#targets }, ({ queue, slot }) =>
+      this.#keep(queue, slot),
+    );
     this.#held = new HeldDeadLetterRetries(core, {
       ...parts,
       routes: this.#routes,
@@ -310,6 +312,11 @@ export class DeadLetters {
     reportSendRefused(this.#core, queue, { message: view, provenance }, copies);
     const onward = provenanceFrom(this.#core, queue, view);
     return copies.map((copy) => ({ provenance: onward, ...copy }));
+  }
+
+  /** See `RouteTargets.again`. */
+  routeAgain(copy: MessageView, routing: Routing): readonly DeadLetterCopy[] {
+    return this.#targets.again(copy, routing);
   }
 
   /** Dead-letters a message that a full queue rejected, if the queue is set to, without enqueuing it first. */

@@ -35,15 +35,13 @@ interface Retries {
   pauseMs: number;
   /** Targets that were full since the last round began. Later messages must not overtake the ones that wait for them. */
   readonly full: Set<ChannelName>;
-  /** The messages that were postponed since the last round began. Undefined until the first one. */
-  postponed?: number;
   /** Where the search behind the oldest messages continues. */
   cursor: Iterator<HeldDeadLetter> | undefined;
   /** The last attempt that waits for a body. Later attempts run after it. */
   reading: Promise<Forwarding> | undefined;
 }
 
-/** Holds dead letters in their source queue and retries: at-least-once ones until their targets take them, others until their route is certain. */
+/** Holds dead letters in their source queue and retries until the targets of an at-least-once queue take them. */
 export class HeldDeadLetterRetries {
   readonly #core: CoreContext;
   readonly #parts: Parts;
@@ -65,17 +63,6 @@ export class HeldDeadLetterRetries {
     const letter = store.heldDeadLetters.of(groupedQueue)?.bySlot.get(slot) as HeldDeadLetter;
     const attempt = this.#attempt(groupedQueue, this.#watch(groupedQueue, RETRY_MS_MIN), letter);
     return typeof attempt === 'string' ? undefined : attempt.then(() => undefined);
-  }
-
-  /** Holds a picked at-most-once dead letter if its route is in doubt, or if it would overtake such a one. Otherwise returns false. */
-  postpone(from: DeadLetterPlace, death: Death, isInDoubt: boolean): boolean {
-    const { queue, slot } = from;
-    const isBehind = this.#retries.get(queue.groupedQueue)?.postponed !== undefined;
-    if (queue.deleted || !(isInDoubt || isBehind)) return false;
-    this.#core.queues.putDelayed(queue, slot, this.#record(from, death));
-    const retries = this.#watch(queue.groupedQueue, RETRY_MS_MIN);
-    retries.postponed = (retries.postponed ?? 0) + 1;
-    return true;
   }
 
   /** Writes to the journal that a message is held, and returns the end of its delay. */
@@ -158,10 +145,7 @@ export class HeldDeadLetterRetries {
     failuresMax: number,
   ): Promise<{ progress: boolean; end: 'last' | 'failures' | 'paused' }> {
     let progress = false;
-    // The rounds must gain on a busy queue, whose new dead letters line up behind the postponed ones.
-    const workMax = ROUND_MESSAGES_MAX + (retries.pauseMs === RETRY_MS_MIN ? (retries.postponed ?? 0) : 0);
-    retries.postponed &&= 0;
-    for (let work = 0, failures = 0; work < workMax;) {
+    for (let work = 0, failures = 0; work < ROUND_MESSAGES_MAX;) {
       const next = letters.next();
       if (next.done === true) return { progress, end: 'last' };
       const cost = 1 + next.value.bodyBytes / BYTES_PER_MESSAGE;

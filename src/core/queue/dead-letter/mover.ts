@@ -53,6 +53,7 @@ interface Move extends MoveOrder {
 interface Landing {
   readonly target: Queue;
   readonly slot: number;
+  readonly isSpare?: boolean | undefined;
 }
 
 /** Moves messages between queues in one journal entry. Between durable queues the body is not copied. */
@@ -241,12 +242,13 @@ export class Mover {
     return { position: -1, slots: [slot], commit: land, lose };
   }
 
-  #land(target: Queue, slot: number): void {
+  #land(target: Queue, slot: number, isSpare = false): void {
     const store = this.#core.queues;
     this.#underWay.landed(target.groupedQueue);
-    if (isReporting(this.#core)) reportArrived(this.#core, target, slot);
+    const isSilent = isSpare && target.deleted;
+    if (isReporting(this.#core) && !isSilent) reportArrived(this.#core, target, slot);
     if (target.deleted) {
-      countDrops(this.#core, target, 'deleted');
+      if (!isSilent) countDrops(this.#core, target, 'deleted');
       store.abandon(target, slot);
     } else store.land(target, slot);
   }
@@ -300,7 +302,7 @@ export class Mover {
   ): void {
     const { queues, pipeline, clock } = this.#core;
     const { outboxPort } = this.#channels;
-    const addresses = copies.map((copy) => outboxPort?.forMove(copy.channel, true));
+    const addresses = copies.map((copy) => outboxPort?.forDeadLetter(copy));
     const targets = copies.map(
       (copy, i) => addresses[i]?.outbox ?? this.#channels.forEnqueue(copy.channel, true),
     );
@@ -311,7 +313,7 @@ export class Mover {
     const landings: Landing[] = [];
     copies.forEach((copy, i) => {
       const target = targets[i] as Queue;
-      const message = copyOf(view, copy, from !== undefined);
+      const message = copyOf(view, copy, from !== undefined && copy.toLog !== true);
       const address = addresses[i];
       const reRoutedFrom = copy.reRoutedFrom ?? from?.queue.name ?? '';
       const enqueued =
@@ -324,6 +326,7 @@ export class Mover {
                 reRoutedFrom,
                 refusable: copy.refusable,
                 provenance: copy.provenance,
+                routing: copy.routing,
               },
               clock.now(),
             );
@@ -339,7 +342,7 @@ export class Mover {
       const slot = queues.allocateUnplaced(target, enqueued, at, stored);
       setExtras(this.#core, slot, enqueued);
       expectCopy(this.#core, slot, copy.provenance);
-      landings.push({ target, slot });
+      landings.push({ target, slot, isSpare: copy.isSpare });
     });
     if (from !== undefined) queues.remove(from.queue, from.slot);
     if (main.offset === 0) {
@@ -364,7 +367,7 @@ export class Mover {
         base = position;
       },
       commit: () => {
-        for (const { target, slot } of landings) this.#land(target, slot);
+        for (const { target, slot, isSpare } of landings) this.#land(target, slot, isSpare);
       },
     });
   }

@@ -212,7 +212,8 @@ export class Enqueuer {
   /** The acks and events that accompany a batch, unless the whole batch was rejected. */
   #along(options: SendOptions, outcomes: readonly SendOutcome[]): Along {
     const { acks = [], append = [], transfer } = options;
-    const refused = options.allOrNothing === true && outcomes[0]?.ok === false;
+    const refused =
+      outcomes[0]?.ok === false && (options.allOrNothing === true || hasNoTarget(outcomes, options));
     const isTransfer = transfer !== undefined;
     if (refused || (acks.length + append.length === 0 && !isTransfer)) return NOTHING_ALONG;
     return {
@@ -428,6 +429,15 @@ const NOBODY: readonly Acceptance[] = [];
 /** A route or shovel keeps what is refused in its source, which is better than raising the memory alarm. */
 function canWait({ transfer, isMove, isShared }: SendOptions): boolean {
   return transfer !== undefined || (isMove === true && isShared !== true);
+}
+
+/** A worker's move whose queues have all been deleted. The worker routes it again. */
+function hasNoTarget(outcomes: readonly SendOutcome[], { onlyAsLeader, append = [] }: SendOptions): boolean {
+  return (
+    onlyAsLeader === true &&
+    append.length === 0 &&
+    outcomes.every((one) => !one.ok && one.error.kind === 'not-found')
+  );
 }
 
 function isMove(options: SendOptions): boolean {

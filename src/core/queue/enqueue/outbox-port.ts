@@ -1,4 +1,5 @@
 import type { ChannelName } from '../../channel-name.js';
+import type { DeadLetterCopy, Routing } from '../../dead-letter-types.js';
 import type { AppendResult } from '../../log-types.js';
 import type { MessagePolicy, OutgoingMessage, Provenance } from '../../message.js';
 import type { EnqueueRecord } from '../../records/records.js';
@@ -31,6 +32,8 @@ export interface Handling {
   /** A full queue may reject it, like a sent message. Moves and copies are otherwise never rejected. */
   readonly refusable?: true | undefined;
   readonly provenance?: Provenance | undefined;
+  /** Makes a dead letter take its route again if its target is gone. */
+  readonly routing?: Routing | undefined;
 }
 
 /** A message of a send that was accepted into an outbox. */
@@ -59,6 +62,8 @@ export interface OutboxPort {
   hasLog(name: ChannelName): boolean;
   /** Whether a deletion may already have found the channel empty, so that a new message would be deleted with it. */
   isBeingDeleted(name: ChannelName): boolean;
+  /** See `PeerPartitions.routesAgain`. */
+  routesAgain(): boolean;
   /** See `PeerPartitions.isStale`. */
   isStale(): boolean;
   /** Throws `precondition` when one of them is in another partition. */
@@ -72,6 +77,8 @@ export interface OutboxPort {
   forMove(queue: ChannelName, createMissing: boolean): Address | undefined;
   /** The address for a message that is moved to a queue that `isBeingDeleted`. It waits for the outcome, and creates the queue if that is gone. */
   afterDeletion(queue: ChannelName): Address | undefined;
+  /** The address for a route's copy. One for a channel that `isBeingDeleted` waits in an outbox for the outcome. */
+  forDeadLetter(copy: DeadLetterCopy): Address | undefined;
   /** The address for fan-out copies. If `refusable`, a full outbox throws `unavailable`. */
   forCopies(queue: ChannelName, refusable: boolean): Address | undefined;
   /** The address of a message group, in the same outbox. Throws `invalid-argument`. */

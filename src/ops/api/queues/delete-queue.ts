@@ -41,7 +41,7 @@ export async function deleteQueue(
     if (force || !(error instanceof BrokerError) || error.kind !== 'precondition') throw error;
     throw needsForce(
       channel,
-      'a message has just arrived, or the queue is on another partition, where emptiness cannot be checked atomically',
+      'a message is arriving, or the queue is on another partition of a cluster that is not finalized',
     );
   }
   return { ready, delayed, inFlight };
