@@ -134,6 +134,23 @@ it.each(Object.keys(CLIENTS))(
   },
 );
 
+it('a stop sends an MQTT client nothing more, and waits for its acknowledgement', async () => {
+  const journal = new MemoryJournal();
+  const server = await startServer({ connectors: ['mqtt'], journal });
+  const { port } = server.address('mqtt');
+  const [reader, writer] = [await RawMqtt.open(port, persistent('reader')), await RawMqtt.open(port)];
+  await reader.subscribe('jobs', { qos: 1 });
+  writer.send(writer.publishOf('jobs', 'held'));
+  await writer.expect({ cmd: 'puback' });
+  const { messageId } = await reader.expect({ payload: 'held' });
+  const stopped = server.stop(20_000);
+  writer.send(writer.publishOf('jobs', 'late'));
+  await writer.expect({ cmd: 'puback' });
+  reader.send({ cmd: 'puback', messageId: messageId! });
+  await reader.expect({ cmd: 'disconnect' });
+  await stopped;
+});
+
 // An MQTT client keeps each publish until its PUBACK, and sends it again when it resumes its session [MQTT-4.4.0-1].
 describe.each(['AMQP 0-9-1', 'AMQP 1.0', 'STOMP'])(
   'a relay of %s that does not wait for its confirms',

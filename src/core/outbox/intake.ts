@@ -101,7 +101,7 @@ export class Intake {
     return [...names].filter((name) => this.#peerPartitions.queueAt(name) === undefined);
   }
 
-  /** Routes a message. Undefined if its channel is gone. Throws `unavailable` if it is not yet created. */
+  /** Routes a message. Undefined if its channel is gone. Throws `unavailable` while it is being created or deleted. */
   #placed(outboxMessage: Opened): Incoming | undefined {
     const { addresses, logs } = this.#parts;
     const to = this.#peerPartitions.resolve(outboxMessage.envelope.to);
@@ -130,6 +130,8 @@ export class Intake {
         : addresses.isMade(to) && this.#peerPartitions.queueAt(to) !== undefined;
     if (!isMade)
       throw new BrokerError('unavailable', `Channel '${to}' has not been created on its partition yet`);
+    if (this.#parts.queues.channels.beingDeleted.has(to))
+      throw new BrokerError('unavailable', `Channel '${to}' is being deleted`);
     return { ...outboxMessage, envelope, onward: undefined };
   }
 

@@ -1,4 +1,4 @@
-// The first phases of closing many connections. See "Start and stop" in docs/architecture.md.
+// The first phases of closing many connections. See docs/adr/0092.
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import { hasWaitingSlices } from '../../base/slices.js';
@@ -6,7 +6,7 @@ import { realSleep } from '../../base/within.js';
 import { inputOf } from './connection-input.js';
 
 /** The longest wait for consumers to settle what they hold. No deliveries reach them meanwhile. */
-export const SETTLE_MS_MAX = 1_000;
+const SETTLE_MS_MAX = 1_000;
 /** Also the time that a publish may take longer to arrive than an acknowledgement which was sent after it. */
 const POLL_MS = 50;
 /** A client from which more than this was read between two polls may have a backlog. */

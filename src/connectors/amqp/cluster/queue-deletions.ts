@@ -17,7 +17,7 @@ interface Conditional extends Omit<QueueDeletion, 'prepare'> {
   readonly needsHold: (queue: Queue) => boolean;
 }
 
-/** Deletes queues under a condition that the clients of other nodes could make false. See docs/adr/0086. */
+/** Deletes queues under a condition that the clients of other nodes could make false. See docs/adr/0092. */
 export class QueueDeletions {
   readonly #nodes: Nodes;
   readonly #uses: QueueUses;

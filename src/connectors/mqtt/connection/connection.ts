@@ -134,6 +134,12 @@ export class Connection implements KitSession, PeerConnection {
     this.replies.finish(this.replies.begin(0), () => this.fail(error));
   }
 
+  endDeliveries(): boolean | undefined {
+    return this.#state === 'open' && this.peer !== undefined
+      ? this.peer.session.deliveries?.end() === true
+      : undefined;
+  }
+
   drain(): void {
     // Acknowledgements that have already arrived still count, or their messages would be delivered again.
     if (this.#heldFor === 'time-slice') {

@@ -46,6 +46,7 @@ export class Deliveries {
   readonly #sharedIds = new SharedPacketIds();
   #leftShares: LeftShares | undefined;
   #awaitsWritable = false;
+  #hasEnded = false;
   #isStopped = false;
 
   constructor(parts: Parts, session: Session, link: Link) {
@@ -110,6 +111,12 @@ export class Deliveries {
 
   cancelAll(): void {
     for (const key of [...this.#sources.keys()]) this.cancel(key);
+  }
+
+  /** Sends no more messages. Returns whether the client has yet to acknowledge some. */
+  end(): boolean {
+    this.#hasEnded = true;
+    return this.#inFlight.size > 0;
   }
 
   /** Returns all unacknowledged messages to their places. */
@@ -223,7 +230,7 @@ export class Deliveries {
 
   #pump(): void {
     const link = this.#link;
-    for (let stuck = 0; stuck < 2 && !this.#isStopped;) {
+    for (let stuck = 0; stuck < 2 && !this.#isStopped && !this.#hasEnded;) {
       const waiting = this.#waiting[(this.#turn = this.#turn === 0 ? 1 : 0)];
       const next = waiting[0];
       if (next !== undefined && link.isCongested) {
