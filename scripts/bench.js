@@ -9,7 +9,7 @@ const needsDist = !process.argv.some((argument) => /^--(agree|build|help|publish
 if (needsDist && !isBuilt() && !compile()) process.exit(1);
 
 // The load generators run as plain JavaScript, so that no loader shares their core. The core measurements import src/.
-const entryPoints = ['bench', 'src'].flatMap((folder) =>
+const entryPoints = ['bench', 'src', 'test/rig/history'].flatMap((folder) =>
   readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.[jt]s$/.test(name) && !/\.(test|d)\.ts$/.test(name))
     .map((name) => join(root, folder, name)),

@@ -1,3 +1,6 @@
+import { History } from '../../test/rig/history/history.js';
+import type { Verdict } from '../../test/rig/history/violation.js';
+
 const SENT = 1;
 const CONFIRMED = 2;
 /** Of the first copy; each further one has the next bit. */
@@ -17,7 +20,7 @@ export interface LedgerCounts {
   readonly foreign: number;
 }
 
-/** Remembers what happened to every sequence number of a run. */
+/** Records what happened to every sequence number of a run, cheaply enough for a timed phase. The rig's history judges it afterwards. */
 export class Ledger {
   #states = new Uint16Array(1 << 16);
   #sentAt = new Float64Array(0);
@@ -26,8 +29,8 @@ export class Ledger {
   #next = 0;
   #confirmed = 0;
   #received = 0;
-  #duplicated = 0;
-  #foreign = 0;
+  /** The receptions that were not the first of a sent message. */
+  readonly #further: { readonly sequence: number; readonly copy: number }[] = [];
   readonly latenciesMs: number[] = [];
 
   /**
@@ -78,10 +81,9 @@ export class Ledger {
   receive(sequence: number, copy = 0): void {
     const received = RECEIVED << copy;
     const state = sequence < 0 || sequence >= this.#next ? 0 : (this.#states[sequence] ?? 0);
-    if (state === 0) {
-      this.#foreign++;
-    } else if ((state & received) !== 0) {
-      this.#duplicated++;
+    if (state === 0 || (state & received) !== 0) {
+      // A number that is sent only later must stay foreign.
+      this.#further.push({ sequence: state === 0 ? -1 : sequence, copy });
     } else {
       this.#states[sequence] = state | received;
       this.#received++;
@@ -90,20 +92,33 @@ export class Ledger {
   }
 
   counts(): LedgerCounts {
-    let lost = 0;
-    for (let sequence = 0; sequence < this.#next; sequence++) {
-      const state = this.#states[sequence] ?? 0;
-      if ((state & CONFIRMED) === 0) continue;
-      for (let copy = 0; copy < this.#copies; copy++) if ((state & (RECEIVED << copy)) === 0) lost++;
-    }
+    const verdicts = Array.from({ length: this.#copies }, (_, copy) => this.#replay(copy).verdicts);
+    const total = (verdict: Verdict): number => verdicts.reduce((sum, one) => sum + one[verdict], 0);
     return {
       sent: this.#next,
       confirmed: this.#confirmed,
       received: this.#received,
-      duplicated: this.#duplicated,
-      lost,
-      foreign: this.#foreign,
+      duplicated: total('repeated'),
+      lost: total('lost'),
+      foreign: total('unexpected'),
     };
+  }
+
+  /** Throws if a message was lost, repeated or never sent. */
+  check(): void {
+    for (let copy = 0; copy < this.#copies; copy++) this.#replay(copy).check();
+  }
+
+  #replay(copy: number): History {
+    const history = new History(`copy ${String(copy)}`, { now: () => 0 });
+    for (const state of this.#states.subarray(0, this.#next)) {
+      const sequence = history.send();
+      if ((state & CONFIRMED) !== 0) history.confirm(sequence);
+      if ((state & (RECEIVED << copy)) !== 0) history.take(sequence);
+    }
+    for (const one of this.#further) if (one.copy === copy) history.take(one.sequence);
+    history.emptied();
+    return history;
   }
 
   #grow(): void {

@@ -1,4 +1,5 @@
 import { readSequence } from '../client/body.js';
+import { Ledger } from '../client/ledger.js';
 import { channelName } from '../../src/core/channel-name.js';
 import { makeQueue, message, openStore, produce } from './store.js';
 
@@ -59,8 +60,9 @@ async function open(folder: string, count: number, drain: boolean): Promise<void
   const bytesPerMessage = (heldBytes() - before) / count;
   let result: OpenResult = { firstDeliveryMs, bytesPerMessage };
   if (drain) {
-    const seen = new Uint8Array(count);
-    seen[readSequence(first[0]?.message.body ?? new Uint8Array(0), 0)] = 1;
+    const ledger = new Ledger();
+    while (ledger.sent < count) ledger.confirm(ledger.send());
+    for (const { message: stored } of first) ledger.receive(readSequence(stored.body, 0));
     await broker.settle({ tokens: first, settlement: { kind: 'ack' }, durable: true });
     const drainStart = performance.now();
     await Promise.all(
@@ -73,18 +75,13 @@ async function open(folder: string, count: number, drain: boolean): Promise<void
             dispatchMode: LEASE,
           });
           if (deliveries.length === 0) return;
-          for (const { message: stored } of deliveries) {
-            const sequence = readSequence(stored.body, 0);
-            if (seen[sequence] !== 0) throw new Error(`message ${String(sequence)} came twice`);
-            seen[sequence] = 1;
-          }
+          for (const { message: stored } of deliveries) ledger.receive(readSequence(stored.body, 0));
           await broker.settle({ tokens: deliveries, settlement: { kind: 'ack' }, durable: true });
         }
       }),
     );
-    const missing = seen.indexOf(0);
-    if (missing >= 0) throw new Error(`message ${String(missing)} is lost`);
     result = { ...result, drainPerSecond: (count - 1) / ((performance.now() - drainStart) / 1000) };
+    ledger.check();
   } else {
     await broker.settle({ tokens: first, settlement: { kind: 'nack', to: 'origin', uncounted: true } });
   }

@@ -80,10 +80,7 @@ async function cycleRun(job: CoreJob, seconds: number) {
   await Promise.all([...producers, ...consumers]);
   const used = usage.note(ledger.received);
   const perSecond = ledger.received / ((performance.now() - start) / 1000);
-  const { lost, duplicated, foreign } = ledger.counts();
-  if (lost + duplicated + foreign > 0) {
-    throw new Error(`lost ${String(lost)}, duplicated ${String(duplicated)}, foreign ${String(foreign)}`);
-  }
+  ledger.check();
   await broker.close();
   rmSync(folder, { recursive: true });
   return { perSecond, usage: used };

@@ -92,10 +92,7 @@ async function spreadRun(job: CoreJob, layout: Layout): Promise<number> {
     }),
   );
   const used = process.cpuUsage(before);
-  const { lost, duplicated, foreign } = ledger.counts();
-  if (lost + duplicated + foreign > 0) {
-    throw new Error(`lost ${String(lost)}, duplicated ${String(duplicated)}, foreign ${String(foreign)}`);
-  }
+  ledger.check();
   await broker.close();
   rmSync(folder, { recursive: true });
   return (used.user + used.system) / MESSAGES;

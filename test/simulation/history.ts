@@ -1,8 +1,13 @@
 import type { QueueStats } from '../../src/core/queue-stats-types.js';
+import { NamedHistory } from '../rig/history/named-history.js';
+import { Transaction } from '../rig/history/types.js';
+import { Violation as RigViolation } from '../rig/history/violation.js';
 
 /** What clients have observed about one message. */
 interface Life {
   readonly id: string;
+  /** Its number in the rig's history. */
+  readonly number: number;
   readonly queue: string;
   /** The message group within which order is guaranteed, or '' for none. */
   readonly group: string;
@@ -15,30 +20,25 @@ interface Life {
   ackAsked: boolean;
   /** Whether a node confirmed that its removal is durable. */
   isGone: boolean;
-  deliveries: number;
 }
 
-/** An invariant was violated. */
-export class Violation extends Error {
+/** An invariant was violated that the rig's history does not know. */
+export class Violation extends RigViolation<'invariant'> {
   constructor(message: string) {
-    super(message);
-    this.name = 'Violation';
+    super('invariant', message);
   }
 }
 
-interface Bounds {
-  /** How many messages must be in the queues, and how many may be. */
-  atLeast: number;
-  atMost: number;
-}
-
-/** Records every request and answer, and checks them against the broker's guarantees. */
+/**
+ * Records every request and answer. The rig's history finds the lost and the repeated messages. This checks what only a simulation
+ * knows: the epochs of leaders, their stats, and the order between concurrent senders.
+ */
 export class History {
-  readonly lives = new Map<string, Life>();
+  readonly #messages = new NamedHistory('messages');
+  readonly #lives = new Map<string, Life>();
   readonly #groups = new Map<string, Life[]>();
   readonly #batches = new Map<string, Life[]>();
   readonly #atMost = new Map<string, number>();
-  readonly #all: Bounds = { atLeast: 0, atMost: 0 };
   #moment = 0;
   /** The newest epoch that has answered from memory, by partition. */
   readonly #newestEpochs: number[] = [];
@@ -48,9 +48,11 @@ export class History {
   leaders = new Set<number>();
 
   asked(batch: string, messages: readonly { id: string; queue: string; group: string }[]): void {
+    const transaction = new Transaction();
     for (const { id, queue, group } of messages) {
       const life: Life = {
         id,
+        number: this.#messages.add(id, transaction),
         queue,
         group,
         batch,
@@ -58,9 +60,8 @@ export class History {
         confirmedAt: undefined,
         ackAsked: false,
         isGone: false,
-        deliveries: 0,
       };
-      this.lives.set(id, life);
+      this.#lives.set(id, life);
       if (group !== '') addTo(this.#groups, group, life);
       addTo(this.#batches, batch, life);
       this.#mayBe(queue, 1);
@@ -73,8 +74,17 @@ export class History {
       if (life.confirmedAt !== undefined) continue;
       life.confirmedAt = ++this.#moment;
       this.confirmed++;
-      if (!life.ackAsked) this.#all.atLeast++;
+      this.#messages.confirm(life.number);
+      this.#messages.released(life.number);
     }
+  }
+
+  /** Records the sequence of a message. It is visible only once its batch is durable. */
+  placed(id: string, sequence: number): void {
+    const { number, batch } = this.#life(id);
+    this.#messages.identify(number, sequence);
+    this.#messages.check();
+    this.stored(batch);
   }
 
   /** Records that the leader with this epoch dispatched messages. */
@@ -82,9 +92,11 @@ export class History {
     if (ids.length > 0) this.#answeredFromMemory(epoch, `dispatches ${ids.join(', ')}`, partition);
     ids.forEach((id, i) => {
       const life = this.#life(id);
-      life.deliveries++;
       this.delivered++;
-      if (life.isGone) throw new Violation(`${id} is dispatched after its acknowledgement was confirmed`);
+      this.#messages.arrived(life.number);
+      this.#messages.check();
+      // Any fault may end a lease, and a confirmed message must then come again.
+      if (life.confirmedAt !== undefined) this.#messages.released(life.number);
       if (life.group !== '') this.#checkOrder(life, ids.slice(0, i));
     });
   }
@@ -93,9 +105,8 @@ export class History {
   ackAsked(ids: readonly string[]): void {
     for (const id of ids) {
       const life = this.#life(id);
-      if (life.ackAsked) continue;
       life.ackAsked = true;
-      if (life.confirmedAt !== undefined) this.#all.atLeast--;
+      this.#messages.acking(life.number);
     }
   }
 
@@ -110,6 +121,7 @@ export class History {
       const life = this.#life(id);
       if (life.isGone) continue;
       life.isGone = true;
+      this.#messages.removed(life.number);
       this.acknowledged++;
       this.#mayBe(life.queue, -1);
     }
@@ -119,9 +131,8 @@ export class History {
    * Checks a leader's total message count, which includes messages whose body is being read or whose entry is pending.
    */
   checkCount(found: number): void {
-    const { atLeast, atMost } = this.#all;
-    if (found < atLeast) throw new Violation(`${found} messages are there where ${atLeast} were confirmed`);
-    if (found > atMost) throw new Violation(`${found} messages are there, and ${atMost} can be`);
+    this.#messages.counted(found);
+    this.#messages.check();
   }
 
   /** Checks a leader's stats of one queue. */
@@ -131,22 +142,21 @@ export class History {
     if (found > atMost) throw new Violation(`${queue} counts ${found} messages, and ${atMost} can be there`);
   }
 
-  /** `left` holds the messages that were received when the queues were drained at the end. */
-  checkEnd(left: ReadonlySet<string>): void {
-    for (const life of this.lives.values()) {
-      if (life.confirmedAt !== undefined && !life.ackAsked && !left.has(life.id))
-        throw new Violation(`${life.id} was confirmed and is gone`);
-    }
-    for (const [batch, lives] of this.#batches) {
-      const seen = lives.filter(({ deliveries }) => deliveries > 0).length;
-      if (seen > 0 && seen < lives.length)
-        throw new Violation(`${seen} of the ${lives.length} messages of batch ${batch} were stored`);
-    }
+  /** Records messages of the last drain. No other client is receiving and no lease expires, so they must not come again. */
+  drained(ids: readonly string[]): void {
+    for (const id of ids) this.#messages.arrived(this.#life(id).number, { heldUntil: Infinity });
+    this.#messages.check();
+  }
+
+  /** Call it after the last drain. */
+  checkEnd(): void {
+    this.#messages.emptied();
+    this.#messages.check();
   }
 
   /** A one-line summary, which is the same for two runs of a seed. */
   toString(): string {
-    return `${this.#moment} ${this.lives.size} ${this.confirmed} ${this.delivered} ${this.acknowledged} ${[...this.leaders].join()}`;
+    return `${this.#moment} ${this.#lives.size} ${this.confirmed} ${this.delivered} ${this.acknowledged} ${[...this.leaders].join()}`;
   }
 
   #answeredFromMemory(epoch: number, what: string, partition = 0): void {
@@ -168,13 +178,12 @@ export class History {
   }
 
   #life(id: string): Life {
-    const life = this.lives.get(id);
+    const life = this.#lives.get(id);
     if (life === undefined) throw new Violation(`nobody ever sent ${id}`);
     return life;
   }
 
   #mayBe(queue: string, more: number): void {
-    this.#all.atMost += more;
     this.#atMost.set(queue, (this.#atMost.get(queue) ?? 0) + more);
   }
 }

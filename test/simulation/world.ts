@@ -94,12 +94,11 @@ export class World extends BaseWorld<NodeProcess> {
 
   /** Drains all queues through the leader, and checks what they held. */
   async #empty(): Promise<void> {
-    const left = new Set<string>();
     const endsAt = this.time.now + LEASES_OVER_MS;
     for (;;) {
       const serving = this.#leader();
       if (serving === undefined) throw new Violation('nobody serves although the faults have ended');
-      for (const queue of [PLAIN, FIFO]) await this.#take(serving, queue, left);
+      for (const queue of [PLAIN, FIFO]) await this.#take(serving, queue);
       const found = serving.broker.stats().messages;
       if (found === 0) break;
       if (this.time.now > endsAt) throw new Violation(`${found} messages are there that nobody gets`);
@@ -115,10 +114,10 @@ export class World extends BaseWorld<NodeProcess> {
       if (ready + delayed + inFlight + bytes > 0)
         throw new Violation(`${queue} is empty and counts something`);
     }
-    this.history.checkEnd(left);
+    this.history.checkEnd();
   }
 
-  async #take({ broker, epoch }: Serving, queue: ChannelName, into: Set<string>): Promise<void> {
+  async #take({ broker, epoch }: Serving, queue: ChannelName): Promise<void> {
     const request = { max: 10, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 60_000 } } as const;
     for (;;) {
       const found = await this.finish(broker.receive({ ...request, channel: queue }));
@@ -126,11 +125,7 @@ export class World extends BaseWorld<NodeProcess> {
       checkPriorities(found, this.ordering);
       const ids = found.map(({ message }) => idOf(message));
       this.history.dispatched(ids, epoch);
-      for (const id of ids) {
-        // No other client is receiving and no lease expires, so a second copy cannot be a redelivery.
-        if (into.has(id)) throw new Violation(`${id} is there twice`);
-        into.add(id);
-      }
+      this.history.drained(ids);
       this.history.ackAsked(ids);
       await this.finish(broker.settle({ tokens: found, settlement: { kind: 'ack' }, durable: true }));
       this.history.acked(ids, true, epoch);

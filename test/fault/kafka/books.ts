@@ -1,5 +1,6 @@
 /* What the clients of the Kafka ledger have seen, and the rules for offsets. */
 import { isDeepStrictEqual } from 'node:util';
+import { audit } from '../../rig/history/named-history.js';
 import { Violation } from '../../rig/history/violation.js';
 import { Sends } from '../ledgers/sends.js';
 
@@ -37,14 +38,16 @@ export class Books {
   *readProblems(logs: readonly Read[]): Iterable<string> {
     for (const { partition, entries: log } of logs) {
       const byOffset = new Map(log.map((entry) => [entry.offset, entry]));
-      const unread = new Set(log);
+      const consumed = new Set<string>();
       for (const { from, to, entries } of this.reads.filter((read) => read.partition === partition)) {
         const expected = Array.from({ length: to - from }, (_, i) => byOffset.get(from + i) ?? []).flat();
-        for (const entry of expected) unread.delete(entry);
+        for (const { offset } of expected) consumed.add(String(offset));
         if (!isDeepStrictEqual(entries, expected))
           yield `read differs from the log: offsets ${from} to ${to} of partition ${partition}`;
       }
-      if (unread.size > 0) yield `never consumed: ${unread.size} records of partition ${partition}`;
+      const claims = log.map(({ offset }) => [String(offset), 'owed'] as const);
+      const { violations } = audit(`the group's offsets of partition ${partition}`, claims, consumed);
+      yield* violations.map(({ message }) => message);
     }
   }
 }

@@ -58,7 +58,11 @@ describe("the Kafka ledger's books", () => {
       (_, __, { reads }) => reads.push({ ...readOf([entry(4, 4)], 0), from: 4, to: 5 }),
     ],
     ['a read with a gap', 'read differs', (_, __, { reads }) => reads.push(readOf([], 1))],
-    ['records that the group skipped', 'never consumed: 2', (_, __, { reads }) => reads.pop()],
+    [
+      'records that the group skipped',
+      'partition 1: lost: 2 never came: 0, 2',
+      (_, __, { reads }) => reads.pop(),
+    ],
   ])('show %s', (_, problem, plant) => {
     expect(problemsAfter(plant)).toContain(problem);
   });

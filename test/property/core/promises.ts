@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
+import { audit, type Claim } from '../../rig/history/named-history.js';
 import { readLabel, type Seen } from '../../support/core/inside.js';
 
 /** What the broker has promised about a message. */
@@ -17,6 +18,11 @@ interface Said {
   readonly mayExpire: boolean;
   /** A crash lost it before anybody requested its removal. */
   isLost?: boolean;
+}
+
+function claimOf({ confirmed, gone, mayExpire }: Said): Claim {
+  if (gone === 'surely') return 'gone';
+  return confirmed && gone === 'no' && !mayExpire ? 'owed' : 'possible';
 }
 
 /** What senders and holders were told of each message, by its text. */
@@ -96,16 +102,12 @@ export class Promises {
   /** Checks that each confirmed message exists once, and that no removed message exists. */
   check(seen: readonly Seen[]): void {
     expect(this.#problems).toEqual([]);
-    const found = new Set<string>();
-    for (const { text } of seen) {
-      if (found.has(text)) expect.fail(`${text} is there twice`);
-      found.add(text);
-    }
-    for (const [text, { confirmed, gone, mayExpire }] of this.#said) {
-      if (confirmed && gone === 'no' && !mayExpire && !found.has(text))
-        expect.fail(`${text} was confirmed and is lost`);
-      if (gone === 'surely' && found.has(text)) expect.fail(`${text} is there again`);
-    }
+    const claims = [...this.#said].map(([text, said]) => [text, claimOf(said)] as const);
+    audit(
+      'the store',
+      claims,
+      seen.map(({ text }) => text),
+    ).check();
   }
 
   /** The same after a crash. What was recovered is durable, and what was not must never return. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { History } from './history.js';
+import { audit } from './named-history.js';
 import { Transaction, type Order } from './types.js';
 
 const LEASE_MS = 1_000;
@@ -28,6 +29,9 @@ function play(script: string, order: Order = 'none'): History {
     acking: (number) => history.acking(number),
     acked: (number) => history.acked(number),
     removed: (number) => history.removed(number),
+    release: (number) => history.released(number),
+    keep: (number) => history.kept(number),
+    count: (count) => history.counted(count),
     wait: (ms) => (now += ms - 1),
     disturb: () => (disturbance = now),
     reconnect: () => history.reconnected(),
@@ -48,6 +52,10 @@ describe('the history', () => {
     ['lost', 'store 3, deliver 0, deliver 2, empty'],
     ['lost', 'store 1, lease 0, restart, empty'],
     ['lost', 'transact 2, consume 1, empty'],
+    ['lost', 'store 1, hold 0, release 0, empty'],
+    ['lost', 'store 1, acking 0, keep 0, empty'],
+    ['lost', 'store 3, send 1, acking 0, count 1'],
+    ['repeated', 'store 2, send 1, consume 0, count 3'],
     ['repeated', 'store 1, consume 0, consume 0'],
     ['repeated', 'store 1, deliver 0 a, deliver 0 a, deliver 0 b'],
     ['repeated', 'store 1, lease 0, wait 998, lease 0'],
@@ -102,6 +110,8 @@ describe('the history', () => {
       'send 2, consume 0, consume 1, disturb, confirm 0, deliver 0',
       'connection',
     ],
+    ['a released message to come again', 'store 1, hold 0, release 0, hold 0'],
+    ['a count to include what is in doubt, or not', 'store 2, send 1, acking 0, count 1, count 3'],
     ['keys to overtake each other', 'store 1 a, store 1 b, deliver 1, deliver 0', 'strict'],
     ['a group to go back', 'store 3, deliver 0, deliver 1, acking 1, deliver 0, deliver 2', 'strict'],
     ['an abandoned send to be late', 'send 1, abandon 0, store 1, deliver 1, empty, deliver 0', 'strict'],
@@ -118,6 +128,17 @@ describe('the history', () => {
     expect(second.missing).toEqual([]);
     first.consume({ body: second.bodyOf(0) });
     expect(second.missing).toEqual([0]);
+  });
+
+  it('audits what a store was found to have, by name', () => {
+    const claims = { lost: 'owed', twice: 'owed', there: 'owed', open: 'possible', back: 'gone' } as const;
+    const { violations } = audit('q', Object.entries(claims), ['twice', 'there', 'twice', 'back', 'new']);
+    expect(violations.map(({ message }) => message)).toEqual([
+      'q: repeated: twice was gone for good, and came back',
+      'q: repeated: back was gone for good, and came back',
+      'q: unexpected: nobody sent new',
+      'q: lost: 1 never came: lost',
+    ]);
   });
 
   it('keeps only the messages that may still be delivered', () => {

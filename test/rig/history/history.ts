@@ -1,4 +1,5 @@
-import { createHistogram } from 'node:perf_hooks';
+import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
+import { isOwed, takeTurn } from './fates.js';
 import { Pause } from './pause.js';
 import type { Arrival, Fate, Group, HistoryOptions, Order, Transaction } from './types.js';
 import { Violation, type Verdict } from './violation.js';
@@ -27,7 +28,9 @@ export class History {
   readonly #disturbedAt: HistoryOptions['disturbedAt'];
   readonly #fates = new Map<number, Fate>();
   readonly #groups = new Map<string, Group>();
-  readonly #latencyMicros = createHistogram();
+  /** The number of confirmed messages that nothing may have removed. */
+  #stored = 0;
+  #latencyMicros: RecordableHistogram | undefined;
 
   constructor(name: string, options: HistoryOptions = {}) {
     this.name = name;
@@ -43,7 +46,7 @@ export class History {
   send(key = '', transaction?: Transaction): number {
     const number = this.counts.sent++;
     const group = this.#groups.get(key) ?? { waiting: new Map<number, Fate>(), lastDelivered: -1 };
-    const fate: Fate = { sentAt: this.#now(), group, transaction, outcome: 'unknown' };
+    const fate: Fate = { sentAt: this.#now(), group, transaction, outcome: 'unknown', isAcking: false };
     this.#groups.set(key, group);
     this.#fates.set(number, fate);
     if (this.#order === 'strict') group.waiting.set(number, fate);
@@ -69,12 +72,12 @@ export class History {
 
   /** The broker has confirmed the send, or the commit of its transaction. The message must arrive. */
   confirm(number: number, id?: Arrival['id']): void {
-    if (!this.#wasSent(number)) throw new RangeError(`${this.name}: ${number} was never sent`);
+    if (!this.#wasSent(number)) throw new RangeError(`${this.name}: ${this.nameOf(number)} was never sent`);
     this.counts.confirmed++;
     this.pauses.sends.end();
     const fate = this.#fates.get(number);
     if (fate === undefined) return;
-    fate.outcome = 'confirmed';
+    this.#change(fate, 'confirmed', fate.isAcking);
     // AMQP may confirm a message without storing it, once a consumer has acknowledged it.
     if (!fate.isAcking) this.durableUntil = Math.max(this.durableUntil, fate.sentAt);
     this.identify(number, id);
@@ -88,22 +91,21 @@ export class History {
     if (fate === undefined || id === undefined) return;
     fate.id ??= id;
     if (fate.id === id) return;
-    this.#report(fate.wasDelivered ? 'repeated' : 'altered', `${number} has the ids ${fate.id} and ${id}`);
+    this.#accuse(fate.wasDelivered ? 'repeated' : 'altered', number, `has the ids ${fate.id} and ${id}`);
   }
 
   /** The sender has given up while its request may still be on its way. The message may arrive at any time, or never. */
   abandon(number: number): void {
     const fate = this.#fates.get(number);
-    if (fate !== undefined) fate.outcome = 'abandoned';
+    if (fate !== undefined) this.#change(fate, 'abandoned', fate.isAcking);
     fate?.group.waiting.delete(number);
   }
 
   /** The send was refused for certain, or its transaction was aborted. The message must never arrive. */
   abort(number: number): void {
     const fate = this.#fates.get(number);
-    if (fate === undefined || fate.wasDelivered)
-      this.#report('unexpected', `${number} came, and was aborted`);
-    else fate.outcome = 'aborted';
+    if (fate === undefined || fate.wasDelivered) this.#accuse('unexpected', number, 'came, and was aborted');
+    else this.#change(fate, 'aborted', fate.isAcking);
     fate?.group.waiting.delete(number);
   }
 
@@ -113,18 +115,33 @@ export class History {
     const number = this.numberOf(body);
     const fate = this.#fates.get(number);
     this.pauses.receives.end();
-    if (!this.#wasSent(number)) this.#report('unexpected', `nobody sent "${body.slice(0, 100)}"`);
+    if (fate !== undefined && body !== this.bodyOf(number))
+      this.#accuse('altered', number, `came as "${body}"`);
+    if (fate !== undefined && !fate.wasDelivered)
+      (this.#latencyMicros ??= createHistogram()).record(
+        Math.max(1, Math.round((this.#now() - fate.sentAt) * 1000)),
+      );
+    if (this.#wasSent(number)) this.arrived(number, arrival);
+    else this.#report('unexpected', `nobody sent "${body.slice(0, 100)}"`);
+    return number;
+  }
+
+  /** Like `deliver`, for a sender that has made the body itself. */
+  arrived(number: number, arrival: Omit<Arrival, 'body'> = {}): void {
+    const fate = this.#fates.get(number);
+    if (!this.#wasSent(number)) this.#report('unexpected', `nobody sent ${this.nameOf(number)}`);
     else if (fate === undefined || (fate.isRemoved && !this.#isDisturbed(fate)))
-      this.#report('repeated', `${number} was gone for good, and came back`);
-    else if (fate.outcome === 'aborted') this.#report('unexpected', `${number} was aborted, and came`);
+      this.#accuse('repeated', number, 'was gone for good, and came back');
+    else if (fate.outcome === 'aborted') this.#accuse('unexpected', number, 'was aborted, and came');
     else {
-      if (body !== this.bodyOf(number)) this.#report('altered', `${number} came as "${body}"`);
       this.identify(number, arrival.id);
       this.#checkLease(number, fate);
       this.#checkOrder(number, fate, arrival);
-      this.#recordDelivery(fate, arrival);
+      this.counts[fate.wasDelivered ? 'redelivered' : 'received']++;
+      fate.wasDelivered = true;
+      fate.lease = { until: arrival.heldUntil ?? -Infinity };
+      if (fate.transaction !== undefined) fate.transaction.isVisible = true;
     }
-    return number;
   }
 
   /** Records a delivery that must be the message's last. Returns the message's number. */
@@ -134,11 +151,29 @@ export class History {
     return number;
   }
 
+  /** Like `consume`, for a sender that has made the body itself. */
+  take(number: number, id?: Arrival['id']): void {
+    this.arrived(number, { id });
+    this.removed(number);
+  }
+
   /** An acknowledgement or a purge is about to be sent. From now on the message may be gone. */
   acking(number: number): void {
     const fate = this.#fates.get(number);
-    if (fate !== undefined) fate.isAcking = true;
+    if (fate !== undefined) this.#change(fate, fate.outcome, true);
     fate?.group.waiting.delete(number);
+  }
+
+  /** The message has outlasted what might have removed it, so it is owed again. */
+  kept(number: number): void {
+    const fate = this.#fates.get(number);
+    if (fate !== undefined) this.#change(fate, fate.outcome, false);
+  }
+
+  /** Its consumer has given the message back. It must come again, unless it may be gone. */
+  released(number: number): void {
+    const fate = this.#fates.get(number);
+    if (fate !== undefined) fate.lease = undefined;
   }
 
   /** The broker has read the acknowledgement. If that was within the lease, only a restart may bring the message back. */
@@ -174,20 +209,29 @@ export class History {
 
   /** Nothing more will arrive. The missing messages are lost, and others that have not come must not come later. */
   emptied(): void {
-    const { missing } = this;
-    if (missing.length > 0)
-      this.#report(
-        'lost',
-        `${missing.length} never came: ${missing.slice(0, 10).join(', ')}`,
-        missing.length,
-      );
+    const { loss } = this;
+    if (loss !== undefined) this.#report('lost', loss, this.missing.length);
     for (const [number, fate] of this.#fates)
       if (fate.lease === undefined && (fate.outcome !== 'abandoned' || isOwed(fate))) this.removed(number);
+  }
+
+  /** The broker says how many messages it has, including those that consumers hold. */
+  counted(count: number): void {
+    const stored = this.#stored;
+    if (count < stored) this.#report('lost', `${count} are there, and ${stored} must be`, stored - count);
+    if (count > this.size) this.#report('repeated', `${count} are there, and ${this.size} can be`);
   }
 
   /** The messages that must still arrive. */
   get missing(): number[] {
     return [...this.#fates].flatMap(([number, fate]) => (isOwed(fate) && !fate.lease ? [number] : []));
+  }
+
+  /** Names the first of the missing messages, if there are any. */
+  get loss(): string | undefined {
+    const { missing } = this;
+    const names = missing.slice(0, 10).map((number) => this.nameOf(number));
+    return missing.length > 0 ? `${missing.length} never came: ${names.join(', ')}` : undefined;
   }
 
   /** The number of messages that may still be delivered. */
@@ -202,13 +246,25 @@ export class History {
 
   /** The p99 from send to first delivery since the last call, or NaN if nothing arrived. */
   takeP99Ms(): number {
-    const p99 = this.#latencyMicros.count === 0 ? NaN : this.#latencyMicros.percentile(99) / 1000;
-    this.#latencyMicros.reset();
+    const p99 = this.#latencyMicros?.count ? this.#latencyMicros.percentile(99) / 1000 : NaN;
+    this.#latencyMicros?.reset();
     return p99;
+  }
+
+  /** What a violation calls the message. */
+  nameOf(number: number): string {
+    return String(number);
   }
 
   #wasSent(number: number): boolean {
     return number >= 0 && number < this.counts.sent;
+  }
+
+  #change(fate: Fate, outcome: Fate['outcome'], isAcking: boolean): void {
+    this.#stored -= Number(fate.outcome === 'confirmed' && !fate.isAcking);
+    this.#stored += Number(outcome === 'confirmed' && !isAcking);
+    fate.outcome = outcome;
+    fate.isAcking = isAcking;
   }
 
   #isDisturbed({ sentAt }: Fate): boolean {
@@ -217,37 +273,19 @@ export class History {
 
   #checkLease(number: number, { lease }: Fate): void {
     if (lease === undefined) return;
-    if (lease.ackedAt !== undefined) this.#report('repeated', `${number} came after its acknowledgement`);
-    else if (this.#now() < lease.until) this.#report('repeated', `${number} came again within its lease`);
+    if (lease.ackedAt !== undefined) this.#accuse('repeated', number, 'came after its acknowledgement');
+    else if (this.#now() < lease.until) this.#accuse('repeated', number, 'came again within its lease');
   }
 
-  #checkOrder(number: number, arrived: Fate, { redelivered }: Arrival): void {
-    const { group, outcome, lease, wasDelivered, isStoredOnce } = arrived;
-    if (this.#order === 'none' || outcome === 'abandoned') return;
-    if (this.#order === 'connection' && redelivered === true) return;
-    // A second copy has no flag, and a leader that crashes may forget a delivery.
-    const mayBeRepeat = (wasDelivered ?? !isStoredOnce) && this.#isDisturbed(arrived);
-    if (mayBeRepeat && number <= group.lastDelivered) return;
-    const mayGoBack = this.#order === 'strict' && lease !== undefined;
-    if (number <= group.lastDelivered && !mayGoBack)
-      this.#report('reordered', `${number} came after ${group.lastDelivered}`);
-    for (const [earlier, fate] of group.waiting) {
-      if (earlier >= number) break;
-      if (earlier > group.lastDelivered && isOwed(fate))
-        this.#report('reordered', `${number} came before ${earlier}`);
-    }
-    group.lastDelivered = number;
+  #checkOrder(number: number, fate: Fate, { redelivered }: Omit<Arrival, 'body'>): void {
+    const order = this.#order;
+    if (order === 'none' || (order === 'connection' && redelivered === true)) return;
+    for (const [how, other] of takeTurn(order, number, fate, this.#isDisturbed(fate)))
+      this.#accuse('reordered', number, `came ${how} ${this.nameOf(other)}`);
   }
 
-  #recordDelivery(fate: Fate, { heldUntil = -Infinity }: Arrival): void {
-    if (fate.wasDelivered) this.counts.redelivered++;
-    else {
-      this.counts.received++;
-      this.#latencyMicros.record(Math.max(1, Math.round((this.#now() - fate.sentAt) * 1000)));
-    }
-    fate.wasDelivered = true;
-    fate.lease = { until: heldUntil };
-    if (fate.transaction !== undefined) fate.transaction.isVisible = true;
+  #accuse(verdict: Verdict, number: number, what: string): void {
+    this.#report(verdict, `${this.nameOf(number)} ${what}`);
   }
 
   #report(verdict: Verdict, what: string, count = 1): void {
@@ -255,11 +293,6 @@ export class History {
     if (this.violations.length < VIOLATIONS_KEPT)
       this.violations.push(new Violation(verdict, `${this.name}: ${verdict}: ${what}`));
   }
-}
-
-/** Whether the broker must still have the message. */
-function isOwed({ outcome, transaction, isAcking }: Fate): boolean {
-  return !isAcking && (outcome === 'confirmed' || transaction?.isVisible === true);
 }
 
 function decode(body: Arrival['body']): string {

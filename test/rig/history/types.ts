@@ -47,7 +47,7 @@ export interface Fate {
   /** It was removed before any disturbance, so only a repetition of its send can bring it back. */
   isRemoved?: true;
   /** Whether an acknowledgement was sent. The message may then be gone, or may return. */
-  isAcking?: true;
+  isAcking: boolean;
   /** Its last delivery since the broker's restart, and when the broker had read the acknowledgement within the lease. */
   lease?: { until: number; ackedAt?: number } | undefined;
 }

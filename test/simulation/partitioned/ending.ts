@@ -17,8 +17,6 @@ const POLL_MS = 50;
 /** The end of a simulation: waits until the cluster has recovered from the faults, and then checks all invariants. */
 export class Ending {
   readonly #world: PartitionedWorld;
-  /** The messages that were read from all channels at the end. */
-  readonly #left = new Set<string>();
 
   constructor(world: PartitionedWorld) {
     this.#world = world;
@@ -34,7 +32,7 @@ export class Ending {
     this.#compareCatalogs();
     await this.#empty();
     await this.#readLog();
-    this.#world.ledger.checkEnd(this.#left);
+    this.#world.ledger.checkEnd();
   }
 
   async #steady(wrong: () => string | undefined): Promise<void> {
@@ -169,7 +167,7 @@ export class Ending {
       const tokens = await broker.receive({ channel, max: 1000, waitMs: 0, dispatchMode });
       if (tokens.length === 0) return count;
       const keys = tokens.map(keyOf);
-      for (const key of keys) this.#left.add(key);
+      ledger.history.drained(keys);
       count += keys.length;
       ledger.ackAsked(keys);
       await broker.settle({ tokens, settlement: { kind: 'ack' }, durable: true });
@@ -185,7 +183,7 @@ export class Ending {
       const events = await world.finish(own.readLog({ channel: TOPIC, fromSequence, max: 1000 }));
       if (events.length === 0) return;
       world.ledger.dispatched(events, own.leadership.epoch, own.number);
-      for (const event of events) this.#left.add(keyOf(event));
+      world.ledger.history.drained(events.map(keyOf));
       fromSequence += events.length;
     }
   }

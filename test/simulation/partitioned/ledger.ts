@@ -29,8 +29,8 @@ const movedKeyOf = (key: string): string => key + MOVED;
 const keyOfCopy = ({ id, channel }: Copy): string => `${id}@${baseOf(channel)}`;
 
 /**
- * The history of all copies. It checks the guarantees across partitions: each copy is stored once, in its sender's
- * order, and is never in two queues.
+ * Records the copies of each message in a history, so that each must be stored once and is never in two queues. It checks that they
+ * keep their sender's order across partitions.
  */
 export class Ledger {
   readonly history = new History();
@@ -105,13 +105,11 @@ export class Ledger {
     this.history.acked(keys, true, 0);
   }
 
-  /** `left` holds the messages that were read from all channels at the end. */
-  checkEnd(left: ReadonlySet<string>): void {
-    this.history.checkEnd(left);
-    for (const key of this.#leaving) {
-      if (!this.#acknowledged.has(key) && !this.#sequences.has(movedKeyOf(key)))
-        throw new Violation(`${key} has left its queue, and never came to the next`);
-    }
+  /** Call it after the last drain. */
+  checkEnd(): void {
+    // A copy that no client has got from its first queue in the end is owed to the next.
+    for (const key of this.#leaving) if (!this.#acknowledged.has(key)) this.history.stored(movedKeyOf(key));
+    this.history.checkEnd();
     for (const line of this.#lines.values()) {
       const keys = line.filter(({ call }) => call.isConfirmed).map(({ key }) => key);
       keys.forEach((key, i) => {
@@ -123,12 +121,9 @@ export class Ledger {
   }
 
   #place(key: string, sequence: number): void {
-    const known = this.#sequences.get(key);
-    if (known === sequence) return;
-    if (known !== undefined) throw new Violation(`${key} is there twice: as ${known} and as ${sequence}`);
+    this.history.placed(key, sequence);
+    if (this.#sequences.has(key)) return;
     this.#sequences.set(key, sequence);
-    // A copy gets a visible sequence only once it is durable.
-    this.history.stored(this.history.lives.get(key)?.batch ?? '');
     if (!key.includes(MOVED)) return;
     this.moved++;
     this.history.acked([key.slice(0, key.indexOf(MOVED))], true, 0);

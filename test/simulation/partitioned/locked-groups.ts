@@ -6,6 +6,7 @@ import type { GroupLock } from '../../../src/core/lock-types.js';
 import { COMMITS, useStoreFeature } from '../../../src/core/ports/store-features.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
 import type { Change } from '../../../src/core/registry/types.js';
+import { audit } from '../../rig/history/named-history.js';
 import { Violation } from '../history.js';
 import { orRefusal } from './calls.js';
 import { GROUP_SEPARATOR, LOCKED, RESULTS } from './channels.js';
@@ -73,9 +74,9 @@ export class LockedGroups {
       throw new Violation(
         `the results are ${results.join()}, but the states have ${this.processed.toSorted().join()}`,
       );
-    if (new Set(results).size < results.length) throw new Violation('a message was processed twice');
-    const lost = [...this.#versions.keys()].find((id) => !results.includes(id));
-    if (lost !== undefined) throw new Violation(`${lost} was confirmed and never processed`);
+    const claims = this.processed.map((id) => [id, 'possible'] as const);
+    const confirmed = [...this.#versions.keys()].map((id) => [id, 'owed'] as const);
+    audit('results', [...claims, ...confirmed], results).check();
   }
 
   async #produce(): Promise<void> {

@@ -1,5 +1,6 @@
 import { CLUSTER_LIMITS } from '../../../../src/connectors/amqp/cluster/limits.js';
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
+import { NamedHistory } from '../../../rig/history/named-history.js';
 import type { Channel, Delivery, Outcome } from './client.js';
 import { LINE_MS } from './line.js';
 import type { Rule } from './rules.js';
@@ -41,8 +42,8 @@ export interface Message {
   readonly latest: Map<QueueModel, Holding>;
   /** How often it was delivered through a node in trouble, which `latest` does not follow. */
   doubtfulDeliveries: number;
-  /** The queues whose copy a client has acknowledged. */
-  readonly done: Set<QueueModel>;
+  /** For each route, the number of its copy in the history of `lossRule`. */
+  readonly copies: readonly number[];
 }
 
 /** A consumer, or a channel's use of basic.get. */
@@ -74,9 +75,14 @@ interface QueueState {
   latest?: Holding;
 }
 
-/** Records what the clients publish, receive and settle, and checks each delivery against that. */
+/**
+ * Records what the clients publish, receive and settle. The rig's history finds the lost messages. What a consumer is promised for a
+ * delivery depends on the faults of its node, so that is checked here.
+ */
 export class Ledger {
   deliveries = 0;
+  /** For each rule against losses, the copies that it covers. */
+  readonly histories = new Map<Rule, NamedHistory>();
   readonly #world: AmqpWorld;
   readonly #messages = new Map<string, Message>();
   readonly #queues = new Map<QueueModel, QueueState>();
@@ -88,6 +94,8 @@ export class Ledger {
   add(channel: Channel, routes: Routes, lossRule: Rule = 'loss'): Message {
     const number = this.#messages.size + 1;
     const sentAt = this.#world.time.now;
+    const history = this.histories.get(lossRule) ?? new NamedHistory('queues');
+    this.histories.set(lossRule, history);
     const message = {
       id: `m${number}`,
       number,
@@ -97,7 +105,9 @@ export class Ledger {
       lossRule,
       doubtfulDeliveries: 0,
       latest: new Map(),
-      done: new Set<QueueModel>(),
+      copies: routes.map((route) =>
+        history.add(`m${number} in ${route.map(({ name }) => name).join(' or ')}`),
+      ),
     };
     this.#messages.set(message.id, message);
     return message;
@@ -105,7 +115,8 @@ export class Ledger {
 
   answered(message: Message, outcome: Outcome): void {
     message.outcome = outcome;
-    if (outcome !== 'unknown') message.answeredAt = this.#world.time.now;
+    if (outcome === 'confirmed') for (const copy of message.copies) this.#historyOf(message).confirm(copy);
+    if (outcome !== 'unknown') message.answeredAt ??= this.#world.time.now;
   }
 
   /** After a failure, a node repeats the publishes whose outcome it does not know. It pauses before that. */
@@ -117,15 +128,17 @@ export class Ledger {
     return this.#stateOf(model).readers;
   }
 
-  /** The confirmed messages that no consumer has acknowledged yet. */
-  outstanding(): readonly Message[] {
-    const isDone = (message: Message, queue: QueueModel): boolean =>
-      message.done.has(queue) || (queue.isNoAck === true && this.#mayDrop(message, queue));
-    return [...this.#messages.values()].filter(
-      (one) =>
-        one.outcome === 'confirmed' &&
-        !one.routes.every((route) => route.some((queue) => isDone(one, queue))),
-    );
+  /** A client may have removed the message from this queue. */
+  acknowledged(message: Message, queue: QueueModel): void {
+    for (const [i, route] of message.routes.entries())
+      if (route.includes(queue)) this.#historyOf(message).acking(message.copies[i]!);
+  }
+
+  /** Records what may have been on its way to a consumer without acknowledgements when that failed. */
+  noteDrops(): void {
+    for (const message of this.#messages.values())
+      for (const queue of message.routes.flat())
+        if (queue.isNoAck === true && this.#mayDrop(message, queue)) this.acknowledged(message, queue);
   }
 
   /** Checks the messages that were delivered before their publisher learned that they were returned. */
@@ -174,7 +187,11 @@ export class Ledger {
     const { message, reader } = holding;
     holding.state = state;
     holding.settledAt = this.#world.time.now;
-    if (state === 'acknowledged' || state === 'committed') message.done.add(reader.model);
+    if (state === 'acknowledged' || state === 'committed') this.acknowledged(message, reader.model);
+  }
+
+  #historyOf({ lossRule }: Message): NamedHistory {
+    return this.histories.get(lossRule)!;
   }
 
   #stateOf(model: QueueModel): QueueState {

@@ -319,21 +319,22 @@ export class AmqpWorld extends PartitionedWorld {
   /** Waits until every confirmed message has been acknowledged, and no queue has another. */
   async #awaitMessages(): Promise<void> {
     const endsAt = this.time.now + CALM_MS;
-    const awaited = () =>
-      this.messages.outstanding().filter(({ lossRule }) => !this.#unchecked.includes(lossRule));
+    const { histories } = this.messages;
+    const isWaiting = (): boolean => {
+      this.messages.noteDrops();
+      return [...histories].some(
+        ([rule, { missing }]) => !this.#unchecked.includes(rule) && missing.length > 0,
+      );
+    };
     const hasStored = (): boolean =>
       this.members.some(({ node }) =>
         node.own.all().some(({ broker }) => broker.stats().messages + broker.outboxMessages > 0),
       );
-    while ((awaited().length > 0 || hasStored()) && this.time.now < endsAt) await this.#step();
-    for (const { id, routes, lossRule } of this.messages.outstanding())
-      this.violate(
-        lossRule,
-        `${id} was confirmed, and has not come out of ${routes
-          .flat()
-          .map(({ name }) => name)
-          .join(', ')}`,
-      );
+    while ((isWaiting() || hasStored()) && this.time.now < endsAt) await this.#step();
+    for (const [rule, history] of histories) {
+      const { loss } = history;
+      if (loss !== undefined) this.violate(rule, loss);
+    }
     await this.passMs(POLL_MS);
   }
 

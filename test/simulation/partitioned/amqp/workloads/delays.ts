@@ -59,12 +59,11 @@ export class Delays implements Workload {
     await clients.publish(channel, { exchange: EXCHANGE, routingKey: 'bound', properties, routes: [[DUE]] });
     const message = world.messages.add(channel, [[DUE]]);
     const outcome = await channel.publish(route, message.id, properties);
-    world.messages.answered(message, outcome);
-    message.outcome = 'unknown';
+    if (outcome !== 'unknown') message.answeredAt = time.now;
     await connection.ask('queue.bind', { ...route, queue: DUE.name });
     // Without a binding, it is dropped when it is due.
     if (outcome === 'confirmed' && time.now - message.sentAt < DELAY_MS * 0.9 - this.#skewMs()) {
-      message.outcome = outcome;
+      world.messages.answered(message, outcome);
       const epoch = world.epochOfPartition(CONTROLLER);
       time.after(DELAY_MS / 2, () => {
         if (world.epochOfPartition(CONTROLLER) !== epoch)

@@ -1,3 +1,4 @@
+import { audit } from '../../../../rig/history/named-history.js';
 import { table, type Connection } from '../client.js';
 import type { AmqpWorld } from '../world.js';
 import type { Workload } from './index.js';
@@ -37,8 +38,9 @@ export class Streams implements Workload {
     const world = this.#world;
     await world.eventually('loss', READ_MS, async () => {
       const read = new Set(this.#events.slice(0, Math.min(...this.#offsets)));
-      const missing = this.#confirmed.find((body) => !read.has(body));
-      return missing && `${missing} was confirmed, and a reader of its stream lacks it`;
+      const claims = [...read].map((body) => [body, 'possible'] as const);
+      const confirmed = this.#confirmed.map((body) => [body, 'owed'] as const);
+      return audit('a reader of the stream', [...claims, ...confirmed], read).violations[0]?.message;
     });
     const confirmed = new Set(this.#confirmed);
     const stored = this.#events.filter((body) => confirmed.has(body));

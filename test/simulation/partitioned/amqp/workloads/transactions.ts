@@ -162,7 +162,7 @@ export class Transactions implements Workload {
         );
       if (isRolledBack) return 'rolled back';
       // The last check finds out whether it is gone.
-      holding.message.done.add(INPUT);
+      messages.acknowledged(holding.message, INPUT);
       return 'unknown';
     }
   }
