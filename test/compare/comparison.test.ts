@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { audit } from '../rig/history/named-history.js';
 import { Comparison } from './comparison.js';
 import type { AnyStep, Script, Server, Suite } from './suite.js';
 import { mapLines } from './views.js';
@@ -33,6 +34,7 @@ const suite: Suite = {
     return {
       perform: async (step) => void taken.push(step.do),
       observe: async () => ({ client: [server === reference ? answer(taken.at(-1)!) : taken.at(-1)!] }),
+      drain: async () => [audit('q', [['m1', 'owed']], taken.includes('lose') && !isSlow ? [] : ['m1'])],
       close: async () => {},
     };
   },
@@ -61,6 +63,14 @@ describe('the comparison', () => {
   it('passes a difference that a slower replay does not show', async () => {
     expect(await comparison.run(script('race a'))).toEqual({ steps: 2, listed: new Set(), wasRace: true });
   });
+
+  it.each(['lose a', 'lose part a', 'lose load fire a'])(
+    'fails at a loss that no replay shows: %s',
+    async (names) => {
+      const { failure } = await comparison.run(script(names));
+      expect(comparison.format(failure!)).toMatch(/loses or repeats[^]*q: lost: 1 never came: m1/);
+    },
+  );
 
   it('goes on after a rewritten view, and ends at an explained one', async () => {
     const result = await comparison.run(script('shout load part fire'));

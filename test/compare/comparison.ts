@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Patience } from '../rig/patience.js';
 import { randomFrom } from '../support/harness/random.js';
 import { formatScript, shorter } from '../support/harness/scripts.js';
 import { startPolymq } from './polymq.js';
@@ -13,17 +14,21 @@ interface Pace {
 }
 
 const FAST: Pace = { pauseMs: 0, polls: 7 };
-/** A difference counts only if it shows at each of these paces too. */
+/** A difference counts only if it shows at each of these paces too. A loss or a repeat needs no replay. */
 const SLOWER: readonly Pace[] = [
   { pauseMs: 30, polls: 9 },
   { pauseMs: 150, polls: 13 },
 ];
+/** How long the drain waits for a missing message. The short time is for a loss that is expected. */
+export const DRAIN_MS = { long: 30_000, short: 300 };
 const POLL_MS_MIN = 2;
 const POLL_MS_MAX = 500;
 
 export interface Failure extends Outcome {
-  /** It ends with the step that showed the difference. */
+  /** It ends with the last step that was taken. */
   readonly script: Script;
+  /** The messages that Polymq has lost or repeated. Without any, the failure is an unlisted difference. */
+  readonly violations: readonly string[];
 }
 
 export interface Result {
@@ -36,6 +41,16 @@ export interface Result {
   readonly isCutShort?: boolean;
   /** Whether it differed at first, but not in a slower replay. */
   readonly wasRace?: boolean;
+}
+
+interface Compared extends Result {
+  /** That of the last step that was taken. */
+  readonly outcome: Outcome;
+  readonly isUnlisted?: boolean;
+}
+
+function kindOf({ violations, steps }: Failure): string | undefined {
+  return violations.length > 0 ? 'violation' : steps.at(-1)?.do;
 }
 
 /** Runs scripts on a reference and on Polymq, one step at a time on both. Several scripts can run at once. */
@@ -58,10 +73,16 @@ export class Comparison {
   async start(build?: string): Promise<void> {
     const { environment } = this.#suite;
     await this.#polymq?.stop();
-    this.#reference ??= await (this.#isCluster
-      ? startPolymq(environment, false, build)
-      : this.#suite.startReference());
-    this.#polymq = await startPolymq(environment, this.#isCluster, build);
+    const starts = [
+      async () =>
+        (this.#reference ??= await (this.#isCluster
+          ? startPolymq(environment, false, build)
+          : this.#suite.startReference())),
+      async () => (this.#polymq = await startPolymq(environment, this.#isCluster, build)),
+    ].map((start) => start());
+    // If one fails, `close` must still find the other.
+    await Promise.allSettled(starts);
+    await Promise.all(starts);
   }
 
   async close(): Promise<void> {
@@ -74,18 +95,19 @@ export class Comparison {
     return { protocol: this.#protocol, seed, isCluster: this.#isCluster, steps };
   }
 
-  /** Rejects if a server has crashed or logged an internal error. */
-  async run(script: Script): Promise<Result> {
-    let result = await this.#play(script, FAST);
-    for (const pace of SLOWER) {
-      if (result.failure === undefined) break;
-      result = await this.#play(script, pace);
+  /** Rejects if a server has crashed or logged an internal error. `isSlow` skips the fast pace, at which a difference may go unseen. */
+  async run(script: Script, { drainMs = DRAIN_MS.long, isSlow = false } = {}): Promise<Result> {
+    const [first, ...others] = isSlow ? SLOWER : [FAST, ...SLOWER];
+    let result = await this.#play(script, first!, drainMs);
+    for (const pace of others) {
+      if (result.failure === undefined || result.failure.violations.length > 0) break;
+      result = await this.#play(script, pace, drainMs);
       if (result.failure === undefined) return { ...result, wasRace: true };
     }
     return result;
   }
 
-  /** The shortest script that can be found in this time, and still differs after a step of the same kind. */
+  /** The shortest script that can be found in this time, and still has a violation, or differs after a step of the same kind. */
   async shrink(failure: Failure, timeMs: number): Promise<Failure> {
     const end = performance.now() + timeMs;
     const tried = new Set<string>();
@@ -99,9 +121,9 @@ export class Comparison {
         continue;
       }
       if (tried.size === tried.add(JSON.stringify(steps)).size) continue;
-      const next = (await this.#play({ ...failure.script, steps }, FAST)).failure;
-      if (next?.steps.at(-1)?.do !== failure.steps.at(-1)?.do) continue;
-      found.push(next!);
+      const next = (await this.#play({ ...failure.script, steps }, FAST, DRAIN_MS.short)).failure;
+      if (next === undefined || kindOf(next) !== kindOf(failure)) continue;
+      found.push(next);
       // The candidates before this one have just failed in a longer form, so they wait for the next pass.
       [index, isProgress] = [index - 1, true];
     }
@@ -113,11 +135,13 @@ export class Comparison {
     return failure;
   }
 
-  format({ script, ...outcome }: Failure): string {
+  format({ script, violations, ...outcome }: Failure): string {
     const names = this.#isCluster
       ? (['One node', 'The cluster'] as const)
       : ([this.#suite.referenceName, 'Polymq'] as const);
-    return `Seed ${script.seed} differs after its last step:\n${formatScript(script)}\n${formatViews(outcome, names)}`;
+    const what = violations.length > 0 ? 'loses or repeats messages' : 'differs after its last step';
+    const parts = [`Seed ${script.seed} ${what}:`, formatScript(script), ...violations];
+    return [...parts, formatViews(outcome, names)].join('\n').trimEnd();
   }
 
   #candidates(steps: readonly AnyStep[]): (readonly AnyStep[])[] {
@@ -127,7 +151,7 @@ export class Comparison {
     ];
   }
 
-  async #play(script: Script, pace: Pace): Promise<Result> {
+  async #play(script: Script, pace: Pace, drainMs: number): Promise<Result> {
     const servers = [this.#reference!, this.#polymq!];
     const options = { name: `run${++this.#runs}x`, isSlow: pace !== FAST };
     const sessions: Session<AnyStep>[] = [];
@@ -136,14 +160,20 @@ export class Comparison {
       if (problems.length > 0) throw new Error(`Seed ${script.seed}: ${problems.join('\n')}`);
     };
     try {
-      for (const server of servers) sessions.push(await this.#suite.open(server, options));
-      return await this.#compareSteps(script, sessions, pace);
+      for (const server of servers)
+        sessions.push(await this.#suite.open(server, { ...options, keepsBooks: server === this.#polymq }));
+      const { outcome, isUnlisted, ...result } = await this.#compareSteps(script, sessions, pace);
+      const histories = (await sessions[1]!.drain?.(new Patience(drainMs))) ?? [];
+      for (const history of histories) history.emptied();
+      const violations = histories.flatMap((history) => history.violations.map(({ message }) => message));
+      if (violations.length === 0 && !isUnlisted) return result;
+      return { ...result, failure: { ...outcome, script: { ...script, steps: outcome.steps }, violations } };
     } finally {
       await Promise.all(sessions.map((session) => session.close())).finally(throwProblems);
     }
   }
 
-  async #compareSteps(script: Script, sessions: readonly Session<AnyStep>[], pace: Pace): Promise<Result> {
+  async #compareSteps(script: Script, sessions: readonly Session<AnyStep>[], pace: Pace): Promise<Compared> {
     const differences = this.#isCluster ? this.#suite.clusterDifferences : this.#suite.differences;
     const listed = new Set<string>();
     const observe = async (steps: readonly AnyStep[]): Promise<Outcome> => {
@@ -158,20 +188,21 @@ export class Comparison {
       }
       return outcome;
     };
+    let outcome: Outcome = { steps: [], reference: {}, polymq: {} };
     for (const [index, step] of script.steps.entries()) {
       const steps = script.steps.slice(0, index + 1);
       await Promise.all(sessions.map((session) => session.perform(step)));
       if (pace.pauseMs > 0) await sleep(pace.pauseMs);
-      let outcome = await observe(steps);
+      outcome = await observe(steps);
       for (let poll = 0; poll < pace.polls && differingObservers(outcome).length > 0; poll++) {
         await sleep(Math.min(POLL_MS_MIN << poll, POLL_MS_MAX));
         outcome = await observe(steps);
       }
       if (differingObservers(outcome).length === 0) continue;
       const known = differences.find((difference) => difference.explains?.(outcome));
-      if (known) return { steps: steps.length, listed: listed.add(known.name), isCutShort: true };
-      return { steps: steps.length, listed, failure: { ...outcome, script: { ...script, steps } } };
+      if (known) return { steps: steps.length, listed: listed.add(known.name), isCutShort: true, outcome };
+      return { steps: steps.length, listed, outcome, isUnlisted: true };
     }
-    return { steps: script.steps.length, listed };
+    return { steps: script.steps.length, listed, outcome };
   }
 }

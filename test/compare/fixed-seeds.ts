@@ -1,11 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ROOT } from '../mistakes/sets.js';
 import { clusterMissing } from '../rig/deployments/cluster.js';
 import { scaled, scaledTimeout, seedOr } from '../support/harness/switches.js';
-import { Comparison, type Failure } from './comparison.js';
+import { Comparison, DRAIN_MS, type Failure } from './comparison.js';
 import { readMistakes } from './mistakes.js';
+import { tamperedSteps, withTampering, type Plant } from './planted.js';
 import { search, seededScripts } from './search.js';
 import type { Protocol, Suite } from './suite.js';
 
@@ -16,27 +17,50 @@ const LANES = 4;
 export function testFixedSeeds(
   protocol: Protocol,
   suite: Suite,
-  full: Record<'single' | 'cluster', number>,
+  plants: readonly Plant[],
+  full: Record<'single' | 'cluster', number> & { lanes?: number },
 ): void {
-  async function compare(isCluster: boolean, count: number): Promise<void> {
-    const comparison = new Comparison(protocol, suite, isCluster);
-    onTestFinished(() => comparison.close());
-    await comparison.start();
+  async function compare(comparison: Comparison, count: number): Promise<void> {
     const reports: string[] = [];
     const onFailure = (failure: Failure): boolean => reports.push(comparison.format(failure)) === 0;
     const scripts = seededScripts(comparison, seedOr(1), scaled(count));
-    const { passed } = await search(comparison, scripts, { lanes: LANES, onFailure });
+    const { passed } = await search(comparison, scripts, { lanes: full.lanes ?? LANES, onFailure });
     expect(reports.join('\n\n')).toBe('');
     expect(passed).toBe(scaled(count));
   }
 
   describe(`the comparison of ${protocol}`, { timeout: scaledTimeout(TIMEOUT_MS) }, () => {
-    it.skipIf(suite.missing)(`finds no unlisted difference from ${suite.referenceName}`, () =>
-      compare(false, full.single),
-    );
+    describe.skipIf(suite.missing)(`with ${suite.referenceName}`, () => {
+      const comparison = new Comparison(protocol, withTampering(suite), false);
+      beforeAll(() => comparison.start(), scaledTimeout(TIMEOUT_MS));
+      afterAll(() => comparison.close(), scaledTimeout(TIMEOUT_MS));
 
-    it.skipIf(clusterMissing)('finds no unlisted difference between three nodes and one', () =>
-      compare(true, full.cluster),
+      // The planted scripts mostly wait, so they run beside the others.
+      it.concurrent('finds no loss, no repeat and no unlisted difference', () =>
+        compare(comparison, full.single),
+      );
+
+      it.concurrent.for(plants)('finds $finds, planted in $entry', async (plant, { expect }) => {
+        const script = { protocol, seed: 0, isCluster: false, steps: plant.steps };
+        const clean = await comparison.run(script, { isSlow: true });
+        expect(clean.failure && comparison.format(clean.failure)).toBeUndefined();
+        expect(clean.steps).toBe(plant.steps.length);
+        expect([...clean.listed]).toContain(plant.entry);
+        const [verdict, message] = plant.finds;
+        const drainMs = verdict === 'lost' ? DRAIN_MS.short : DRAIN_MS.long;
+        const { failure } = await comparison.run({ ...script, steps: tamperedSteps(plant) }, { drainMs });
+        expect(failure?.violations.join('\n')).toMatch(new RegExp(`: ${verdict}:.* ${message} `));
+      });
+    });
+
+    it.skipIf(clusterMissing)(
+      'finds no loss, no repeat and no unlisted difference in a cluster',
+      async () => {
+        const comparison = new Comparison(protocol, suite, true);
+        onTestFinished(() => comparison.close());
+        await comparison.start();
+        await compare(comparison, full.cluster);
+      },
     );
 
     it("has each intended difference on the protocol's page", () => {

@@ -1,6 +1,8 @@
 /* What a protocol gives to the comparison. README.md in this folder explains the parts. */
 import type { Endpoint } from '../rig/clients/client.js';
 import type { Environment } from '../rig/deployments/program.js';
+import type { History } from '../rig/history/history.js';
+import type { Patience } from '../rig/patience.js';
 import type { Random } from '../support/harness/random.js';
 
 export const PROTOCOLS = ['amqp', 'kafka', 'mqtt', 'migration'] as const;
@@ -34,6 +36,11 @@ export interface Session<Step> {
   perform(step: Step): Promise<void>;
   /** Waits until the server is quiet, and returns all that the clients have seen since the step began. It is called repeatedly. */
   observe(): Promise<View>;
+  /**
+   * Takes all that the server still has, until no confirmed message is missing or the patience is over. Returns the histories of the
+   * script's messages. It needs `keepsBooks`.
+   */
+  drain?(patience: Patience): Promise<readonly History[]>;
   /** Removes what the script has created. */
   close(): Promise<void>;
 }
@@ -43,6 +50,8 @@ export interface SessionOptions {
   readonly name: string;
   /** The slower replay, in which a session waits longer wherever it relies on time. */
   readonly isSlow: boolean;
+  /** Whether the session will be drained. */
+  readonly keepsBooks?: boolean;
 }
 
 /** What two servers showed after the last of `steps`. */

@@ -1,4 +1,5 @@
 import { testFixedSeeds } from '../fixed-seeds.js';
+import { PLANTS } from './plants.js';
 import { suite } from './suite.js';
 
-testFixedSeeds('amqp', suite, { single: 150, cluster: 60 });
+testFixedSeeds('amqp', suite, PLANTS, { single: 150, cluster: 60 });

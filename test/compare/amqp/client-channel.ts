@@ -1,4 +1,5 @@
 import type { Method } from '../../../src/connectors/amqp/wire/methods.js';
+import type { Books } from './books/books.js';
 import type { Channel } from './client.js';
 import type { Settlement } from './steps.js';
 
@@ -6,6 +7,7 @@ const UNKNOWN_TAG = 100_000;
 
 interface Held {
   readonly tag: number;
+  readonly body: string | undefined;
   readonly queue: string;
   /** The queue and the consumer. */
   readonly source: string;
@@ -16,6 +18,7 @@ interface Held {
 
 export interface Recorder {
   readonly step: number;
+  readonly books: Books | undefined;
   record(observer: string, line: string): void;
   /** Notes for the rest of the script that a queue has been in a situation in which the servers are known to differ. */
   note(queue: string, situation: Situation): void;
@@ -31,16 +34,19 @@ export type Situation =
   | 'rejection of mixed priorities'
   /** A commit has had settlements of several kinds, or settlements and publishes. */
   | 'mixed commit'
-  | 'stale settlement'
+  /** A delivery from a queue that was deleted since has been settled. Each has a note of its own. */
+  | `stale settlement ${string}`
   | 'shared prefetch'
   | 'shared prefetch after a consumer'
   | 'shared prefetch after a get or in a transaction';
 
+const tagsOf = (held: readonly Held[]): number[] => held.map(({ tag }) => tag);
+
 /** Notes the situations of deliveries that leave their channels together. */
 export function noteRelease(recorder: Recorder, released: readonly Held[], situation: Situation): void {
-  for (const { queue, source, step } of released) {
+  for (const { queue, source, step, body } of released) {
     if (step < recorder.deletedAt(queue) && situation !== 'mixed close')
-      recorder.note(queue, 'stale settlement');
+      recorder.note(queue, `stale settlement of ${body}`);
     if (released.some((other) => other.queue === queue && other.source !== source))
       recorder.note(queue, situation);
   }
@@ -72,6 +78,7 @@ export class ClientChannel {
     this.channel = channel;
     this.#recorder = recorder;
     channel.onEvent = (method, content) => this.#onEvent(method, content);
+    channel.onEnd = (isAbrupt) => recorder.books?.ended(channel, isAbrupt);
   }
 
   get unconfirmed(): number {
@@ -91,15 +98,26 @@ export class ClientChannel {
   receive(from: { queue: string; noAck: boolean }, tag: number, line: string): void {
     if (tag !== ++this.#lastTag) this.record(`delivery tag ${tag} in place of ${this.#lastTag}`);
     this.#recorder.record(`${this.#name} from ${from.queue}`, line);
-    if (this.acksAtOnce) this.channel.send('basic.ack', { deliveryTag: tag, multiple: false });
-    else if (!from.noAck)
+    this.#recorder.books?.delivered(this.channel, from, tag, line);
+    if (this.acksAtOnce) {
+      this.#recorder.books?.settled(this.channel, [tag], 'ack');
+      this.channel.send('basic.ack', { deliveryTag: tag, multiple: false });
+    } else if (!from.noAck)
       this.held.push({
         tag,
+        body: /"(m\d+)"/.exec(line)?.[1],
         queue: from.queue,
         priority: /priority=\d+/.exec(line)?.[0],
         source: `${from.queue} ${this.#name} ${line.split(':')[0]!}`,
         step: this.#recorder.step,
       });
+  }
+
+  /** Acknowledges what it holds, and from now on each delivery. */
+  acknowledgeAll(): void {
+    this.acksAtOnce = true;
+    this.#recorder.books?.settled(this.channel, tagsOf(this.held), 'ack');
+    this.channel.send('basic.ack', { deliveryTag: 0, multiple: true });
   }
 
   settleAll(settlements: readonly Settlement[]): void {
@@ -125,6 +143,8 @@ export class ClientChannel {
       if (settled.some((other) => other.queue === queue && other.priority !== priority))
         this.#recorder.note(queue, 'rejection of mixed priorities');
     this.held = this.held.filter((held) => !isSettled(held));
+    const effect = how === 'ack' ? how : requeue ? 'requeue' : 'reject';
+    if (index >= 0) this.#recorder.books?.settled(this.channel, tagsOf(settled), effect);
     const args = { deliveryTag, multiple: isMultiple, requeue: requeue === true };
     this.channel.send(`basic.${how}`, args);
   }
@@ -152,6 +172,7 @@ export class ClientChannel {
   }
 
   recover(): void {
+    this.#recorder.books?.settled(this.channel, tagsOf(this.held), 'requeue', true);
     noteRelease(this.#recorder, this.held.splice(0), 'mixed requeue');
   }
 
@@ -197,6 +218,7 @@ export class ClientChannel {
       if (number !== deliveryTag && !(multiple && number < deliveryTag)) continue;
       this.#unconfirmed.delete(number);
       this.#recorder.record(`publish ${body}`, name);
+      if (name === 'basic.ack') this.#recorder.books?.confirmed(body);
     }
   }
 }

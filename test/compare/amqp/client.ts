@@ -13,6 +13,8 @@ export class Channel {
   isOpen = true;
   /** Gets each method that answers no call. */
   onEvent: (method: Method, content: string) => void = () => {};
+  /** Hears once that the channel ends: when the client begins to close it, or when the server has. */
+  onEnd: ((isAbrupt: boolean) => void) | undefined;
   readonly #calls: ((answer: [Method, string] | undefined) => void)[] = [];
 
   constructor(connection: Connection, number: number) {
@@ -50,6 +52,7 @@ export class Channel {
   }
 
   async close(): Promise<void> {
+    this.announceEnd(false);
     await this.call('channel.close', { replyCode: 200, replyText: '', failedClassId: 0, failedMethodId: 0 });
     this.end();
   }
@@ -61,7 +64,13 @@ export class Channel {
     if (isClose) this.end();
   }
 
+  announceEnd(isAbrupt: boolean): void {
+    this.onEnd?.(isAbrupt);
+    this.onEnd = undefined;
+  }
+
   end(): void {
+    this.announceEnd(false);
     this.isOpen = false;
     for (const answer of this.#calls.splice(0)) answer(undefined);
   }
@@ -106,6 +115,7 @@ export class Connection {
 
   async close(isAbrupt: boolean): Promise<void> {
     const args = { replyCode: 200, replyText: '', failedClassId: 0, failedMethodId: 0 };
+    for (const channel of this.#channels) channel.announceEnd(isAbrupt);
     if (!isAbrupt) await this.control.call('connection.close', args);
     this.#end();
     await this.raw.close();

@@ -20,7 +20,7 @@ export function declareArgs(step: Omit<StepOf<'queue'>, 'do' | 'channel'>) {
   };
 }
 
-export function consume(client: ClientChannel, step: Omit<StepOf<'consume'>, 'do' | 'channel'>): Answer {
+function consume(client: ClientChannel, step: Omit<StepOf<'consume'>, 'do' | 'channel'>): Answer {
   const { queue, tag, priority } = step;
   client.consumers.set(tag, { queue, noAck: !!step.noAck });
   return client.channel.call('basic.consume', {

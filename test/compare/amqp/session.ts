@@ -1,20 +1,27 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Endpoint } from '../../rig/clients/client.js';
+import type { History } from '../../rig/history/history.js';
+import { Patience } from '../../rig/patience.js';
 import { describeMethod } from '../../support/clients/amqp-texts.js';
 import type { Server, Session, SessionOptions, View } from '../suite.js';
+import { Books } from './books/books.js';
 import { ClientChannel, noteRelease, type Recorder, type Situation } from './client-channel.js';
 import { Connection, type Channel } from './client.js';
-import { consume, declareArgs, send, type Command } from './commands.js';
-import { CHANNELS, CHANNELS_PER_CONNECTION, SHORT_TTL_MS, type Step, type StepOf } from './steps.js';
+import { declareArgs, send, type Command } from './commands.js';
+import { CHANNELS, connectionOf, SHORT_TTL_MS, type Step, type StepOf } from './steps.js';
 
 /** After this many round trips without its confirm, a publish is shown as unconfirmed. */
 const CONFIRM_POLLS_MAX = 2000;
 /** In a slow replay, it takes the place of `SHORT_TTL_MS`, within which a busy server may not finish a burst. */
 const SLOW_TTL_MS = 200;
+const POLL_MS = 10;
+/** After this time, the view shows a queue that the server should have deleted by itself. */
+const DELETION_MS = 20_000;
 const SHORT_TTL = new RegExp(`(ttl|expiration)":(0|${SHORT_TTL_MS})\\b`, 'g');
 
 export class AmqpSession implements Session<Step>, Recorder {
   step = 0;
+  readonly books: Books | undefined;
   #endpoints: readonly Endpoint[];
   readonly #vhost: string;
   readonly #prefix: string;
@@ -30,11 +37,12 @@ export class AmqpSession implements Session<Step>, Recorder {
   #view: Record<string, string[]> = {};
   #hasShortTtl = false;
 
-  constructor({ endpoints }: Server, { name, isSlow }: SessionOptions, vhost = '/') {
+  constructor({ endpoints }: Server, { name, isSlow, keepsBooks }: SessionOptions, vhost = '/') {
     this.#vhost = vhost;
     this.#endpoints = endpoints;
     this.#prefix = `${name}-`;
     this.#isSlow = isSlow;
+    this.books = keepsBooks ? new Books(this.#prefix) : undefined;
   }
 
   record(observer: string, line: string): void {
@@ -55,6 +63,7 @@ export class AmqpSession implements Session<Step>, Recorder {
     const timed = json.replace(SHORT_TTL, (text) => text.replace(String(SHORT_TTL_MS), String(ttlMs)));
     const step = JSON.parse(timed.replaceAll('@', this.#prefix)) as Step;
     this.step++;
+    this.books?.nextStep();
     this.#view = {};
     this.#hasShortTtl ||= json.search(SHORT_TTL) >= 0;
     if (step.do === 'policy') await this.#setPolicy(step);
@@ -67,6 +76,7 @@ export class AmqpSession implements Session<Step>, Recorder {
     } else if (step.do === 'open') await this.#channel(step.channel, step.transactional ? 'tx' : 'plain');
     else if (step.do === 'work') await this.#work(step);
     else await this.#command(step);
+    for (const queue of this.books?.flush() ?? []) await this.#awaitDeletion(queue);
     // Whatever can expire does so before the next step, also after one round through a dead-letter queue.
     if (this.#hasShortTtl) await sleep(3 * ttlMs);
   }
@@ -83,6 +93,38 @@ export class AmqpSession implements Session<Step>, Recorder {
     };
   }
 
+  async drain(patience: Patience): Promise<History[]> {
+    const books = this.books!;
+    const readers = new Map<string, Channel>();
+    const isEmpty = async (): Promise<boolean> => {
+      const lines = Object.values(await this.observe()).flat();
+      await Promise.all([...readers.values()].map((channel) => channel.sync()));
+      books.flush();
+      return books.history.missing.length === 0 && !lines.some((line) => /^[1-9]\d* ready$/.test(line));
+    };
+    // A queue with an exclusive consumer refuses a reader until that has gone.
+    const read = async (): Promise<void> => {
+      for (const { name, owner = -1 } of books.definitions.queues.values()) {
+        if (readers.get(name)?.isOpen) continue;
+        const reader = new ClientChannel('drain', await (await this.#connection(owner)).openChannel(), this);
+        readers.set(name, reader.channel);
+        await this.#send(reader, { do: 'consume', channel: 0, queue: name, tag: 'drain', noAck: true });
+      }
+    };
+    const clients = [...this.#channels.values()];
+    if ((await isEmpty()) && clients.every(({ unsettled }) => unsettled.length === 0)) return [books.history];
+    books.nextStep();
+    books.isQuiet = true;
+    // The readers come first, so that no auto-delete queue ends, and no limit drops what the channels give back.
+    await read();
+    await isEmpty();
+    for (const { channel } of clients) await channel.close();
+    books.flush();
+    await read();
+    while (!(await isEmpty()) && !patience.isOver) await Promise.all([read(), sleep(POLL_MS)]);
+    return [books.history];
+  }
+
   async close(): Promise<void> {
     for (const connection of this.#connections.values()) await connection.close(false);
     const client = new ClientChannel('', await (await this.#connection(0)).openChannel(), this);
@@ -94,13 +136,33 @@ export class AmqpSession implements Session<Step>, Recorder {
 
   readonly #isExchange = (name: string): boolean => name.startsWith(`${this.#prefix}x`);
 
+  #send(client: ClientChannel, step: Command): ReturnType<typeof send> {
+    const agreed = this.books?.sending(step, client.channel);
+    return send(client, step, this.#isExchange)?.then((answer) => {
+      if (answer) agreed?.();
+      return answer;
+    });
+  }
+
+  /** The books must know whether the next step still meets the queue. */
+  async #awaitDeletion(name: string): Promise<void> {
+    for (const patience = new Patience(DELETION_MS); !patience.isOver; await sleep(POLL_MS)) {
+      const channel = await (await this.#connection(-1)).openChannel();
+      const codes: number[] = [];
+      channel.onEvent = (method) => method.name === 'channel.close' && codes.push(method.args.replyCode);
+      await channel.call('queue.declare', { ...declareArgs({ name }), passive: true });
+      await channel.close();
+      if (codes.includes(404)) return;
+    }
+  }
+
   async #command(step: Command): Promise<void> {
     const client = step.do === 'settle' ? this.#holder(step.channel) : await this.#channel(step.channel);
     if (client === undefined) return;
     if (step.do === 'publish') for (const { body } of step.messages) client.notePublish(body);
     const { socket } = client.channel.connection.raw;
     socket.cork();
-    const answering = send(client, step, this.#isExchange);
+    const answering = this.#send(client, step);
     socket.uncork();
     const answer = await answering;
     if (answer) client.record(describeMethod(answer[0]));
@@ -120,10 +182,10 @@ export class AmqpSession implements Session<Step>, Recorder {
     const worker = new ClientChannel('worker', channel, this);
     worker.isWorker = true;
     await channel.call('basic.qos', { prefetchSize: 0, prefetchCount: prefetch, global: !!global });
-    for (const [i, queue] of queues.entries()) await consume(worker, { queue, tag: `worker${i}` });
+    for (const [i, queue] of queues.entries())
+      await this.#send(worker, { do: 'consume', channel: number, queue, tag: `worker${i}` });
     // No message is acknowledged before all consumers have started, because a refusal would end the work at any point.
-    worker.acksAtOnce = true;
-    channel.send('basic.ack', { deliveryTag: 0, multiple: true });
+    worker.acknowledgeAll();
     const progress = (): string => JSON.stringify(this.#view);
     for (let quiet = 0, seen = ''; channel.isOpen && quiet < (this.#isSlow ? 40 : 8); seen = progress()) {
       await Promise.all([sleep(5), ...queues.map((name) => this.#count(name))]);
@@ -135,6 +197,7 @@ export class AmqpSession implements Session<Step>, Recorder {
 
   /** A connection's channels end one after the other, in any order. */
   #noteEnd(connection: number): void {
+    this.books?.disconnected(connection);
     const ending = [...this.#channels].flatMap(([number, { unsettled }]) =>
       connectionOf(number) === connection && unsettled.length > 0 ? [unsettled] : [],
     );
@@ -169,6 +232,7 @@ export class AmqpSession implements Session<Step>, Recorder {
     client.isTransactional = mode === 'tx';
     if (client.hasConfirms) await channel.call('confirm.select', { nowait: false });
     if (client.isTransactional) await channel.call('tx.select', {});
+    if (client.isTransactional) this.books?.sending({ do: 'open', channel: number }, channel);
     return client;
   }
 
@@ -185,7 +249,9 @@ export class AmqpSession implements Session<Step>, Recorder {
       : [];
   }
 
-  async #setPolicy({ name, definition, operator }: StepOf<'policy'>): Promise<void> {
+  async #setPolicy(step: StepOf<'policy'>): Promise<void> {
+    const { name, definition, operator } = step;
+    const agreed = this.books?.sending(step);
     const path = `${operator ? 'operator-policies' : 'policies'}/${encodeURIComponent(this.#vhost)}/${name}`;
     const body = {
       pattern: `^${name}$`,
@@ -194,6 +260,7 @@ export class AmqpSession implements Session<Step>, Recorder {
     };
     this.#policies.add(path);
     const status = await (definition ? this.#manage('PUT', path, body) : this.#manage('DELETE', path));
+    if (status < 300) agreed?.();
     this.record('management API', String(status));
   }
 
@@ -226,8 +293,4 @@ export class AmqpSession implements Session<Step>, Recorder {
     await this.#connection(-1);
     return this;
   }
-}
-
-function connectionOf(channel: number): number {
-  return Math.floor(channel / CHANNELS_PER_CONNECTION);
 }

@@ -81,6 +81,10 @@ export function stepsOf<Name extends Step['do']>(steps: readonly Step[], name: N
   return steps.filter((step): step is StepOf<Name> => step.do === name);
 }
 
+export function connectionOf(channel: number): number {
+  return Math.floor(channel / CHANNELS_PER_CONNECTION);
+}
+
 const REQUIRED =
   'do channel name type from to key exchange messages count queue queues tag prefetch settlements';
 

@@ -1,6 +1,7 @@
 import type { ApiName, Requests } from '../../../src/connectors/kafka/wire/codec.js';
 import type { Sparse } from '../../../src/connectors/kafka/wire/schema.js';
 import type { Server, SessionOptions, View } from '../suite.js';
+import { Books } from './books.js';
 import { Client, type Answer } from './client.js';
 
 export interface KnownTopic {
@@ -22,6 +23,7 @@ export class Context {
   readonly isSlow: boolean;
   readonly nodes: readonly string[];
   readonly admin: Client;
+  readonly books = new Books();
   /** The topics that exist, by their names in the script. */
   readonly topics = new Map<string, KnownTopic>();
   /** The producer ids and member ids that the server has given out, with their names in the script. */

@@ -1,7 +1,7 @@
 import { codeName, PATIENCE_MS, until, type Answer, type Client } from './client.js';
 import { groupBy, type Context } from './context.js';
-import { batchOf, showTimestamp } from './records.js';
-import { isTransactional, type StepOf } from './steps.js';
+import { batchOf, recordsOf, showTimestamp } from './records.js';
+import { isTransactional, transactionOf, type StepOf } from './steps.js';
 
 const LONG_TIMEOUT_MS = 600_000;
 /** Enough for two requests. */
@@ -25,8 +25,6 @@ interface Producer {
   readonly added: Set<string>;
   readonly sent: Batch[];
 }
-
-const transactionOf = (producer: string): string => producer.slice(0, -1);
 
 /** The plain, idempotent and transactional producers. Each gets its id when it is first used. */
 export class Producers {
@@ -67,6 +65,7 @@ export class Producers {
       if (isTransactional(name))
         context.note(transactionOf(name), (await this.#describe(transactionOf(name))).transactionState);
       if (answer.errorCode !== 0) return;
+      context.books.ended(transactionOf(name), false);
       producer.producerId = answer.producerId;
       producer.producerEpoch = answer.producerEpoch;
     }
@@ -118,6 +117,7 @@ export class Producers {
       request,
     );
     this.#context.note(name, `${commits ? 'commit' : 'abort'}: ${codeName(errorCode)}`);
+    if (errorCode === 0) this.#context.books.ended(transactionOf(name), commits);
     producer.added.clear();
     await this.#awaitState(transactionOf(name), /^(?!Prepare)/);
   }
@@ -265,6 +265,7 @@ export class Producers {
       });
     const results = (await Promise.all(calls)).flat().sort((a, b) => a.batch.at.localeCompare(b.batch.at));
     for (const { batch, answer } of results) {
+      context.books.produced(name, batch.at, recordsOf(batch.records), answer);
       const key = transactionOf(name) + batch.at;
       const lowest = this.#refused.get(key) ?? Infinity;
       context.note(

@@ -1,3 +1,4 @@
+import type { Patience } from '../../rig/patience.js';
 import { codeName, until, type Client } from './client.js';
 import { groupBy, partitionOf, topicOf, type Context } from './context.js';
 import { readFetched, showTimestamp, timestampOf, type Fetched } from './records.js';
@@ -9,6 +10,7 @@ const TOPIC_IDS_FROM = 13;
 const DELETED_TOPIC_ID = 'AQEBAQEBAQEBAQEBAQEBAQ';
 /** Longer than a session's patience, so a Fetch that is not woken shows as a stall. */
 const LONG_POLL_MS = 60_000;
+const DRAIN = { isCommitted: true, maxWaitMs: 20 };
 
 type FetchOptions = Pick<StepOf<'fetch'>, 'isCommitted' | 'maxBytes' | 'version'> & { maxWaitMs?: number };
 
@@ -92,6 +94,19 @@ export class Readers {
         }
       }
     }
+  }
+
+  /** Reads a partition's committed records into the books, and waits for its transactions to end. */
+  async drain(at: string, patience: Patience): Promise<void> {
+    const context = this.#context;
+    let { offset } = await listOffset(context, at, EARLIEST);
+    do {
+      const [fetched] = await fetchFrom(context, context.admin, new Map([[at, offset]]), DRAIN);
+      const { next, visible } = readFetched(context, fetched!, offset);
+      context.books.read(at, visible);
+      offset = next;
+      if (offset >= fetched!.highWatermark) return;
+    } while (!patience.isOver);
   }
 
   async lookUp({ at, time, isCommitted }: StepOf<'lookUp'>): Promise<void> {

@@ -15,6 +15,7 @@ import {
   updateCrc,
 } from '../../../src/connectors/kafka/wire/batch/header.js';
 import { readRecords } from '../../../src/connectors/kafka/wire/batch/records.js';
+import type { Stored } from './books.js';
 import type { Answer } from './client.js';
 import type { Context } from './context.js';
 import type { StepOf } from './steps.js';
@@ -80,6 +81,15 @@ function showBytes(bytes: Uint8Array | null): string {
   return LARGE.equals(bytes) ? 'large' : `'${Buffer.from(bytes).toString()}'`;
 }
 
+function storedOf({ offset, key }: { offset: number; key: Uint8Array | null }): Stored {
+  return { offset, key: showBytes(key) };
+}
+
+/** The records of a batch that a producer sends, with their offsets from 0. */
+export function recordsOf(batch: Uint8Array): Stored[] {
+  return [...readRecords(batch)].map(storedOf);
+}
+
 /** Kafka may end a response with a part of a batch, which clients ignore. */
 function* wholeBatches(records: Uint8Array | null): Generator<Uint8Array> {
   for (let rest = records ?? new Uint8Array(0); rest.length >= BATCH_HEADER_BYTES;) {
@@ -91,14 +101,16 @@ function* wholeBatches(records: Uint8Array | null): Generator<Uint8Array> {
 }
 
 /**
- * One line for each record from `offset` on, the offset of the next Fetch, and the sizes of the batches. A broker may list more aborted transactions than the
- * records need, so the lines show which records a client drops because of that list.
+ * One line for each record from `offset` on, the offset of the next Fetch, the sizes of the batches, and the records that a client
+ * passes on. A broker may list more aborted transactions than the records need,
+ * so the lines show which records a client drops because of that list.
  */
 export function readFetched(context: Context, fetched: Fetched, offset: number) {
   const listed = [...(fetched.abortedTransactions ?? [])].sort((a, b) => a.firstOffset - b.firstOffset);
   const aborting = new Set<number>();
   const lines: string[] = [];
   const sizes: number[] = [];
+  const visible: Stored[] = [];
   let next = offset;
   for (const batch of wholeBatches(fetched.records)) {
     const header = readBatchHeader(batch);
@@ -120,10 +132,11 @@ export function readFetched(context: Context, fetched: Fetched, offset: number) 
       if (record.offset < offset) continue;
       const headers = record.headers.map(({ name, value }) => ` ${name}:${showBytes(value)}`).join('');
       const content = outcome ? `${outcome} marker` : `${showBytes(record.key)}=${showBytes(record.value)}`;
+      if (!isControl && !(isTransactional && aborting.has(producerId))) visible.push(storedOf(record));
       lines.push(
         [`${record.offset} ${content}${headers}`, showTimestamp(record.timestamp), ...flags].join(', '),
       );
     }
   }
-  return { lines, next, sizes };
+  return { lines, next, sizes, visible };
 }

@@ -1,3 +1,5 @@
+import type { History } from '../../rig/history/history.js';
+import type { Patience } from '../../rig/patience.js';
 import type { Server, Session, SessionOptions, View } from '../suite.js';
 import { Context, topicOf } from './context.js';
 import { Group } from './groups.js';
@@ -36,6 +38,14 @@ export class KafkaSession implements Session<Step> {
   async observe(): Promise<View> {
     for (const group of this.#groups.values()) group.classic.collect();
     return this.#context.view;
+  }
+
+  async drain(patience: Patience): Promise<History[]> {
+    const { books, partitions } = this.#context;
+    // A new epoch aborts an open transaction, which would hide the records after it.
+    for (const producer of books.openProducers) await this.#producers.init({ producer });
+    for (const at of partitions) await this.#readers.drain(at, patience);
+    return [books.history];
   }
 
   async close(): Promise<void> {

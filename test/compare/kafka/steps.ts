@@ -101,6 +101,7 @@ export type StepOf<Name extends keyof Fields> = { readonly do: Name } & Readonly
 export type Step = { [Name in keyof Fields]: StepOf<Name> }[keyof Fields];
 
 export const isTransactional = (producer: string): boolean => producer.startsWith('tx');
+export const transactionOf = (producer: string): string => producer.slice(0, -1);
 export const isClassic = (member: string): boolean => member.startsWith('classic');
 export const isStatic = (member: string): boolean => member.endsWith('s');
 

@@ -88,7 +88,9 @@ export async function removeTopics(context: Context, names: readonly string[]): 
 export async function deleteTopic(context: Context, { topic }: StepOf<'deleteTopic'>): Promise<void> {
   const errorCode = (await removeTopics(context, [topic]))!;
   context.note('admin', `delete topic: ${codeName(errorCode)}`);
-  if (errorCode === 0) await awaitPartitions(context, topic, 0);
+  if (errorCode !== 0) return;
+  context.books.deletedTopic(topic);
+  await awaitPartitions(context, topic, 0);
 }
 
 export async function addPartitions(context: Context, { topic, count }: StepOf<'addPartitions'>) {
@@ -128,4 +130,5 @@ export async function deleteRecords(context: Context, { at, back }: StepOf<'dele
   });
   const { errorCode, lowWatermark } = topics[0]!.partitions[0]!;
   context.note('admin', `delete records: ${codeName(errorCode)}, start ${lowWatermark}`);
+  if (errorCode === 0) context.books.deletedRecords(at, partitions[0]!.offset);
 }

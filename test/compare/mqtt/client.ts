@@ -1,7 +1,8 @@
 import type { IPublishPacket, Packet } from 'mqtt-packet';
 import type { Endpoint } from '../../rig/clients/client.js';
 import type { View } from '../suite.js';
-import { Connection } from './connection.js';
+import type { Books } from './books.js';
+import { Connection, FIRST_FAILURE } from './connection.js';
 import { viewOfDeliveries, type Delivery } from './deliveries.js';
 import type { Packets } from './packets.js';
 import { isShared, Receiver } from './receiver.js';
@@ -15,6 +16,7 @@ const UNSEEN_PACKET_ID = 0xffff;
 export interface Surroundings {
   readonly packets: Packets;
   readonly shares: Shares;
+  readonly books: Books | undefined;
   nextEndpoint(): Endpoint;
   describeExpiry(id: number, seconds: number | undefined): Delivery['expiry'];
   onUnreleased(event: 'delivered' | 'completed', id: number): void;
@@ -134,14 +136,19 @@ export class Client {
   #publishPacket(message: Message): IPublishPacket {
     const packetId = this.#nextPacketId();
     this.#published.set(packetId, message.id);
+    this.#around.books?.publishing(this.#name, message);
     return this.#around.packets.publish(message, packetId);
   }
 
   #newReceiver(): Receiver {
-    const { shares } = this.#around;
+    const { shares, books } = this.#around;
     return new Receiver({
       isHeld: (delivery) => this.#state.isHolding && this.#mayHold(delivery),
-      onAccepted: (delivery) => isShared(delivery) && shares.onAccepted(delivery),
+      onAccepted: (delivery, connection) => {
+        if (isShared(delivery)) shares.onAccepted(delivery);
+        const onRead = books?.accepting(delivery);
+        if (onRead) connection.whenRead(() => connection === this.connection && onRead());
+      },
       onReleased: (delivery) => {
         if (!isShared(delivery) && delivery.topic !== UNRELEASED_TOPIC)
           this.#seen.pubrels.push(`m${delivery.id} on ${delivery.topic}`);
@@ -174,10 +181,13 @@ export class Client {
     else if (packet.cmd === 'connack') {
       note(`${packet.returnCode ?? code}, session present: ${packet.sessionPresent}`);
       if (packet.sessionPresent) return;
+      this.#around.books?.begun(this.#name);
       this.#receiver = this.#newReceiver();
       this.#unreleased.clear();
     } else {
-      note(`${code} for m${this.#published.get(messageId)}`);
+      const id = this.#published.get(messageId);
+      note(`${code} for m${id}`);
+      if (id !== undefined && code < FIRST_FAILURE) this.#around.books?.confirmed(id);
       if (packet.cmd === 'pubrec' && !this.#unreleased.has(messageId))
         connection.request({ cmd: 'pubrel', messageId });
     }
@@ -202,6 +212,8 @@ export class Client {
       properties: properties.sort().join(' ').replaceAll('"', '') || undefined,
     };
     this.#around.onArrival();
+    if (connection === this.connection) this.#around.books?.arrived(this.#name, delivery);
+    else this.#around.books?.arrivedLate(delivery, this.#name);
     if (isShared(delivery)) this.#around.shares.onArrival(this.#name, delivery);
     else if (delivery.topic === UNRELEASED_TOPIC) this.#around.onUnreleased('delivered', id);
     else this.#seen.deliveries.push(delivery);

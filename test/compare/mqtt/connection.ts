@@ -5,7 +5,7 @@ import { MqttSocket } from '../../support/clients/mqtt-socket.js';
 /** A server that takes longer has stalled. */
 const ANSWER_MS_MAX = 20_000;
 const PINGREQ = Buffer.of(0xc0, 0);
-const FIRST_FAILURE = 0x80;
+export const FIRST_FAILURE = 0x80;
 
 /** Whether the server must answer a packet. */
 function isAnswered(packet: Packet): boolean {
@@ -23,6 +23,8 @@ export class Connection extends MqttSocket {
   readonly #onPacket: (packet: Packet) => void;
   #outgoing: Packet[] | undefined;
   #unanswered = 0;
+  /** For each unanswered ping and the next one, who wants to hear that the server has read the packets before it. */
+  readonly #readers: (() => void)[][] = [[]];
   #wake: (() => void) | undefined;
 
   constructor(endpoint: Endpoint, version: number, onPacket: (packet: Packet) => void) {
@@ -53,10 +55,16 @@ export class Connection extends MqttSocket {
     return isInTime;
   }
 
+  /** Calls back when a ping has shown that the server has read all that was sent so far. */
+  whenRead(callback: () => void): void {
+    this.#readers.at(-1)!.push(callback);
+  }
+
   /** Like `answered`, and the server has then also read the packets that have no answer. */
   ping(): Promise<boolean> {
     this.isDirty = false;
     this.#unanswered++;
+    this.#readers.push([]);
     this.send(PINGREQ);
     return this.answered();
   }
@@ -79,6 +87,7 @@ export class Connection extends MqttSocket {
     const outgoing: Packet[] = (this.#outgoing = []);
     for (const packet of packets) {
       if (packet.cmd !== 'publish' && packet.cmd !== 'pubrel') this.#unanswered--;
+      if (packet.cmd === 'pingresp') for (const callback of this.#readers.shift()!) callback();
       this.#onPacket(packet);
     }
     this.#outgoing = undefined;

@@ -1,10 +1,19 @@
 /* The intended differences from Mosquitto 2.0.20. Those of malformed packets, which no script sends, are in scripts/mqtt. */
 import type { Difference, Outcome, View } from '../suite.js';
 import { differingObservers } from '../views.js';
-import { deliveriesIn, viewOfDeliveries, type Delivery } from './deliveries.js';
+import { deliveriesIn, deliveryObservers, viewOfDeliveries, type Delivery } from './deliveries.js';
 import { FAULTS } from './session.js';
-import { State, type ClientState } from './state.js';
-import { MEMBERS, OVERLAPPING, WATCHED_TOPIC, WATCHER, type Qos, type Step } from './steps.js';
+import { ClientState, State } from './state.js';
+import {
+  matches,
+  MEMBERS,
+  OVERLAPPING,
+  WATCHED_TOPIC,
+  WATCHER,
+  type Filter,
+  type Qos,
+  type Step,
+} from './steps.js';
 
 type Seen = Outcome<Step>;
 
@@ -126,6 +135,69 @@ function lagsBehind(outcome: Seen, names: readonly string[]): boolean {
   return !isLate && concernsOnly(outcome, limited) && differingObservers(outcome).every(isPart);
 }
 
+/** Whether Mosquitto has only sent more to a client than its Receive Maximum allows. */
+function exceedsLimit({ steps, reference, polymq }: Seen): boolean {
+  const [, client] = /^(\w+): the Receive Maximum is exceeded$/.exec(reference[FAULTS]!.join()) ?? [];
+  const rest = { steps, reference: { ...reference, [FAULTS]: [] }, polymq };
+  const isPart = (observer: string): boolean =>
+    (polymq[observer] ?? []).every((line) => reference[observer]?.includes(line));
+  return client !== undefined && concernsOnly(rest, [client]) && differingObservers(rest).every(isPart);
+}
+
+/** The filters for which a client has changed an option by subscribing again, since its session began. */
+function replacedFilters(steps: readonly Step[], name: string, option: keyof Filter): string[] {
+  const client = new ClientState();
+  let filters: string[] = [];
+  for (const step of steps.filter((one) => one.client === name)) {
+    if (client.endsSession(step)) filters = [];
+    for (const one of step.do === 'subscribe' && client.allows(step) ? step.filters : []) {
+      const earlier = client.subscriptions?.get(one.filter);
+      if (earlier && earlier[option] !== one[option]) filters.push(one.filter);
+    }
+    client.apply(step);
+  }
+  return filters;
+}
+
+/** Whether the views agree apart from the retain flags and the clients' own messages that such filters match. */
+function keepsOptions(outcome: Seen): boolean {
+  const { steps, reference, polymq } = outcome;
+  const isExplained = (name: string): boolean => {
+    const isChanged = (option: keyof Filter, topic: string): boolean =>
+      replacedFilters(steps, name, option).some((filter) => matches(filter, topic));
+    const own = steps
+      .filter(({ client }) => client === name)
+      .flatMap((step) => ('messages' in step ? step.messages : 'will' in step ? step.will : undefined) ?? []);
+    const isInDoubt = ({ id, topic }: Delivery): boolean =>
+      own.some((one) => one.id === id && one.topic === topic) && isChanged('noLocal', topic);
+    const [theirs, ours] = [reference, polymq].map((view) =>
+      deliveriesIn(view, name)
+        .filter((one) => !isInDoubt(one))
+        .map(({ retain, ...one }) =>
+          JSON.stringify([one, !isChanged('retainAsPublished', one.topic) && retain === true]),
+        )
+        .sort(),
+    );
+    const [fewer, more] = [theirs!, ours!].sort((a, b) => a.length - b.length);
+    // Both options change which messages take the places of a Receive Maximum, for which others wait.
+    const mayWait = State.after(steps).of(name).connection?.receiveMaximum !== undefined;
+    const isDifferent = deliveryObservers(name).some((observer) =>
+      differingObservers(outcome).includes(observer),
+    );
+    return (
+      isDifferent &&
+      fewer!.every((line) => more!.includes(line)) &&
+      (mayWait || fewer!.length === more!.length)
+    );
+  };
+  const hasReplaced = (name: string): boolean =>
+    (['noLocal', 'retainAsPublished'] as const).some(
+      (option) => replacedFilters(steps, name, option).length > 0,
+    );
+  const names = [...new Set(steps.map(({ client }) => client))];
+  return concernsOnly(outcome, names.filter(hasReplaced).filter(isExplained));
+}
+
 const WILL_RULE = {
   reason:
     'A will is due when its delay has passed or its session ends, also at a take-over [MQTT-3.1.2-8, MQTT-3.1.4-3].',
@@ -191,28 +263,12 @@ export const DIFFERENCES: readonly Difference<Step>[] = [
     name: 'Mosquitto exceeds a Receive Maximum',
     reason: 'The limit of the new connection holds for messages that are sent again too [MQTT-3.3.4-9].',
     documented: 'Sends all unacknowledged messages again',
-    explains: ({ reference, polymq }) =>
-      polymq[FAULTS]?.length === 0 &&
-      reference[FAULTS]!.some((line) => line.endsWith('the Receive Maximum is exceeded')),
+    explains: exceedsLimit,
   },
   {
     name: 'Mosquitto keeps the options of a replaced subscription',
     reason: 'A SUBSCRIBE with the same filter replaces the subscription with its options [MQTT-3.8.4-3].',
     documented: 'Keeps the earlier No Local and Retain As Published',
-    explains: (outcome) =>
-      concernsOnly(
-        outcome,
-        clientsThat(
-          outcome.steps,
-          ({ subscriptions }, step) =>
-            step.do === 'subscribe' &&
-            step.filters.some(({ filter, noLocal, retainAsPublished }) => {
-              const earlier = subscriptions?.get(filter);
-              return (
-                earlier && (earlier.noLocal !== noLocal || earlier.retainAsPublished !== retainAsPublished)
-              );
-            }),
-        ),
-      ),
+    explains: keepsOptions,
   },
 ];

@@ -19,7 +19,7 @@ interface Exchange {
 export interface ReceiverEvents {
   isHeld(delivery: Delivery): boolean;
   /** The client has taken a message over: with its arrival, its PUBACK or its PUBREC. */
-  onAccepted(delivery: Delivery): void;
+  onAccepted(delivery: Delivery, connection: Connection): void;
   onReleased(delivery: Delivery): void;
   onFault(text: string): void;
 }
@@ -44,7 +44,7 @@ export class Receiver {
 
   onPublish(connection: Connection, delivery: Delivery, packetId: number, receiveMaximum: number): void {
     if (delivery.qos === 0) {
-      this.#events.onAccepted(delivery);
+      this.#events.onAccepted(delivery, connection);
       return;
     }
     if (this.#exchanges.get(packetId)?.connection === connection)
@@ -99,7 +99,7 @@ export class Receiver {
     if (connection.isLeaving || next === undefined) return;
     const isRefusal = refuses && connection.version === 5 && next !== 'pubcomp';
     connection.request({ cmd: next, messageId: packetId, reasonCode: isRefusal ? UNSPECIFIED_ERROR : 0 });
-    if (next !== 'pubcomp') this.#events.onAccepted(delivery);
+    if (next !== 'pubcomp') this.#events.onAccepted(delivery, connection);
     exchange.next = undefined;
     if (next !== 'pubrec' || isRefusal) this.#exchanges.delete(packetId);
   }

@@ -1,6 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Endpoint } from '../../rig/clients/client.js';
+import type { History } from '../../rig/history/history.js';
+import type { Patience } from '../../rig/patience.js';
 import type { Server, Session, SessionOptions, View } from '../suite.js';
+import { Books } from './books.js';
 import { Client, type Surroundings } from './client.js';
 import type { Delivery } from './deliveries.js';
 import { LONG_SECONDS, Packets } from './packets.js';
@@ -10,6 +13,7 @@ import { WATCHER, type Disconnect, type Message, type Step } from './steps.js';
 
 /** Mosquitto counts in whole seconds, and looks at its deadlines ten times a second. */
 const LATE_MS = 1300;
+const POLL_MS = 10;
 const BARRIER: Message = { id: -1, topic: '$barrier', qos: 1, retain: true };
 export const FAULTS = 'Breaches of the protocol';
 
@@ -17,6 +21,7 @@ export const FAULTS = 'Breaches of the protocol';
 export class MqttSession implements Session<Step>, Surroundings {
   readonly packets: Packets;
   readonly shares: Shares;
+  readonly books: Books | undefined;
   readonly #server: Server;
   readonly #state = new State();
   readonly #clients = new Map<string, Client>();
@@ -33,6 +38,7 @@ export class MqttSession implements Session<Step>, Surroundings {
   constructor(server: Server, options: SessionOptions) {
     this.#server = server;
     this.#isSlow = options.isSlow;
+    this.books = options.keepsBooks ? new Books(this.#state) : undefined;
     this.packets = new Packets(options);
     this.shares = new Shares(this.#state, (text) => this.onFault(text));
   }
@@ -50,6 +56,7 @@ export class MqttSession implements Session<Step>, Surroundings {
     this.shares.before(step);
     const state = this.#state.of(step.client);
     if (!state.allows(step)) return;
+    this.books?.before(step);
     const client = this.#client(step.client);
     const messages = ('messages' in step && step.messages) || [];
     const noted = messages.map((message) => this.#note(message));
@@ -86,6 +93,21 @@ export class MqttSession implements Session<Step>, Surroundings {
       },
       ...clients.map(([, client]) => client.view()),
     ) as View;
+  }
+
+  async drain(patience: Patience): Promise<History[]> {
+    const { history } = this.books!;
+    for (const [client, { subscriptions, connection, isHolding }] of this.#state.clients) {
+      const isAway = !connection || this.#client(client).connection?.socket.closed;
+      if (subscriptions && isAway) await this.perform({ do: 'connect', client, version: 5 });
+      if (isHolding) await this.perform({ do: 'flow', client });
+    }
+    await this.#awaitStore();
+    while (history.missing.length > 0 && !patience.isOver) {
+      await sleep(POLL_MS);
+      await this.#awaitStore();
+    }
+    return [history];
   }
 
   async close(): Promise<void> {

@@ -18,7 +18,8 @@ interface Owed {
   mayBeGone?: boolean;
 }
 
-const groupOf = ({ subscriptionIds }: Delivery): Group => (subscriptionIds?.includes(GROUP_H_ID) ? 'h' : 'g');
+export const groupOf = ({ subscriptionIds }: Delivery): Group =>
+  subscriptionIds?.includes(GROUP_H_ID) ? 'h' : 'g';
 
 export class Shares {
   readonly #state: State;

@@ -100,6 +100,21 @@ export interface Ack extends By<'ack'> {
 export type Step =
   Connect | Disconnect | Subscribe | Unsubscribe | Publish | Begin | Release | Ack | By<'hold'> | By<'flow'>;
 
+export const isShare = (name: string): boolean => name.startsWith('$share');
+
+/** A session names the topics so that shared and other filters never match the same one. */
+export function matches(given: string, topic: string): boolean {
+  const filter = given.replace(/^\$share\/\w+\//, '');
+  if (isShare(given) !== SHARED_TOPICS.includes(topic)) return false;
+  const levels = topic.split('/');
+  if (topic.startsWith('$') && /^[+#]/.test(filter)) return false;
+  for (const [index, part] of filter.split('/').entries()) {
+    if (part === '#') return true;
+    if (levels[index] === undefined || (part !== '+' && part !== levels[index])) return false;
+  }
+  return filter.split('/').length === levels.length;
+}
+
 function* simplerItems<T extends object>(items: readonly T[], required: readonly string[]): Generator<T[]> {
   if (items.length > 1) for (const index of items.keys()) yield items.toSpliced(index, 1);
   for (const [index, item] of items.entries())

@@ -4,16 +4,29 @@ import { stepsOf, type Step } from '../steps.js';
 import {
   deliveredFrom,
   differingQueues,
+  differsOnlyInQueues,
   has,
   hasMet,
-  hasSameVolumes,
+  hasSameMessages,
   isConfinedTo,
+  isOneAhead,
   isQuorum,
   isUnimplemented,
+  mayDropByOrder,
+  pairOf,
   queuesOf,
   readyOf,
+  surplusOf,
   type Seen,
 } from './situation.js';
+
+/** Whether the queues differ only in how far each has got with its deliveries. */
+function differsInProgress(seen: Seen): boolean {
+  return (
+    hasSameMessages(seen, true) &&
+    differingQueues(seen).every((queue) => mayDropByOrder(seen, queue) || isOneAhead(seen, queue))
+  );
+}
 
 export const SHARED_PREFETCH: Difference<Step> = {
   name: 'which consumer gets a free place of a shared prefetch',
@@ -30,7 +43,8 @@ export const SHARED_PREFETCH: Difference<Step> = {
     return (
       seen.steps.at(-1)?.do !== 'work' &&
       isConfinedTo(seen, (queue) => hasMet(seen, queue, 'shared prefetch')) &&
-      deliveries(seen.reference) === deliveries(seen.polymq)
+      deliveries(seen.reference) === deliveries(seen.polymq) &&
+      differsInProgress(seen)
     );
   },
 };
@@ -70,7 +84,7 @@ export const CONSUMER_DIFFERENCES: readonly Difference<Step>[] = [
         (queue) =>
           hasMet(seen, queue, 'mixed requeue') ||
           (isQuorum(seen, queue) && hasMet(seen, queue, 'mixed close')),
-      ),
+      ) && hasSameMessages(seen),
   },
   {
     name: 'a single active consumer ends with its channel while it is being replaced',
@@ -122,7 +136,8 @@ export const CONSUMER_DIFFERENCES: readonly Difference<Step>[] = [
     documented:
       "A global prefetch counts consumers' deliveries until their settlement is committed, and never a `basic.get`",
     explains: (seen) =>
-      isConfinedTo(seen, (queue) => hasMet(seen, queue, 'shared prefetch after a get or in a transaction')),
+      isConfinedTo(seen, (queue) => hasMet(seen, queue, 'shared prefetch after a get or in a transaction')) &&
+      differsInProgress(seen),
   },
   {
     name: "a shared prefetch limits a quorum queue's earlier consumers",
@@ -134,7 +149,8 @@ export const CONSUMER_DIFFERENCES: readonly Difference<Step>[] = [
         isQuorum(seen, queue) && hasMet(seen, queue, 'shared prefetch after a consumer');
       return (
         queuesOf(seen).some(isLate) &&
-        isConfinedTo(seen, (queue) => isLate(queue) || hasMet(seen, queue, 'shared prefetch'))
+        isConfinedTo(seen, (queue) => isLate(queue) || hasMet(seen, queue, 'shared prefetch')) &&
+        differsInProgress(seen)
       );
     },
   },
@@ -146,7 +162,7 @@ export const CONSUMER_DIFFERENCES: readonly Difference<Step>[] = [
       isConfinedTo(
         seen,
         (queue) => has(seen, queue, 'max-priority') && hasMet(seen, queue, 'rejection of mixed priorities'),
-      ),
+      ) && hasSameMessages(seen),
   },
   {
     name: 'which of the consumers that are freed together comes first',
@@ -158,7 +174,7 @@ export const CONSUMER_DIFFERENCES: readonly Difference<Step>[] = [
       const queues = differingQueues(seen);
       return (
         queues.length > 0 &&
-        hasSameVolumes(seen) &&
+        hasSameMessages(seen) &&
         queues.every(
           (queue) =>
             hasMet(seen, queue, 'mixed acknowledgement') &&
@@ -172,6 +188,18 @@ export const CONSUMER_DIFFERENCES: readonly Difference<Step>[] = [
     reason:
       'RabbitMQ applies it to another message in a new queue of the same name, which is then lost or repeated.',
     documented: 'Settling a message of a deleted queue has no effect on a new queue of that name',
-    explains: (seen) => isConfinedTo(seen, (queue) => hasMet(seen, queue, 'stale settlement')),
+    explains(seen) {
+      const settled = (queue: string): number =>
+        (seen.polymq['situations'] ?? []).filter((line) => line.startsWith(`${queue}: stale settlement`))
+          .length;
+      // Each such settlement removes or repeats at most one message.
+      const isWithin = (queue: string): boolean =>
+        pairOf(queue).some((one) => Math.abs(surplusOf(seen, queue)) <= settled(one));
+      return (
+        isConfinedTo(seen, (queue) => settled(queue) > 0) &&
+        differsOnlyInQueues(seen) &&
+        differingQueues(seen).every(isWithin)
+      );
+    },
   },
 ];

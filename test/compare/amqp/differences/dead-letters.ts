@@ -5,13 +5,13 @@ import { SHORT_TTL_MS, stepsOf, type Step } from '../steps.js';
 import {
   differingQueues,
   has,
-  hasSameVolumes,
+  hasSameMessages,
   isConfinedTo,
   isLimited,
   isQuorum,
   isShort,
+  messagesOf,
   pairOf,
-  queuesOf,
   settingsOf,
   volumeOf,
 } from './situation.js';
@@ -149,19 +149,18 @@ export const DEAD_LETTER_DIFFERENCES: readonly Difference<Step>[] = [
     reason: 'They come from two sources, whose order the protocol leaves open.',
     documented: 'A dead letter may overtake a copy of the same publish',
     explains(seen) {
-      const hasExtraKeys = stepsOf(seen.steps, 'publish').some(({ messages }) =>
-        messages.some(({ headers }) => headers?.['CC'] ?? headers?.['BCC']),
+      const keyLists = messagesOf(seen).map(({ key, headers = {} }) =>
+        [key, headers['CC'] ?? [], headers['BCC'] ?? []].flat().map(String),
       );
       const usesOwnKeys = (queue: string): boolean =>
         has(seen, queue, 'dead-letter-exchange', '') &&
         !has(seen, queue, 'dead-letter-routing-key') &&
         isLimited(seen, queue);
-      return (
-        hasExtraKeys &&
-        queuesOf(seen).some(usesOwnKeys) &&
-        differingQueues(seen).length > 0 &&
-        hasSameVolumes(seen)
-      );
+      const getsBoth = (queue: string): boolean =>
+        keyLists.some(
+          (keys) => keys.includes(queue) && keys.some((key) => key !== queue && usesOwnKeys(key)),
+        );
+      return isConfinedTo(seen, getsBoth) && hasSameMessages(seen);
     },
   },
   {
@@ -172,7 +171,7 @@ export const DEAD_LETTER_DIFFERENCES: readonly Difference<Step>[] = [
     explains: (seen) =>
       /close|disconnect/.test(seen.steps.at(-1)!.do) &&
       differingQueues(seen).length > 0 &&
-      hasSameVolumes(seen) &&
+      hasSameMessages(seen) &&
       differingQueues(seen).every(
         (queue) =>
           queue.startsWith('@d') &&

@@ -1,26 +1,76 @@
-import type { Difference } from '../../suite.js';
-import { differingObservers, mapLines } from '../../views.js';
+import type { Difference, View } from '../../suite.js';
+import { mapLines } from '../../views.js';
 import { stepsOf, type Step } from '../steps.js';
 import {
+  deliveredFrom,
   differingQueues,
+  differsOnlyInQueues,
+  expires,
   has,
-  hasSameVolumes,
+  hasSameMessages,
   isConfinedTo,
   isLimited,
   isQuorum,
   isShort,
   isUnimplemented,
+  messagesOf,
+  pairOf,
   queuesOf,
   readyOf,
   settingsOf,
+  surplusOf,
+  volumeOf,
   type Seen,
 } from './situation.js';
 
-function isRefusedOrConfined(seen: Seen, test: (queue: string) => boolean): boolean {
-  const last = seen.steps.at(-1)!;
-  const isOutcome = (name: string): boolean =>
-    name.startsWith('publish') || (last.do === 'commit' && name === `channel ${last.channel}`);
-  return differingObservers(seen).some(isOutcome) || isConfinedTo(seen, test);
+/** The publishes of the last step that only this view has had refused. A failed commit counts as one. */
+function refusedOnlyIn(view: View, other: View): string[] {
+  return Object.keys(view).filter((name) => {
+    const [own = '', others = ''] = [view[name]?.[0], other[name]?.[0]];
+    return (
+      (own === 'basic.nack' && others === 'basic.ack') ||
+      (own === 'closed with 406 [90.20]' && others === 'tx.commit-ok')
+    );
+  });
+}
+
+/** Whether Polymq's queue may have had no room in the last step. Bodies have at most 4 bytes, and held dead letters take room unseen. */
+function mayBeFull(seen: Seen, queue: string, coming: number): boolean {
+  const volume = volumeOf(seen.polymq, queue) + coming;
+  return (
+    settingsOf(seen, queue, 'max-length').some((limit) => volume >= Number(limit)) ||
+    settingsOf(seen, queue, 'max-length-bytes').some((limit) => 4 * (volume + 1) > Number(limit)) ||
+    (isLimited(seen, queue) && has(seen, queue, 'dead-letter-strategy'))
+  );
+}
+
+/** Whether the difference is in what a full quorum queue with this overflow mode accepts, or in what follows from that. */
+function differsAtLimit(seen: Seen, overflow: string): boolean {
+  const { steps, reference, polymq } = seen;
+  const last = steps.at(-1)!;
+  const isAsked = (queue: string): boolean =>
+    isQuorum(seen, queue) && isLimited(seen, queue) && has(seen, queue, 'overflow', overflow);
+  const asked = queuesOf(seen).filter(isAsked);
+  const [ours, theirs] = [refusedOnlyIn(polymq, reference), refusedOnlyIn(reference, polymq)];
+  // A failed commit leaves no trace of its messages, and a short time to live none of a full queue.
+  const unseen = (queue: string): number =>
+    last.do === 'commit' || expires(seen, queue) ? messagesOf(seen).length : 0;
+  const isFull = (queue: string): boolean => mayBeFull(seen, queue, unseen(queue));
+  if (ours.length > 0) return asked.some(isFull);
+  // RabbitMQ goes on refusing until a fifth of the limit is free.
+  if (theirs.length > 0) return overflow === 'reject-publish' && asked.length > 0;
+  // No confirm shows the refusal of a dead letter, on a channel without confirms, or if another queue refuses too.
+  const isAllConfirmed =
+    last.do === 'publish' &&
+    last.messages.every(({ body }) => polymq[`publish ${body}`]?.[0] === 'basic.ack');
+  const mayDifferUnseen = (queue: string): boolean =>
+    !isAllConfirmed ||
+    overflow !== 'reject-publish' ||
+    queuesOf(seen).some((other) => other !== queue && has(seen, other, 'dead-letter-exchange'));
+  return (
+    differsOnlyInQueues(seen) &&
+    isConfinedTo(seen, (queue) => isAsked(queue) && isFull(queue) && mayDifferUnseen(queue))
+  );
 }
 
 export const QUEUE_DIFFERENCES: readonly Difference<Step>[] = [
@@ -70,40 +120,42 @@ export const QUEUE_DIFFERENCES: readonly Difference<Step>[] = [
     reason:
       'RabbitMQ refuses publishes only after the limit has been passed, by a number that depends on timing, and until a fifth of it is free.',
     documented: 'With `reject-publish`, a quorum queue refuses exactly what exceeds its limit',
-    explains(seen) {
-      const isExact = (queue: string): boolean =>
-        isQuorum(seen, queue) && isLimited(seen, queue) && has(seen, queue, 'overflow', 'reject-publish');
-      return queuesOf(seen).some(isExact) && isRefusedOrConfined(seen, isExact);
-    },
+    explains: (seen) => differsAtLimit(seen, 'reject-publish'),
   },
   {
     name: 'reject-publish-dlx on a quorum queue',
     reason: 'RabbitMQ logs that it is invalid, and drops the oldest confirmed messages instead.',
     documented: '`reject-publish-dlx` also works on a quorum queue',
-    explains(seen) {
-      const isAsked = (queue: string): boolean =>
-        isQuorum(seen, queue) && isLimited(seen, queue) && has(seen, queue, 'overflow', 'reject-publish-dlx');
-      return queuesOf(seen).some(isAsked) && isRefusedOrConfined(seen, isAsked);
-    },
+    explains: (seen) => differsAtLimit(seen, 'reject-publish-dlx'),
   },
   {
     name: 'messages expire behind the head',
     reason: 'RabbitMQ keeps and counts an expired message until it reaches the head of its queue.',
     documented: 'Messages expire anywhere in a queue, not only at its head',
     explains(seen) {
-      const hasOwnTtl = stepsOf(seen.steps, 'publish').some(({ messages }) =>
-        messages.some(({ expiration }) => isShort(expiration)),
-      );
-      const hasNewTtl = (queue: string): boolean =>
-        stepsOf(seen.steps, 'policy').some(
-          ({ name, definition }) => name === queue && isShort(definition?.['message-ttl']),
+      // Without a policy, only a message with its own time to live can expire before an earlier one.
+      const expiredMax = (queue: string): number =>
+        stepsOf(seen.steps, 'policy').some(({ name }) => name === queue) && expires(seen, queue)
+          ? messagesOf(seen).length
+          : messagesOf(seen).filter(({ expiration }) => isShort(expiration)).length;
+      const hasExpired = (queue: string): boolean =>
+        readyOf(seen.polymq, queue) > 0 &&
+        deliveredFrom(seen.reference, queue).sort().join() ===
+          deliveredFrom(seen.polymq, queue).sort().join() &&
+        surplusOf(seen, queue) > 0 &&
+        surplusOf(seen, queue) <= expiredMax(queue);
+      // The other queue of the pair gets no more than their dead letters.
+      const isSoundPair = (queue: string): boolean =>
+        pairOf(queue).some(
+          (one) =>
+            hasExpired(one) &&
+            (one === queue ||
+              (surplusOf(seen, queue) <= 0 && -surplusOf(seen, queue) <= surplusOf(seen, one))),
         );
-      return differingQueues(seen).some(
-        (queue) =>
-          (hasOwnTtl || hasNewTtl(queue)) &&
-          readyOf(seen.reference, queue) > readyOf(seen.polymq, queue) &&
-          readyOf(seen.polymq, queue) > 0,
-      );
+      const queues = differingQueues(seen);
+      // What the same messages do to a queue with a limit is the next entry's difference.
+      const isLimitedPair = (queue: string): boolean => pairOf(queue).some((one) => isLimited(seen, one));
+      return queues.some(hasExpired) && queues.every((queue) => isSoundPair(queue) || isLimitedPair(queue));
     },
   },
   {
@@ -142,15 +194,11 @@ export const QUEUE_DIFFERENCES: readonly Difference<Step>[] = [
       'RabbitMQ expires only the head of a queue, so its dead letters come in the order of their priorities.',
     documented: 'Messages expire anywhere in a queue, not only at its head',
     explains(seen) {
-      const messages = stepsOf(seen.steps, 'publish').flatMap((step) => step.messages);
-      const expires = (queue: string): boolean =>
-        settingsOf(seen, queue, 'message-ttl').some(isShort) ||
-        messages.some(({ expiration }) => isShort(expiration));
       const isSorted = (queue: string): boolean => isQuorum(seen, queue) || has(seen, queue, 'max-priority');
       return (
-        messages.some(({ priority }) => priority) &&
-        isConfinedTo(seen, (queue) => isSorted(queue) && expires(queue)) &&
-        hasSameVolumes(seen)
+        messagesOf(seen).some(({ priority }) => priority) &&
+        isConfinedTo(seen, (queue) => isSorted(queue) && expires(seen, queue)) &&
+        hasSameMessages(seen)
       );
     },
   },

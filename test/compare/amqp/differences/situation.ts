@@ -1,8 +1,8 @@
 /* What the entries in this folder ask about a script and its views. */
-import type { Outcome } from '../../suite.js';
-import { differingObservers } from '../../views.js';
+import type { Outcome, View } from '../../suite.js';
+import { differingObservers, mapLines } from '../../views.js';
 import type { Situation } from '../client-channel.js';
-import { SHORT_TTL_MS, stepsOf, type Step, type Table } from '../steps.js';
+import { SHORT_TTL_MS, stepsOf, type Message, type Step, type Table } from '../steps.js';
 
 export type Seen = Outcome<Step>;
 
@@ -83,8 +83,62 @@ export function isConfinedTo(seen: Seen, test: (queue: string) => boolean): bool
 
 export const isShort = (ttl: unknown): boolean => ttl === 0 || ttl === SHORT_TTL_MS;
 
-export function hasSameVolumes(seen: Seen): boolean {
-  return differingQueues(seen).every(
-    (queue) => volumeOf(seen.reference, queue) === volumeOf(seen.polymq, queue),
+/** The messages of the script so far. */
+export function messagesOf({ steps }: Seen): Message[] {
+  return stepsOf(steps, 'publish').flatMap(({ messages }) => messages);
+}
+
+/** Whether no confirm, return or error differs. The answer to a get has the count of its queue. */
+export function differsOnlyInQueues({ reference, polymq }: Seen): boolean {
+  const withoutCounts = (view: View): View =>
+    mapLines(view, (line) => line.replace(/^(basic.get-ok) .*/, '$1'));
+  return differingObservers({ reference: withoutCounts(reference), polymq: withoutCounts(polymq) }).every(
+    (name) => name === 'situations' || /@[qd]\d$/.test(name),
   );
+}
+
+export function expires(seen: Seen, queue: string): boolean {
+  return (
+    settingsOf(seen, queue, 'message-ttl').some(isShort) ||
+    messagesOf(seen).some(({ expiration }) => isShort(expiration))
+  );
+}
+
+/** Whether the order of its messages can decide which of them a queue or the other of its pair drops. */
+export function mayDropByOrder(seen: Seen, queue: string): boolean {
+  return pairOf(queue).some((one) => isLimited(seen, one) || expires(seen, one));
+}
+
+/**
+ * What every entry about order or recipients requires. Each queue has as many messages on both servers, and one that has delivered
+ * them all has delivered the same. Where limits drop messages, the order decides which, and `mayDropMore` says if also how many.
+ */
+export function hasSameMessages(seen: Seen, mayDropMore = false): boolean {
+  const { reference, polymq } = seen;
+  const isSame = (queue: string): boolean => {
+    const isSameVolume = volumeOf(reference, queue) === volumeOf(polymq, queue);
+    if (mayDropByOrder(seen, queue))
+      return isSameVolume || mayDropMore || pairOf(queue).some((one) => has(seen, one, 'max-length-bytes'));
+    const isEmptied = readyOf(reference, queue) === 0 || readyOf(polymq, queue) === 0;
+    return isSameVolume && (!isEmptied || isOneAhead(seen, queue));
+  };
+  const mayRefuse = mayDropMore && differingQueues(seen).some((queue) => isLimited(seen, queue));
+  return (mayRefuse || differsOnlyInQueues(seen)) && differingQueues(seen).every(isSame);
+}
+
+/** Whether one server has delivered from the queue all that the other has. */
+export function isOneAhead({ reference, polymq }: Seen, queue: string): boolean {
+  const [fewer, more] = [reference, polymq]
+    .map((view) => deliveredFrom(view, queue))
+    .sort((a, b) => a.length - b.length);
+  return fewer!.every((body) => more!.includes(body));
+}
+
+/** How many more messages RabbitMQ has in the queue than Polymq. */
+export function surplusOf({ reference, polymq }: Seen, queue: string): number {
+  return volumeOf(reference, queue) - volumeOf(polymq, queue);
+}
+
+export function hasSameVolumes(seen: Seen): boolean {
+  return differingQueues(seen).every((queue) => surplusOf(seen, queue) === 0);
 }

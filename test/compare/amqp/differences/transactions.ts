@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Difference } from '../../suite.js';
 import { differingObservers } from '../../views.js';
 import { stepsOf, type Step } from '../steps.js';
-import { hasMet, isConfinedTo, readyOf } from './situation.js';
+import { hasMet, hasSameMessages, isConfinedTo, readyOf } from './situation.js';
 
 /** The index of the first publish that the last step, a commit, belongs to. -1 if there is none. */
 function firstUncommitted(steps: readonly Step[], channel: number): number {
@@ -19,7 +19,8 @@ export const TRANSACTION_DIFFERENCES: readonly Difference<Step>[] = [
     reason:
       'The protocol leaves it open. RabbitMQ delivers between them, and a quorum queue may take the settlements before the publishes.',
     documented: "The order in which a commit's publishes and settlements take effect is not defined",
-    explains: (seen) => isConfinedTo(seen, (queue) => hasMet(seen, queue, 'mixed commit')),
+    explains: (seen) =>
+      isConfinedTo(seen, (queue) => hasMet(seen, queue, 'mixed commit')) && hasSameMessages(seen, true),
   },
   {
     name: "a transaction outlasts a queue's deletion",

@@ -1,0 +1,24 @@
+import { byAccomplice, type Plant } from '../planted.js';
+import type { Step } from './steps.js';
+import { suite } from './suite.js';
+
+const SEND: Step = { do: 'send', producer: 'plain', to: ['a0'], batches: [[0]] };
+
+const tamper = (step: Step) => byAccomplice((server, options) => suite.open(server, options), [step]);
+
+const FENCED: Pick<Plant<Step>, 'entry' | 'steps'> = {
+  entry: 'fenced producer asks for a new epoch',
+  steps: [
+    { do: 'createTopic', topic: 'a', partitions: 1 },
+    SEND,
+    { do: 'init', producer: 'tx1a' },
+    { do: 'init', producer: 'tx1b' },
+    { do: 'send', producer: 'tx1b', to: ['a0'], batches: [[0]] },
+    { do: 'init', producer: 'tx1a', isBump: true },
+  ],
+};
+
+export const PLANTS: readonly Plant<Step>[] = [
+  { ...FENCED, tamper: tamper({ do: 'deleteRecords', at: 'a0', back: 1 }), finds: ['lost', "'k0'"] },
+  { ...FENCED, tamper: tamper(SEND), finds: ['repeated', "'k0'"] },
+];
