@@ -72,7 +72,7 @@ export class Copies {
     const history = this.#history;
     const isThere = (place: Place): boolean => place.queue.name === queue;
     const own = this.#all.filter((one) => one.body === body && one.origin === origin);
-    const [copy] = own
+    const [copy, ...twins] = own
       .filter(({ places }) => places.some(isThere))
       .sort((a, b) => a.places.length - b.places.length || Number(b.isConfirmed) - Number(a.isConfirmed));
     if (copy === undefined) {
@@ -80,6 +80,8 @@ export class Copies {
       history.arrived(taken?.number ?? history.find(`${this.#nameOf(body, origin)} to ${queue.slice(-2)}`));
       return undefined;
     }
+    // The copies of a dead letter with several routing keys look alike, so it may have been one of the others.
+    for (const { number } of twins) history.acking(number);
     history.arrived(copy.number, { heldUntil: Infinity });
     history.kept(copy.number);
     this.#confirm(copy);
