@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { signingKey } from '../../../src/connectors/aws/wire/signing-key.js';
 import { isSignedWith, readSignature } from '../../../src/connectors/aws/wire/sigv4.js';
+import { BrokerError } from '../../../src/core/errors.js';
 import { folderWith, type DevBroker } from '../../support/broker/dev.js';
 import { call, mock, S3, signedFor, startWith, type Handler, type Texts } from './other-services-rig.js';
 
@@ -256,6 +257,21 @@ describe('bucket notifications', () => {
     expect((await call(dev, 'GET /photos?notification', S3)).body).toMatch(
       /\/"><\/NotificationConfiguration>$/,
     );
+  });
+
+  it.each(['PUT /photos/a', 'DELETE /photos/a'])('fail %s if its event cannot be stored', async (line) => {
+    const dev = await start();
+    await configure(dev, toQueue());
+    await received(dev);
+    vi.spyOn(dev.running.broker, 'send').mockRejectedValueOnce(
+      new BrokerError('unavailable', 'The disk is full'),
+    );
+    expect(await call(dev, line, S3)).toMatchObject({
+      status: 503,
+      body: expect.stringMatching(/ServiceUnavailable.*The disk is full/),
+    });
+    expect(await call(dev, line, S3)).toMatchObject({ status: 200 });
+    expect(await received(dev)).toHaveLength(1);
   });
 
   it('reach the default bus', async () => {

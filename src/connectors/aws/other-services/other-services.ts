@@ -12,6 +12,7 @@ import { queryRequest, pathOf, QUEUE_PATH } from '../wire/request.js';
 import { OTHER_SERVICES_LIMITS } from './limits.js';
 import { relay } from './relay.js';
 import { BucketNotifications } from './s3/notifications.js';
+import { S3Error } from './s3/xml.js';
 import { Upstream } from './upstream.js';
 import { ChargedResponse } from '../../../transport/api/charged-response.js';
 import type { EndpointContext } from '../requests/context.js';
@@ -174,7 +175,7 @@ export class OtherServices {
       if (this.#served.size < OTHER_SERVICES_LIMITS.servicesMax) this.#served.add(service);
     } catch (error) {
       if (request.socket.destroyed) return;
-      const message = this.#failed(error);
+      const message = error instanceof S3Error ? error.message : this.#failed(error);
       // The client must not take a part of a response for the whole.
       if (response.headersSent) return void response.destroy();
       answer(503, ...serviceErrorOf(exchange, service, message, 'ServiceUnavailable'));

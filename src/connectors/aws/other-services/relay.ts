@@ -28,12 +28,12 @@ export interface Observed {
 export interface Observer {
   /** How much of the request's body it needs. */
   readonly requestBytesMax: number;
-  /** Never rejects. */
+  /** If it rejects, the client does not get the endpoint's response. */
   succeeded(observed: Observed): Promise<void>;
 }
 
 /**
- * Streams a request to the endpoint and its response back, and leaves the response open. Rejects if the endpoint fails while the client
+ * Streams a request to the endpoint and its response back, and leaves the response open. Rejects if the endpoint or the observer fails while the client
  * still waits.
  */
 export async function relay(

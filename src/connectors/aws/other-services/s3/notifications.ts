@@ -108,8 +108,11 @@ export class BucketNotifications {
     const logged = (work: Promise<unknown>, what: string): Promise<void> =>
       work.then(
         () => undefined,
-        (error: unknown) =>
-          log.error(`Failed to ${what} of the bucket '${bucket}': ${(error as Error).message}`),
+        (error: unknown) => {
+          log.error(`Failed to ${what} of the bucket '${bucket}': ${(error as Error).message}`);
+          // A request whose change cannot be read from it would fail in the same way again.
+          if (error instanceof S3Error && error.status === 503) throw error;
+        },
       );
     if (
       head.method === 'DELETE' &&
@@ -192,7 +195,14 @@ export class BucketNotifications {
     const events: ObjectEvent[] = await Promise.all(
       wanted.map(async (change) => ({ ...change, ...(await this.#contentOf(request, record, change)) })),
     );
-    await sendEvents(this.#services, cause, events);
+    await sendEvents(this.#services, cause, events).catch((error: unknown) => {
+      const { message } = BrokerError.from(error);
+      throw new S3Error(
+        503,
+        'ServiceUnavailable',
+        `The change was made, but its event was not stored, so repeat the request. ${message}`,
+      );
+    });
     this.#counters.bucket_events += events.length;
   }
 
