@@ -250,6 +250,38 @@ describe("what delivers on a user's behalf", { timeout: 120_000 }, () => {
     await expect.poll(() => traceOf(id), SOON).toContain('the target was removed');
     expect(await deliverer.delivered()).toBe(0);
   });
+
+  it.each([
+    ['keeps', 'sqs.keeps', 1],
+    ['loses', '*.loses', 0],
+  ])(
+    "dead-letters a removed target's events only if its owner %s the right to",
+    async (name, revoked, count) => {
+      await running.stop();
+      await start(true);
+      const dead = `${name}-dead`;
+      const [Arn, DeadLetterConfig] = [arnOf('sqs', name), { Arn: arnOf('sqs', dead) }];
+      for (const QueueName of [name, dead]) await root.sqs.createQueue({ QueueName });
+      const rights = [`eventbridge.${name}`, `sqs.${dead}`];
+      const user = await root.add(name, {
+        read: [revoked, ...(count === 1 ? rights : [])],
+        write: [revoked, ...rights],
+      });
+      const { send } = await rule(user, name, Arn);
+      const ofRule = { EventBusName: name, Rule: name };
+      await user.events.putTargets({
+        ...ofRule,
+        Targets: [{ Id: 't', Arn, DeadLetterConfig, RetryPolicy: { MaximumRetryAttempts: 0 } }],
+      });
+      await root.api(`PATCH users/${name}`, { revoke: { read: [revoked], write: [revoked] } });
+      const id = await send();
+      await expect.poll(() => traceOf(id), SOON).toContain('is paused');
+      await root.events.removeTargets({ ...ofRule, Ids: ['t'] });
+      await expect.poll(() => traceOf(id), SOON).toContain('the target was removed');
+      await expect.poll(() => root.depthOf(dead), SOON).toBe(count);
+      expect(await root.depthOf(name)).toBe(0);
+    },
+  );
 });
 
 describe("timed work on a user's behalf", { timeout: 120_000 }, () => {

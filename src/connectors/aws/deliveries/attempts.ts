@@ -7,7 +7,7 @@ import { TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.js';
 import { AwsError } from '../wire/error.js';
 import { mayDeliver } from '../targets/run-as.js';
 import { deliveryCall, queueMessage } from '../targets/queue-message.js';
-import { destinationOf, permanentFailure, type Attempt } from '../event-model/target.js';
+import { destinationOf, permanentFailure, UNSUPPORTED_TARGET, type Attempt } from '../event-model/target.js';
 import {
   ASYNC_DROP_REASON,
   ASYNC_RETRY_DELAYS_MS,
@@ -33,6 +33,7 @@ export interface DeliveryContext extends ForwardingContext, EventsContext {
 export async function attempt(job: Job<DeliveryContext>): Promise<Attempt> {
   if (job.handOver.failure !== undefined) return job.handOver.failure;
   const { kind, key } = destinationOf(job.services.config, job.handOver.target.Arn);
+  if (kind === 'other') return UNSUPPORTED_TARGET;
   if (kind === 'queue') return sendToQueue(job, key);
   if (kind === 'topic') return publishToTopic(job, key);
   if (kind === 'function') return invokeFunction(job, key);
@@ -107,7 +108,7 @@ async function invokeFunction(job: Job<DeliveryContext>, name: string): Promise<
     const reason = reportCall(job, invocation);
     if (invocation.kind === 'succeeded') return { kind: 'done' };
     const code = invocation.kind === 'failed' ? 'ERROR_FROM_TARGET' : 'CONNECTION_FAILURE';
-    return { kind: 'failure', code, reason, isTemporary: true };
+    return { kind: 'failure', code, reason, isTemporary: true, isBlocked: invocation.allowed === false };
   } finally {
     handler.slots.release();
   }

@@ -10,8 +10,8 @@ import type { RunningService } from '../shared/lazy-service.js';
 import { DELIVERY_QUEUE_KIND, DESTINATION_KIND, RULE_KIND } from '../event-model/events/records.js';
 import { attempt, type DeliveryContext } from './attempts.js';
 import { ensureDeliveryQueue, hasDeliveryQueue, pendingOf } from '../targets/delivery-queue.js';
-import { isAbandoned, decidingRunAs } from '../targets/run-as.js';
-import { afterQuotaRefusal, decide, type TargetCounters } from './retries.js';
+import { isAbandoned, decidingRunAs, mayDeadLetter } from '../targets/run-as.js';
+import { afterBlockedHost, afterQuotaRefusal, decide, type TargetCounters } from './retries.js';
 import type { Failure, HandOver } from '../event-model/target.js';
 import { nextTurn } from '../../../base/turn.js';
 import { PausedRunAsUsers } from '../../kit/delivery/run-as-user.js';
@@ -205,12 +205,15 @@ export class Deliveries implements RunningService {
     const isRefused = isAbandoned(services, handOver);
     if (!isRefused && held.hold(delivery, handOver)) return { kind: 'settled' };
     this.#counters.attempts++;
-    // The dead-letter queue is skipped too, because the same user chose it.
-    if (isRefused) handOver.target = { ...handOver.target, DeadLetterConfig: undefined };
+    // The same user chose the dead-letter queue, so it must not be a way around a revoked right.
+    if (isRefused && !mayDeadLetter(services, handOver))
+      handOver.target = { ...handOver.target, DeadLetterConfig: undefined };
     const job = { services, delivery, handOver, signals };
-    const result = isRefused
+    const tried = isRefused
       ? ABANDONED
       : await attempt(job).catch((error: unknown) => afterQuotaRefusal(job, error));
+    const result =
+      tried.kind === 'failure' && tried.isBlocked === true ? afterBlockedHost(job, tried) : tried;
     if (result.kind !== 'failure') return result;
     return {
       kind: 'failed',

@@ -4,7 +4,8 @@ import type { OutgoingMessage } from '../../../core/message.js';
 import type { RetryDecision } from '../../kit/delivery/outcome.js';
 import { FIFO_SUFFIX, queueKeyOfArn } from '../shared/names.js';
 import { queueMessage } from '../targets/queue-message.js';
-import type { Attempt, Failure } from '../event-model/target.js';
+import { UNTIL_ALLOWED, waitOutcome } from '../shared/kept-messages.js';
+import { permanentFailure, type Attempt, type Failure } from '../event-model/target.js';
 import { EVENT_AGE_SECONDS_MAX, RETRIES_MAX, type Job } from '../targets/job.js';
 import type { QueueContext } from '../sqs/queues/queue-registry.js';
 
@@ -27,15 +28,22 @@ export function afterQuotaRefusal(job: Job<QueueContext>, caught: unknown): Atte
   const { errorCode, message: reason } = BrokerError.from(caught);
   if (errorCode !== 'storage-quota') throw caught;
   const failure: Failure = { kind: 'failure', code: 'THROTTLING', reason, isTemporary: true };
+  return canDeadLetter(job, failure) ? failure : waitOutcome(job.services, job.delivery, reason);
+}
+
+/** The operator has blocked the host, and has not asked to lose its messages. One that cannot be dead-lettered waits up to its maximum age. */
+export function afterBlockedHost(job: Job<QueueContext>, failure: Failure): Attempt {
+  const { services, delivery, handOver } = job;
+  if (canDeadLetter(job, failure)) return failure;
+  const { MaximumEventAgeInSeconds = EVENT_AGE_SECONDS_MAX } = handOver.target.RetryPolicy ?? {};
+  if (expiryTime(services.clock) - delivery.enqueuedAt < MaximumEventAgeInSeconds * 1000)
+    return waitOutcome(services, delivery, `${failure.reason}; ${UNTIL_ALLOWED}`);
+  return permanentFailure(failure.code, `MaximumEventAgeInSeconds is reached: ${failure.reason}`);
+}
+
+function canDeadLetter(job: Job<QueueContext>, failure: Failure): boolean {
   const deadLetter = deadLetterOf(job, failure, undefined);
-  if (deadLetter !== undefined && !('kind' in deadLetter)) return failure;
-  const ageMs = job.services.clock.now() - job.delivery.enqueuedAt;
-  return {
-    kind: 'interrupted',
-    isCounted: false,
-    delayMs: Math.min(Math.max(ageMs, 1000), DELAY_MS_MAX),
-    report: { reason },
-  };
+  return deadLetter !== undefined && !('kind' in deadLetter);
 }
 
 /** Applies a target's retry policy to a failed attempt. */

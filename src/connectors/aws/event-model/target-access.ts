@@ -43,7 +43,7 @@ export function hasNewDestination(
 export function warnIfUnsupported({ config, log }: AwsContext, { Arn }: TargetDescription): void {
   if (destinationOf(config, Arn).kind === 'other')
     log.warn(
-      'Polymq cannot deliver to this kind of EventBridge or Scheduler target, and will drop its messages',
+      'Polymq cannot deliver to this kind of EventBridge or Scheduler target, and will dead-letter or drop its messages',
       { target: Arn },
     );
 }

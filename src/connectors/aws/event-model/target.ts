@@ -76,6 +76,8 @@ export interface Failure {
   readonly reason: string;
   /** Whether a later attempt may succeed. */
   readonly isTemporary: boolean;
+  /** The broker's allow-list has refused the host, so the target has not been asked. */
+  readonly isBlocked?: boolean | undefined;
   /** The delay that the target has asked for. */
   readonly retryAfterMs?: number | undefined;
 }
@@ -86,6 +88,11 @@ export type Attempt = Outcome | Failure;
 export function permanentFailure(code: string, reason: string): Failure {
   return { kind: 'failure', code, reason, isTemporary: false };
 }
+
+export const UNSUPPORTED_TARGET = permanentFailure(
+  'NO_RESOURCE',
+  'Polymq cannot deliver to this kind of target, only to SQS, SNS, buses, functions and API destinations',
+);
 
 /** The resource that a target's ARN names. `key` is a function's name, or the ARN itself for a service that Polymq lacks. */
 export interface Destination {

@@ -45,7 +45,6 @@ export async function busWriter(
   const own = servicesOfKey(services, resource.id);
   const queuesOf = queueFinder(services);
   return {
-    toleratesRefusals: true,
     holds: (name) => name === 'trace-context',
     prepare(message, { note }) {
       const event = eventOf(own, message);

@@ -2,7 +2,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { nameOfKey } from '../../kit/access/namespaces.js';
-import { dropOutcome, type Outcome } from '../../kit/delivery/outcome.js';
+import type { Outcome } from '../../kit/delivery/outcome.js';
 import type { AwsConfig } from '../config/config.js';
 import { configFor, configOfKey, keyOf, namespaceOf } from '../shared/namespaces.js';
 import { servicesOfKey } from '../shared/calls/in-process-call.js';
@@ -27,6 +27,7 @@ import { destinationOf, permanentFailure, type Attempt } from '../event-model/ta
 import { EVENTS_POINTS } from './strict-points.js';
 import type { Job } from '../targets/job.js';
 import type { QueueContext } from '../sqs/queues/queue-registry.js';
+import { setAside } from '../shared/kept-messages.js';
 import { isTransient } from '../shared/errors.js';
 
 /** The buses that one event may pass. It never passes one twice. */
@@ -119,13 +120,13 @@ export class EventBridge implements RunningService {
     ]);
   }
 
-  /** Turns a message that another protocol has sent to a bus's queue into an event. */
+  /** Turns a message that another protocol has sent to a bus's queue into an event, or into a dead letter if that is impossible. */
   async acceptMessage(queue: ChannelName, delivery: Delivery): Promise<Outcome> {
     const { message } = delivery;
-    const drop = (reason: string): Outcome => dropOutcome('undeliverable', reason);
-    if (!queue.startsWith(BUS_PREFIX)) return drop('this queue takes no messages from clients');
+    const keep = (reason: string): Promise<Outcome> => setAside(this.#services, queue, delivery, reason);
+    if (!queue.startsWith(BUS_PREFIX)) return keep('this queue takes no messages from clients');
     if (message.body.length > EVENT_BYTES_MAX)
-      return drop(`an event may have at most ${EVENT_BYTES_MAX} bytes`);
+      return keep(`an event may have at most ${EVENT_BYTES_MAX} bytes`);
     const bus = queue.slice(BUS_PREFIX.length);
     const event = newEvent(servicesOfKey(this.#services, bus), partsOfMessage(message));
     const result = await this.#putInPlaceOf(delivery, {
@@ -135,7 +136,7 @@ export class EventBridge implements RunningService {
       note: message.note,
       parent: { resource: queue, id: message.id },
     });
-    return result.kind === 'failure' ? drop(result.reason) : result;
+    return result.kind === 'failure' ? keep(result.reason) : result;
   }
 
   /** Makes one attempt for a target that is a bus or an API destination. */

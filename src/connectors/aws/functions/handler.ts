@@ -143,6 +143,7 @@ export class Handler {
       return {
         kind: outcome.unsent === true || !outcome.allowed ? 'unavailable' : 'failed',
         reason: outcome.reason,
+        allowed: outcome.allowed,
       };
     const { status, response = { headers: {}, body: '' } } = outcome;
     if (status < 200 || status >= 300) {

@@ -1,14 +1,15 @@
 import { move, requireStored } from '../../kit/delivery/move.js';
 import { Slice } from '../../../base/slices.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken } from '../../../core/queue-types.js';
+import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
 import { ensureDeliveryQueue, hasDeliveryQueue, pendingMessage } from './delivery-queue.js';
 import { mayDeliver } from './run-as.js';
 import { queueMessage, type LastBody } from './queue-message.js';
-import { destinationOf, type HandOver } from '../event-model/target.js';
+import { destinationOf, UNSUPPORTED_TARGET, type HandOver } from '../event-model/target.js';
 import type { Copies } from '../../kit/portable/writer.js';
 import type { QueueContext } from '../sqs/queues/queue-registry.js';
 import type { AwsContext } from '../shared/context.js';
+import { canReach } from '../shared/reach.js';
 import { isTransient } from '../shared/errors.js';
 
 /** Limits on the messages in one journal entry. A larger hand-over is split, and the options apply to its last entry. */
@@ -34,7 +35,7 @@ interface Planned {
  * Hands payloads to their targets, and resolves when that is durable. It works on any node, with the connector's own broker.
  *
  * A payload for an SQS queue is stored there at once. Any other, and one with `once`, is stored in its `queue`, which is created if it is
- * missing. `Deliveries` then delivers, retries and dead-letters it. A target that Polymq lacks gets nothing, and the trace says so.
+ * missing. `Deliveries` then delivers, retries and dead-letters it. A payload for a target that Polymq lacks can only be dead-lettered.
  * Calls are stored in their order, except while a queue is being created or with `TARGETS_PER_STEP` or more payloads.
  * If one rejects, repeat it: nothing is lost.
  */
@@ -65,28 +66,30 @@ export async function handOver(
   await store(services, entry, options);
 }
 
-/** Like `handOver` for the targets of one bus, but the caller stores the copies. */
+/** Like `handOver` for the targets of one bus, but the caller stores the copies: all or none, and only when their queues have room. */
 export function handOverCopies(services: QueueContext, handOvers: readonly HandOver[]): Copies {
   const { broker } = services;
   const last: LastBody = {};
-  const planned = handOvers.flatMap((one) => plan(services, one, last) ?? []);
+  const planned = handOvers
+    .flatMap((one) => plan(services, one, last) ?? [])
+    .map((one) =>
+      one.direct === undefined || canReach(broker, one.message)
+        ? one
+        : { message: queued(services, one.direct) },
+    );
   const queue = planned.some(({ direct }) => direct === undefined) ? handOvers[0]?.queue : undefined;
   return {
     sends: planned.map(({ message }) => message),
     ready:
       queue === undefined || hasDeliveryQueue(broker, queue) ? undefined : ensureDeliveryQueue(broker, queue),
-    async stored(outcomes) {
-      const refused = planned.filter((_, i) => outcomes[i]?.ok === false);
-      if (refused.length > 0) await store(services, refused, {});
-    },
   };
 }
 
 function plan(services: QueueContext, one: HandOver, last: LastBody): Planned | undefined {
   const { config, events, clock } = services;
   const { kind, key } = destinationOf(config, one.target.Arn);
-  if (kind === 'other') {
-    const reason = `${one.sender}: Polymq cannot deliver to this kind of target, only to SQS, SNS, buses, functions and API destinations`;
+  if (kind === 'other' && one.target.DeadLetterConfig?.Arn === undefined) {
+    const reason = `${one.sender}: ${UNSUPPORTED_TARGET.reason}`;
     events.drop('undeliverable', () => ({
       at: clock.now(),
       resource: one.queue,
@@ -126,19 +129,21 @@ async function store(
     return;
   }
   const sends = planned.map(({ message }) => message);
-  const outcomes = await (deliveries.length === 0
-    ? broker.send(sends, { append, together: true })
-    : move(broker, { deliveries, sends, appends: append, whenFull: 'overflow', whenRefused: 'skip' }));
+  const replace = (messages: readonly OutgoingMessage[]): Promise<readonly SendOutcome[]> =>
+    move(broker, { deliveries, sends: messages, appends: append, whenFull: 'overflow', whenRefused: 'keep' });
+  const isMove = deliveries.length > 0;
+  const outcomes = await (isMove ? replace(sends) : broker.send(sends, { append, together: true }));
   if (outcomes.every(({ ok }) => ok)) return;
   // A queue that refuses its message, for example because it has just been deleted, is treated like any failing target.
+  // A move is refused as a whole and keeps its deliveries, so all its payloads take the way through the delivery queue.
   const refused: OutgoingMessage[] = [];
-  for (const [i, outcome] of outcomes.entries()) {
-    if (outcome.ok) continue;
-    const direct = planned[i]?.direct;
-    if (direct === undefined || isTransient(outcome.error)) throw outcome.error;
-    if (!hasDeliveryQueue(broker, direct.queue)) await ensureDeliveryQueue(broker, direct.queue);
-    refused.push(queued(services, direct));
+  for (const [i, { message, direct }] of planned.entries()) {
+    const outcome = outcomes[i];
+    if (outcome?.ok !== false) continue;
+    if (isTransient(outcome.error)) throw outcome.error;
+    if (direct !== undefined && !hasDeliveryQueue(broker, direct.queue))
+      await ensureDeliveryQueue(broker, direct.queue);
+    refused.push(direct === undefined ? message : queued(services, direct));
   }
-  // The deliveries are acknowledged and the events appended even if every message was refused.
-  requireStored(await broker.send(refused, { isMove: deliveries.length > 0 }));
+  requireStored(await (isMove ? replace(refused) : broker.send(refused)));
 }

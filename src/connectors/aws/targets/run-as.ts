@@ -60,13 +60,28 @@ export function decidingRunAs(services: AwsContext, one: Addressed): RunAsUser |
 
 /** Whether a payload must be given up: its target was removed, and the user who owned the sender when it was stored lacks a right. */
 export function isAbandoned(services: AwsContext, one: Addressed): boolean {
-  const { behalf, queue, target } = one;
-  if (behalf === undefined || senderRunAs(services, one) !== undefined) return false;
+  return (
+    one.behalf !== undefined &&
+    senderRunAs(services, one) === undefined &&
+    !formerOwnerMay(services, one, one.target)
+  );
+}
+
+/** Whether that user still has the rights to send an abandoned payload to the target's dead-letter queue. */
+export function mayDeadLetter(services: AwsContext, one: Addressed): boolean {
+  return formerOwnerMay(services, one, { Arn: one.target.DeadLetterConfig?.Arn ?? '' });
+}
+
+function formerOwnerMay(
+  { clients, config }: AwsContext,
+  { behalf, queue }: Addressed,
+  target: TargetDescription,
+): boolean {
   const needs = [
-    need(behalf.kind === RULE_KIND ? 'read' : 'any', 'queue', queue),
-    ...targetNeeds(services.config, [target]),
+    need(behalf?.kind === RULE_KIND ? 'read' : 'any', 'queue', queue),
+    ...targetNeeds(config, [target]),
   ];
-  return pauseReason(services.clients, { owner: behalf.owner, needs }) !== undefined;
+  return pauseReason(clients, { owner: behalf?.owner, needs }) === undefined;
 }
 
 export function mayDeliver(services: AwsContext, one: Addressed): boolean {

@@ -152,7 +152,13 @@ export class DestinationCalls {
   /** A negative `Retry-After` asks for no further attempt. */
   #failureOf(outcome: Exclude<PostOutcome, { readonly kind: 'aborted' }>, reason: string): Failure {
     if (outcome.kind === 'failed')
-      return { kind: 'failure', code: 'CONNECTION_FAILURE', reason, isTemporary: outcome.allowed };
+      return {
+        kind: 'failure',
+        code: 'CONNECTION_FAILURE',
+        reason,
+        isTemporary: outcome.allowed,
+        isBlocked: !outcome.allowed,
+      };
     const header = outcome.response?.headers['retry-after'] ?? '0';
     const isSeconds = /^-?\d{1,9}$/.test(header);
     const retryAfterMs = isSeconds

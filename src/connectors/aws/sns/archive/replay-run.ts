@@ -10,7 +10,7 @@ import { archiveChannel, replayChannel } from '../../shared/names.js';
 import { AwsError } from '../../wire/error.js';
 import { archivedContent } from './archive.js';
 import { copyOrDeadLetter, type Copy } from '../publishing/copies.js';
-import { handleRefused } from '../publishing/store-copies.js';
+import { limitedQueues, storeWithRecords } from '../publishing/store-copies.js';
 import { FilterValues, FILTER_STEPS_MAX } from '../filters/filter-values.js';
 import { isUnderWay, replaySpan, type ReplayStatus } from './replay-policy.js';
 import { replayChanges } from './replay-progress.js';
@@ -128,16 +128,11 @@ export class ReplayRun {
       await this.#settle('Failed');
       return true;
     }
+    await broker.refresh(limitedQueues(this.#services, [subscription]));
     // The cursor goes first, so a cluster writes the entry on its partition and routes the copies as usual.
-    const [, ...outcomes] = await broker.send(
-      [this.#cursorMessage(last.sequence), ...copies.map(({ message }) => message)],
-      {
-        together: true,
-        onlyAsLeader: true,
-      },
-    );
+    const records = [this.#cursorMessage(last.sequence)];
+    await storeWithRecords(this.#services, broker, { records, copies }, { onlyAsLeader: true });
     this.#position = last.sequence;
-    await handleRefused(this.#services, broker, copies, outcomes);
     return true;
   }
 

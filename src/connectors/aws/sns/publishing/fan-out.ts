@@ -13,7 +13,7 @@ import type { Copies } from '../../../kit/portable/writer.js';
 import type { PublishGrant } from '../../../../core/access/grants.js';
 import { topicResource } from '../../shared/access/requirements.js';
 import { addCopies, buildCopies, contentOf, written, type Planned } from './copies.js';
-import { handleRefused, storeCopies } from './store-copies.js';
+import { limitedQueues, reachableMessages, storeCopies, storeWithRecords } from './store-copies.js';
 import type { PublishContext } from './context.js';
 import type { InjectedFault } from '../../../../core/ports/faults.js';
 
@@ -52,20 +52,17 @@ export async function deliver(
   return publications.map(({ messageId }) => ({ MessageId: messageId, SequenceNumber: undefined }));
 }
 
-/** Like `deliver` for a standard topic, but the caller stores the copies. */
+/** Like `deliver` for a standard topic, but the caller stores the copies: all or none, and only when their queues have room. */
 export function copiesOf(services: PublishContext, topic: Topic, publication: Publication): Copies {
-  // A route checks its owner's right to its target.
-  const grant = services.grants.toPublish(undefined, 'queue', topicResource(topic.name));
   const { published } = services.counters;
   published.set(topic.name, (published.get(topic.name) ?? 0) + 1);
   const captured: CapturedCopy[] = [];
   const copies = runAtOnce(buildCopies(services, topic, [publication], captured));
   return {
-    sends: copies.map(({ message }) => message),
+    sends: reachableMessages(services, copies),
     ready: captured.length > 0 ? services.signing.ready() : undefined,
-    stored(outcomes) {
+    stored() {
       for (const copy of captured) captureCopy(services, copy);
-      return handleRefused(services, grant, copies, outcomes);
     },
   };
 }
@@ -99,6 +96,9 @@ async function deliverInOrder(
   const ledger = ledgerChannel(topic.name);
   const { createdAt } = topic.record;
   if (grant.queueStats(ledger) === undefined) await services.topics.restoreLedger(topic.name);
+  const limited = limitedQueues(services, services.topics.subscriptionsOf(topic.name));
+  const refreshing = limited.length === 0 ? undefined : services.broker.refresh(limited);
+  if (refreshing !== undefined) await refreshing;
   const { heldPublishes } = services.topics;
   while (heldPublishes.has(topic.name)) await heldPublishes.get(topic.name);
   const planned: Planned[] = [];
@@ -122,12 +122,16 @@ async function deliverInOrder(
     }
   }
   const copies = runAtOnce(written(services, planned));
-  const sending = grant.send([...notes, ...copies.map(({ message }) => message)], {
-    append,
-    together: true,
-    isMove: publications.every(({ isMove }) => isMove === true),
-    onlyAsLeader: true,
-  });
+  const sending = storeWithRecords(
+    services,
+    grant,
+    { records: notes, copies },
+    {
+      append,
+      isMove: publications.every(({ isMove }) => isMove === true),
+      onlyAsLeader: true,
+    },
+  );
   // A partition holds sends while it applies a change of the catalog. The ledger does not show their ids and numbers until then.
   if ((grant.queueStats(ledger)?.lastSequence ?? 0) < next - 1)
     heldPublishes.set(
@@ -135,7 +139,6 @@ async function deliverInOrder(
       Promise.allSettled([sending]).then(() => heldPublishes.delete(topic.name)),
     );
   const outcomes = await sending;
-  await handleRefused(services, grant, copies, outcomes.slice(notes.length));
   return notes.map((_, i) => {
     const outcome = outcomes[i];
     if (outcome?.ok !== true)

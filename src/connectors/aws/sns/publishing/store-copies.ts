@@ -1,18 +1,26 @@
 import type { Slice } from '../../../../base/slices.js';
-import type { BrokerError } from '../../../../core/errors.js';
+import type { BrokerView } from '../../../../core/broker-api.js';
+import { isInternalSubscriptionName, type ChannelName } from '../../../../core/channel-name.js';
+import { BrokerError } from '../../../../core/errors.js';
+import { hasLengthLimit, roomIn } from '../../../../core/queue-state.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
-import type { SendOutcome } from '../../../../core/queue-types.js';
+import type { SendOptions, SendOutcome } from '../../../../core/queue-types.js';
 import { md5Hex } from '../../wire/md5.js';
 import { queueCopy } from './queue-copy.js';
 import type { PublishGrant } from '../../../../core/access/grants.js';
 import { COPIES_PER_STEP, deadLetterDraft, type Copy } from './copies.js';
 import type { PublishContext } from './context.js';
+import { reportCopyDrop } from './publish-events.js';
+import type { Subscription } from '../subscriptions/subscription.js';
+import { queueChannel } from '../../shared/names.js';
+import { canReach } from '../../shared/reach.js';
 import { isTransient } from '../../shared/errors.js';
 
 /** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */
 const ENTRY_COPIES_MAX = 10_000;
 const ENTRY_BYTES_MAX = 64 * 1024 * 1024;
 const TOGETHER = { together: true } as const;
+const QUEUE_GONE = 'the subscribed queue has been deleted';
 
 export async function storeCopies(
   services: PublishContext,
@@ -36,8 +44,100 @@ export async function storeCopies(
   }
 }
 
-/** Dead-letters copies that a queue rejected, e.g. after its deletion. Throws on broker-wide failures. */
-export async function handleRefused(
+/**
+ * Stores copies with `records`, after which nobody would send them again, such as a FIFO topic's deduplication ids. So the dead letters of
+ * copies that their queues would refuse go into the same journal entry. It sends in the calling tick, and returns the records' outcomes.
+ * In a cluster, refresh the `limitedQueues` first.
+ */
+export async function storeWithRecords(
+  services: PublishContext,
+  grant: Pick<PublishGrant, 'send'>,
+  { records, copies }: { readonly records: readonly OutgoingMessage[]; readonly copies: readonly Copy[] },
+  options: SendOptions,
+): Promise<readonly SendOutcome[]> {
+  const { broker } = services;
+  const subscriptions = new Set(copies.map(({ subscription }) => subscription));
+  // Another partition would refuse a copy only after the entry is stored. It takes those of a whole batch even if it has just become full.
+  const allOrNothing = limitedQueues(services, subscriptions).length > 0;
+  const fits = allOrNothing ? roomTaker(broker) : () => true;
+  const kept: Copy[] = [];
+  const letters: OutgoingMessage[] = [];
+  const hopeless: OutgoingMessage[] = [];
+  for (const copy of copies) {
+    const isAtRisk = allOrNothing || copy.subscription.deadLetterQueue !== undefined;
+    const isTaken = (one: OutgoingMessage): boolean => !isAtRisk || (canReach(broker, one) && fits(one));
+    if (isTaken(copy.message)) {
+      kept.push(copy);
+      continue;
+    }
+    const reason = canReach(broker, copy.message) ? 'the subscribed queue is full' : QUEUE_GONE;
+    const letter = deadLetterOf(services, copy, reason);
+    if (letter !== undefined && isTaken(letter)) letters.push(letter);
+    else hopeless.push(letter ?? copy.message);
+  }
+  // These are still offered, because a full queue may have a dead-letter target of its own.
+  const [refusals, outcomes] = await Promise.all([
+    hopeless.length === 0 ? [] : grant.send(hopeless),
+    grant.send([...records, ...kept.map(({ message }) => message), ...letters], {
+      ...options,
+      together: true,
+      allOrNothing,
+    }),
+  ]);
+  const refusal = allOrNothing ? outcomes.find((outcome) => !outcome.ok) : undefined;
+  if (refusal !== undefined)
+    throw new BrokerError('unavailable', `A subscribed queue has just changed: ${refusal.error.message}`);
+  dropRefused(services, [...refusals, ...outcomes.slice(records.length + kept.length)]);
+  // A queue on another partition may have been deleted meanwhile.
+  await handleRefused(services, grant, kept, outcomes.slice(records.length));
+  return outcomes.slice(0, records.length);
+}
+
+/** The subscriptions' queues that have a length limit, which takes an alias. None if no full queue could cause a dead letter. */
+export function limitedQueues(
+  { broker }: PublishContext,
+  subscriptions: Iterable<Subscription>,
+): ChannelName[] {
+  const all = [...subscriptions];
+  const isLimited = (name: string | undefined): name is string =>
+    name !== undefined && !isInternalSubscriptionName(name) && hasLengthLimit(broker, queueChannel(name));
+  if (!all.some(({ queueName, deadLetterQueue }) => deadLetterQueue !== undefined && isLimited(queueName)))
+    return [];
+  return all
+    .flatMap(({ queueName, deadLetterQueue }) => [queueName, deadLetterQueue])
+    .filter(isLimited)
+    .map(queueChannel);
+}
+
+/** Returns a function that takes the room for a message, or says that its queue would refuse it. */
+function roomTaker(broker: BrokerView): (message: OutgoingMessage) => boolean {
+  const rooms = new Map<ChannelName, ReturnType<typeof roomIn>>();
+  return ({ channel, body }) => {
+    const queue = broker.baseOf(channel);
+    // A route's full queue fails the publish.
+    if (isInternalSubscriptionName(queue)) return true;
+    if (!rooms.has(queue)) rooms.set(queue, roomIn(broker, queue));
+    const room = rooms.get(queue);
+    return room === undefined || room.dropsOldest || (room.fits(body.length) && room.take(body.length));
+  };
+}
+
+/** For a caller that stores all messages or none: the copies, with a dead letter in place of each whose queue is gone. */
+export function reachableMessages(services: PublishContext, copies: readonly Copy[]): OutgoingMessage[] {
+  const { broker, counters } = services;
+  return copies.flatMap((copy) => {
+    if (canReach(broker, copy.message)) return copy.message;
+    const letter = deadLetterOf(services, copy, QUEUE_GONE);
+    if (letter !== undefined && canReach(broker, letter)) return letter;
+    counters.fanOutDropped++;
+    const drop = { dropReason: 'deleted', reason: QUEUE_GONE } as const;
+    reportCopyDrop(services, copy.subscription, copy.content.messageId, drop);
+    return [];
+  });
+}
+
+/** Dead-letters copies that a queue rejected, e.g. after its deletion. Throws on broker-wide failures, and the publisher then tries again. */
+async function handleRefused(
   services: PublishContext,
   grant: Pick<PublishGrant, 'send'>,
   copies: readonly Copy[],
@@ -49,12 +149,20 @@ export async function handleRefused(
     const copy = copies[i];
     if (copy === undefined || outcome?.ok !== false) continue;
     if (isTransient(outcome.error)) throw outcome.error;
-    const deadLetter = deadLetterDraft(services, copy.subscription, copy.content, outcome.error.message);
+    const deadLetter = deadLetterOf(services, copy, outcome.error.message);
     if (deadLetter === undefined) countRefused(services, outcome.error);
-    else deadLetters.push(queueCopy(services, deadLetter, md5Hex(deadLetter.body)));
+    else deadLetters.push(deadLetter);
   }
-  if (deadLetters.length === 0) return;
-  for (const outcome of await grant.send(deadLetters)) {
+  if (deadLetters.length > 0) dropRefused(services, await grant.send(deadLetters));
+}
+
+function deadLetterOf(services: PublishContext, copy: Copy, reason: string): OutgoingMessage | undefined {
+  const draft = deadLetterDraft(services, copy.subscription, copy.content, reason);
+  return draft && queueCopy(services, draft, md5Hex(draft.body));
+}
+
+function dropRefused(services: PublishContext, outcomes: readonly SendOutcome[]): void {
+  for (const outcome of outcomes) {
     if (outcome.ok) continue;
     if (isTransient(outcome.error)) throw outcome.error;
     countRefused(services, outcome.error);

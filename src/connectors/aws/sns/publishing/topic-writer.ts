@@ -34,7 +34,6 @@ export async function topicWriter(
   return {
     ...RULES,
     needsKey: topic.fifo,
-    toleratesRefusals: true,
     holds: (name, value) => name === 'trace-context' || (name === 'subject' && isSubject(value)),
     prepare(message, { note, moveId, isMove }) {
       requireBody(message);

@@ -141,6 +141,10 @@ export class HandshakeQueue implements WebhookQueue {
     };
   }
 
+  waitsWhileBlocked(): boolean {
+    return false;
+  }
+
   /** An undeliverable confirmation is dropped, and its subscription stays unconfirmed. */
   deadLetter(): undefined {
     return undefined;

@@ -23,6 +23,7 @@ import {
   ASYNC_RUNS_MAX,
   usesLambdaRetries,
 } from '../../functions/async-invocation.js';
+import { setAside, UNTIL_ALLOWED, waitOutcome } from '../../shared/kept-messages.js';
 import { functionNameOfArn } from '../../functions/function-arn.js';
 
 /** The limit on one sender's requests in flight. */
@@ -85,6 +86,8 @@ export interface WebhookQueue {
   policy(delivery: Delivery): DeliveryPolicy;
   /** The POST for a stored message. Undefined if the message cannot be posted. */
   post(delivery: Delivery): Post | undefined;
+  /** Whether messages wait while the allow-list refuses the endpoint. Otherwise they are given up. */
+  waitsWhileBlocked(): boolean;
   /** The dead letter for a delivery that is given up. Undefined if there is no dead-letter queue. */
   deadLetter(delivery: Delivery, reason: string): OutgoingMessage | undefined;
 }
@@ -161,14 +164,12 @@ export class WebhookSender {
       if (this.#pause.reason !== undefined) return { kind: 'interrupted', isCounted: false };
       const post = this.#queue.post(delivery);
       if (post === undefined)
-        return {
-          kind: 'done',
-          report: {
-            event: 'dropped',
-            dropReason: 'undeliverable',
-            reason: 'it cannot be posted to the endpoint',
-          },
-        };
+        return await setAside(
+          this.#context,
+          this.#queue.channel,
+          delivery,
+          'it cannot be posted to the endpoint',
+        );
       counters.posts++;
       const result = await (target?.send(post, signals) ??
         http.post({ ...post, timeoutMs: RESPONSE_TIMEOUT_MS, signal: stopping, reportsUnsent: true }));
@@ -190,6 +191,8 @@ export class WebhookSender {
     this.#report('delivered', delivery, details);
     if (result.kind === 'answered' && result.status >= 200 && result.status < 300) return { kind: 'done' };
     const { reason } = details;
+    if (result.kind === 'failed' && !result.allowed && this.#queue.waitsWhileBlocked())
+      return waitOutcome(this.#context, delivery, `${result.reason}; ${UNTIL_ALLOWED}`);
     const policy = (): RetryDecision => {
       if (isAsync) return this.#retryAsLambda(delivery, reason);
       if (!isTemporary(result))

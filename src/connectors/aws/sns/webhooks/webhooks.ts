@@ -31,6 +31,7 @@ import { SNS_POINTS } from '../strict-points.js';
 import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 import type { PublishContext } from '../publishing/context.js';
 import type { Functions } from '../../functions/functions.js';
+import type { Queue } from '../../sqs/queues/queue-registry.js';
 import { lambdaTarget } from './lambda-target.js';
 
 /** The limits on requests in flight: to all endpoints together, and to one host. */
@@ -240,9 +241,18 @@ class SubscriptionQueue implements WebhookQueue {
     return this.#services.strict.applies(SNS_POINTS['sns-raw-http-attributes'], SNS_PREFIX + topic, problem);
   }
 
-  deadLetter(delivery: Delivery, reason: string): OutgoingMessage | undefined {
+  /** The operator has blocked the host, and has not asked to lose its messages. The queue's retention ends the wait. */
+  waitsWhileBlocked(): boolean {
+    return this.#deadLetterQueue() === undefined;
+  }
+
+  #deadLetterQueue(): Queue | undefined {
     const { deadLetterQueue } = this.subscription;
-    const queue = deadLetterQueue === undefined ? undefined : this.#services.queues.find(deadLetterQueue);
+    return deadLetterQueue === undefined ? undefined : this.#services.queues.find(deadLetterQueue);
+  }
+
+  deadLetter(delivery: Delivery, reason: string): OutgoingMessage | undefined {
+    const queue = this.#deadLetterQueue();
     const content = contentOf(delivery.message);
     const body = this.#bodyOf(delivery);
     if (queue === undefined || content === undefined || body === undefined) return undefined;
