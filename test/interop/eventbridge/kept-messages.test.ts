@@ -57,7 +57,7 @@ async function start({
     stop,
     advance: (advanceMs: number) => api('POST', 'test/clock', { advanceMs }),
     trace: (id = '') => api('GET', `trace?messageId=${id}`),
-    depth(channel: string): number {
+    depth: (channel: string): number => {
       const { ready = 0, delayed = 0, inFlight = 0 } = broker.queueStats(channelName(channel)) ?? {};
       return ready + delayed + inFlight;
     },

@@ -3,5 +3,7 @@ import type { OutgoingMessage } from '../../../core/message.js';
 
 /** Whether the core has the message's queue. An SQS queue can exist without one, if it is an alias of a deleted queue. */
 export function canReach(broker: BrokerView, { channel }: OutgoingMessage): boolean {
-  return broker.queueStats(broker.baseOf(channel)) !== undefined;
+  const queue = broker.baseOf(channel);
+  // A new queue of a cluster takes messages before its partition has stats of it.
+  return broker.queueStats(queue) !== undefined || broker.queues(queue).includes(queue);
 }
