@@ -4,9 +4,11 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { channelName } from '../../../src/core/channel-name.js';
+import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { startServer, type ServerOptions } from '../../support/broker/server.js';
 import { AdminApi } from '../../support/clients/admin-api.js';
 import { persistent, RawMqtt } from '../../support/clients/mqtt-wire.js';
+import { warningLog } from '../../support/cluster/nats-node.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 
 async function start(options: ServerOptions = {}) {
@@ -256,6 +258,18 @@ describe('access', () => {
 });
 
 describe("KubeMQ's mapping", () => {
+  it('keeps a will until the store has room for it', async () => {
+    const [journal, log] = [new MemoryJournal(), warningLog()];
+    const config = { connectors: { mqtt: { mapping: 'kubemq' as const } } };
+    const { open, running } = await start({ journal, log, config });
+    const client = await open({ will: { topic: 'queues/wills', payload: Buffer.from('gone'), qos: 1 } });
+    journal.faults.lowSpace = true;
+    await client.drop();
+    await expect.poll(() => log.lines.join()).toContain('Failed to publish an MQTT will');
+    journal.faults.lowSpace = false;
+    await expect.poll(() => running.broker.queueStats(channelName('wills'))?.ready).toBe(1);
+  });
+
   it('connects topics with queues, logs, events and queries', async () => {
     const { open, running } = await start({ config: { connectors: { mqtt: { mapping: 'kubemq' } } } });
     const [client, publisher] = [await open({ clientId: 'me' }), await open()];

@@ -1,6 +1,6 @@
 import { realTime } from '../../../base/clock.js';
 import { nameOf } from '../../../core/access/principal.js';
-import { kindForClient } from '../../../core/errors.js';
+import { BrokerError, isOutage, kindForClient } from '../../../core/errors.js';
 import { expiryOf, type Message } from '../messages/message.js';
 import { pack, type Packed } from '../messages/packed.js';
 import type { Parts } from '../parts.js';
@@ -82,15 +82,13 @@ export class Wills {
       this.discard(will);
       return;
     }
-    const diverted = this.#mapping?.publishWill(will);
-    if (diverted !== undefined) {
-      void diverted
-        .catch((error: unknown) => warn('Failed to publish an MQTT will', error))
-        .then(() => this.discard(will));
-      return;
-    }
     let { retain } = will.message;
     this.#retried((again) => {
+      const diverted = this.#mapping?.publishWill(will);
+      if (diverted !== undefined) {
+        void this.#finishDiverted(will, diverted, again);
+        return;
+      }
       const expiresAt = expiryOf(
         expirySeconds,
         config.capabilities.maxMessageExpirySeconds,
@@ -113,6 +111,21 @@ export class Wills {
         },
       });
     });
+  }
+
+  /** The will stays stored until its channel has taken it, or has refused it for a reason that is not the broker's own. */
+  async #finishDiverted(will: Will, sent: Promise<unknown>, again: () => void): Promise<void> {
+    try {
+      await sent;
+    } catch (error) {
+      const willRetry = isOutage(error);
+      this.#parts.warn(`Failed to publish an MQTT will${willRetry ? ', and will try again' : ''}`, error);
+      if (willRetry) {
+        if (BrokerError.from(error).kind !== 'draining') again();
+        return;
+      }
+    }
+    this.discard(will);
   }
 
   /** Throws unless the client may publish a will to the topic. */
