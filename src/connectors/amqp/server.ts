@@ -198,6 +198,8 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     const { bridge } = this.#context;
     if (bridge?.plan === undefined) return;
     const { ExchangeEndpoint } = await import('./bridge/exchange.js');
+    const hasStoredSubscribers = await bridge.plan.loadStoredSubscribers(this.#shared.broker.registry);
+    bridge.hasSubscribers ??= hasStoredSubscribers;
     bridge.exchange = this.#shared.topology.bridgeQueue = new ExchangeEndpoint(
       this.#shared,
       bridge,

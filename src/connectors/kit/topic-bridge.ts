@@ -1,6 +1,7 @@
 /** Joins the topics of one connector with an exchange of another. Both run on the controller's leader. See docs/adr/0060. */
 import type { ChannelName } from '../../core/channel-name.js';
 import type { OutgoingMessage, StoredMessage } from '../../core/message.js';
+import type { RegistryView } from '../../core/registry/types.js';
 import type { PortableMessage } from './portable/message.js';
 
 /** The bridge that the configuration asks for. */
@@ -9,6 +10,8 @@ export interface BridgePlan {
   readonly exchange: string;
   /** Where the exchange puts its messages for the topics' subscribers. The connector with the topics creates and consumes it. */
   readonly inbox: ChannelName;
+  /** Resolves with the `TopicBridge.hasSubscribers` that applies until the connector with the topics has started. */
+  readonly loadStoredSubscribers: (registry: RegistryView) => Promise<(topic: string) => boolean>;
 }
 
 /** What the copies of a message are stored with, besides its content. */
@@ -53,8 +56,8 @@ export interface TopicBridge {
   exchange?: BridgedExchange;
   /** Set without a plan too, because an earlier run may have left messages in the inbox. */
   loadReader?: () => Promise<InboxReader>;
-  /** Undefined while the connector with the topics starts and stops. The inbox then gets every message. */
-  hasSubscribers?: ((topic: string) => boolean) | undefined;
+  /** Set, if there is a plan, before any connector starts. */
+  hasSubscribers?: (topic: string) => boolean;
   /** The filters that have subscribers. */
   filters?: () => Iterable<string>;
   /** The queues of the subscribers that a message from the inbox would reach. */

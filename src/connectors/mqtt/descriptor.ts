@@ -65,8 +65,16 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
           'CONNECTORS_MQTT_EXCHANGE names an exchange, but AMQP is off. Set CONNECTORS_AMQP_ENABLE=true, or leave the exchange empty',
         ];
   },
-  bridge: ({ connectors: { mqtt } }) =>
-    mqtt.exchange === '' ? undefined : { vhost: mqtt.vhost, exchange: mqtt.exchange, inbox: INBOX_CHANNEL },
+  bridge({ connectors: { mqtt } }) {
+    if (mqtt.exchange === '') return undefined;
+    return {
+      vhost: mqtt.vhost,
+      exchange: mqtt.exchange,
+      inbox: INBOX_CHANNEL,
+      loadStoredSubscribers: async (registry) =>
+        (await import('./bridge/stored-subscribers.js')).storedSubscribers(mqtt, registry),
+    };
+  },
   listeners: ({ connectors: { mqtt } }) => [
     {
       name: 'mqtt',

@@ -4,6 +4,7 @@ import { connect, type ConfirmChannel, type Message, type Options } from 'amqpli
 import { connectAsync, type IPublishPacket } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
+import { SystemClock } from '../../../src/base/clock.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { startServer, useServer, type ServerOptions } from '../../support/broker/server.js';
@@ -246,6 +247,38 @@ describe('the bridge', () => {
     await back.receive({ payload: 'late' });
     await expect.poll(() => after.broker.queueStats(INBOX)).toBeUndefined();
     expect([await back.publish('out', 'off'), await back.rest()]).toEqual([0x10, []]);
+  });
+
+  it('reaches the alternate exchange or a stored subscription if it is routed before MQTT has started', async () => {
+    const folder = temporaryFolder();
+    onTestFinished(() => folder.remove());
+    const topology = {
+      exchanges: [{ name: 'joined', type: 'topic', arguments: { 'alternate-exchange': 'amq.fanout' } }],
+      queues: ['unrouted', { name: 'expiring', arguments: { 'x-dead-letter-exchange': 'joined' } }],
+      bindings: [
+        { source: 'amq.fanout', destination: 'unrouted', routingKey: '' },
+        { source: 'amq.topic', destination: 'expiring', routingKey: '#' },
+      ],
+    };
+    const clock = new SystemClock();
+    const restart = (sessions: { name: string; subscriptions: { filter: string }[] }[]) =>
+      start(
+        { connectors: { mqtt: { exchange: 'joined', sessions }, amqp: topology } },
+        { folder: folder.path, clock },
+      );
+    const before = await restart([]);
+    await (await raw(persistent('away'), before)).subscribe('$share/g/stored');
+    await (await raw({}, before)).subscribe('clean');
+    const channel = await amqp(before);
+    for (const key of ['nobody', 'stored', 'declared', 'clean'])
+      await send(channel, key, key, { persistent: true, expiration: 600_000 });
+    await before.stop(0);
+    clock.now = () => Date.now() + 601_000;
+
+    const after = await restart([{ name: 'new', subscriptions: [{ filter: 'declared' }] }]);
+    await (await raw(persistent('away'), after)).receive({ payload: 'stored' });
+    await (await raw(persistent('new'), after)).receive({ payload: 'declared' });
+    expect(await bodiesIn(await amqp(after), 'unrouted')).toEqual(['nobody', 'clean']);
   });
 
   it('goes on in order after the store had no room', async () => {

@@ -46,10 +46,7 @@ export class ExchangeEndpoint implements BridgedExchange, BridgeQueue {
 
   takes(exchange: Exchange, routingKey: string): boolean {
     if (exchange.name !== this.#name || unfitness(exchange) !== undefined) return false;
-    return (
-      this.#bridge.hasSubscribers?.(topicOf(routingKey)) ??
-      this.#context.broker.queueStats(this.queue.channel) !== undefined
-    );
+    return this.#bridge.hasSubscribers?.(topicOf(routingKey)) === true;
   }
 
   queuesBehind(routingKey: string): readonly ChannelName[] {

@@ -68,7 +68,6 @@ export class Inbox {
   }
 
   async stop(): Promise<void> {
-    this.#answerWith(undefined);
     await this.#loop?.stop();
   }
 
@@ -84,7 +83,7 @@ export class Inbox {
       );
   }
 
-  #answerWith(hasSubscribers: ((topic: string) => boolean) | undefined): void {
+  #answerWith(hasSubscribers: (topic: string) => boolean): void {
     const { context, tree } = this.#parts;
     const { bridge } = context;
     const exchange = bridge?.exchange;
