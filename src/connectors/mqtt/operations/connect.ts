@@ -77,6 +77,7 @@ export async function connect(connection: Connection, packet: Connect): Promise<
   const resumed = peer.session.listSubscriptions();
   await Promise.all([
     shared.subscriptions.deliver(peer.session, resumed),
+    shared.subscriptions.resumeClaims(peer.session),
     shared.systemTopics.sendTo(peer, resumed),
   ]);
 }

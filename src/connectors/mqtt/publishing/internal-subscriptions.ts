@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { InternalSubscription, InternalSubscriptionKey } from '../../kit/resources/route-endpoints.js';
 import type { Parts } from '../parts.js';
-import { requireUsableFilter } from '../sessions/subscriptions.js';
+import { requireUsableFilter } from '../topics/usable-filter.js';
 import { recordsWith } from '../store/queues.js';
 import {
   PREFIX,

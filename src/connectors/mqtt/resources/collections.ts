@@ -142,6 +142,11 @@ function shareResource({ group: name, filter }: ShareRecord): Resource {
 }
 
 const INTERNAL_SUBSCRIPTION_TEXTS = { type: 'MQTT route queue', queueDeletion: 'Delete the route instead.' };
+const ENDED_SHARE_TEXTS = {
+  type: 'MQTT ended shared subscription',
+  queueDeletion:
+    'It is removed when its former members have acknowledged its messages, or their sessions have ended.',
+};
 /** The connector's queues that exist once. */
 const SINGLE_QUEUES: ReadonlyMap<ChannelName, typeof INTERNAL_SUBSCRIPTION_TEXTS> = new Map([
   [
@@ -166,7 +171,8 @@ function internalResource(channel: ChannelName): Resource {
     : keyOf(channel);
   return {
     ...basicsOf(SHARE, id, channel),
-    ...(SINGLE_QUEUES.get(channel) ?? INTERNAL_SUBSCRIPTION_TEXTS),
+    ...(SINGLE_QUEUES.get(channel) ??
+      (channel.startsWith(SHARE_PREFIX) ? ENDED_SHARE_TEXTS : INTERNAL_SUBSCRIPTION_TEXTS)),
     role: 'internal',
     describe: () => ({ definition: { name: id }, links: [] }),
   };
@@ -225,7 +231,8 @@ export function readResources(broker: Broker, isEnabled: boolean, services?: Ser
     () => stored<ShareRecord>(SHARE_PREFIX).map(({ group, filter }) => shareIdOf(group, filter)),
     (id) => {
       const { group = '', filter } = parseFilter(`$share/${id}`);
-      return recordAt(shareChannel(group, filter)) as ShareRecord | undefined;
+      const record = recordAt(shareChannel(group, filter)) as ShareRecord | undefined;
+      return record?.isEnded === true ? undefined : record;
     },
     shareResource,
   );
@@ -257,7 +264,7 @@ export function readResources(broker: Broker, isEnabled: boolean, services?: Ser
       const record = isOurs ? recordAt(channel) : undefined;
       if (record === undefined) return undefined;
       if (channel.startsWith(SESSION_PREFIX)) return sessionResource(record as SessionRecord);
-      return channel.startsWith(SHARE_PREFIX)
+      return channel.startsWith(SHARE_PREFIX) && (record as ShareRecord).isEnded !== true
         ? shareResource(record as ShareRecord)
         : internalResource(channel);
     },

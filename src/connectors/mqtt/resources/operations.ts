@@ -22,7 +22,7 @@ import { NO_IDS, type Message, ORIGIN_PROTOCOL } from '../messages/message.js';
 import { pack } from '../messages/packed.js';
 import { readPortable, isTopic } from '../messages/portable.js';
 import type { Services } from '../services.js';
-import { requireUsableFilter } from '../sessions/subscriptions.js';
+import { requireUsableFilter } from '../topics/usable-filter.js';
 import { parseFilter, sharedFilter, textProblem } from '../topics/filters.js';
 import { sessionChannel, shareChannel, topicOfChannel, STATE_CHANNEL } from '../topics/names.js';
 import { NO_BYTES, type Qos } from '../wire/packets.js';

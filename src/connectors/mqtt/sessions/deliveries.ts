@@ -2,29 +2,21 @@ import { expiryTime } from '../../../base/expiry.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import type { Drop } from '../../../core/drop-reasons.js';
 import { NumberMap } from '../../../base/number-map.js';
+import type { ChannelName } from '../../../core/channel-name.js';
 import type { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { isExpired, secondsLeft } from '../messages/message.js';
 import type { Parts } from '../parts.js';
+import { queuedCopy } from '../publishing/copies.js';
 import { deleteState, putState } from '../store/state-map.js';
 import { FIRST_FAILURE, protocolError, REASON } from '../wire/reasons.js';
 import type { Link } from './link.js';
+import { ownPacketId, SharedPacketIds } from './packet-ids.js';
 import type { Session } from './session.js';
-import { LeftShares, moveToSession, OTHER_MEMBER_MS } from './shared-messages.js';
 import { Source, type Pending, type SourceOptions } from './source.js';
-import { PACKET_IDS } from '../config.js';
 
-/** A shared message goes back to its queue when the connection ends, so its identifier need not last. These count down from the top. */
-class SharedPacketIds {
-  #last = 0;
-
-  next(inUse: { has(packetId: number): boolean }): number {
-    do this.#last = (this.#last % PACKET_IDS) + 1;
-    while (inUse.has(0x10000 - this.#last));
-    return 0x10000 - this.#last;
-  }
-}
-
+/** How long a shared message waits for another member, when the one that got it cannot take it. */
+const OTHER_MEMBER_MS = 1000;
 /** The value of a packet identifier in the state map, where an empty one would delete it. */
 export const PRESENT = Uint8Array.of(1);
 /** The key of the session's own queue among the sources, which is no valid filter. */
@@ -44,7 +36,6 @@ export class Deliveries {
   /** QoS 2 messages on their way from a shared queue to the session's own. */
   #moving = 0;
   readonly #sharedIds = new SharedPacketIds();
-  #leftShares: LeftShares | undefined;
   #awaitsWritable = false;
   #hasEnded = false;
   #isStopped = false;
@@ -64,6 +55,7 @@ export class Deliveries {
     this.#sources.set(key, source);
     source.consumer = options.broker.consume({
       channel: options.channel,
+      selector: options.selector,
       consumer: link.clientId,
       connection,
       dispatchMode: { kind: 'lease', leaseMs: options.leaseMs },
@@ -81,9 +73,8 @@ export class Deliveries {
   replace(key: string, options: SourceOptions): boolean {
     const source = this.#sources.get(key);
     if (source === undefined) return false;
-    const { channel, share, subscription } = source.options;
-    const isReplaced =
-      channel === options.channel && share === options.share && subscription !== options.subscription;
+    const { channel, subscription } = source.options;
+    const isReplaced = channel === options.channel && subscription !== options.subscription;
     if (isReplaced) source.options = options;
     return isReplaced;
   }
@@ -92,17 +83,18 @@ export class Deliveries {
     return this.#sources.get(key)?.consumer !== undefined;
   }
 
+  /** The sequences of a queue's messages that the client has been sent and has not acknowledged. */
+  unacknowledgedIn(channel: ChannelName): number[] {
+    const sent = this.#inFlight.values().filter(({ source }) => source.options.channel === channel);
+    return sent.map(({ delivery }) => delivery.sequence);
+  }
+
   /** Stops consuming a queue. What the client has got already can still be acknowledged [MQTT-3.10.4-3]. */
   cancel(key: string): void {
     const source = this.#sources.get(key);
     if (source === undefined) return;
     this.#sources.delete(key);
     source.cancel();
-    const { share } = source.options;
-    if (share !== undefined && this.#inFlight.some((one) => one.source.options.share === share)) {
-      this.#leftShares ??= new LeftShares(this.#parts, this.#session, this.#inFlight, () => this.#onMoved());
-      this.#leftShares.add(share);
-    }
     const side = source.options.subscription === undefined ? 0 : 1;
     const unsent = this.#waiting[side].filter((one) => one.source === source);
     this.#waiting[side] = this.#waiting[side].filter((one) => one.source !== source);
@@ -125,7 +117,6 @@ export class Deliveries {
     this.cancelAll();
     const unsettled = this.#inFlight.values().filter(({ isSettling }) => !isSettling);
     this.#inFlight.clear();
-    this.#leftShares?.stop(unsettled);
     for (const source of new Set(unsettled.map((one) => one.source)))
       source.release(
         unsettled.filter((one) => one.source === source),
@@ -198,7 +189,7 @@ export class Deliveries {
     (context.faults?.calls.acknowledge([delivery], stored) ?? stored()).then(
       () => {
         this.#inFlight.delete(packetId);
-        source.grant([pending]);
+        source.onRemoved([pending]);
       },
       (error: unknown) => {
         this.#link.fail(error);
@@ -214,17 +205,8 @@ export class Deliveries {
   }
 
   #take(source: Source, deliveries: readonly Delivery[]): void {
-    const isOwn = source.options.subscription === undefined;
-    const waiting = this.#waiting[isOwn ? 0 : 1];
-    for (const delivery of deliveries) {
-      const pending = source.hold(delivery);
-      if (!isOwn || this.#leftShares?.claim(pending) !== true) waiting.push(pending);
-    }
-    this.#pump();
-  }
-
-  #onMoved(): void {
-    this.#waiting[0] = this.#waiting[0].filter((one) => this.#leftShares?.claim(one) !== true);
+    const waiting = this.#waiting[source.options.subscription === undefined ? 0 : 1];
+    for (const delivery of deliveries) waiting.push(source.hold(delivery));
     this.#pump();
   }
 
@@ -260,17 +242,16 @@ export class Deliveries {
     const { released } = this.#session;
     const room = this.#link.receiveMaximum - this.#inFlight.size - (released?.size ?? 0);
     if (source.options.subscription !== undefined) return room > this.#moving;
-    if (this.#leftShares?.isMoving === true) return false;
     const packetId = ownPacketId(this.#session, delivery);
     return room > 0 && !this.#inFlight.has(packetId) && released?.has(packetId) !== true;
   }
 
   #send(pending: Pending): void {
     const { source, delivery, copy, qos } = pending;
-    const { subscription, share } = source.options;
+    const { subscription, claims } = source.options;
     const isOwn = subscription === undefined;
     const now = this.#parts.context.clock.now();
-    const isOfTopic = isOwn || share !== undefined;
+    const isOfTopic = isOwn || claims !== undefined;
     // Its queue no longer watches a message that waits here. One whose QoS 2 exchange has begun must not expire [MQTT-4.3.3-7].
     const mayExpire = isOfTopic && !(isOwn && qos === 2 && delivery.redelivered);
     if (mayExpire && isExpired(copy, expiryTime(this.#parts.context.clock, now))) {
@@ -282,11 +263,7 @@ export class Deliveries {
       return;
     }
     if (!isOwn && qos === 2) {
-      this.#moving++;
-      void moveToSession(this.#parts, this.#session, pending).finally(() => {
-        this.#moving--;
-        this.#pump();
-      });
+      void this.#moveToSession(pending, now);
       return;
     }
     const packetId =
@@ -310,6 +287,22 @@ export class Deliveries {
     else this.#inFlight.set(packetId, pending);
   }
 
+  /** A QoS 2 message belongs to the member that was chosen for it [MQTT-4.8.2-4], so it moves to that session's queue first. */
+  async #moveToSession(pending: Pending, now: number): Promise<void> {
+    const { source, delivery, copy } = pending;
+    const { id, clientId } = delivery.message;
+    const provenance = { source: delivery.channel, parentId: id };
+    const moved = queuedCopy({ message: copy, clientId, id, provenance, now }, this.#session, copy);
+    const later = { uncounted: true, delayMs: OTHER_MEMBER_MS };
+    this.#moving++;
+    await this.#parts.queues.move(delivery, moved).then(
+      () => source.onRemoved([pending]),
+      () => source.release([pending], later, "the chosen session's queue did not take it"),
+    );
+    this.#moving--;
+    this.#pump();
+  }
+
   #drop(pending: Pending, drop: Drop): void {
     this.#parts.counters.dropped_messages_total++;
     pending.source.drop(pending, drop);
@@ -319,14 +312,7 @@ export class Deliveries {
   #refuse(pending: Pending): void {
     const reason = 'the access rules do not let the client read this topic';
     const { source } = pending;
-    if (source.options.share === undefined) this.#drop(pending, { dropReason: 'access-denied', reason });
+    if (source.options.claims === undefined) this.#drop(pending, { dropReason: 'access-denied', reason });
     else source.release([pending], { uncounted: true, delayMs: OTHER_MEMBER_MS }, reason);
   }
-}
-
-// The packet identifiers of messages to a client. The lower half is for the session's own queue, and the upper one for shared queues.
-
-/** It follows from the sequence, so it is the same after a reconnection and a restart without being stored [MQTT-4.4.0-1]. */
-function ownPacketId({ firstSequence }: { readonly firstSequence: number }, { sequence }: Delivery): number {
-  return ((((sequence - firstSequence) % PACKET_IDS) + PACKET_IDS) % PACKET_IDS) + 1;
 }

@@ -4,6 +4,7 @@ import type { Subscriber, Subscription } from '../publishing/subscriber.js';
 import type { Will } from '../publishing/wills.js';
 import { sessionChannel } from '../topics/names.js';
 import type { Qos } from '../wire/packets.js';
+import type { Claim } from './claims.js';
 import type { Deliveries } from './deliveries.js';
 import type { Link } from './link.js';
 
@@ -23,7 +24,15 @@ export interface SessionRecord {
   readonly disconnectedAt: number | undefined;
   /** The sequence that has the packet identifier 1. */
   readonly firstSequence: number;
-  readonly subscriptions: readonly Omit<Subscription, 'subscriber'>[];
+  readonly subscriptions: readonly StoredSubscription[];
+  /** It is not written again when a message is settled, so it may name some that are gone. */
+  readonly claims?: readonly (StoredSubscription & { readonly sequences: readonly number[] })[] | undefined;
+}
+
+type StoredSubscription = Omit<Subscription, 'subscriber'>;
+
+function toStored({ subscriber: _, ...options }: Subscription): StoredSubscription {
+  return options;
 }
 
 /** The two sets of packet identifiers of QoS 2: messages from the client that await a PUBREL, and messages to it that await a PUBCOMP. */
@@ -45,6 +54,8 @@ export class Session implements Subscriber {
   isEnded = false;
   /** By filter. */
   subscriptions: Map<string, Subscription> | undefined;
+  /** By shared queue. Only `Claims` changes them. */
+  claims: Map<ChannelName, Claim> | undefined;
   received: Set<number> | undefined;
   released: Set<number> | undefined;
   /** Set from the CONNACK until the connection ends. */
@@ -77,7 +88,10 @@ export class Session implements Subscriber {
       disconnectedAt,
       firstSequence,
     } = this;
-    const subscriptions = this.listSubscriptions().map(({ subscriber: _, ...options }) => options);
+    const claims = Array.from(this.claims?.values() ?? [], ({ subscription, sequences }) => ({
+      ...toStored(subscription),
+      sequences: [...sequences],
+    }));
     return {
       clientId,
       incarnation,
@@ -87,7 +101,8 @@ export class Session implements Subscriber {
       createdBy,
       disconnectedAt,
       firstSequence,
-      subscriptions,
+      subscriptions: this.listSubscriptions().map(toStored),
+      claims: claims.length === 0 ? undefined : claims,
     };
   }
 

@@ -154,7 +154,9 @@ export class Sessions {
     const subscriptions = record.subscriptions.map((options) => ({ ...options, subscriber: session }));
     session.subscriptions = new Map(subscriptions.map((one) => [one.filter, one]));
     this.#sessions.set(session.clientId, session);
-    if (session.isDurable) for (const one of subscriptions) this.#subscriptions.activate(session, one);
+    if (!session.isDurable) return session;
+    this.#subscriptions.restoreClaims(session, record);
+    for (const one of subscriptions) this.#subscriptions.activate(session, one);
     return session;
   }
 

@@ -5,13 +5,14 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import type { Parts } from '../parts.js';
-import { copyingAll, type Subscriber } from '../publishing/subscriber.js';
+import { copyingAll, type Subscriber, type Subscription } from '../publishing/subscriber.js';
 import { recordsWith, subscriberLimits } from '../store/queues.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
+import { parseSubscription } from '../topics/filters.js';
 import { SHARE_PREFIX, shareChannel } from '../topics/names.js';
 import type { Qos } from '../wire/packets.js';
+import { Claims } from './claims.js';
 import type { Session } from './session.js';
-import type { LeftShares } from './shared-messages.js';
 
 export interface ShareRecord {
   readonly group: string;
@@ -20,19 +21,15 @@ export interface ShareRecord {
   readonly isKept?: boolean | undefined;
   /** That user's access rules decide what it collects. */
   readonly createdBy?: string | undefined;
+  /** Only its queue is left, with the messages that former members have claims on. */
+  readonly isEnded?: true;
 }
 
 /** A shared subscription: one queue, which the connected members consume together. */
 export class Share implements Subscriber {
   readonly channel: ChannelName;
   readonly members = new Set<Session>();
-  /** The connections that have stopped consuming its queue, and may still hold messages of it. */
-  readonly formerMembers = new Set<LeftShares>();
-  /** The members whose subscription is being removed. */
-  readonly leaving = new Set<Session>();
   record: ShareRecord;
-  /** Its queue has been deleted, or is about to be. */
-  isEnded = false;
 
   constructor(record: ShareRecord) {
     this.channel = shareChannel(record.group, record.filter);
@@ -57,20 +54,21 @@ export class Share implements Subscriber {
     for (const member of this.members) if (test(member)) return true;
     return false;
   }
-
-  /** Moves the unacknowledged messages of its former members to their sessions. It begins to write before it returns. */
-  async moveHeldMessages(): Promise<void> {
-    await Promise.all(Array.from(this.formerMembers, (one) => one.moveFrom(this)));
-  }
 }
 
-/** The shared subscriptions. One ends with its last member, unless it is kept. */
+/** The shared subscriptions. One ends with its last member, unless it is kept. Its queue stays for as long as it has claims. */
 export class Shares {
+  readonly claims: Claims;
   readonly #parts: Parts;
   readonly #shares = new Map<ChannelName, Share>();
+  /** Those that have ended, and still have their queue. */
+  readonly #ended = new Map<ChannelName, ShareRecord>();
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    this.claims = new Claims(parts.queues, (channel) => {
+      if (this.#ended.has(channel)) this.#clearInTurn(channel).catch((error: unknown) => this.#warn(error));
+    });
   }
 
   get count(): number {
@@ -79,6 +77,11 @@ export class Shares {
 
   get(group: string, filter: string): Share | undefined {
     return this.#shares.get(shareChannel(group, filter));
+  }
+
+  of(subscription: Subscription): Share | undefined {
+    const { group, filter } = parseSubscription(subscription);
+    return group === undefined ? undefined : this.get(group, filter);
   }
 
   /** The group that a client joins under this name. Throws AccessDenied for a kept one that it has no right to. */
@@ -97,8 +100,11 @@ export class Shares {
   /** Replaces those in memory with those of the registry, which have no members yet. */
   load(): void {
     for (const share of [...this.#shares.values()]) this.#forget(share);
-    for (const [, record] of recordsWith<ShareRecord>(this.#parts.queues.registry, SHARE_PREFIX))
-      this.#activate(new Share(record));
+    this.claims.clear();
+    this.#ended.clear();
+    for (const [channel, record] of recordsWith<ShareRecord>(this.#parts.queues.registry, SHARE_PREFIX))
+      if (record.isEnded === true) this.#ended.set(channel, record);
+      else this.#activate(new Share(record));
   }
 
   /** Adds a member in memory. `repair` stores what is missing then. */
@@ -106,11 +112,14 @@ export class Shares {
     const share = this.get(group, filter) ?? new Share({ group, filter });
     share.members.add(member);
     this.#activate(share);
+    this.claims.end(member, share.channel);
   }
 
   /** Removes those without members, and creates the queues that are missing. */
   async repair(): Promise<void> {
     const { queues } = this.#parts;
+    for (const channel of this.#ended.keys())
+      this.#clearInTurn(channel).catch((error: unknown) => this.#warn(error));
     for (const share of [...this.#shares.values()]) this.#endIfUnused(share);
     await Promise.all(
       Array.from(this.#shares.values(), (share) =>
@@ -126,14 +135,16 @@ export class Shares {
     const { queues, config } = this.#parts;
     const channel = shareChannel(record.group, record.filter);
     return queues.inTurn(channel, async () => {
-      if (!this.#shares.has(channel)) {
-        if (this.count >= config.maxSessions)
+      const isNew = !this.#shares.has(channel);
+      if (isNew) {
+        const others = this.count + this.#ended.size - (this.#ended.has(channel) ? 1 : 0);
+        if (others >= config.maxSessions)
           throw new BrokerError(
             'limit',
-            `There are ${this.count} shared subscriptions already (CONNECTORS_MQTT_MAX_SESSIONS)`,
+            `There are ${others} shared subscriptions already (CONNECTORS_MQTT_MAX_SESSIONS)`,
           );
-        // An earlier one has ended, and its messages must not come back.
-        await queues.remove(channel);
+        // An earlier one has ended, and its backlog must not come back.
+        await this.#clear(channel);
       }
       const share = this.#shares.get(channel) ?? new Share(record);
       const before = share.record;
@@ -141,32 +152,27 @@ export class Shares {
       if (member === undefined) share.record = record;
       else share.members.add(member);
       this.#shares.set(channel, share);
+      this.#ended.delete(channel);
       try {
         await this.#save(share);
         if (this.#shares.get(channel) === share) this.#activate(share);
       } catch (error) {
-        share.record = queues.exists(channel) ? before : { ...record, isKept: undefined };
+        share.record = !isNew && queues.exists(channel) ? before : { ...record, isKept: undefined };
         if (!wasMember) this.leave(share, member);
         throw error;
       }
     });
   }
 
-  /**
-   * Runs `store`, which removes a member's subscriptions to these. A restart deletes a shared subscription without stored members, so the
-   * messages that would be lost with one move to their sessions first.
-   */
-  async storeLeaving(shares: readonly Share[], member: Session, store: () => Promise<void>): Promise<void> {
-    for (const share of shares) share.leaving.add(member);
-    try {
-      const ending = shares.filter(
-        (share) => share.record.isKept !== true && !share.hasMember((one) => !share.leaving.has(one)),
-      );
-      await Promise.all(ending.map((share) => share.moveHeldMessages()));
-      await store();
-    } finally {
-      for (const share of shares) share.leaving.delete(member);
-    }
+  /** Gives a member that is about to leave its claim. Resolves with the queue, if the member's connection has yet to get some of it. */
+  async claim(member: Session, subscription: Subscription): Promise<ChannelName | undefined> {
+    const share = this.of(subscription);
+    // Another protocol's queue outlasts the subscription.
+    if (share === undefined || this.#parts.queues.isAlias(share.channel)) return undefined;
+    const { channel, members, record } = share;
+    this.claims.add(member, channel, subscription, member.deliveries?.unacknowledgedIn(channel) ?? []);
+    if (!member.isDurable || members.size > 1 || record.isKept === true) return undefined;
+    return (await this.claims.addReturned(member, channel, subscription)) ? channel : undefined;
   }
 
   leave(share: Share | undefined, member: Session | undefined): void {
@@ -188,39 +194,58 @@ export class Shares {
 
   #endIfUnused(share: Share): void {
     if (share.members.size > 0 || share.record.isKept === true) return;
-    this.#end(share).catch((error: unknown) =>
-      this.#parts.warn('Failed to delete an MQTT shared subscription', error),
-    );
+    this.#end(share).catch((error: unknown) => this.#warn(error));
   }
 
   #end(share: Share): Promise<void> {
-    const { queues, warn } = this.#parts;
-    share.isEnded = true;
-    // At once, so that the journal has the moves before the removal of the last member's session.
-    const moved = share
-      .moveHeldMessages()
-      .catch((error: unknown) =>
-        warn('Failed to move the unacknowledged messages of an MQTT shared subscription', error),
-      );
+    const { group, filter } = share.record;
     this.#forget(share);
-    return queues.inTurn(share.channel, async () => {
-      await moved;
-      if (!this.#shares.has(share.channel)) await queues.remove(share.channel);
+    this.#ended.set(share.channel, { group, filter, isEnded: true });
+    return this.#clearInTurn(share.channel);
+  }
+
+  #clearInTurn(channel: ChannelName): Promise<void> {
+    return this.#parts.queues.inTurn(channel, async () => {
+      if (!this.#shares.has(channel)) await this.#clear(channel);
     });
   }
 
-  #save({ channel, record }: Share): Promise<void> {
+  /** Drops the messages that nobody has a claim on (section 4.8.2), and deletes the queue if that is all of them. */
+  async #clear(channel: ChannelName): Promise<void> {
+    const { queues } = this.#parts;
+    const record = this.#ended.get(channel);
+    await this.claims.check(channel);
+    if (record === undefined || !this.claims.isClaimed(channel)) {
+      await queues.remove(channel);
+      this.#ended.delete(channel);
+      return;
+    }
+    await this.#save({ channel, record });
+    const claimed = this.claims.sequencesIn(channel);
+    for await (const page of queues.pagesOf(channel, { state: 'any', after: 0 })) {
+      // Deleting the queue is faster.
+      if (!this.claims.isClaimed(channel)) return this.#clear(channel);
+      const backlog = page.filter(({ sequence }) => !claimed.has(sequence));
+      await queues.discard(channel, backlog, 'its shared subscription has ended');
+    }
+  }
+
+  #warn(error: unknown): void {
+    this.#parts.warn('Failed to delete an MQTT shared subscription', error);
+  }
+
+  #save({ channel, record }: Pick<Share, 'channel' | 'record'>): Promise<void> {
     return this.#parts.queues.save(channel, record, subscriberLimits(this.#parts.config, true));
   }
 
   #activate(share: Share): void {
     this.#shares.set(share.channel, share);
+    this.#ended.delete(share.channel);
     this.#parts.tree.set(share.record.filter, share, copyingAll(share, share.record.filter));
   }
 
   #forget(share: Share): void {
     this.#shares.delete(share.channel);
-    for (const one of share.formerMembers) one.remove(share);
     this.#parts.tree.delete(share.record.filter, share);
   }
 }

@@ -2,11 +2,17 @@ import type { Holder } from '../../../base/memory/holder.js';
 import type { Drop } from '../../../core/drop-reasons.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Consumer, Delivery, Settlement, SettleReport } from '../../../core/queue-types.js';
+import type {
+  Consumer,
+  Delivery,
+  MessageSelector,
+  Settlement,
+  SettleReport,
+} from '../../../core/queue-types.js';
 import { copyOf, type Copy } from '../messages/message.js';
 import { optionsFor, type Subscription } from '../publishing/subscriber.js';
 import type { Qos } from '../wire/packets.js';
-import type { Share } from './shares.js';
+import type { Claims } from './claims.js';
 
 /** A queue from which a connection gets messages. */
 export interface SourceOptions {
@@ -19,8 +25,9 @@ export interface SourceOptions {
   readonly topic: string;
   /** Absent for the session's own queue, whose copies have their subscriptions' options. */
   readonly subscription?: Subscription;
-  /** Absent for the session's own queue, and for a queue of KubeMQ's mapping, whose messages all get `topic`. */
-  readonly share?: Share;
+  /** Only for a shared subscription's queue. It is absent for a queue of KubeMQ's mapping, whose messages all get `topic`. */
+  readonly claims?: Claims;
+  readonly selector?: MessageSelector;
 }
 
 /** A delivery that the client has not acknowledged. */
@@ -31,8 +38,6 @@ export interface Pending {
   readonly qos: Qos;
   /** Its acknowledgement is part of a write that has begun. */
   isSettling: boolean;
-  /** For a message of a shared subscription that has moved to the session's queue: its sequence there. */
-  movedTo?: number;
 }
 
 /** Consumes one queue. The acknowledgements of one tick are settled together, and only then does the queue send more. */
@@ -49,12 +54,12 @@ export class Source {
     this.#onError = onError;
   }
 
-  /** Gives a delivery the options of its subscription, and charges it to the connection until `grant`. */
+  /** Gives a delivery the options of its subscription, and charges it to the connection until it is settled. */
   hold(delivery: Delivery): Pending {
-    const { subscription, share, topic } = this.options;
+    const { subscription, claims, topic } = this.options;
     let copy = copyOf(delivery.message, topic);
     if (subscription !== undefined) copy = { ...copy, ...optionsFor(copy, subscription) };
-    if (subscription !== undefined && share === undefined) copy = { ...copy, topic, qos: subscription.qos };
+    if (subscription !== undefined && claims === undefined) copy = { ...copy, topic, qos: subscription.qos };
     this.#memory.charge('unsettled', copy.payload.length);
     return { source: this, delivery, copy, qos: copy.qos, isSettling: false };
   }
@@ -82,8 +87,15 @@ export class Source {
     this.#settle(pendings, { kind: 'nack', to: 'origin', ...how }, { reason });
   }
 
-  /** Gives the queue the credit of deliveries that have left it. */
-  grant(pendings: readonly Pending[]): void {
+  /** For deliveries that have left the queue. */
+  onRemoved(pendings: readonly Pending[]): void {
+    const { claims, channel } = this.options;
+    if (claims !== undefined) for (const { delivery } of pendings) claims.remove(channel, delivery.sequence);
+    this.#grant(pendings);
+  }
+
+  /** Gives the queue the credit of deliveries that the connection no longer holds. */
+  #grant(pendings: readonly Pending[]): void {
     let bytes = 0;
     for (const { copy } of pendings) bytes += copy.payload.length;
     this.#memory.release('unsettled', bytes);
@@ -100,7 +112,7 @@ export class Source {
     const settle = async (): Promise<unknown> =>
       this.options.broker.settle({ tokens: pendings.map(({ delivery }) => delivery), settlement, report });
     settle().then(
-      () => this.grant(pendings),
+      () => (settlement.kind === 'ack' ? this.onRemoved(pendings) : this.#grant(pendings)),
       (error: unknown) => {
         this.#onError(error);
         if (settlement.kind === 'ack')

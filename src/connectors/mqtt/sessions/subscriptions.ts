@@ -1,26 +1,20 @@
 import { Slice, inSlices } from '../../../base/slices.js';
 import { realTime } from '../../../base/clock.js';
+import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { OWN_GROUPS } from '../../../core/ports/store-features.js';
-import { refuseProblem } from '../errors.js';
 import type { Parts } from '../parts.js';
 import type { Subscription } from '../publishing/subscriber.js';
 import { subscriberLimits } from '../store/queues.js';
-import { FILTER_LEVELS_MAX } from '../topics/filter-tree.js';
-import {
-  filterProblem,
-  hasWildcards,
-  parseFilter,
-  parseSubscription,
-  sampleTopic,
-  textProblem,
-} from '../topics/filters.js';
+import { parseFilter, parseSubscription, sampleTopic } from '../topics/filters.js';
 import { shareChannel } from '../topics/names.js';
+import { requireUsableFilter } from '../topics/usable-filter.js';
+import { claimKey } from './claims.js';
 import { Deliveries, OWN_QUEUE } from './deliveries.js';
 import type { Link } from './link.js';
-import type { Session } from './session.js';
-import type { Share, Shares } from './shares.js';
+import type { Session, SessionRecord } from './session.js';
+import type { Shares } from './shares.js';
 import type { SourceOptions } from './source.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
@@ -40,18 +34,6 @@ export interface Mapping {
   start(session: Session, link: Link, subscription: Subscription): Promise<SourceOptions | undefined>;
   /** Without a filter, it stops all. */
   stop(session: Session, filter?: string): void;
-}
-
-/** Throws `invalid-argument`. */
-export function requireUsableFilter(text: string, { isShareAllowed = true } = {}): void {
-  const { group, filter } = parseFilter(text);
-  const isTooDeep =
-    hasWildcards(filter) && filter.split('/', FILTER_LEVELS_MAX + 1).length > FILTER_LEVELS_MAX;
-  refuseProblem('topic filter', text, textProblem(text, filterProblem));
-  if (isTooDeep)
-    refuseProblem('topic filter', text, `has wildcards and more than ${FILTER_LEVELS_MAX} levels`);
-  if (group !== undefined && !isShareAllowed)
-    refuseProblem('topic filter', text, 'cannot begin with $share/ here');
 }
 
 /** Changes the subscriptions of sessions, and connects them with the tree and with the queues that they read. */
@@ -142,15 +124,17 @@ export class Subscriptions {
       const after = (session.subscriptions = new Map(before));
       const existed = filters.map((filter) => after.delete(filter));
       const shared = [...(before?.values() ?? [])].filter(
-        (one) => !after.has(one.filter) && this.#shareOf(one) !== undefined,
+        (one) => !after.has(one.filter) && this.#shares.of(one) !== undefined,
       );
-      const shares = shared.flatMap((one) => this.#shareOf(one) ?? []);
-      // A message that is sent from now on would miss the move to the session.
+      // A message that is sent from now on would miss the claim.
       for (const { filter } of shared) session.deliveries?.cancel(filter);
       try {
-        await this.#shares.storeLeaving(shares, session, () => this.save(session));
+        const returned = await Promise.all(shared.map((one) => this.#shares.claim(session, one)));
+        await this.save(session);
+        for (const channel of returned) if (channel !== undefined) this.#deliverClaimed(session, channel);
       } catch (error) {
         if (!session.isEnded) session.subscriptions = before;
+        for (const one of shared) this.activate(session, one);
         await this.deliver(session, shared).catch((failure: unknown) => session.link?.fail(failure));
         throw error;
       } finally {
@@ -172,20 +156,29 @@ export class Subscriptions {
     else this.#shares.adopt(group, filter, session);
   }
 
+  restoreClaims(session: Session, { claims = [] }: SessionRecord): void {
+    for (const { sequences, ...options } of claims) {
+      const { group = '', filter } = parseSubscription(options);
+      const subscription = { ...options, subscriber: session };
+      this.#shares.claims.add(session, shareChannel(group, filter), subscription, sequences);
+    }
+  }
+
   /** With `keepsShares`, the caller loads the shared subscriptions again. */
   deactivateAll(session: Session, { keepsShares = false } = {}): void {
     for (const one of session.listSubscriptions())
       if (keepsShares) this.#parts.tree.delete(one.filter, session);
       else this.#deactivate(session, one);
+    if (keepsShares) return;
+    for (const channel of session.claims?.keys() ?? []) this.#shares.claims.end(session, channel);
   }
 
   /** Lets a connected client consume its own queue, and what these subscriptions read. Rejects if it cannot. */
   async deliver(session: Session, subscriptions: readonly Subscription[]): Promise<void> {
     const { link } = session;
     if (link === undefined) return;
-    const common = { broker: this.#parts.reader, leaseMs: 0 };
-    if (session.hasQueue)
-      this.#consume(session, OWN_QUEUE, { ...common, channel: session.channel, topic: FOREIGN_TOPIC });
+    const own = { broker: this.#parts.reader, leaseMs: 0, channel: session.channel, topic: FOREIGN_TOPIC };
+    if (session.hasQueue) this.#consume(session, OWN_QUEUE, own);
     for (const subscription of subscriptions) {
       const { group, filter } = parseSubscription(subscription);
       let options: SourceOptions | undefined;
@@ -194,19 +187,42 @@ export class Subscriptions {
       else if (group !== undefined) {
         const share = this.#shares.get(group, filter);
         this.requireAccess(link.client, subscription.filter);
-        options = share && {
-          ...common,
-          channel: share.channel,
-          topic: sampleTopic(filter),
-          subscription,
-          share,
-        };
+        options = share && this.#sharedSource(share.channel, subscription);
       }
       if (options === undefined || session.link !== link) continue;
       if (session.deliveries?.replace(subscription.filter, options) === true) continue;
       session.deliveries?.cancel(subscription.filter);
       this.#consume(session, subscription.filter, options);
     }
+  }
+
+  /** Sends a client that has reconnected what it has left unacknowledged, unless another member has it by now. */
+  async resumeClaims(session: Session): Promise<void> {
+    for (const channel of [...(session.claims?.keys() ?? [])]) {
+      await this.#parts.queues.inTurn(channel, () => this.#shares.claims.check(channel));
+      this.#deliverClaimed(session, channel);
+    }
+  }
+
+  #deliverClaimed(session: Session, channel: ChannelName): void {
+    const claim = session.claims?.get(channel);
+    if (claim === undefined || session.link === undefined) return;
+    this.#consume(session, claimKey(channel), {
+      ...this.#sharedSource(channel, claim.subscription),
+      selector: ({ sequence }) => claim.sequences.has(sequence),
+    });
+  }
+
+  #sharedSource(channel: ChannelName, subscription: Subscription): SourceOptions {
+    const topic = sampleTopic(parseFilter(subscription.filter).filter);
+    return {
+      broker: this.#parts.reader,
+      leaseMs: 0,
+      channel,
+      topic,
+      subscription,
+      claims: this.#shares.claims,
+    };
   }
 
   /** For a connection that has ended. */
@@ -258,11 +274,6 @@ export class Subscriptions {
       link?.client ?? (createdBy === undefined ? undefined : this.#parts.context.clients.clientOf(createdBy));
     const joined = client && this.#shares.groupToJoin(client, group, filter);
     return joined === group ? undefined : joined;
-  }
-
-  #shareOf(subscription: Subscription): Share | undefined {
-    const { group, filter } = parseSubscription(subscription);
-    return group === undefined ? undefined : this.#shares.get(group, filter);
   }
 
   #deactivate(session: Session, subscription: Pick<Subscription, 'filter' | 'ownGroup'>): void {

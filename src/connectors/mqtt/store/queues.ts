@@ -1,4 +1,5 @@
 import type { Broker } from '../../../core/broker-api.js';
+import type { BrowsedMessage, MessageRange, MessageRef } from '../../../core/browse-types.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { hasRoute } from '../../../core/queue-state.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -11,6 +12,8 @@ import type { OutgoingMessage } from '../../../core/message.js';
 import { featuresInUse, useStoreFeature } from '../../../core/ports/store-features.js';
 
 export type Limits = Partial<Pick<QueueSettings, 'durable' | 'maxLength' | 'maxLengthBytes' | 'overflow'>>;
+
+const PAGE = { max: 500, maxBytes: 4 * 1024 * 1024 };
 
 /** A full queue drops the newest message. The oldest may be one that the client has seen and has yet to acknowledge. */
 export function subscriberLimits(config: MqttConfig, durable: boolean): Limits {
@@ -49,15 +52,30 @@ export class Queues {
     return this.#broker.registry;
   }
 
-  /** Stores the copy and acknowledges the delivery atomically. Resolves with the copy's sequence. */
-  async move(delivery: LeaseToken, copy: OutgoingMessage): Promise<number> {
+  /** Stores the copy and acknowledges the delivery atomically. */
+  async move(delivery: LeaseToken, copy: OutgoingMessage): Promise<void> {
     const [outcome] = await this.#broker.send([copy], {
       acks: [delivery],
       allOrNothing: true,
       quotas: 'pass',
     });
     if (outcome?.ok === false) throw outcome.error;
-    return outcome?.sequence ?? 0;
+  }
+
+  /** A queue's messages in the order of their sequences. A missing queue has none. */
+  async *pagesOf(channel: ChannelName, range: MessageRange): AsyncGenerator<readonly BrowsedMessage[]> {
+    let after: number | undefined = range.after;
+    while (after !== undefined && this.exists(channel)) {
+      const page = await this.#broker.browse({ channel, select: { ...range, after }, ...PAGE });
+      yield page.messages;
+      after = page.last;
+    }
+  }
+
+  /** Leaves those that are in flight. */
+  async discard(channel: ChannelName, messages: readonly MessageRef[], reason: string): Promise<void> {
+    const orders = messages.map(({ sequence, enqueuedAt }) => ({ sequence, enqueuedAt }));
+    if (orders.length > 0) await this.#broker.take({ channel, orders, reason, client: '' });
   }
 
   /** Runs `work` after the earlier work on this queue. `save` and `remove` read the store before they change it, so they need this. */
