@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { freePort } from '../../support/harness/free-port.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
 
@@ -33,8 +32,6 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
           NATS_URL: nats.url,
           NATS_REPLICAS: '1',
           NATS_PARTITIONS: String(partitions),
-          // A node that loses NATS opens its API port again, and has to get the same one.
-          API_PORT: String(await freePort()),
           ...settings,
         },
       });
@@ -59,19 +56,6 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
       const second = await startNode('standby', alarm);
       for (const node of [first, second])
         await expect.poll(() => status(node, '/ready/consumers'), PATIENTLY).toBe(200);
-    });
-
-    it('answers 503 while NATS is unreachable, and 200 when it is back', async () => {
-      const node = await startNode('ready');
-      expect(await status(node, '/ready/consumers')).toBe(200);
-      await nats.kill(0);
-      await expect.poll(() => status(node, '/ready/consumers'), PATIENTLY).toBe(503);
-      // The node gives up its leadership and waits for NATS.
-      await expect
-        .poll(async () => (await get(node, '/ready/consumers')).json(), PATIENTLY)
-        .toMatchObject({ ready: false, phase: 'starting' });
-      await nats.restart(0);
-      await expect.poll(() => status(node, '/ready/consumers'), PATIENTLY).toBe(200);
     });
   },
 );

@@ -117,15 +117,22 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
 
     it('is alive and not ready while NATS is gone, and serves when it is back', async () => {
       const owner = await node('ready', { API_PORT: String(await freePort()) });
+      expect((await ask(owner, '/ready/consumers')).status).toBe(200);
       await nats.kill(0);
       await expect
         .poll(async () => (await ask(owner, '/ready')).json(), PATIENTLY)
         .toMatchObject({ ready: false, reasons: ['NATS does not answer'] });
+      // The node gives up its leadership and waits for NATS.
+      await expect
+        .poll(async () => (await ask(owner, '/ready/consumers')).json(), PATIENTLY)
+        .toMatchObject({ ready: false, phase: 'starting' });
+      expect((await ask(owner, '/ready/consumers')).status).toBe(503);
       expect((await ask(owner, '/health')).status).toBe(200);
       await nats.restart(0);
       await expect
         .poll(async () => (await ask(owner, '/ready')).json(), PATIENTLY)
         .toMatchObject({ ready: true, phase: 'serving' });
+      await expect.poll(async () => (await ask(owner, '/ready/consumers')).status, PATIENTLY).toBe(200);
     });
 
     it('exits with the reason when it is configured with fewer partitions than the cluster has', async () => {
