@@ -3,6 +3,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { builtModules } from './scripts/built-modules.js';
 import { memoryFolder } from './scripts/memory-folder.js';
 import { HEAVY, SLOW_CLIENTS, SLOW_UNITS } from './scripts/suite-files.js';
+import { scaledTimeout } from './test/support/harness/switches.js';
 
 /*
  * A test's folder decides its project, apart from the files in scripts/suite-files.ts, and the project's prefix is its suite.
@@ -62,11 +63,24 @@ const LARGE_YOUNG_GENERATION = ['--min-semi-space-size=64', '--max-semi-space-si
 
 /** Small files that take long, the longest first. */
 const LONG = [
-  'process/leftovers/leftovers',
-  'fault/kill',
+  'explorer/explorer',
   'system/kits/kits',
-  'install/package',
+  'rights/rights',
+  'fault/ledgers/ledgers',
+  'compare/kafka/kafka',
+  'compare/amqp/amqp',
+  'compare/mqtt/mqtt',
+  'fault/kill',
+  'system/isolation',
+  'process/leftovers/leftovers',
   'system/cluster/node-life',
+  'system/cluster/released-store',
+  'fuzz/parsers',
+  'install/package',
+  'system/deploy/image-build',
+  'system/clients/amqp/migration/migration',
+  'system/clients/amqp/clients',
+  'system/clients/kafka/clients',
 ].map((name) => `test/${name}.test.ts`);
 
 /** In a fresh clone vitest begins with the largest files: those would come last, and leave a core idle. */
@@ -93,6 +107,9 @@ const clients = {
   sequence: { groupOrder: 2 },
   isolate: false,
 };
+
+/** Each file runs a whole cluster under load. */
+const hosts = { ...real, maxWorkers: 1, sequence: { groupOrder: 3 } };
 
 export default defineConfig({
   test: {
@@ -121,21 +138,14 @@ export default defineConfig({
       // They run before the tests that start many processes, which would use up the real time that a transform is allowed.
       { name: 'system:unit', ...real, sequence: quick.sequence, include: SLOW_UNITS, isolate: false },
       {
-        name: 'system:simulation',
-        ...quick,
-        include: ['test/simulation/**/*.test.ts'],
-        execArgv: LARGE_YOUNG_GENERATION,
-        isolate: false,
-      },
-      {
         name: 'system:conformance',
         ...inMemory,
         include: WITH_EXAMPLE,
-        exclude: [CORE_CONFORMANCE],
+        exclude: [CORE_CONFORMANCE, ...HEAVY],
         isolate: false,
       },
       { name: 'system:explorer', ...real, include: ['test/explorer/**/*.test.ts'] },
-      { name: 'system:compare', ...real, include: ['test/compare/**/*.test.ts'] },
+      { name: 'system:compare', ...real, include: ['test/compare/**/*.test.ts'], exclude: HEAVY },
       {
         name: 'system:disk',
         ...real,
@@ -144,7 +154,7 @@ export default defineConfig({
         isolate: false,
       },
       { name: 'system:rights', ...inMemory, include: ['test/rights/**/*.test.ts'] },
-      { name: 'system:mocked', ...inMemory, include: [MOCKED] },
+      { name: 'system:mocked', ...inMemory, include: [MOCKED], exclude: HEAVY },
       {
         name: 'system:process',
         ...inMemory,
@@ -164,21 +174,35 @@ export default defineConfig({
         include: [FOREIGN_CLIENTS, ...SLOW_CLIENTS],
         exclude: [ALONE, ...HEAVY],
       },
-      { name: 'extended:process', ...real, include: HEAVY, exclude: [FOREIGN_CLIENTS] },
-      { name: 'extended:clients', ...clients, include: HEAVY.filter((files) => files.includes('/clients/')) },
-      { name: 'manual:pages', ...real, include: ['test/manual/pages.test.ts'] },
-      // Each file runs a whole cluster under load.
       {
-        name: 'faults:cluster',
-        ...real,
-        maxWorkers: 1,
-        sequence: { groupOrder: 3 },
-        include: [CLUSTER_FAULTS],
+        name: 'simulation:cluster',
+        ...quick,
+        // Their time is virtual, and CI gives them only the CPU time that other steps leave. These limits merely end a hang.
+        testTimeout: scaledTimeout(900_000),
+        hookTimeout: 900_000,
+        include: ['test/simulation/**/*.test.ts'],
+        execArgv: LARGE_YOUNG_GENERATION,
+        isolate: false,
       },
+      { name: 'extended:mocked', ...real, include: HEAVY.filter((files) => files.includes('.mocked.')) },
+      {
+        name: 'extended:process',
+        ...real,
+        include: HEAVY,
+        exclude: [FOREIGN_CLIENTS, MOCKED, CLUSTER_FAULTS],
+      },
+      { name: 'extended:clients', ...clients, include: HEAVY.filter((files) => files.includes('/clients/')) },
+      {
+        name: 'extended:hosts',
+        ...hosts,
+        include: HEAVY.filter((files) => files.includes('/fault/cluster/')),
+      },
+      { name: 'manual:pages', ...real, include: ['test/manual/pages.test.ts'] },
+      { name: 'faults:cluster', ...hosts, include: [CLUSTER_FAULTS], exclude: HEAVY },
       { name: 'terraform:providers', ...real, include: ['test/terraform/**/*.test.ts'] },
     ].map((test) => ({
       test,
-      plugins: POLYMQ_TEST_BUILT === '1' && !test.include.includes(MOCKED) ? [builtModules] : [],
+      plugins: POLYMQ_TEST_BUILT === '1' && !test.name.endsWith(':mocked') ? [builtModules] : [],
     })),
   },
 });

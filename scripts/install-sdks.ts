@@ -49,16 +49,16 @@ function installPythonSdk(sdk: PythonSdk): boolean {
   if (pythonWithSdk(sdk) !== undefined) return true;
   const { folder, python, requirements, installed } = sdk;
   if (!run(program('python3'), ['-m', 'venv', '--clear', folder])) return false;
-  // Python compiles a module at its first import, and the tests import few of them.
-  const options = ['--quiet', '--disable-pip-version-check', '--no-compile'];
+  // Python compiles a module at its first import, and CI imports few of them. Some extended tests do not keep the result.
+  const options = ['--quiet', '--disable-pip-version-check', ...(extended ? [] : ['--no-compile'])];
   if (!run(python, ['-m', 'pip', 'install', ...options, '-r', requirements])) return false;
   copyFileSync(requirements, installed);
   return true;
 }
 
 function installPython(): boolean {
-  const { examples, kafka, kit, kubemq, mqtt, schemaRegistry } = PYTHON_SDKS;
-  return (extended ? Object.values(PYTHON_SDKS) : [examples, kafka, kit, kubemq, mqtt, schemaRegistry])
+  const { kafka, kit, kubemq, mqtt } = PYTHON_SDKS;
+  return (extended ? Object.values(PYTHON_SDKS) : [kafka, kit, kubemq, mqtt])
     .map(installPythonSdk)
     .every(Boolean);
 }
@@ -83,12 +83,11 @@ function installJava(): boolean {
   const hasKit = (extended ? Object.values(KIT_JARS) : [KIT_JARS.build, KIT_JARS.scenarios])
     .map((libraries) => javaWith(libraries) !== undefined || installJars(libraries))
     .every(Boolean);
-  const hasExample = javaWith(EXAMPLE_JARS) !== undefined || installJars(EXAMPLE_JARS);
-  if (!extended) return hasKafka && hasKit && hasExample;
+  if (!extended) return hasKafka && hasKit;
   return [
     hasKafka,
     hasKit,
-    hasExample,
+    javaWith(EXAMPLE_JARS) !== undefined || installJars(EXAMPLE_JARS),
     javaWith(AVRO_JARS) !== undefined || installJars(AVRO_JARS),
     javaWith(MIRROR_MAKER_JARS) !== undefined || installJars(MIRROR_MAKER_JARS),
     javaWithAwsSdk() !== undefined || installJars(JAVA_SDK),
@@ -102,11 +101,7 @@ function installJava(): boolean {
 }
 
 function installGo(): boolean {
-  return (
-    extended
-      ? Object.values(GO_PROGRAMS)
-      : [GO_PROGRAMS.example, GO_PROGRAMS.kafka, GO_PROGRAMS.kit, GO_PROGRAMS.schemaRegistry]
-  )
+  return (extended ? Object.values(GO_PROGRAMS) : [GO_PROGRAMS.kafka, GO_PROGRAMS.kit])
     .map((folder) => run(program('go', 'version'), ['build', '-buildvcs=false', '-o', devNull, '.'], folder))
     .every(Boolean);
 }
@@ -126,7 +121,7 @@ for (const [language, install] of Object.entries({
   Python: installPython,
   Java: installJava,
   Go: installGo,
-  'Node.js': installNodeClients,
+  ...(extended && { 'Node.js': installNodeClients }),
 })) {
   console.log(`Installing the SDKs for ${language}`);
   if (!install()) console.log(`Cannot install the SDKs for ${language}. Their tests will be skipped.`);

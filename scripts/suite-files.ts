@@ -28,22 +28,34 @@ export const SLOW_CLIENTS = files([
   'interop/{dev,faults,import,messages,security,test-kit}/**/*',
 ]);
 
-/** These start programs that take long to install or to run. `npm run test:extended` runs them. */
+/**
+ * These need programs that take long to install, or take long themselves. `npm run test:extended` runs them. CI keeps
+ * cheaper tests of each area, and those that look for lost messages.
+ */
 export const HEAVY = files([
-  'install/{arm64,git,windows}',
-  'system/browser/users',
-  'system/clients/amqp/{going-back,management-lists,metrics,rabbitmq,rabbitmqadmin,shovels}',
+  'compare/migration/migration',
+  'fault/cluster/host-procedures',
+  'install/{arm64,git,package,windows}',
+  'interop/growth-paths.alone',
+  'process/connectors/expanding-bodies',
+  'process/connectors/{hosted,presented}-connector.mocked',
+  'process/package/manual-examples',
+  'system/browser/{console-monitoring,console-resources,mqtt,partitions,read-and-send,schemas,service-bus,stories,trace-search,users}',
   'system/clients/amqp/migration/{comparison,following,obstacles}',
+  'system/clients/amqp/{going-back,management-lists,metrics,rabbitmq,rabbitmqadmin,shovels}',
   'system/clients/amqp10/clients',
-  'system/clients/aws/{event-ruler,other-sdks,other-services}',
+  'system/clients/aws/{event-ruler,other-clients,other-sdks,other-services}',
   'system/clients/gcp/*',
   'system/clients/h2spec',
-  'system/clients/kafka/{admin-tools,connect,console-tools,groups,kafka-go,mirror-maker,streams,transactions}',
-  'system/clients/kafka/schema-registry/java-parsers',
+  'system/clients/kafka/schema-registry/{java-parsers,serializers}',
+  'system/clients/kafka/{admin-tools,codec,connect,console-tools,groups,kafka-go,mirror-maker,streams,transactions}',
   'system/clients/recovery/*',
   'system/clients/service-bus/*',
   'system/clients/stomp/clients',
-  'system/cluster/amqp-transfer',
-  'system/deploy/secured',
+  'system/cluster/{amqp-transfer,cut-off,eventbridge,kafka-transfer,memory-at-rest}',
+  'system/deploy/{image-build,migration-pages,nats-settings,secured}',
+  'system/examples/examples',
   'system/kits/{dotnet,spring-boot}',
+  'system/nats/{health,limits,permissions,slow,storage,wait}',
+  'system/{browser,cluster}/new-connector.mocked',
 ]);

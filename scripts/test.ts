@@ -1,5 +1,5 @@
-// `npm test`, `test:system`, `test:faults` and `test:terraform`: builds, then runs one suite of vitest.config.ts.
-// Further arguments go to vitest. The last line is `N passed, N failed[, N skipped]`.
+// `npm test`, `test:system`, `test:simulation`, `test:faults` and `test:terraform`: builds, then runs one suite of
+// vitest.config.ts. Further arguments go to vitest. The last line is `N passed, N failed[, N skipped]`.
 import { foreignTools } from '../test/support/harness/foreign.js';
 import { report } from './counts.js';
 import { buildForTests, runVitest } from './vitest.js';

@@ -121,7 +121,7 @@ async function endingsOf(seed: number, lost: number): Promise<readonly string[]>
   return world.endings;
 }
 
-describe('forwarded connections', { timeout: 20_000 + SEEDS * 200 }, () => {
+describe('forwarded connections', () => {
   it('deliver all bytes however slow NATS is', async () => {
     for (let seed = 1; seed <= SEEDS; seed++)
       expect(new Set(await endingsOf(seed, 0)), `seed ${seed}`).toEqual(new Set(['whole']));

@@ -20,7 +20,7 @@ describe('the simulation of a cluster', () => {
     expect(await run()).toEqual(await run());
   });
 
-  it.each(BUGS)('finds a planted bug: %s', { timeout: 120_000 }, async (bug) => {
+  it.each(BUGS)('finds a planted bug: %s', async (bug) => {
     withoutStacks();
     for (let seed = 1; seed <= SEEDS_OF_A_BUG; seed++) {
       try {

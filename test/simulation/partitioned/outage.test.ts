@@ -11,7 +11,7 @@ const FIRST_SEED = seedOr(1);
 /** A seed that runs alone prints its events. */
 const tell = SEEDS === 1 ? (line: string): void => void process.stdout.write(`${line}\n`) : undefined;
 
-describe('a cluster whose controller has no leader', { timeout: 60_000 + SEEDS * 10_000 }, () => {
+describe('a cluster whose controller has no leader', () => {
   it(`serves all other partitions, and keeps confirmed changes, ${SEEDS} seeds`, async () => {
     if (SEEDS > 1) withoutStacks();
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {

@@ -29,7 +29,7 @@ async function storyOf(seed: number): Promise<readonly string[]> {
 // A planted bug may cause any of them.
 allowInternalErrors(/./);
 
-describe('the simulation of a cluster with several partitions', { timeout: 120_000 }, () => {
+describe('the simulation of a cluster with several partitions', () => {
   it('replays a seed that fails, step by step', async () => {
     const undo = BUGS['the high-water mark is not stored with its outbox messages']();
     try {

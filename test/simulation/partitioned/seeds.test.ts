@@ -11,7 +11,7 @@ const FIRST_SEED = seedOr(1);
 const tell = SEEDS === 1 ? (line: string): void => void process.stdout.write(`${line}\n`) : undefined;
 
 describe('a cluster with several partitions in which everything goes wrong', () => {
-  it(`keeps its guarantees, ${SEEDS} seeds`, { timeout: 60_000 + SEEDS * 10_000 }, async () => {
+  it(`keeps its guarantees, ${SEEDS} seeds`, async () => {
     if (SEEDS > 1) withoutStacks();
     const total = { confirmed: 0, acknowledged: 0, moved: 0, remade: 0 };
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {

@@ -234,21 +234,6 @@ export function foreignTools(extended: boolean): readonly ForeignTool[] {
     { name: 'Apache Kafka', found: javaWithKafka(), debianPackages: [] },
     { name: 'confluent-kafka', found: pythonWithSdk(PYTHON_SDKS.kafka), debianPackages: [] },
     { name: 'franz-go', found: goWithModulesOf(GO_PROGRAMS.kafka), debianPackages: [] },
-    {
-      name: "Confluent's serializers for Python",
-      found: pythonWithSdk(PYTHON_SDKS.schemaRegistry),
-      debianPackages: [],
-    },
-    {
-      name: 'Schema registry clients for Node.js',
-      found: nodeWith(REGISTRY_NODE_CLIENTS),
-      debianPackages: [],
-    },
-    {
-      name: "franz-go's registry client",
-      found: goWithModulesOf(GO_PROGRAMS.schemaRegistry),
-      debianPackages: [],
-    },
     { name: 'KubeMQ SDK for Python', found: pythonWithSdk(PYTHON_SDKS.kubemq), debianPackages: [] },
     { name: "The Python kit's tools", found: pythonWithSdk(PYTHON_SDKS.kit), debianPackages: [] },
     {
@@ -257,13 +242,6 @@ export function foreignTools(extended: boolean): readonly ForeignTool[] {
       debianPackages: [],
     },
     { name: "The Go kit's clients", found: goWithModulesOf(GO_PROGRAMS.kit), debianPackages: [] },
-    {
-      name: "The Python examples' libraries",
-      found: pythonWithSdk(PYTHON_SDKS.examples),
-      debianPackages: [],
-    },
-    { name: "The Spring Boot example's libraries", found: javaWith(EXAMPLE_JARS), debianPackages: [] },
-    { name: "The Go example's libraries", found: goWithModulesOf(GO_PROGRAMS.example), debianPackages: [] },
     { name: 'AWS CLI', found: program('aws'), debianPackages: ['awscli'] },
     { name: 'NATS server', found: natsServer(), debianPackages: ['nats-server'] },
     { name: 'NATS server 2.9', found: oldNatsServer(), debianPackages: ['nats-server'] },
@@ -283,6 +261,28 @@ export function foreignTools(extended: boolean): readonly ForeignTool[] {
 
 function extendedTools(): readonly ForeignTool[] {
   return [
+    {
+      name: "Confluent's serializers for Python",
+      found: pythonWithSdk(PYTHON_SDKS.schemaRegistry),
+      debianPackages: [],
+    },
+    {
+      name: 'Schema registry clients for Node.js',
+      found: nodeWith(REGISTRY_NODE_CLIENTS),
+      debianPackages: [],
+    },
+    {
+      name: "franz-go's registry client",
+      found: goWithModulesOf(GO_PROGRAMS.schemaRegistry),
+      debianPackages: [],
+    },
+    {
+      name: "The Python examples' libraries",
+      found: pythonWithSdk(PYTHON_SDKS.examples),
+      debianPackages: [],
+    },
+    { name: "The Spring Boot example's libraries", found: javaWith(EXAMPLE_JARS), debianPackages: [] },
+    { name: "The Go example's libraries", found: goWithModulesOf(GO_PROGRAMS.example), debianPackages: [] },
     { name: 'stomp.py', found: pythonWith('stomp'), debianPackages: ['python3-stomp'] },
     { name: "Spring's broker relay", found: javaWithSpring(), debianPackages: [] },
     { name: 'SQS and SNS clients for Go', found: goWithModulesOf(GO_PROGRAMS.aws), debianPackages: [] },

@@ -35,36 +35,32 @@ const BUGS = {
   },
 };
 
-describe(
-  "Kafka's coordinators in a cluster that is finalized while everything goes wrong",
-  { timeout: 60_000 + SEEDS * 10_000 },
-  () => {
-    // The first world imports modules, which must not happen in virtual time.
-    beforeAll(async () => {
-      await new PartitionedWorld({ seed: 1 }).run();
-    }, 60_000);
+describe("Kafka's coordinators in a cluster that is finalized while everything goes wrong", () => {
+  // The first world imports modules, which must not happen in virtual time.
+  beforeAll(async () => {
+    await new PartitionedWorld({ seed: 1 }).run();
+  });
 
-    it(`keep every offset, and commit each transaction exactly once, ${SEEDS} seeds`, async () => {
-      if (SEEDS > 1) withoutStacks();
-      let transactions = 0;
-      for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-        try {
-          transactions += (await new KafkaWorld({ seed, tell }).run()).clients.transactions;
-        } catch (error) {
-          throw new Error(`seed ${seed} (${repeatAlone(seed)} runs it alone)`, { cause: error });
-        }
+  it(`keep every offset, and commit each transaction exactly once, ${SEEDS} seeds`, async () => {
+    if (SEEDS > 1) withoutStacks();
+    let transactions = 0;
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+      try {
+        transactions += (await new KafkaWorld({ seed, tell }).run()).clients.transactions;
+      } catch (error) {
+        throw new Error(`seed ${seed} (${repeatAlone(seed)} runs it alone)`, { cause: error });
       }
-      // Faults that let no traffic through would find no bugs.
-      if (SEEDS > 1) expect(transactions).toBeGreaterThan(SEEDS * 5);
-    });
+    }
+    // Faults that let no traffic through would find no bugs.
+    if (SEEDS > 1) expect(transactions).toBeGreaterThan(SEEDS * 5);
+  });
 
-    it.each(Object.entries(BUGS))('find a planted bug: %s', async (_, plant) => {
-      allowInternalErrors(/./);
-      const bug = plant();
-      const seeds = async (): Promise<void> => {
-        for (let seed = 1; seed <= SEEDS_OF_A_BUG; seed++) await new KafkaWorld({ seed }).run();
-      };
-      await expect(seeds().finally(() => bug.mockRestore())).rejects.toThrow('pipeline');
-    });
-  },
-);
+  it.each(Object.entries(BUGS))('find a planted bug: %s', async (_, plant) => {
+    allowInternalErrors(/./);
+    const bug = plant();
+    const seeds = async (): Promise<void> => {
+      for (let seed = 1; seed <= SEEDS_OF_A_BUG; seed++) await new KafkaWorld({ seed }).run();
+    };
+    await expect(seeds().finally(() => bug.mockRestore())).rejects.toThrow('pipeline');
+  });
+});

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import { EXAMPLES } from './examples.js';
 import { canRun, RUN_MS_MAX, runExample } from './run-example.js';
 
-for (const example of EXAMPLES) {
+// `npm run test:extended -- examples` runs those in other languages, whose kits test/system/kits tests.
+for (const example of EXAMPLES.filter(({ name }) => name === 'node')) {
   it.runIf(canRun(example))(
     `the tests of examples/testing/${example.name} pass`,
     { timeout: RUN_MS_MAX },
