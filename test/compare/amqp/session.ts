@@ -146,13 +146,15 @@ export class AmqpSession implements Session<Step>, Recorder {
 
   /** The books must know whether the next step still meets the queue. */
   async #awaitDeletion(name: string): Promise<void> {
-    for (const patience = new Patience(DELETION_MS); !patience.isOver; await sleep(POLL_MS)) {
+    const patience = new Patience(DELETION_MS);
+    while (!patience.isOver) {
       const channel = await (await this.#connection(-1)).openChannel();
       const codes: number[] = [];
       channel.onEvent = (method) => method.name === 'channel.close' && codes.push(method.args.replyCode);
       await channel.call('queue.declare', { ...declareArgs({ name }), passive: true });
       await channel.close();
       if (codes.includes(404)) return;
+      await sleep(POLL_MS);
     }
   }
 
