@@ -7,7 +7,7 @@ import { isLimited } from './queue/state/bounds.js';
 import { Room } from './queue/state/room.js';
 import type { RegistryIndex } from './registry/types.js';
 
-export { isEmpty } from './queue/state/bounds.js';
+export { isEmpty, waitingIn } from './queue/state/bounds.js';
 
 /** The registry kind of routes, whose keys are their names. */
 export const ROUTE_KIND = 'polymq.route';

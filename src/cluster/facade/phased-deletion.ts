@@ -1,9 +1,10 @@
 // Deletes channels under a condition that holds in the whole cluster. See docs/adr/0092.
 import type { BrokerView } from '../../core/broker-api.js';
+import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { isEmpty } from '../../core/queue-state.js';
+import { isEmpty, waitingIn } from '../../core/queue-state.js';
 import { notIdle } from '../../core/registry/conflicts.js';
 import type { Change, Deletion } from '../../core/registry/types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
@@ -38,7 +39,8 @@ export async function deleteInPhases(
     .filter((one) => isConditional(one) || partitionOf(one) !== CONTROLLER);
   if (deletions.length === 0) return access.change(changes);
   const conditional = deletions.filter(isConditional);
-  const namesOf = (some: readonly Deletion[]) => some.map(({ channel }) => catalog.resolve(channel));
+  const namesOf = (some: readonly Deletion[]): ChannelName[] =>
+    some.map(({ channel }) => catalog.resolve(channel));
   const names = namesOf(deletions);
   const check = async (): Promise<void> => {
     await broker.refresh(names);
@@ -62,7 +64,7 @@ export async function deleteInPhases(
     const elsewhere = new Set<Change>(deletions.filter((one) => partitionOf(one) !== CONTROLLER));
     const counts = changes.map((one) =>
       elsewhere.has(one) && one.do === 'delete-queue' && one.isCounted === true
-        ? broker.queueStats(one.channel)?.ready
+        ? waitingIn(broker.queueStats(one.channel))
         : undefined,
     );
     const checked = changes.map((one) =>

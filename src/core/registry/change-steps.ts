@@ -12,7 +12,7 @@ import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../queue-types.js';
 import { notIdle, versionConflict } from './conflicts.js';
 import type { RegistryStore } from './registry-store.js';
 import type { Change, Deletion } from './types.js';
-import { isEmpty } from '../queue/state/bounds.js';
+import { isEmpty, waitingIn } from '../queue/state/bounds.js';
 
 /** Largest registry value, as JSON. */
 export const REGISTRY_VALUE_BYTES_MAX = 1024 * 1024;
@@ -301,7 +301,7 @@ export class ChangeSteps {
     beingDeleted.add(queue.name);
     return {
       // What is being written is stored, and confirmed, before the deletion.
-      version: isCounted ? groupedQueue.ready + queue.arriving : 0,
+      version: isCounted ? waitingIn(this.#parts.queues.stats(queue.name)) + queue.arriving : 0,
       write: (w) => {
         if (!groupedQueue.settings.durable) return;
         w.u8(RecordType.deleteChannel);

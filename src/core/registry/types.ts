@@ -57,7 +57,7 @@ export type Deletion =
       readonly ifEmpty?: boolean;
       /** This is still its `lastSequence`, and no message is on its way to it. */
       readonly ifLastSequence?: number;
-      /** Its result is the number of ready messages that went with it. */
+      /** Its result is the number of ready and delayed messages that went with it. */
       readonly isCounted?: boolean;
     }
   | { readonly do: 'delete-log'; readonly channel: ChannelName; readonly ifEmpty?: boolean };

@@ -89,6 +89,13 @@ it('an unconditional deletion counts the messages that are being written', async
   expect(await outcome).toEqual({ messageCount: 1 });
 });
 
+it('an unconditional deletion counts delayed messages', async () => {
+  await channel.assertQueue('retired');
+  channel.sendToQueue('retired', Buffer.from('m'), { headers: { 'x-delay': 60_000 } });
+  await channel.waitForConfirms();
+  expect(await channel.deleteQueue('retired')).toEqual({ messageCount: 1 });
+});
+
 it('if-empty refuses a stream whose first event is being written', async () => {
   await channel.assertQueue('retired', { arguments: { 'x-queue-type': 'stream' } });
   server.faults.holdCommits = true;

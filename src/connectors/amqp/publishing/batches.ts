@@ -41,6 +41,8 @@ export class PendingPublish {
   returned: Content | undefined;
   /** Its copies whose queues were deleted before they were stored. */
   orphans: OutgoingMessage[] | undefined;
+  /** The orphans that count as dropped, unless it finds other queues or is returned. */
+  uncountedDrops = 0;
   /** If it was routed again: the queues that had stored it before. */
   reached: readonly Queue[] | undefined;
   /** A publish to very many queues is in several batches. */
@@ -239,6 +241,7 @@ export class Batches {
       this.#bodyBytes -= publish.content.body.length;
       const isRoutedAgain = isStored && publish.orphans !== undefined;
       if (isRoutedAgain) this.#routeAgain(publish);
+      else if (publish.uncountedDrops > 0) this.#host.events.countDrops('deleted', publish.uncountedDrops);
       const number = isRoutedAgain ? 0 : publish.number;
       if (number > 0) channel.confirms?.resolve(number, isStored);
       if (number > 0 && isStored) {
@@ -288,8 +291,10 @@ export class Batches {
       }
       if (owner !== undefined) (owner.orphans ??= []).push(copy);
       // A shovel loses nothing if this was the only queue, because it keeps a message that is returned.
-      if (copy.provenance?.isKept !== true) this.#host.events.countRefusedCopy(outcome.error);
-      else if (owner?.queues.length !== 1) dropCopy(this.#host, copy, QUEUE_DELETED);
+      if (copy.provenance?.isKept === true) {
+        if (owner?.queues.length !== 1) dropCopy(this.#host, copy, QUEUE_DELETED);
+      } else if (owner === undefined) this.#host.events.countRefusedCopy(outcome.error);
+      else owner.uncountedDrops++;
     }
     return count;
   }

@@ -147,7 +147,7 @@ export class Publisher {
 
   /** Stores a publish as if it had come after the deletion of its queues, except where it is stored already. */
   #routeAgain(
-    { channel, number, content }: PendingPublish,
+    { channel, number, content, uncountedDrops }: PendingPublish,
     reached: readonly Queue[],
     deleted: readonly Queue[],
   ): void {
@@ -157,7 +157,10 @@ export class Publisher {
       : this.#reroute(content, reached);
     const pending = new PendingPublish(channel, number, next.content, next.queues);
     pending.reached = reached;
-    if (reached.length + next.queues.length === 0) this.#return(pending, 'unrouted');
+    const isUnrouted = reached.length + next.queues.length === 0;
+    if (isUnrouted) this.#return(pending, 'unrouted');
+    if (uncountedDrops > 0 && next.queues.length === 0 && !(isUnrouted && content.publish.args.mandatory))
+      this.#host.events.countDrops('deleted', uncountedDrops);
     this.#addCopies(pending);
     this.batches.flush();
   }

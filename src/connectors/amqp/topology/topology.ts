@@ -48,7 +48,7 @@ export interface QueueDeletion {
   readonly where: (queue: Queue) => boolean;
   readonly check?: (() => void) | undefined;
   readonly ifEmpty?: boolean;
-  /** Gets the number of ready messages that went with the queues. */
+  /** Gets the number of ready and delayed messages that went with the queues. */
   readonly onCounted?: ((count: number) => void) | undefined;
   /** Fetches what `where` and `check` need from other nodes, once the queues are locked. Its changes join the deletion. */
   readonly prepare?: (() => Promise<readonly Change[]>) | undefined;

@@ -1,3 +1,4 @@
+import type { QueueStats } from '../../queue-stats-types.js';
 import { BrokerError } from '../../errors.js';
 import { hungry } from '../dispatch/consumer-rotation.js';
 import { isServed } from '../dispatch/single-active.js';
@@ -19,6 +20,13 @@ export function queueIsFull(name: string): BrokerError {
 /** Whether a queue has no message in any state. A message counts in `bytes` from the start of its write until its removal. */
 export function isEmpty(queue: { readonly bytes: number } | undefined): boolean {
   return queue === undefined || queue.bytes === 0;
+}
+
+/** The messages that no consumer holds, and that one could get now or after their delay. */
+export function waitingIn(
+  stats: Pick<QueueStats, 'ready' | 'delayed' | 'heldDeadLetters'> | undefined,
+): number {
+  return stats === undefined ? 0 : stats.ready + stats.delayed - (stats.heldDeadLetters ?? 0);
 }
 
 export function isLimited({ maxLength, maxLengthBytes }: QueueSettings): boolean {
