@@ -63,9 +63,8 @@ it.skipIf(!rabbitMq4Installed)(
     const local = settings
       .replaceAll('admin:secret', `admin:${password}`)
       .replace('mq.example.com:15672', `localhost:${polymq.port('amqp-management')}`)
-      .replace('mq.example.com:5671', `localhost:${polymq.port('amqps')}`)
-      .replace('old.example.com:15672', `127.0.0.1:${rabbit.managementPort}`)
-      .replace('/etc/rabbitmq', folder.path);
+      .replace('old.example.com:5672', `127.0.0.1:${rabbit.port}`)
+      .replace('old.example.com:15672', `127.0.0.1:${rabbit.managementPort}`);
     expect(local).not.toContain('example.com');
     const run = (script: string) =>
       promisify(execFile)('sh', ['-ec', local + script], {
@@ -91,6 +90,8 @@ it.skipIf(!rabbitMq4Installed)(
     await here.assertQueue('transient', { durable: false });
     await fill(here, 'transient', numbers(2));
     await here.assertQueue('quorum', { arguments: QUORUM });
+    await here.assertQueue('last', { arguments: { ...QUORUM, 'x-delivery-limit': 0 } });
+    await fill(here, 'last', numbers(20));
     await here.assertQueue('stream', { arguments: { 'x-queue-type': 'stream' } });
     here.publish('events', 'order.paid', Buffer.from('paid'), PROPERTIES);
     await fill(here, 'quorum', numbers(2000));
@@ -122,21 +123,34 @@ it.skipIf(!rabbitMq4Installed)(
         (await run('curl -fsS $POLYMQ_HTTP/api/shovels')).stdout.match(/"state":"running"/g)?.length === 2,
     );
 
-    await run(steps.slice(0, -1).join(''));
+    const [copy = '', start = '', finish = ''] = steps;
+    await run(copy);
+    // Neither RabbitMQ's refusal nor the restart of a shovel may use up a last delivery.
+    const inVhost = encodeURIComponent(VHOST);
+    const full = { pattern: '^last$', definition: { 'max-length': 0, overflow: 'reject-publish' } };
+    await manage(rabbit, 'PUT', `policies/${inVhost}/full`, full);
+    const there = await openChannel(`amqp://shop:secret@127.0.0.1:${rabbit.port}`, VHOST);
+    // A quorum queue would overshoot its limit.
+    await there.deleteQueue('last');
+    await there.assertQueue('last', { arguments: { 'x-queue-type': 'classic' } });
+    await run(start);
+    await until(async () => (await run('curl -fsS $POLYMQ_HTTP/api/shovels')).stdout.includes('is held'));
+    await run(`curl -fsS -X DELETE $POLYMQ_HTTP/api/shovels/vhost/${inVhost}/polymq-back-last/restart`);
+    await manage(rabbit, 'DELETE', `policies/${inVhost}/full`);
     // These publishers have not moved yet.
     for (const body of numbers(200)) late.publish('amq.fanout', '', Buffer.from(body));
     await fill(late, 'by-default', numbers(200));
-    await run(steps.at(-1)!);
+    await run(finish);
     await manage(rabbit, 'PUT', 'permissions/safe/guest', EVERYTHING);
     const safe = await openChannel(`amqp://127.0.0.1:${rabbit.port}`, 'safe');
     for (const { name } of parameters)
       expect(bodiesOf(await takeAll(safe, `from-${name}`))).toEqual(numbers(200));
 
-    const there = await openChannel(`amqp://shop:secret@127.0.0.1:${rabbit.port}`, VHOST);
+    expect(new Set(bodiesOf(await takeAll(there, 'last')))).toEqual(new Set(numbers(20)));
     expect(await takeAll(there, AWKWARD)).toMatchObject([
-      { fields: { exchange: '', routingKey: AWKWARD }, properties: PROPERTIES },
+      { fields: { routingKey: 'order.paid' }, properties: PROPERTIES },
     ]);
-    expect(bodiesOf(await takeAll(there, 'copies'))).toEqual(['paid']);
+    expect(bodiesOf(await takeAll(there, 'copies'))).toEqual([]);
     expect(bodiesOf(await takeAll(there, 'transient'))).toEqual(numbers(2));
     const backlog = await takeAll(there, 'quorum');
     expect(bodiesOf(backlog)).toEqual([...numbers(2000).slice(1), '0']);
