@@ -295,17 +295,6 @@ it.each([
   await channel.deleteQueue(key);
 });
 
-it('names each quorum queue that relies on its own dead-letter exchange after a kill', async () => {
-  const given = { 'x-queue-type': 'quorum', 'x-dead-letter-exchange': 'nowhere', 'x-delivery-limit': 1 };
-  const queues = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => ({
-    vhost: '/',
-    name,
-    durable: true,
-    arguments: given,
-  }));
-  expect(JSON.stringify(await plan({ queues }))).toMatch(/routes it nowhere: queue 'a'[^"]*queue 'f'/);
-});
-
 it.each([
   'http://user:hunter2@HOST',
   "http://user:a='hunter2@HOST",

@@ -6,6 +6,11 @@ import { IN_CLONE, NO_ENGINE, NPM_CI, SECURED, type Recipes } from './common.js'
 const SAMPLES = '"$CLONE"/test/interop/import/samples';
 const COPY_EMULATOR_CONFIG = `cat > Config.json << 'EOF'\n${codeOf('docs/migrate/service-bus-emulator.md', 'UserConfig').join('')}EOF`;
 const NEW_PROJECT = 'cd "$(mktemp -d)"\nnpm init --yes > /dev/null';
+const RABBITMQ = ['"$CACHE/rabbitmq/lib/rabbitmq/sbin/rabbitmq-server"'];
+/** The plan depends on RabbitMQ's count of publishes, which comes seconds later. */
+const SAMPLE_ESTATE = `curl -fsS -u ops:secret -X PUT old:15672/api/queues/%2F/invoices -H content-type:application/json \\
+  -d '{"durable": true, "arguments": {"x-queue-type": "quorum", "x-delivery-limit": 3, "x-dead-letter-exchange": "amq.direct"}}'
+until curl -fsS -u ops:secret old:15672/api/queues/%2F/orders | grep -q '"publish":1'; do sleep 0.5; done`;
 
 const inDevImage = (count: number): Step => ({
   count,
@@ -123,14 +128,16 @@ export const START: Recipes = {
     setUp: '',
     blocks: {
       ...migration(2),
-      'polymq migrate rabbitmq': {
-        needs: ['"$CACHE/rabbitmq/lib/rabbitmq/sbin/rabbitmq-server"'],
-        before: `start_rabbitmq\n${SECURED}`,
+      'prints the plan': { needs: RABBITMQ, before: `start_rabbitmq\n${SECURED}\n${SAMPLE_ESTATE}` },
+      'Will move from': { needs: RABBITMQ },
+      '--apply --follow': {
+        needs: RABBITMQ,
         // Without `--follow`, the command ends by itself.
-        replace: { ' --follow': '' },
+        replace: { ' --follow': ' --except-queue invoices' },
         after: 'polymq peek amqp.default.orders',
         prints: 'from-rabbitmq',
       },
+      'sleep 6': { testedBy: 'test/system/clients/amqp/migration/following.test.ts' },
     },
   },
 };

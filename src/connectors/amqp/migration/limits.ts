@@ -20,6 +20,11 @@ export const MIGRATION_LIMITS = {
   staleCountsMs: 12_000,
   /** The longest time for which such a count is old. */
   statisticsMs: 6000,
+  /** How long the plan waits for RabbitMQ's statistics to show the latest publishes, and how often it asks. */
+  publishCountsMs: 15_000,
+  publishCountsPollMs: 500,
+  /** A delivery limit or a maximum length from this one on is taken for none. */
+  ampleLimit: 1_000_000,
   /** A consumer that is gone for less than this may only be reconnecting. Most client libraries try again after five seconds. */
   reconnectMs: 10_000,
   /** A queue counts as polled in Polymq for this long after a client has asked for a message. */

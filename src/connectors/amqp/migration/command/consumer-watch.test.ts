@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Clock } from '../../../../base/clock.js';
 import { ConsumerWatch } from './consumer-watch.js';
-import type { SourceQueue } from './source-api.js';
+import type { SourceQueue } from './source-fields.js';
 
 function setUp(given: Partial<SourceQueue> = {}) {
   const world = { now: 1000, isFollowing: true, isShovelled: false, target: undefined as string | undefined };
-  const queue = { type: 'classic', auto_delete: false, ...given } as SourceQueue;
+  const queue = { type: 'classic', auto_delete: false, messages_unacknowledged: 0, ...given } as SourceQueue;
   const watch = new ConsumerWatch(
     {
       clock: { now: () => world.now } as Clock,

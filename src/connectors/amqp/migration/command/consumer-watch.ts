@@ -1,7 +1,8 @@
 import type { Clock } from '../../../../base/clock.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 import type { QueueUsage } from '../steps.js';
-import type { SourceQueue } from './source-api.js';
+import { POLLING_RISK } from './plan/findings.js';
+import type { SourceQueue } from './source-fields.js';
 
 const { reconnectMs, statisticsMs } = MIGRATION_LIMITS;
 
@@ -20,7 +21,7 @@ export interface Sighting {
   /** When the survey began. */
   readonly at: number;
   readonly queue: SourceQueue;
-  /** How often clients have asked RabbitMQ for one of its messages with `basic.get`. */
+  /** How often clients have asked RabbitMQ for one of its messages with `basic.get`. Undefined if that is unknown. */
   readonly gets: number | undefined;
   readonly usage: QueueUsage;
 }
@@ -37,15 +38,16 @@ export class ConsumerWatch {
   #usedAt = -Infinity;
   #polledAt = -Infinity;
   #gets = 0;
+  #arePollsKnown = false;
   #hasHadConsumers = false;
   /** Whether the consumers that have left are known to hold nothing that later messages would overtake. */
   #isReleased: boolean;
 
-  constructor(around: Surroundings, { consumers = 0, messages_unacknowledged: held = 0 }: SourceQueue) {
+  constructor(around: Surroundings, { consumers, messages_unacknowledged: held }: SourceQueue) {
     this.#around = around;
     this.#startedAt = around.clock.now();
     this.#isReleased = held === 0;
-    this.seeConsumers(consumers);
+    if (consumers !== undefined) this.seeConsumers(consumers);
   }
 
   get isPolledInRabbitMq(): boolean {
@@ -67,12 +69,18 @@ export class ConsumerWatch {
     if (count > 0) this.#noteUse();
   }
 
-  see({ at, queue, gets = this.#gets, usage }: Sighting, hasForwarded: boolean): void {
+  /** Call it when a survey has failed. */
+  forgetPolls(): void {
+    this.#arePollsKnown = false;
+  }
+
+  see({ at, queue, gets, usage }: Sighting, hasForwarded: boolean): void {
+    this.#arePollsKnown = gets !== undefined;
     // The command itself polls an auto-delete queue.
-    if (gets > this.#gets && !queue.auto_delete) this.#polledAt = this.#noteUse();
-    this.#gets = gets;
+    if (gets !== undefined && gets > this.#gets && !queue.auto_delete) this.#polledAt = this.#noteUse();
+    this.#gets = gets ?? this.#gets;
     const isCurrent = at > this.#usedAt + (queue.type === 'classic' ? 0 : statisticsMs);
-    if (isCurrent && (queue.messages_unacknowledged ?? 0) === 0) this.#isReleased = true;
+    if (isCurrent && queue.messages_unacknowledged === 0) this.#isReleased = true;
     const expired = Math.max(usage.expired - this.inPolymq.expired, 0);
     this.inPolymq = usage;
     // A poll may be an operator's peek, which does not mean that a client must be expected back.
@@ -82,6 +90,12 @@ export class ConsumerWatch {
 
   /** Undefined if its messages may be forwarded. */
   whyWaiting(): string | undefined {
+    const reason = this.#whyUsedInRabbitMq();
+    if (reason !== undefined || this.#arePollsKnown || !this.#around.isFollowing()) return reason;
+    return `RabbitMQ's statistics have not shown whether a client polls it (--accept ${POLLING_RISK})`;
+  }
+
+  #whyUsedInRabbitMq(): string | undefined {
     const around = this.#around;
     if (this.inRabbitMq > 0) return 'it has consumers in RabbitMQ';
     if (around.isFollowing() && around.isShovelled()) return 'a shovel reads it in RabbitMQ';

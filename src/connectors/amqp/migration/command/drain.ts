@@ -42,7 +42,8 @@ export class Drain {
 
   /** Moves messages until RabbitMQ is seen to be empty, or waiting is of no use. Resolves with what is left. */
   async finish(signal: AbortSignal): Promise<readonly string[]> {
-    this.#progressAt = this.#run.clock.now();
+    // RabbitMQ's counts may be too old to show what happened just before.
+    this.#busyAt = this.#progressAt = this.#run.clock.now();
     for (;;) {
       await this.#work(signal);
       const leftovers = leftoversOf(this.#migration);
@@ -91,6 +92,7 @@ export class Drain {
       () => undefined,
       (caught: unknown) => reasonOf(caught).split('\n')[0],
     );
+    if (this.#surveyFailure !== undefined) for (const move of moves) move.consumers?.forgetPolls();
     if (this.#migration.isFollowing) this.#consumers.update(this.#migration);
     if (this.#surveyFailure === undefined) return;
     this.#busyAt = clock.now();

@@ -5,15 +5,16 @@ import { keepPropertiesRaw } from '../../shovels/raw-properties.js';
 import { connectRemote, type RemoteLogin } from '../../shovels/remote-connection.js';
 import { reasonOf } from '../../shovels/session.js';
 import { MIGRATION_LIMITS } from '../limits.js';
+import { EXCLUSIVE, OWN_PREFIX } from './own-queues.js';
 
-/** Of the exclusive queues that the command declares in RabbitMQ. */
-export const OWN_PREFIX = 'polymq-migrate-';
 const RESOURCE_LOCKED = 405;
 
 /** The connection to one virtual host of RabbitMQ, which is opened again when it is needed. An error closes a channel, so each job borrows one. */
 export class Link {
   /** How often the connection has ended. */
   breaks = 0;
+  /** Why RabbitMQ has not given an exclusive link its lock. */
+  lockRefusal: string | undefined;
   readonly #login: RemoteLogin;
   readonly #isExclusive: boolean;
   readonly #open = new Set<Channel>();
@@ -89,7 +90,7 @@ export class Link {
       const model = await connectRemote(this.#login, this.#cut.signal);
       keepPropertiesRaw(model);
       model.on('error', () => undefined);
-      if (this.#isExclusive) await lock(model);
+      if (this.#isExclusive) this.lockRefusal = await lock(model);
       return model.once('close', () => {
         this.breaks++;
         this.#model = undefined;
@@ -108,16 +109,17 @@ export class Link {
   }
 }
 
-/** RabbitMQ takes a moment to notice that an earlier command was killed. Any other refusal, such as a limit on queues, is ignored. */
-async function lock(model: ChannelModel): Promise<void> {
+/** RabbitMQ takes a moment to notice that an earlier command was killed. Resolves with any other refusal, such as a limit on queues. */
+async function lock(model: ChannelModel): Promise<string | undefined> {
   for (let attempt = 1; ; attempt++) {
     const channel = (await model.createChannel()).on('error', () => undefined);
-    const options = { exclusive: true, durable: false, arguments: { 'x-queue-type': 'classic' } };
-    const code = await channel.assertQueue(`${OWN_PREFIX}lock`, options).then(
-      () => channel.close(),
-      (caught: unknown) => (caught as { code?: unknown }).code,
-    );
-    if (code !== RESOURCE_LOCKED) return;
+    try {
+      await channel.assertQueue(`${OWN_PREFIX}lock`, EXCLUSIVE);
+      await channel.close();
+      return undefined;
+    } catch (caught) {
+      if ((caught as { code?: unknown }).code !== RESOURCE_LOCKED) return reasonOf(caught);
+    }
     if (attempt >= MIGRATION_LIMITS.attempts)
       throw new Error(
         'another `polymq migrate` is working on it. Stop that, or wait until RabbitMQ has closed its connection',

@@ -4,17 +4,21 @@ import { readText } from '../../management/definitions/entries.js';
 import { reasonOf } from '../../shovels/session.js';
 import type { RemoteBroker } from '../../shovels/uri.js';
 import { MIGRATION_LIMITS } from '../limits.js';
-import { keyOf, labelOf, type CallStep, type QueueName, type QueueUsage, type Subscriber } from '../steps.js';
-import { CATCH_PREFIX, CatchQueue, catchQueueName } from './catch-queue.js';
+import { checkedCall } from './answers.js';
+import { keyOf, labelOf, type CallStep, type QueueName, type QueueUsage } from '../steps.js';
 import { ConsumerWatch } from './consumer-watch.js';
-import { Link, OWN_PREFIX } from './link.js';
-import { describeMissingBindings } from './missing-bindings.js';
+import { DeliveryGuard } from './delivery-guard.js';
+import { Link } from './link.js';
 import type { Endpoints, Move } from './move.js';
+import { CATCH_PREFIX, isOwnQueue, ownQueueName } from './own-queues.js';
+import { lastDeliveryRisk, POLLING_RISK } from './plan/findings.js';
 import { localEndOf } from './plan/shovels.js';
 import { Planner, type Plan } from './plan/planner.js';
+import { PollCounts } from './poll-counts.js';
 import { QueueMove } from './queue-move.js';
 import { Selection } from './selection.js';
-import { SourceApi, type Overview, type SourceQueue } from './source-api.js';
+import { SourceApi, type Overview } from './source-api.js';
+import type { SourceQueue } from './source-fields.js';
 import { StreamCopy } from './stream-copy.js';
 import { describeClients, whyStaying, type Survey } from './survey.js';
 
@@ -24,6 +28,7 @@ export class Migration implements Endpoints {
   readonly title: string;
   readonly clock: Endpoints['clock'];
   readonly call: CallStep;
+  readonly api: SourceApi;
   readonly selection: Selection;
   /** By `keyOf`. */
   readonly moves = new Map<string, Move>();
@@ -35,16 +40,15 @@ export class Migration implements Endpoints {
   isFollowing: boolean;
   /** The last one. */
   survey!: Survey;
-  readonly #api: SourceApi;
   readonly #overview: Overview;
   readonly #remote: RemoteBroker;
   readonly #planner: Planner;
+  readonly #polls: PollCounts;
   readonly #isApplying: boolean;
   readonly #name = `polymq migrate ${new SystemIds().uuid()}`;
   readonly #links = new Map<string, Link>();
   /** The last one that was applied. */
   #plan: Plan | undefined;
-  #hasDelayedExchange = false;
 
   static async open(run: MigrationRun): Promise<Migration> {
     const api = new SourceApi(run.source, run.environment);
@@ -58,18 +62,20 @@ export class Migration implements Endpoints {
     this.source = source;
     this.title = `RabbitMQ ${overview.rabbitmq_version} at ${api.shown}`;
     this.clock = run.clock;
-    this.call = ((step, request) => run.call(step, request)) as CallStep;
+    this.call = checkedCall(run);
     this.selection = new Selection(run.options);
     this.isFollowing = run.options['follow'] === true;
     this.#isApplying = run.options['apply'] === true;
-    this.#api = api;
+    this.api = api;
     this.#overview = overview;
     this.#remote = api.amqpAddress(run.options['amqp'] as string | undefined, overview);
+    this.#polls = new PollCounts(api, this.selection.accepts(POLLING_RISK));
     this.#planner = new Planner({
       api,
       overview,
       selection: this.selection,
       call: this.call,
+      clock: this.clock,
       connection: this.#name,
       address: `${this.#remote.host}:${this.#remote.port}`,
     });
@@ -80,28 +86,6 @@ export class Migration implements Endpoints {
     const link = this.#links.get(vhost) ?? new Link(login, this.#isApplying);
     this.#links.set(vhost, link);
     return link;
-  }
-
-  /** A shovel that RabbitMQ has too gets RabbitMQ's messages there. A queue that stays behind is none of the command's business. */
-  serves({ shovel, ...queue }: Subscriber): boolean {
-    if (shovel !== undefined && this.survey.shovels.has(keyOf(shovel))) return false;
-    const twin = this.survey.present.get(keyOf(queue));
-    if (twin === undefined || whyStaying(twin) !== undefined) return this.selection.allows(queue);
-    return this.selection.hasQueue(queue);
-  }
-
-  /** Whether a queue in Polymq gets nothing from RabbitMQ unless it has a proxy queue there. */
-  needsProxy(queue: QueueName): boolean {
-    const twin = this.survey.present.get(keyOf(queue));
-    return twin === undefined || (!this.moves.has(keyOf(queue)) && whyStaying(twin) !== undefined);
-  }
-
-  isInRabbitMq(queue: QueueName): boolean {
-    return this.survey.present.has(keyOf(queue));
-  }
-
-  missingBindings(subscribers: readonly Subscriber[]): Promise<readonly string[]> {
-    return describeMissingBindings(this.#api, subscribers);
   }
 
   /** Why a selected queue has no move. Undefined if it has one, or has not been planned yet. */
@@ -118,16 +102,19 @@ export class Migration implements Endpoints {
   async look(): Promise<void> {
     const at = this.clock.now();
     const hasVhost = (vhost: string): boolean => this.selection.hasVhost(vhost);
-    const connections = (await this.#api.connections()).filter(({ vhost }) => hasVhost(vhost));
+    const connections = (await this.api.connections()).filter(
+      ({ vhost }) => vhost === undefined || hasVhost(vhost),
+    );
     const vhosts = [...this.#links].flatMap(([vhost, { isInUse }]) => (isInUse ? vhost : []));
     const clients = describeClients(connections, { name: this.#name, user: this.#remote.user, vhosts });
-    const delayed = this.#hasDelayedExchange ? await this.#api.delayedMessages(hasVhost) : 0;
-    const shovels = await this.#api.shovels();
-    const all = (await this.#api.queues()).filter(({ vhost }) => hasVhost(vhost));
+    const mayDelay = this.#plan?.routing.hasExchangeOfType('x-delayed-message') === true;
+    const delayed = mayDelay
+      ? (await this.api.delayedExchanges()).filter(({ vhost }) => hasVhost(vhost))
+      : [];
+    const shovels = await this.api.shovels();
+    const all = (await this.api.queues()).filter(({ vhost }) => hasVhost(vhost));
     const present = new Map<string, SourceQueue>();
-    for (const queue of all)
-      if (!queue.name.startsWith(queue.exclusive ? OWN_PREFIX : CATCH_PREFIX))
-        present.set(keyOf(queue), await this.#counted(queue));
+    for (const queue of all) if (!isOwnQueue(queue)) present.set(keyOf(queue), await this.#counted(queue));
     this.survey = {
       at,
       present,
@@ -136,7 +123,7 @@ export class Migration implements Endpoints {
       delayed,
       shovels: new Set(shovels.map(keyOf)),
       shovelled: new Set(shovels.flatMap(({ value }) => localEndOf(value, 'src') ?? []).map(keyOf)),
-      catchQueues: new Set(all.filter(({ name }) => name.startsWith(CATCH_PREFIX)).map(keyOf)),
+      own: new Map(all.filter(isOwnQueue).map((one) => [keyOf(one), one])),
     };
     await this.#watchConsumers();
   }
@@ -157,23 +144,26 @@ export class Migration implements Endpoints {
     const unreachable = new Map<string, string>();
     for (const vhost of new Set(this.waitingQueues.map((one) => one.vhost)))
       await this.#checkLink(vhost).catch((caught: unknown) => unreachable.set(vhost, reasonOf(caught)));
+    const unlocked = [...this.#links].flatMap(([vhost, { lockRefusal }]) =>
+      lockRefusal === undefined ? [] : [[vhost, lockRefusal] as const],
+    );
     const copied = queues.filter((one) => this.moves.has(keyOf(one)) || whyStaying(one) === undefined);
     return this.#planner.plan({
       present,
       copied: new Map(copied.map((one) => [keyOf(one), one])),
       unreachable,
+      unlocked: new Map(unlocked),
     });
   }
 
   /** Resolves with the queues that begin to move. A queue that has begun goes on, because its consumers depend on it. */
   async apply(plan: Plan): Promise<readonly SourceQueue[]> {
-    const { vhosts, exchanges } = plan.definitions;
+    const { vhosts } = plan.definitions;
     await this.#planner.copyDefinitions(plan);
     this.#plan = plan;
     this.vhosts.push(...vhosts.map((one) => readText(one, 'name')));
-    this.#hasDelayedExchange ||= exchanges.some(({ type }) => type === 'x-delayed-message');
     const queues = this.waitingQueues.filter((one) => !plan.held.has(keyOf(one)));
-    for (const queue of queues) this.moves.set(keyOf(queue), this.#moveOf(queue));
+    for (const queue of queues) this.moves.set(keyOf(queue), this.#moveOf(queue, plan));
     await this.#watchConsumers();
     return queues;
   }
@@ -187,7 +177,7 @@ export class Migration implements Endpoints {
           .cleanUp()
           .catch((caught: unknown) =>
             left.push(
-              `'${catchQueueName(move.target.name)}' stays in RabbitMQ for ${labelOf(move.target)}: ${reasonOf(caught)}`,
+              `'${ownQueueName(CATCH_PREFIX, move.target.name)}' stays in RabbitMQ for ${labelOf(move.target)}: ${reasonOf(caught)}`,
             ),
           );
     return left;
@@ -197,10 +187,8 @@ export class Migration implements Endpoints {
     await Promise.all(Array.from(this.#links.values(), (link) => link.close()));
   }
 
-  #moveOf(queue: SourceQueue): Move {
+  #moveOf(queue: SourceQueue, plan: Plan): Move {
     if (queue.type === 'stream') return new StreamCopy(this, queue);
-    const { vhost, name } = queue;
-    const hasCatchQueue = this.survey.catchQueues.has(keyOf({ vhost, name: catchQueueName(name) }));
     const surroundings = {
       clock: this.clock,
       isFollowing: (): boolean => this.isFollowing,
@@ -208,13 +196,23 @@ export class Migration implements Endpoints {
       unmovedTarget: (): string | undefined => this.#unmovedTarget(queue),
     };
     return new QueueMove(this, queue, {
-      queue: name,
+      queue: queue.name,
       isAutoDelete: queue.auto_delete,
-      catchQueue:
-        queue.type === 'quorum'
-          ? new CatchQueue(this.#api, this.linkTo(vhost), queue, hasCatchQueue)
-          : undefined,
+      guard: queue.type === 'quorum' ? this.#guardOf(queue, plan) : undefined,
       consumers: new ConsumerWatch(surroundings, queue),
+    });
+  }
+
+  #guardOf({ vhost, name }: QueueName, plan: Plan): DeliveryGuard {
+    return new DeliveryGuard({
+      vhost,
+      name,
+      api: this.api,
+      link: this.linkTo(vhost),
+      defaultLimit: plan.deliveryLimit,
+      isAccepted: this.selection.accepts(lastDeliveryRisk({ vhost, name }).name),
+      hasCatchQueue: () => this.survey.own.has(keyOf({ vhost, name: ownQueueName(CATCH_PREFIX, name) })),
+      keepsDeadLetters: () => (this.#plan ?? plan).routing.keepsDeadLetters({ vhost, name }),
     });
   }
 
@@ -228,29 +226,36 @@ export class Migration implements Endpoints {
   async #watchConsumers(): Promise<void> {
     const { at, queues } = this.survey;
     if (this.#plan === undefined) return;
-    const statistics = this.isFollowing ? await this.#api.queueStatistics() : undefined;
+    const [first] = this.moves.values();
+    const vhost = this.isFollowing ? first?.target.vhost : undefined;
+    const pollsOf = vhost === undefined ? undefined : await this.#polls.read(vhost, this.linkTo(vhost));
     const all = await this.usageOf(queues);
     this.usage.clear();
     for (const [index, usage] of all.entries()) {
       const queue = queues[index] as SourceQueue;
       const move = this.moves.get(keyOf(queue));
       this.usage.set(keyOf(queue), usage);
-      const counters = statistics?.get(keyOf(queue))?.message_stats;
-      const gets = counters && (counters.get ?? 0) + (counters.get_no_ack ?? 0) + (counters.get_empty ?? 0);
-      move?.consumers?.see({ at, queue, gets, usage }, move.moved > 0);
+      move?.consumers?.see({ at, queue, gets: pollsOf?.(queue), usage }, move.moved > 0);
     }
   }
 
   /** The management API has no count of consumers, an old count of a quorum queue's messages, and none of a stream's. A move asks by itself. */
   async #counted(queue: SourceQueue): Promise<SourceQueue> {
-    if (queue.exclusive || this.moves.has(keyOf(queue)) || !this.selection.hasQueue(queue)) return queue;
+    if (
+      !queue.isRunning ||
+      queue.exclusive === true ||
+      this.moves.has(keyOf(queue)) ||
+      !this.selection.hasQueue(queue)
+    )
+      return queue;
     // If the question fails, the plan says why.
     const counts = await this.linkTo(queue.vhost)
       .use((channel) => channel.checkQueue(queue.name))
       .catch(() => undefined);
     if (counts === undefined) return queue;
-    const held = queue.type === 'stream' ? 0 : (queue.messages_unacknowledged ?? 0);
-    const messages = queue.type === 'classic' ? queue.messages : counts.messageCount + held;
+    const held = queue.type === 'stream' ? 0 : queue.messages_unacknowledged;
+    const messages =
+      queue.type === 'classic' || held === undefined ? queue.messages : counts.messageCount + held;
     return { ...queue, messages, consumers: counts.consumerCount };
   }
 

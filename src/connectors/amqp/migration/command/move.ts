@@ -59,6 +59,11 @@ export abstract class Move {
     if ((this.failure ?? this.refusal) !== undefined) this.rest();
   }
 
+  /** Ends the pause after a failure or a refusal. */
+  wake(): void {
+    this.#restsUntil = 0;
+  }
+
   /** Resolves with the refusal, if there is one. */
   protected abstract moveBatch(): Promise<string | undefined>;
 

@@ -4,9 +4,11 @@ import { reasonOf } from '../../shovels/session.js';
 import { keyOf, labelOf, type QueueUsage } from '../steps.js';
 import type { Migration } from './migration.js';
 import type { Move } from './move.js';
+import { CATCH_PREFIX, isOwnQueue, ownQueueName } from './own-queues.js';
 import { describeRisk, riskName, unaccepted, type Finding } from './plan/findings.js';
+import { ProxyQueue } from './proxy-queue.js';
 import { printList } from './report.js';
-import type { SourceQueue } from './source-api.js';
+import type { SourceQueue } from './source-fields.js';
 import { StreamCopy } from './stream-copy.js';
 
 /** Something that keeps a migration from being complete. One that is not `isLasting` may be an outage or an old count. */
@@ -37,12 +39,34 @@ export function leftoversOf(migration: Migration): readonly Leftover[] {
   });
   for (const { target, detour } of moves.values())
     if (detour !== undefined) found.push({ text: `${labelOf(target)}: ${detour}`, isLasting: true });
-  if (survey.delayed > 0)
-    found.push({
-      text: `RabbitMQ's delayed exchanges hold ${survey.delayed} messages that are not due yet`,
-      isLasting: true,
-    });
-  return found;
+  for (const { messages_delayed: count, ...exchange } of survey.delayed) {
+    const text =
+      count === undefined
+        ? `RabbitMQ does not say how many messages wait in ${labelOf(exchange, 'exchange')}`
+        : `RabbitMQ's ${labelOf(exchange, 'exchange')} holds ${count} messages that are not due yet`;
+    if (count !== 0) found.push({ text, isLasting: true });
+  }
+  return [...found, ...leftInCatchQueues(migration)];
+}
+
+/** A move counts its catch queue, unless that is down. An earlier run may have left one whose queue is held back or deleted now. */
+function leftInCatchQueues({ moves, selection, survey }: Migration): readonly Leftover[] {
+  const filled = [...survey.own.values()].filter(
+    ({ name, messages }) => name.startsWith(CATCH_PREFIX) && messages !== 0,
+  );
+  return filled.flatMap((one): Leftover | [] => {
+    const queue = [...survey.present.values()].find(
+      ({ vhost, name }) => vhost === one.vhost && ownQueueName(CATCH_PREFIX, name) === one.name,
+    );
+    const move = queue && moves.get(keyOf(queue));
+    if (queue !== undefined && (!selection.hasQueue(queue) || (move !== undefined && move.ready > 0)))
+      return [];
+    const owner = queue === undefined ? 'a queue that RabbitMQ no longer lists' : labelOf(queue);
+    return {
+      text: `RabbitMQ's ${labelOf(one)} has caught ${one.messages ?? 'an unknown number of'} messages of ${owner}`,
+      isLasting: move === undefined,
+    };
+  });
 }
 
 /** Compares the brokers once more, and prints the result. `risks` are differences that nobody has accepted. */
@@ -95,7 +119,24 @@ async function compareAgain(
   try {
     const plan = await migration.plan();
     const late = await migration.apply(plan);
-    return { ...plan, conflicts: [...plan.conflicts, ...late.map((one) => `${labelOf(one)} can move now`)] };
+    const { present, own } = migration.survey;
+    const unseen = plan.defined.filter(
+      (one) =>
+        !present.has(keyOf(one)) &&
+        !own.has(keyOf(one)) &&
+        (migration.selection.hasQueue(one) || isOwnQueue({ ...one, exclusive: false })),
+    );
+    const proxied = plan.defined
+      .flatMap((one) => own.get(keyOf(one)) ?? [])
+      .flatMap((one) => ProxyQueue.subscriberOf(one) ?? [])
+      .filter((one) => migration.selection.allows(one));
+    const conflicts = [
+      ...plan.conflicts,
+      ...late.map((one) => `${labelOf(one)} can move now`),
+      ...unseen.map((one) => `${labelOf(one)} is new, or RabbitMQ has left it out of its list of queues`),
+      ...proxied.map(({ label }) => `RabbitMQ still has a proxy queue for ${label}`),
+    ];
+    return { findings: plan.findings, conflicts };
   } catch (caught) {
     return { findings: [], conflicts: [`Cannot compare the brokers: ${reasonOf(caught)}`] };
   }
@@ -107,10 +148,10 @@ function ofStream(move: Move | undefined, own: QueueUsage | undefined): readonly
   return [{ text, risk: { name: riskName('queue', move.target), queues: [] } }];
 }
 
-/** A stream keeps its messages, so those count that have not been copied. */
-function leftIn({ type, messages }: SourceQueue, move: Move | undefined): number | undefined {
-  if (move === undefined) return messages ?? 0;
-  if (move.backlog === undefined) return undefined;
+/** A stream keeps its messages, so those count that have not been copied. Undefined if RabbitMQ does not say. */
+function leftIn({ type, messages, isRunning }: SourceQueue, move: Move | undefined): number | undefined {
+  if (move === undefined) return messages;
+  if (move.backlog === undefined || !isRunning) return undefined;
   if (type === 'stream') return move.ready;
   return messages === undefined ? undefined : Math.max(messages, move.ready);
 }

@@ -1,63 +1,54 @@
 import { setTimeout } from 'node:timers/promises';
-import { SystemIds } from '../../../../base/ids.js';
 import { reasonOf } from '../../shovels/session.js';
-import { resourceKey } from '../../topology/records.js';
 import { MIGRATION_LIMITS } from '../limits.js';
-import { labelOf, type Answers, type QueueName, type Subscriber, type SubscriberBinding } from '../steps.js';
-import { idlePauseMs, takeTurns, type Endpoints } from './move.js';
-import { QueueMove } from './queue-move.js';
-import { OWN_PREFIX } from './link.js';
-
-interface ProxyEndpoints extends Endpoints {
-  readonly vhosts: readonly string[];
-  /** Whether the command has to bring it anything. */
-  serves(subscriber: Subscriber): boolean;
-  needsProxy(queue: QueueName): boolean;
-  isInRabbitMq(queue: QueueName): boolean;
-  missingBindings(subscribers: readonly Subscriber[]): Promise<readonly string[]>;
-}
-
-interface Proxy {
-  readonly subscriber: Subscriber;
-  readonly queue: string;
-  /** `Link.breaks` when the queue was declared. RabbitMQ deletes it when that connection breaks. */
-  readonly breaks: number;
-  readonly move: QueueMove;
-  /** By `proxyBindingId`. */
-  readonly bindings: Map<string, SubscriberBinding>;
-  /** When to try again each binding whose exchange RabbitMQ lacks. */
-  readonly retryAt: Map<string, number>;
-}
+import { keyOf, labelOf, type Answers, type Subscriber } from '../steps.js';
+import type { Migration } from './migration.js';
+import { describeMissingBindings } from './missing-bindings.js';
+import { idlePauseMs, takeTurns } from './move.js';
+import { OWN_PREFIX } from './own-queues.js';
+import { ProxyQueue } from './proxy-queue.js';
+import type { QueueMove } from './queue-move.js';
+import { whyStaying } from './survey.js';
 
 /**
- * For each queue that exists only in Polymq, declares an exclusive proxy queue in RabbitMQ with the same bindings, and forwards its messages.
- * RabbitMQ therefore routes as if the subscriber were still there, and deletes the proxy queues however the command ends.
+ * For each queue that exists only in Polymq, keeps a proxy queue in RabbitMQ with the same bindings, and forwards its messages.
+ * RabbitMQ therefore routes as if the subscriber were there.
  */
 export class ProxyQueues {
-  readonly #endpoints: ProxyEndpoints;
+  readonly #migration: Migration;
   readonly #warn: (line: string) => void;
-  readonly #proxies = new Map<string, Proxy>();
-  readonly #ids = new SystemIds();
+  /** By the `keyOf` of their subscribers. */
+  readonly #proxies = new Map<string, ProxyQueue>();
   #version = -1;
+  /** All of Polymq's by `keyOf`, and those that the command serves, as of the last update. */
+  #existing: ReadonlyMap<string, Subscriber> = new Map();
   #subscribers: readonly Subscriber[] = [];
 
-  constructor(endpoints: ProxyEndpoints, warn: (line: string) => void) {
-    this.#endpoints = endpoints;
+  /** It takes over the proxy queues that an earlier run has left. */
+  constructor(migration: Migration, warn: (line: string) => void) {
+    this.#migration = migration;
     this.#warn = warn;
+    for (const queue of migration.survey.own.values()) {
+      const subscriber = ProxyQueue.subscriberOf(queue);
+      if (subscriber !== undefined && migration.selection.allows(subscriber))
+        this.#proxies.set(keyOf(subscriber), new ProxyQueue(migration, subscriber));
+    }
   }
 
   /** Waits a moment for a change in Polymq, and brings the proxy queues up to date. */
   async update(): Promise<void> {
     const { version, ...answer } = await this.#poll(this.#version);
-    const subscribers = answer.subscribers.filter((one) => this.#endpoints.serves(one));
-    const wanted = new Map(subscribers.map((one) => [resourceKey(one.vhost, one.name), one]));
-    for (const [key, { queue, breaks, move }] of this.#proxies) {
-      const link = this.#endpoints.linkTo(move.target.vhost);
-      if (wanted.has(key) && breaks === link.breaks) continue;
-      if (breaks === link.breaks) await link.use((channel) => channel.deleteQueue(queue));
-      this.#proxies.delete(key);
-      move.discard();
+    const existing = new Map(answer.subscribers.map((one) => [keyOf(one), one]));
+    const wanted = new Map([...existing].filter(([, one]) => this.#serves(one)));
+    for (const [key, proxy] of this.#proxies) {
+      // Only a deletion that the command has seen takes messages with it. An earlier run may have served another Polymq.
+      const before = this.#existing.get(key);
+      if (before !== undefined && before.isTemporary !== existing.get(key)?.isTemporary) {
+        await proxy.delete(false);
+        this.#proxies.delete(key);
+      } else if (!wanted.has(key)) await proxy.bind([]);
     }
+    this.#existing = existing;
     for (const [key, subscriber] of wanted)
       await this.#mirror(key, subscriber).catch((caught: unknown) =>
         this.#warn(
@@ -65,28 +56,52 @@ export class ProxyQueues {
         ),
       );
     this.#version = version;
-    this.#subscribers = subscribers;
+    this.#subscribers = [...wanted.values()];
   }
 
-  /** Runs until the signal fires, and then forwards what the proxy queues still hold. It resolves with what durable queues have missed, and does not reject. */
-  async follow(signal: AbortSignal): Promise<readonly string[]> {
+  /** Runs until the signal fires. It does not reject. */
+  async follow(signal: AbortSignal): Promise<void> {
     await Promise.all([this.#keepUpdating(signal), this.#keepMoving(signal), this.#keepChecking(signal)]);
     await this.#poll(undefined).catch(() => undefined);
     await this.#check(this.#withoutProxy());
-    for (const proxy of this.#proxies.values()) await this.#bind(proxy, []).catch(() => undefined);
-    while ((await takeTurns(this.#moves)) > 0);
-    const missed: string[] = [];
-    for (const { subscriber, move } of this.#proxies.values()) {
-      if (move.ready <= 0) continue;
-      const line = `${move.ready} copies for ${subscriber.label} were not forwarded: ${move.failure ?? move.refusal ?? ''}`;
-      if (subscriber.isTemporary) this.#warn(line);
-      else missed.push(line);
+  }
+
+  /** Unbinds the proxy queues, forwards what they hold, and deletes the empty ones. It resolves with what is left, and does not reject. */
+  async finish(signal: AbortSignal): Promise<readonly string[]> {
+    const left: string[] = [];
+    const unbound: ProxyQueue[] = [];
+    const report = ({ name, subscriber: { label, isTemporary }, move }: ProxyQueue, reason: string): void => {
+      const copies = `${move.ready > 0 ? move.ready : 'The'} copies for ${label}`;
+      if (isTemporary) this.#warn(`${copies} were not forwarded: ${reason}`);
+      else left.push(`${copies} wait in RabbitMQ's queue '${name}': ${reason}`);
+    };
+    for (const proxy of this.#proxies.values())
+      await proxy.bind([]).then(
+        () => unbound.push(proxy),
+        (caught: unknown) => report(proxy, reasonOf(caught)),
+      );
+    const moves = unbound.map(({ move }) => move);
+    for (const move of moves) move.wake();
+    while ((await takeTurns(moves)) > 0 && !signal.aborted);
+    for (const proxy of unbound) {
+      const { ready, failure, refusal } = proxy.move;
+      if (ready > 0) report(proxy, failure ?? refusal ?? 'the command has stopped before it could move them');
+      else await proxy.delete(true).catch((caught: unknown) => report(proxy, reasonOf(caught)));
     }
-    return missed;
+    return left;
   }
 
   #poll(mirrored: number | undefined): Promise<Answers['subscribers']> {
-    return this.#endpoints.call('subscribers', { mirrored, vhosts: [...this.#endpoints.vhosts] });
+    return this.#migration.call('subscribers', { mirrored, vhosts: [...this.#migration.vhosts] });
+  }
+
+  /** A shovel that RabbitMQ has too gets RabbitMQ's messages there. A queue that stays behind is none of the command's business. */
+  #serves({ shovel, ...queue }: Subscriber): boolean {
+    const { selection, survey } = this.#migration;
+    if (shovel !== undefined && survey.shovels.has(keyOf(shovel))) return false;
+    const namesake = survey.present.get(keyOf(queue));
+    if (namesake === undefined || whyStaying(namesake) !== undefined) return selection.allows(queue);
+    return selection.hasQueue(queue);
   }
 
   get #moves(): readonly QueueMove[] {
@@ -123,8 +138,8 @@ export class ProxyQueues {
   /** The subscribers with those of their bindings that no proxy queue has. */
   #withoutProxy(): readonly Subscriber[] {
     return this.#subscribers.flatMap((subscriber) => {
-      const proxy = this.#proxies.get(resourceKey(subscriber.vhost, subscriber.name));
-      const bindings = subscriber.bindings.filter((one) => proxy?.bindings.has(proxyBindingId(one)) !== true);
+      const proxy = this.#proxies.get(keyOf(subscriber));
+      const bindings = subscriber.bindings.filter((one) => proxy?.has(one) !== true);
       return bindings.length === 0 ? [] : { ...subscriber, bindings };
     });
   }
@@ -132,7 +147,7 @@ export class ProxyQueues {
   /** Resolves with whether RabbitMQ has answered. */
   async #check(subscribers: readonly Subscriber[]): Promise<boolean> {
     try {
-      for (const line of await this.#endpoints.missingBindings(subscribers)) this.#warn(line);
+      for (const line of await describeMissingBindings(this.#migration.api, subscribers)) this.#warn(line);
       return true;
     } catch (caught) {
       this.#warn(reasonOf(caught));
@@ -141,78 +156,32 @@ export class ProxyQueues {
   }
 
   async #mirror(key: string, subscriber: Subscriber): Promise<void> {
+    const { moves, survey } = this.#migration;
     const { label, isTemporary } = subscriber;
-    const isNeeded = this.#endpoints.needsProxy(subscriber);
+    const namesake = survey.present.get(key);
+    // Without a proxy queue, it would get nothing from RabbitMQ.
+    const isNeeded = namesake === undefined || (!moves.has(key) && whyStaying(namesake) !== undefined);
     const wanted = subscriber.bindings.filter(({ suitsTwin }) => isNeeded && suitsTwin);
     if (!this.#proxies.has(key) && (wanted.length === 0 || (await this.#isAboutToMove(subscriber)))) return;
-    const proxy = this.#proxies.get(key) ?? (await this.#declare(key, subscriber));
-    const wasBound = proxy.bindings.size > 0;
-    await this.#bind(proxy, wanted);
+    const proxy = this.#proxies.get(key) ?? new ProxyQueue(this.#migration, subscriber);
+    this.#proxies.set(key, proxy);
+    const wasBound = proxy.isBound;
+    const warning = await proxy.protect();
+    if (warning !== undefined) this.#warn(warning);
+    await proxy.bind(wanted);
     if (wasBound && !isNeeded)
       this.#warn(`RabbitMQ now has ${label} too. The messages of the last seconds may arrive twice.`);
-    if (isNeeded && this.#endpoints.isInRabbitMq(subscriber))
+    if (isNeeded && namesake !== undefined)
       this.#warn(`Both brokers have the temporary ${label}, so the consumers on each get every message.`);
-    if (!wasBound && proxy.bindings.size > 0 && !isTemporary)
-      this.#warn(
-        `Forwarding to ${label}. Only Polymq has it, so it misses what RabbitMQ gets while this command is not following.`,
-      );
+    if (!wasBound && proxy.isBound && !isTemporary)
+      this.#warn(`Forwarding to ${label}, which only Polymq has, through RabbitMQ's queue '${proxy.name}'.`);
   }
 
   /** RabbitMQ may have got a queue of this name since the last survey. */
   async #isAboutToMove({ vhost, name, isTemporary }: Subscriber): Promise<boolean> {
     if (isTemporary) return false;
     return (
-      (await this.#endpoints.linkTo(vhost).useIfFound((channel) => channel.checkQueue(name))) !== undefined
+      (await this.#migration.linkTo(vhost).useIfFound((channel) => channel.checkQueue(name))) !== undefined
     );
   }
-
-  async #bind(
-    { subscriber, queue, bindings, retryAt }: Proxy,
-    list: readonly SubscriberBinding[],
-  ): Promise<void> {
-    const link = this.#endpoints.linkTo(subscriber.vhost);
-    const wanted = new Map(list.map((one) => [proxyBindingId(one), one]));
-    const now = this.#endpoints.clock.now();
-    for (const [id, one] of wanted) {
-      if (bindings.has(id) || now < (retryAt.get(id) ?? 0)) continue;
-      const bound = await link.useIfFound((channel) =>
-        channel.bindQueue(queue, one.exchange, one.key, one.arguments),
-      );
-      if (bound === undefined) retryAt.set(id, now + MIGRATION_LIMITS.patienceMs);
-      else bindings.set(id, one);
-    }
-    for (const [id, one] of bindings) {
-      if (wanted.has(id)) continue;
-      await link.useIfFound((channel) => channel.unbindQueue(queue, one.exchange, one.key, one.arguments));
-      bindings.delete(id);
-    }
-  }
-
-  async #declare(key: string, subscriber: Subscriber): Promise<Proxy> {
-    const link = this.#endpoints.linkTo(subscriber.vhost);
-    const queue = OWN_PREFIX + this.#ids.uuid();
-    await link.use((channel) =>
-      channel.assertQueue(queue, {
-        exclusive: true,
-        durable: false,
-        arguments: { 'x-queue-type': 'classic' },
-      }),
-    );
-    const move = new QueueMove(this.#endpoints, subscriber, { queue, isAutoDelete: false });
-    const proxy: Proxy = {
-      subscriber,
-      queue,
-      breaks: link.breaks,
-      move,
-      bindings: new Map(),
-      retryAt: new Map(),
-    };
-    this.#proxies.set(key, proxy);
-    return proxy;
-  }
-}
-
-/** Bindings to different exchanges become the same binding of a proxy queue. */
-function proxyBindingId(binding: SubscriberBinding): string {
-  return JSON.stringify([binding.exchange, binding.key, binding.arguments]);
 }

@@ -3,7 +3,8 @@ import type { Channel, Message, Replies } from 'amqplib';
 import { MIGRATION_LIMITS } from '../limits.js';
 import type { QueueName, Requests, TakenMessage } from '../steps.js';
 import { consumeBatch, encodeMessage, getBatch, inRequests, nextBatchSize } from './batches.js';
-import { encodeCaught, isDiscarded, type CatchQueue } from './catch-queue.js';
+import { encodeCaught, isDiscarded } from './caught-messages.js';
+import type { DeliveryGuard } from './delivery-guard.js';
 import { Move, type Endpoints } from './move.js';
 import type { ConsumerWatch } from './consumer-watch.js';
 
@@ -21,7 +22,7 @@ interface From {
   readonly queue: string;
   readonly isAutoDelete: boolean;
   /** Set for a quorum queue. */
-  readonly catchQueue?: CatchQueue | undefined;
+  readonly guard?: DeliveryGuard | undefined;
   readonly consumers?: ConsumerWatch;
 }
 
@@ -50,7 +51,7 @@ export class QueueMove extends Move {
     if (this.#held !== undefined && !this.link.isOpen(this.#held.channel))
       await this.#storeOrphans(this.#held);
     const counts = await this.#count();
-    const caught = (await this.#from.catchQueue?.count()) ?? 0;
+    const caught = (await this.#from.guard?.countCaught()) ?? 0;
     this.ready = (counts?.messageCount ?? 0) + caught + (this.#held?.messages.size ?? 0);
     this.backlog ??= this.ready;
     if (this.#held === undefined && !(await this.#mayTake(counts?.consumerCount ?? 0))) return undefined;
@@ -61,6 +62,8 @@ export class QueueMove extends Move {
     this.#review(position);
     this.#held ??= await this.#takeCaught(caught, room);
     if (this.ready <= 0) return undefined;
+    const danger = this.#held === undefined ? await this.#from.guard?.whyUnsafe() : undefined;
+    if (danger !== undefined) return danger;
     this.#held ??= await this.#take(room);
     return this.#held && this.#store(this.#held, position);
   }
@@ -71,9 +74,9 @@ export class QueueMove extends Move {
       void this.#held.channel.close().catch(() => undefined);
   }
 
-  /** The catch queue stays while messages are held, because they go back when the command ends. */
+  /** The safeguard stays while messages are held, because they go back when the command ends. */
   async cleanUp(): Promise<void> {
-    if (this.#held === undefined) await this.#from.catchQueue?.remove();
+    if (this.#held === undefined) await this.#from.guard?.remove();
   }
 
   async #count(): Promise<Replies.AssertQueue | undefined> {
@@ -95,13 +98,13 @@ export class QueueMove extends Move {
   }
 
   #expectOwnConsumer(): void {
-    if (this.#from.catchQueue !== undefined)
+    if (this.#from.guard !== undefined)
       this.#ownConsumerUntil = this.endpoints.clock.now() + MIGRATION_LIMITS.statisticsMs;
   }
 
   async #mayTake(consumerCount: number): Promise<boolean> {
     if (this.consumers?.whyWaiting() === undefined) return consumerCount === 0;
-    await this.#from.catchQueue?.uninstall();
+    await this.#from.guard?.uninstall();
     if (consumerCount > 0) this.rest();
     return false;
   }
@@ -127,16 +130,11 @@ export class QueueMove extends Move {
   }
 
   async #take(room: number): Promise<Held | undefined> {
-    const { queue, isAutoDelete, catchQueue } = this.#from;
-    await catchQueue?.install();
+    const { queue, isAutoDelete, guard } = this.#from;
     // A consumer may have come while Polymq was asked for room.
     const { messageCount = 0, consumerCount = 0 } = (await this.#count()) ?? {};
     if (messageCount === 0 || consumerCount > 0) return undefined;
-    const most = Math.min(
-      room,
-      messageCount,
-      catchQueue === undefined ? this.batchSize : this.#quorumBatchSize(),
-    );
+    const most = Math.min(room, messageCount, guard === undefined ? this.batchSize : this.#quorumBatchSize());
     const channel = await this.link.borrow();
     const taken = await (isAutoDelete ? getBatch : consumeBatch)(channel, {
       queue,
@@ -159,7 +157,7 @@ export class QueueMove extends Move {
 
   /** The catch queue has `count` messages, which were at the head of the queue. */
   async #takeCaught(count: number, room: number): Promise<Held | undefined> {
-    const queue = this.#from.catchQueue?.name;
+    const queue = this.#from.guard?.name;
     for (let left = count; queue !== undefined && left > 0;) {
       const most = Math.min(left, room, MIGRATION_LIMITS.quorumBatch);
       const channel = await this.link.borrow();

@@ -4,7 +4,7 @@ import type { Migration } from './migration.js';
 import { describeRisk } from './plan/findings.js';
 import type { Plan } from './plan/planner.js';
 import { whyStaying } from './survey.js';
-import type { SourceQueue } from './source-api.js';
+import type { SourceQueue } from './source-fields.js';
 import { StreamCopy } from './stream-copy.js';
 
 const COUNTED = [

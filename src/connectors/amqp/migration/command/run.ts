@@ -32,8 +32,14 @@ export async function migrate(run: MigrationRun): Promise<readonly string[]> {
 
 async function moveMessages(run: MigrationRun, migration: Migration): Promise<readonly string[]> {
   const drain = new Drain(run, migration);
-  const missed = migration.isFollowing ? await followUntilInterrupted(run, migration, drain) : [];
-  const left = [...(await drain.finish(run.interruption())), ...(await migration.cleanUp())];
+  const proxies = new ProxyQueues(migration, (line) => drain.warn(line));
+  if (migration.isFollowing) await followUntilInterrupted(run, migration, drain, proxies);
+  const signal = run.interruption();
+  const left = [
+    ...(await proxies.finish(signal)),
+    ...(await drain.finish(signal)),
+    ...(await migration.cleanUp()),
+  ];
   const { losses, risks } = await reportOutcome(run, migration);
   const { total } = await migration.call('repeats', {
     source: migration.source,
@@ -42,10 +48,14 @@ async function moveMessages(run: MigrationRun, migration: Migration): Promise<re
   });
   run.print('');
   run.print(`Messages that may have been repeated: ${total}`);
-  const lost = [...missed, ...losses];
   if (left.length + risks.length > 0)
-    return [...lost, ...risks, ...left, 'The migration is not complete. Run the command again to continue.'];
-  if (lost.length > 0) return lost;
+    return [
+      ...losses,
+      ...risks,
+      ...left,
+      'The migration is not complete. Run the command again to continue.',
+    ];
+  if (losses.length > 0) return losses;
   run.print('Every backlog is drained and stored in Polymq.');
   return [];
 }
@@ -54,13 +64,12 @@ async function followUntilInterrupted(
   run: MigrationRun,
   migration: Migration,
   drain: Drain,
-): Promise<readonly string[]> {
+  proxies: ProxyQueues,
+): Promise<void> {
   const signal = run.interruption();
-  const proxies = new ProxyQueues(migration, (line) => drain.warn(line));
   await proxies.update();
   run.print('Following RabbitMQ. Move the consumers, then the publishers, and then press Ctrl-C.');
-  const [missed] = await Promise.all([proxies.follow(signal), drain.follow(signal)]);
+  await Promise.all([proxies.follow(signal), drain.follow(signal)]);
   migration.isFollowing = false;
   run.print('Checking that RabbitMQ is empty.');
-  return missed;
 }

@@ -11,91 +11,23 @@ import { parseUri, type RemoteBroker } from '../../shovels/uri.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 import { keyOf, type QueueName } from '../steps.js';
 import { SHOVEL_COMPONENT } from '../../model/shovels.js';
+import { EXPORTED_SECTIONS, FIELDS, readQueue, type Read, type SourceQueue } from './source-fields.js';
 
-const NAMED = { vhost: v.string(), name: v.string() };
-const text = v.fallback(v.string(), '');
-/** RabbitMQ has no count for a stream, or for a queue that is down. */
-const count = v.fallback(v.optional(v.number()), undefined);
+export type SourcePolicy = Read<'policy'>;
+export type QueueStatistics = Read<'statistics'>;
+export type SourceExchange = Read<'exchange'>;
+export type SourceNode = Read<'node'>;
+export type SourceConnection = Read<'connection'>;
+export type Overview = Read<'overview'>;
 
-const table = v.fallback(v.record(v.string(), v.unknown()), {});
-
-/** Absent if RabbitMQ does not say, and null or empty for none. */
-const policyName = v.fallback(v.nullish(v.string()), undefined);
-const flag = v.nullish(v.boolean(), false);
-
-const overview = v.object({
-  rabbitmq_version: v.string(),
-  cluster_name: text,
-  listeners: v.optional(v.array(v.object({ protocol: v.string(), port: v.number() })), []),
-});
-const queue = v.object({
-  ...NAMED,
-  type: v.optional(v.string(), 'classic'),
-  exclusive: flag,
-  auto_delete: flag,
-  arguments: table,
-  messages: count,
-  messages_unacknowledged: count,
-  consumers: count,
-  delivery_limit: count,
-  policy: policyName,
-  operator_policy: policyName,
-});
-const statistics = v.object({
-  ...NAMED,
-  policy: policyName,
-  operator_policy: policyName,
-  message_stats: v.fallback(
-    v.optional(v.object({ get: count, get_no_ack: count, get_empty: count })),
-    undefined,
-  ),
-});
-const exchange = v.object({
-  ...NAMED,
-  type: text,
-  durable: flag,
-  auto_delete: flag,
-  internal: flag,
-  arguments: table,
-  policy: policyName,
-});
-const node = v.object({ name: text, enabled_plugins: v.optional(v.array(v.string())) });
-const attempts = v.object({ protocol: text, auth_attempts_succeeded: v.number() });
-const session = v.object({
-  incoming_links: v.array(v.object({ target_address: text })),
-  outgoing_links: v.array(v.object({ queue_name: text })),
-});
-const policy = v.object({
-  name: text,
-  pattern: text,
-  'apply-to': text,
-  priority: v.number(),
-  definition: table,
-});
-const binding = v.object({
-  vhost: text,
-  source: text,
-  destination: text,
-  destination_type: text,
-  routing_key: text,
-  arguments: table,
-});
-const connection = v.object({
-  user: text,
-  vhost: text,
-  name: text,
-  protocol: text,
-  auth_mechanism: text,
-  client_properties: v.fallback(v.object({ connection_name: text }), { connection_name: '' }),
-});
-
-export type SourceQueue = v.InferOutput<typeof queue>;
-export type SourcePolicy = v.InferOutput<typeof policy>;
-export type QueueStatistics = v.InferOutput<typeof statistics>;
-export type SourceExchange = v.InferOutput<typeof exchange>;
-export type SourceNode = v.InferOutput<typeof node>;
-export type SourceConnection = v.InferOutput<typeof connection>;
-export type Overview = v.InferOutput<typeof overview>;
+/** What is in force for a queue. */
+export interface QueueSettings {
+  readonly arguments: Table;
+  /** Undefined if none applies. */
+  readonly policy: string | undefined;
+  /** The keys of its policy, merged with those of its operator policy. */
+  readonly definition: Table;
+}
 
 /** Calls RabbitMQ's management API. No error quotes what the user gave, because a password can be anywhere in a malformed URL. */
 export class SourceApi {
@@ -129,54 +61,78 @@ export class SourceApi {
   }
 
   overview(): Promise<Overview> {
-    return this.#get('overview', overview);
+    return this.#get('overview', FIELDS.overview);
+  }
+
+  /** The protocols that have a listener. Without its statistics, RabbitMQ names them only in a failed health check. */
+  async protocols({ listeners }: Overview): Promise<readonly string[] | undefined> {
+    if (listeners !== undefined) return listeners.map(({ protocol }) => protocol);
+    const answer = this.#get('health/checks/protocol-listener/none', FIELDS.protocols, 503);
+    return (await answer.catch(() => undefined))?.protocols;
   }
 
   definitions(): Promise<Table> {
-    return this.#get('definitions', v.custom<Table>(isObject));
+    const isComplete = (file: unknown): boolean =>
+      isObject(file) && EXPORTED_SECTIONS.every((section) => Array.isArray(file[section]));
+    return this.#get('definitions', v.custom<Table>(isComplete));
   }
 
   /** Unlike the cluster's name, this never changes. */
   async clusterId(): Promise<string | undefined> {
-    const all = await this.#get('global-parameters', v.array(v.object({ name: text, value: text })));
-    return all.find(({ name }) => name === 'internal_cluster_id')?.value;
+    const all = await this.#get('global-parameters', v.array(FIELDS.globalParameter));
+    const id = all.find(({ name }) => name === 'internal_cluster_id')?.value;
+    return typeof id === 'string' ? id : undefined;
   }
 
-  /** With these parameters, RabbitMQ asks its classic queues instead of its statistics, which can be seconds old. */
-  queues(): Promise<readonly SourceQueue[]> {
-    return this.#get('queues?disable_stats=true&enable_queue_totals=true', v.array(queue));
+  /**
+   * With these parameters, RabbitMQ asks its classic queues instead of its statistics, which can be seconds old. It leaves out a queue
+   * that does not answer.
+   */
+  async queues(): Promise<readonly SourceQueue[]> {
+    const all = await this.#get('queues?disable_stats=true&enable_queue_totals=true', v.array(FIELDS.queue));
+    return all.map(readQueue);
+  }
+
+  /** Undefined if RabbitMQ does not say. Before 4.2, only its statistics do, which can be seconds old. */
+  async settingsOf(name: QueueName): Promise<QueueSettings | undefined> {
+    for (const query of ['?disable_stats=true', '']) {
+      const { effective_policy_definition: definition, ...queue } = await this.#get(
+        pathOf(name) + query,
+        FIELDS.settings,
+      );
+      if (definition !== undefined) return { ...queue, policy: queue.policy || undefined, definition };
+    }
+    return undefined;
   }
 
   /** By `keyOf`. They can be seconds old. */
   async queueStatistics(): Promise<ReadonlyMap<string, QueueStatistics>> {
-    const columns = Object.keys(statistics.entries).join();
-    const all = await this.#get(`queues?columns=${columns}`, v.array(statistics));
+    const columns = Object.keys(FIELDS.statistics.entries).join();
+    const all = await this.#get(`queues?columns=${columns}`, v.array(FIELDS.statistics));
     return new Map(all.map((one) => [keyOf(one), one]));
   }
 
   async vhosts(): Promise<readonly string[]> {
-    return (await this.#get('vhosts?disable_stats=true', v.array(v.object({ name: text })))).map(
-      ({ name }) => name,
-    );
+    return (await this.#get('vhosts?disable_stats=true', v.array(FIELDS.named))).map(({ name }) => name);
   }
 
   exchanges(): Promise<readonly SourceExchange[]> {
-    return this.#get('exchanges?disable_stats=true', v.array(exchange));
+    return this.#get('exchanges?disable_stats=true', v.array(FIELDS.exchange));
   }
 
   async shovels(): Promise<readonly (QueueName & { readonly value: Table })[]> {
-    const all = await this.#get('parameters', v.array(v.object({ ...NAMED, component: text, value: table })));
+    const all = await this.#get('parameters', v.array(FIELDS.parameter));
     return all.filter(({ component }) => component === SHOVEL_COMPONENT);
   }
 
   nodes(): Promise<readonly SourceNode[]> {
-    return this.#get('nodes', v.array(node));
+    return this.#get('nodes', v.array(FIELDS.node));
   }
 
   /** How many clients have logged in over a protocol since the nodes started. Undefined if a node does not say. */
   async logins(nodes: readonly SourceNode[], protocol: string): Promise<number | undefined> {
     const ofNodes = nodes.map(({ name }) =>
-      this.#get(`auth/attempts/${encodeURIComponent(name)}`, v.array(attempts)),
+      this.#get(`auth/attempts/${encodeURIComponent(name)}`, v.array(FIELDS.attempts)),
     );
     const all = await Promise.all(ofNodes).catch(() => undefined);
     return all
@@ -185,21 +141,22 @@ export class SourceApi {
   }
 
   /** The addresses of an AMQP 1.0 connection's links. Undefined for another protocol, and before RabbitMQ 4.1. */
-  async linkAddresses(name: string): Promise<readonly string[] | undefined> {
+  async linkAddresses(name: string): Promise<readonly (string | undefined)[] | undefined> {
     const path = `connections/${encodeURIComponent(name)}/sessions`;
-    const sessions = await this.#get(path, v.array(session)).catch(() => undefined);
+    const sessions = await this.#get(path, v.array(FIELDS.session)).catch(() => undefined);
     return sessions?.flatMap(({ incoming_links, outgoing_links }) => [
       ...incoming_links.map(({ target_address }) => target_address),
       ...outgoing_links.map(({ queue_name }) => `/queues/${encodeURIComponent(queue_name)}`),
     ]);
   }
 
-  bindings(): Promise<readonly v.InferOutput<typeof binding>[]> {
-    return this.#get('bindings', v.array(binding));
+  /** Without a queue, all of them. */
+  bindings(queue?: QueueName): Promise<readonly Read<'binding'>[]> {
+    return this.#get(queue ? `${pathOf(queue)}/bindings` : 'bindings', v.array(FIELDS.binding));
   }
 
   policies(vhost: string): Promise<readonly SourcePolicy[]> {
-    return this.#get(`policies/${encodeURIComponent(vhost)}`, v.array(policy));
+    return this.#get(`policies/${encodeURIComponent(vhost)}`, v.array(FIELDS.policy));
   }
 
   /** Without a value, it deletes the policy. */
@@ -221,23 +178,18 @@ export class SourceApi {
     }
   }
 
-  /** The number of messages that wait in delayed exchanges. */
-  async delayedMessages(hasVhost: (vhost: string) => boolean): Promise<number> {
-    const all = await this.#get(
-      'exchanges?columns=vhost,messages_delayed',
-      v.array(v.object({ vhost: text, messages_delayed: count })),
-    );
-    return all
-      .filter(({ vhost }) => hasVhost(vhost))
-      .reduce((sum, one) => sum + (one.messages_delayed ?? 0), 0);
+  async delayedExchanges(): Promise<readonly Read<'delayed'>[]> {
+    const columns = Object.keys(FIELDS.delayed.entries).join();
+    const all = await this.#get(`exchanges?columns=${columns}`, v.array(FIELDS.delayed));
+    return all.filter(({ type }) => type === 'x-delayed-message');
   }
 
   /** A connection's details come from the statistics, so a new one has only its name, user and virtual host. */
   async connections(): Promise<readonly SourceConnection[]> {
     const known = new Map(
-      (await this.#get('connections', v.array(connection))).map((one) => [one.name, one]),
+      (await this.#get('connections', v.array(FIELDS.connection))).map((one) => [one.name, one]),
     );
-    return (await this.#get('connections?disable_stats=true', v.array(connection))).map(
+    return (await this.#get('connections?disable_stats=true', v.array(FIELDS.connection))).map(
       (one) => known.get(one.name) ?? one,
     );
   }
@@ -245,12 +197,14 @@ export class SourceApi {
   /** A password that was given for HTTPS is not sent unencrypted. */
   #defaultUri(listeners: Overview['listeners']): string {
     const { protocol, hostname } = this.#url;
+    if (listeners === undefined)
+      throw invalidArgument(
+        'RabbitMQ reports its AMQP port only to an administrator, and only while its statistics are on. Give the address with --amqp.',
+      );
     const plain = protocol === 'http:' ? listeners.find((one) => one.protocol === 'amqp') : undefined;
     const listener = plain ?? listeners.find((one) => one.protocol === 'amqp/ssl');
     if (listener === undefined)
-      throw invalidArgument(
-        'RabbitMQ reports no suitable AMQP port. Check that the user is an administrator, or give the address with --amqp.',
-      );
+      throw invalidArgument('RabbitMQ reports no suitable AMQP port. Give the address with --amqp.');
     return `${plain ? 'amqp' : 'amqps'}://${hostname}:${listener.port}`;
   }
 
@@ -267,7 +221,7 @@ export class SourceApi {
     });
   }
 
-  async #get<S extends v.GenericSchema>(path: string, schema: S): Promise<v.InferOutput<S>> {
+  async #get<S extends v.GenericSchema>(path: string, schema: S, status = 200): Promise<v.InferOutput<S>> {
     const { user } = this.#login;
     const url = `${this.shown}/api/${path}`;
     try {
@@ -282,7 +236,7 @@ export class SourceApi {
         throw new Error(`the password of '${user}' is wrong, or that user is no administrator`);
       const json = tryParseJson(body);
       const read = v.safeParse(schema, isObject(json) ? keepingNumbers(json, body) : json);
-      if (answer.ok && read.success) return read.output;
+      if (answer.status === status && read.success) return read.output;
       throw new Error(`the answer (HTTP ${answer.status}) is not that of RabbitMQ's management API`);
     } catch (caught) {
       throw new BrokerError(
@@ -291,6 +245,10 @@ export class SourceApi {
       );
     }
   }
+}
+
+function pathOf({ vhost, name }: QueueName): string {
+  return `queues/${encodeURIComponent(vhost)}/${encodeURIComponent(name)}`;
 }
 
 function readAmqpUri(uri: string): RemoteBroker {

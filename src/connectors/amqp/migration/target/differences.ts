@@ -15,10 +15,6 @@ import { isObject } from '../../../../base/json.js';
 const EXAMPLES_MAX = 5;
 const WITH_EFFECT = [...EFFECTIVE['queue argument'], ...DELAYED_RETRY_KEYS.map((key) => `x-${key}`)];
 
-/** The operator has to check each of these queues, so all are named. */
-const OWN_DEAD_LETTERS =
-  "A kill of the command dead-letters a message that is on its last delivery. RabbitMQ drops it if the queue's own dead-letter exchange routes it nowhere";
-
 const OF_EXCHANGES = new Map([
   ['x-consistent-hash', 'Consistent hashing picks other queues, so a key can change its queue once'],
   [
@@ -66,7 +62,7 @@ export async function differencesOf(before: Api, after: Api, file: Table): Promi
   return [
     ...ofBroker(before, after, file).filter((one) => one !== false),
     ...Array.from(found, ([sentence, labels]) => {
-      const shown = sentence === OWN_DEAD_LETTERS ? labels : labels.slice(0, EXAMPLES_MAX);
+      const shown = labels.slice(0, EXAMPLES_MAX);
       const more = labels.length > shown.length ? ` and ${labels.length - shown.length} more` : '';
       return `${sentence}: ${shown.join(', ')}${more}`;
     }),
@@ -77,9 +73,7 @@ function ofQueue({ type, durable, effective }: Queue): readonly (string | false)
   const isTrimmed = effective.has('x-max-age') || effective.has('x-max-length-bytes');
   return [
     type === 'quorum' &&
-      !effective.has('x-dead-letter-exchange') &&
-      'So that a kill loses nothing, RabbitMQ gets a dead-letter queue and a policy polymq-migrate-catch-* until the command ends',
-    type === 'quorum' && effective.has('x-dead-letter-exchange') && OWN_DEAD_LETTERS,
+      'So that a kill loses nothing, RabbitMQ may get a policy and a queue named polymq-migrate-catch-* until the command ends',
     type === 'stream' &&
       'A stream gets new offsets and times, and has no stream protocol. Stored offsets do not move',
     type === 'stream' && isTrimmed && 'Retention is exact, where RabbitMQ keeps whole segments',

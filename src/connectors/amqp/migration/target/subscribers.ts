@@ -108,7 +108,8 @@ export class Subscribers {
         vhost: bridgeQueue.vhost,
         name: bridgeQueue.queue.name,
         label: 'MQTT subscribers',
-        isTemporary: true,
+        // Sessions outlive their connections.
+        isTemporary: false,
         bindings,
       },
     ];
@@ -174,7 +175,7 @@ function suitsProxy(vhost: Vhost, queue: Queue, binding: Binding): boolean {
   if (exchange === undefined || queue.type === 'stream') return false;
   const type = routingTypeOf(exchange);
   if (isTemporary(queue)) return type !== 'x-consistent-hash' || binding.destination.kind === 'queue';
-  // The proxy queue would take messages away from durable queues, and a kill would lose them.
+  // The proxy queue would take messages away from RabbitMQ's own queues.
   if (type === 'x-consistent-hash' || exchange.alternate !== undefined) return false;
   // No binding in RabbitMQ matches every key of a direct exchange.
   return type !== 'direct' || !binding.arguments.has(EVERY_MESSAGE);

@@ -87,7 +87,7 @@ describe.skipIf(!rabbitMq4Installed)('the plan of polymq migrate rabbitmq', { ti
   });
 
   it('holds back the queues of AMQP 1.0 clients, and every queue if those are gone', async () => {
-    const { old, migrate } = await setUpVhost(rabbit, 'subjects');
+    const { old, migrateStrictly } = await setUpVhost(rabbit, 'subjects');
     for (const queue of ['orders', 'other']) await old.assertQueue(queue);
     await old.bindQueue('orders', 'amq.topic', '#');
     const login = { username: 'mover', password: PASSWORD, hostname: 'vhost:subjects', reconnect: false };
@@ -98,7 +98,7 @@ describe.skipIf(!rabbitMq4Installed)('the plan of polymq migrate rabbitmq', { ti
     sender.send({ durable: true, body: 'text', subject: 'OrderPlaced' });
     await once(sender, 'accepted');
     await fill(old, 'other', ['x']);
-    const move = (...flags: string[]) => migrate('--apply', '--accept', 'mqtt', ...flags);
+    const move = (...flags: string[]) => migrateStrictly('--apply', '--accept', 'mqtt', ...flags);
     expect(await move().exitsWith(1)).toMatch(/orders +0 +1 +0\n.*other +1 +0 +1\n[^]*--accept amqp-1\.0/);
     connection.close();
     await once(connection, 'connection_close');

@@ -1,3 +1,5 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import type { ConfirmChannel, Message } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
@@ -6,7 +8,8 @@ import {
   startRabbitMq,
   type RabbitMq,
 } from '../../../../interop/amqp/rabbitmq.js';
-import { bodiesOf, fill, manage, numbers, QUORUM, setUpVhost, takeAll, until } from './parties.js';
+import { codeOf } from '../../../../manual/blocks.js';
+import { bodiesOf, fill, manage, numbers, PASSWORD, QUORUM, setUpVhost, takeAll, until } from './parties.js';
 
 /** Resolves with the list to which it adds each message. */
 async function consume(channel: ConfirmChannel, queue: string, acknowledges = true): Promise<Message[]> {
@@ -17,6 +20,17 @@ async function consume(channel: ConfirmChannel, queue: string, acknowledges = tr
   };
   await channel.consume(queue, receive, { consumerTag: queue });
   return all;
+}
+
+/** Runs the manual's commands that wait before a publisher starts on Polymq. */
+async function pauseAsInManual(rabbit: RabbitMq, vhost: string, queue: string): Promise<void> {
+  const script = codeOf('docs/migrate/rabbitmq.md', 'sleep 6')
+    .join('')
+    .replace('ops:', 'mover:')
+    .replace('old:15672/api/queues/%2F', `127.0.0.1:${rabbit.managementPort}/api/queues/${vhost}`)
+    .replace('orders', queue);
+  const env = { PATH: process.env['PATH'], RABBITMQ_PASSWORD: PASSWORD };
+  await promisify(execFile)('sh', ['-ec', script], { env, timeout: 150_000 });
 }
 
 describe.skipIf(!rabbitMq4Installed)('polymq migrate rabbitmq --follow', { timeout: 300_000 }, () => {
@@ -95,10 +109,15 @@ describe.skipIf(!rabbitMq4Installed)('polymq migrate rabbitmq --follow', { timeo
       async () => !JSON.stringify(await manage(rabbit, 'GET', 'policies')).includes('polymq-migrate'),
     );
     for (const queue of queues) await old.cancel(queue);
-    await send(300, 301);
+
+    // The publisher moves while RabbitMQ has its backlog.
+    await send(300, 600);
+    await Promise.all(queues.map((one) => pauseAsInManual(rabbit, 'workers', one)));
+    for (const queue of queues) await fill(here, queue, ['600']);
     command.child.kill('SIGINT');
     await command.exitsWith(0);
-    for (const list of moved) expect(bodiesOf(list)).toEqual([...numbers(200).slice(100), '300']);
+    for (const list of moved)
+      expect(bodiesOf(list)).toEqual([...numbers(200).slice(100), ...numbers(601).slice(300)]);
     expect(await takeAll(here, 'retry')).toHaveLength(1);
   });
 

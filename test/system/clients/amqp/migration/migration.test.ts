@@ -25,6 +25,7 @@ import {
   startCommand,
   takeAll,
   until,
+  WITHOUT_AMQP10,
 } from './parties.js';
 
 const VHOST = 'eu/shop 1.ü';
@@ -60,12 +61,21 @@ describe.skipIf(!rabbitMq4Installed)(
         ca: readFileSync(etc('ca.pem')),
       });
     const migrate = (...flags: string[]) =>
-      startCommand(['migrate', 'rabbitmq', `http://mover@127.0.0.1:${rabbit.managementPort}`, ...flags], {
-        RABBITMQ_PASSWORD: PASSWORD,
-        POLYMQ_API: `https://127.0.0.1:${apiPort}`,
-        POLYMQ_CA: etc('ca.pem'),
-        POLYMQ_TOKEN: /POLYMQ_TOKEN=(\S+)/.exec(readFileSync(etc('admin.env'), 'utf8'))![1]!,
-      });
+      startCommand(
+        [
+          'migrate',
+          'rabbitmq',
+          `http://mover@127.0.0.1:${rabbit.managementPort}`,
+          ...WITHOUT_AMQP10,
+          ...flags,
+        ],
+        {
+          RABBITMQ_PASSWORD: PASSWORD,
+          POLYMQ_API: `https://127.0.0.1:${apiPort}`,
+          POLYMQ_CA: etc('ca.pem'),
+          POLYMQ_TOKEN: /POLYMQ_TOKEN=(\S+)/.exec(readFileSync(etc('admin.env'), 'utf8'))![1]!,
+        },
+      );
 
     async function restartPolymq(): Promise<void> {
       if (polymq === undefined) await startCommand(['secure', etc('')]).exitsWith(0);

@@ -89,54 +89,43 @@ describe.skipIf(!rabbitMq4Installed)('polymq migrate rabbitmq, with obstacles', 
       expect(await takeAll(here, queue)).toHaveLength(count);
   });
 
-  it('keeps a message that is on its last allowed delivery when the command is killed', async () => {
+  it('keeps the messages of quorum queues and their order when the command is killed', async () => {
     const { old, here, migrate, polymq } = await setUp('last');
-    const policy = { pattern: '^jobs', priority: 7, definition: { 'max-length': 1000 } };
-    await manage(rabbit, 'PUT', 'policies/last/own', policy);
+    const own = { pattern: '^jobs', priority: 7, definition: { 'max-length': 1000 } };
+    // Quorum queues ignore the second one, but it would empty a catch queue.
+    const policies = {
+      own,
+      lazy: { pattern: '.*', priority: 9, definition: { 'queue-mode': 'lazy', 'message-ttl': 0 } },
+      once: { pattern: '^unrouted', definition: { 'delivery-limit': 0 } },
+    };
+    for (const [name, policy] of Object.entries(policies))
+      await manage(rabbit, 'PUT', `policies/last/${name}`, policy);
     const queue = 'jobs(1)+';
     await old.assertQueue(queue, { arguments: { ...QUORUM, 'x-delivery-limit': 1 } });
     await old.bindQueue(queue, 'amq.topic', '#');
     const properties = { expiration: '3600000', headers: { a: 1 } };
     for (const body of numbers(4)) old.publish('amq.topic', `job.${body}`, Buffer.from(body), properties);
     old.reject(await until(() => old.get(queue)));
-    await killBeforeStore(1, urlOf(polymq, 'api'), migrate);
+    await old.assertQueue('unrouted', { deadLetterExchange: 'amq.fanout', arguments: QUORUM });
+    await fill(old, 'unrouted', numbers(400));
+    const kill = (name: string, batch: number) =>
+      killBeforeStore(batch, urlOf(polymq, 'api'), (...flags) => migrate('--queue', name, ...flags));
+    await kill(queue, 1);
     old.reject(await until(() => old.get(queue)), false);
-    // RabbitMQ shows the policy only with the queue's first statistics.
-    const shown = await until(async () => {
-      const answer = await manage(rabbit, 'GET', `queues/last/${encodeURIComponent(queue)}`);
-      return (answer as { effective_policy_definition?: object }).effective_policy_definition;
-    });
-    expect(shown).toEqual(policy.definition);
+    expect(
+      await manage(rabbit, 'GET', `queues/last/${encodeURIComponent(queue)}?disable_stats=true`),
+    ).toMatchObject({ effective_policy_definition: own.definition });
+    for (const batch of [8, 1]) await kill('unrouted', batch);
     await migrate('--apply').exitsWith(0);
 
     const messages = await takeAll(here, queue);
     expect(bodiesOf(messages)).toEqual(['0', '2', '3']);
     expect(messages[0]).toMatchObject({ fields: { exchange: 'amq.topic', routingKey: 'job.0' }, properties });
     expect(messages[0]?.properties.headers).toEqual({ a: 1, 'x-delivery-count': 1 });
+    expect([...new Set(bodiesOf(await takeAll(here, 'unrouted')))]).toEqual(numbers(400));
     expect(JSON.stringify(await manage(rabbit, 'GET', 'definitions'))).not.toContain('polymq-migrate');
     const resources = await fetch(`${urlOf(polymq, 'api')}/api/v1/resources`);
     expect(await resources.text()).toMatch(/^(?!.*polymq-migrate).*jobs/);
-  });
-
-  it("keeps a quorum queue's order when the command is killed twice", async () => {
-    const { old, here, migrate, polymq } = await setUp('order');
-    await old.assertQueue('jobs', { arguments: QUORUM });
-    await fill(old, 'jobs', numbers(400));
-    for (const request of [8, 1]) await killBeforeStore(request, urlOf(polymq, 'api'), migrate);
-    await migrate('--apply').exitsWith(0);
-    expect([...new Set(bodiesOf(await takeAll(here, 'jobs')))]).toEqual(numbers(400));
-  });
-
-  it('lets no policy drop the messages that Polymq has already', async () => {
-    const { old, here, migrate } = await setUp('limits');
-    for (const side of [old, here]) await side.assertQueue('bills');
-    await fill(here, 'bills', numbers(10));
-    await manage(rabbit, 'PUT', 'policies/limits/m', { pattern: '', definition: { 'max-length': 3 } });
-    expect(await migrate('--apply').exitsWith(1)).toMatch(/Already in Polymq.*\n.*'bills'[^]*policy 'm'/);
-    const stronger = { pattern: '', priority: 1, definition: { 'queue-version': 2 } };
-    await manage(rabbit, 'PUT', 'policies/limits/z', stronger);
-    expect(await migrate('--apply').exitsWith(0)).toContain("'mover' (administrator)");
-    expect(bodiesOf(await takeAll(here, 'bills'))).toEqual(numbers(10));
   });
 
   it('forwards once to durable queues and routes that only Polymq has, or warns by name', async () => {
@@ -168,7 +157,7 @@ describe.skipIf(!rabbitMq4Installed)('polymq migrate rabbitmq, with obstacles', 
     await until(async () => (await here.checkQueue('copy')).messageCount >= 30);
     command.child.kill('SIGINT');
     const output = await command.exitsWith(1);
-    expect(output).toContain("29 copies for queue 'full'");
+    expect(output).toContain("29 copies for queue 'full' in vhost 'new' wait in RabbitMQ");
     expect(new Set(output.match(/(?<=Not forwarded to \w+ ')\w+/g))).toEqual(
       new Set(['moved', 'log', 'fresh', 'direct']),
     );
@@ -176,26 +165,13 @@ describe.skipIf(!rabbitMq4Installed)('polymq migrate rabbitmq, with obstacles', 
       expect(bodiesOf(await takeAll(here, queue))).toEqual(numbers(30));
   });
 
-  it('forwards to MQTT subscribers from their SUBACK on', async () => {
-    const { old, migrate, polymq } = await setUp('devices');
+  it('forwards to new subscribers from their binding or SUBACK on, and dead letters into a drained queue', async () => {
+    const { old, here, migrate, polymq } = await setUp('follow');
     const device = await connectAsync(`mqtt://127.0.0.1:${polymq.address('mqtt').port}`);
     onTestFinished(() => device.endAsync(true));
     const topics: string[] = [];
     device.on('message', (topic) => topics.push(topic));
     await device.subscribeAsync('early/#', { qos: 1 });
-    const command = migrate('--apply', '--follow');
-    await command.prints('Following');
-    await device.subscribeAsync('$share/group/late/+', { qos: 1 });
-    for (const key of ['late.a', 'other', 'early.a.b'])
-      old.publish('amq.topic', key, Buffer.from('x'), { persistent: true });
-    await old.waitForConfirms();
-    command.child.kill('SIGINT');
-    await command.exitsWith(0);
-    await expect.poll(() => topics.toSorted(), { timeout: 20_000 }).toEqual(['early/a/b', 'late/a']);
-  });
-
-  it('forwards to a new subscriber, and what is dead-lettered into a drained queue', async () => {
-    const { old, here, migrate } = await setUp('follow');
     await old.assertQueue('work');
     await old.assertQueue('retry', { messageTtl: 0, deadLetterExchange: 'amq.direct' });
     await old.bindQueue('work', 'amq.direct', 'retry');
@@ -213,11 +189,16 @@ describe.skipIf(!rabbitMq4Installed)('polymq migrate rabbitmq, with obstacles', 
     await fill(old, 'retry', numbers(50));
     await until(async () => (await here.checkQueue('subscriber')).messageCount === 50);
     await old.assertExchange('late', 'topic');
+    await device.subscribeAsync('$share/group/late/+', { qos: 1 });
+    for (const key of ['late.a', 'other', 'early.a.b'])
+      old.publish('amq.topic', key, Buffer.from('x'), { persistent: true });
+    await old.waitForConfirms();
     command.child.kill('SIGINT');
     expect(await command.exitsWith(0)).toContain("shovel 'far'");
     await here.checkExchange('late');
     for (const queue of ['work', 'subscriber'])
       expect(bodiesOf(await takeAll(here, queue))).toEqual(numbers(50));
     expect((await takeAll(here, 'large'))[0]?.content.length).toBe(16_000_000);
+    await expect.poll(() => topics.toSorted(), { timeout: 20_000 }).toEqual(['early/a/b', 'late/a']);
   });
 });

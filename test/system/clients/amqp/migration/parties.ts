@@ -11,6 +11,8 @@ import { startServer, urlOf } from '../../../../support/broker/server.js';
 export const PASSWORD = 'm0ver:p@ss/word';
 export const EVERYTHING = { configure: '.*', write: '.*', read: '.*' };
 export const QUORUM = { 'x-queue-type': 'quorum' };
+/** Otherwise the plan waits for RabbitMQ's statistics to show that a backlog is new. */
+export const WITHOUT_AMQP10 = ['--accept', 'amqp-1.0'];
 
 export const until = <T>(read: () => T | Promise<T>) =>
   vi.waitUntil(read, { timeout: 150_000, interval: 20 });
@@ -130,13 +132,15 @@ export async function setUpVhost(rabbit: RabbitMq, vhost: string, amqp: object =
   const openOld = () => openChannel(`amqp://${login}:${rabbit.port}`, vhost);
   const openHere = () => openChannel(`amqp://${login}:${polymq.address('amqp').port}`, vhost);
   const source = `http://${login}:${rabbit.managementPort}`;
+  const migrateStrictly = (...flags: string[]) =>
+    startCommand(['migrate', 'rabbitmq', source, '--api', urlOf(polymq, 'api'), ...flags]);
   return {
     polymq,
     openOld,
     openHere,
     old: await openOld(),
     here: await openHere(),
-    migrate: (...flags: string[]) =>
-      startCommand(['migrate', 'rabbitmq', source, '--api', urlOf(polymq, 'api'), ...flags]),
+    migrateStrictly,
+    migrate: (...flags: string[]) => migrateStrictly(...WITHOUT_AMQP10, ...flags),
   };
 }

@@ -7,8 +7,8 @@ import { SHOVEL_COMPONENT } from '../../../model/shovels.js';
 import { resourceKey } from '../../../topology/records.js';
 import { MIGRATION_LIMITS } from '../../limits.js';
 import { labelOf, type MigratedUser } from '../../steps.js';
-import { CATCH_PREFIX } from '../catch-queue.js';
-import type { SourceQueue } from '../source-api.js';
+import { isOwnPolicy } from '../own-queues.js';
+import type { SourceQueue } from '../source-fields.js';
 import { nameOf } from './source-estate.js';
 import { judgeShovel, type Choice } from './shovels.js';
 
@@ -74,7 +74,7 @@ export function selectDefinitions(
     )
     .sort(strongestFirst);
   definitions.policies = definitions.policies
-    .filter((one) => !readText(one, 'name').startsWith(CATCH_PREFIX))
+    .filter((one) => !isOwnPolicy(readText(one, 'name')))
     .sort(strongestFirst);
   definitions.global_parameters = definitions.global_parameters.filter(
     ({ name }) => name !== 'internal_cluster_id',

@@ -20,6 +20,16 @@ export interface Risk {
 
 export type RiskyFinding = Required<Finding>;
 
+/** The risk of forwarding without RabbitMQ's statistics. */
+export const POLLING_RISK = 'polling';
+
+export const UNSURE_DEAD_LETTERS =
+  'no policy can raise its delivery limit, and its dead-letter exchange may not keep them. Bind a queue there that gets every dead letter';
+
+export function lastDeliveryRisk(queue: QueueName): Risk {
+  return { name: riskName('last-delivery', queue), queues: [queue], endsWithBacklog: true };
+}
+
 export function riskName(kind: string, { vhost, name }: QueueName): string {
   return `${kind}:${vhost === '/' ? '' : `${vhost}/`}${name}`;
 }

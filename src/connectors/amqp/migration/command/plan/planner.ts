@@ -1,3 +1,4 @@
+import type { Clock } from '../../../../../base/clock.js';
 import { stringifyExactJson } from '../../../../../base/exact-json.js';
 import { BrokerError } from '../../../../../core/errors.js';
 import { entriesOf, readText } from '../../../management/definitions/entries.js';
@@ -8,10 +9,12 @@ import {
   type Answers,
   type BrokerFacts,
   type CallStep,
+  type QueueName,
   type Refusal,
 } from '../../steps.js';
 import type { Selection } from '../selection.js';
-import type { Overview, SourceApi, SourceQueue } from '../source-api.js';
+import type { Overview, SourceApi } from '../source-api.js';
+import type { SourceQueue } from '../source-fields.js';
 import { Comparison } from './comparison.js';
 import {
   describeRevoked,
@@ -22,9 +25,17 @@ import {
   without,
   type Definitions,
 } from './definitions.js';
-import { acceptOption, riskName, unaccepted, type Finding, type RiskyFinding } from './findings.js';
+import {
+  acceptOption,
+  lastDeliveryRisk,
+  UNSURE_DEAD_LETTERS,
+  riskName,
+  unaccepted,
+  type Finding,
+  type RiskyFinding,
+} from './findings.js';
 import { Routing } from './routing.js';
-import { nameOf, readBinding, readEstate, type SourceEstate } from './source-estate.js';
+import { defaultDeliveryLimit, nameOf, readBinding, readEstate, type SourceEstate } from './source-estate.js';
 import { Usage } from './usage.js';
 import type { EstateBinding, Resource } from '../../estate.js';
 import { judgeShovel, type Choice } from './shovels.js';
@@ -42,6 +53,10 @@ export interface Plan extends Omit<Answers['plan'], 'conflicts' | 'comparison'> 
   readonly held: ReadonlyMap<string, string>;
   readonly definitions: Definitions;
   readonly routing: Routing;
+  /** RabbitMQ's, for a quorum queue that sets none. */
+  readonly deliveryLimit: number;
+  /** The queues that RabbitMQ's definitions have in the selected virtual hosts, without the auto-delete ones. */
+  readonly defined: readonly QueueName[];
 }
 
 export interface Brokers {
@@ -49,6 +64,7 @@ export interface Brokers {
   readonly overview: Overview;
   readonly selection: Selection;
   readonly call: CallStep;
+  readonly clock: Clock;
   /** The name of the command's connections, and the host and port that they go to. */
   readonly connection: string;
   readonly address: string;
@@ -61,6 +77,8 @@ export interface Queues {
   readonly copied: ReadonlyMap<string, SourceQueue>;
   /** Why a virtual host cannot be opened. */
   readonly unreachable: ReadonlyMap<string, string>;
+  /** Why the command has not got the lock of a virtual host. */
+  readonly unlocked: ReadonlyMap<string, string>;
 }
 
 type Compared = NonNullable<Answers['plan']['comparison']>;
@@ -74,13 +92,13 @@ export class Planner {
 
   constructor(brokers: Brokers) {
     this.#brokers = brokers;
-    this.#usage = new Usage(brokers.api);
+    this.#usage = new Usage(brokers.api, brokers.clock);
   }
 
   /** It changes nothing. */
-  async plan({ present, copied, unreachable }: Queues): Promise<Plan> {
+  async plan({ present, copied, unreachable, unlocked }: Queues): Promise<Plan> {
     const { api, overview, selection, call, connection, address } = this.#brokers;
-    const whole = await api.definitions();
+    const whole = { rabbit_version: overview.rabbitmq_version, ...(await api.definitions()) };
     const hasVhost = (vhost: string): boolean => selection.hasVhost(vhost) && !unreachable.has(vhost);
     const file = inVhosts(whole, hasVhost);
     const choice = { present, copied, hasVhost };
@@ -106,14 +124,17 @@ export class Planner {
     const findings = [
       ...obstacles,
       ...this.#compare(source, compared, { routing, copied, file }),
+      ...safeguardFindings(queues, source, routing, unlocked),
       ...shovelFindings(whole, choice, compared.facts),
       ...(await this.#usage.findings({
         overview,
         facts: compared.facts,
         file: whole,
         routing,
+        present,
         queues,
         hasVhost,
+        accepts: (risk) => selection.accepts(risk),
       })),
     ];
     const blocked = new Map([...unreachable, ...blockedVhosts(compared, selection)]);
@@ -129,6 +150,8 @@ export class Planner {
       held: heldQueues(copied, compared, blocked, risks),
       definitions: importable(allowed, compared),
       routing,
+      deliveryLimit: defaultDeliveryLimit(whole),
+      defined: file.queues.filter((one) => one['auto_delete'] !== true).map(nameOf),
     };
   }
 
@@ -172,6 +195,32 @@ export class Planner {
         })),
     ];
   }
+}
+
+/** The safeguards that cannot be put in force. */
+function safeguardFindings(
+  queues: readonly Resource[],
+  { strictlyLimited }: SourceEstate,
+  routing: Routing,
+  unlocked: Queues['unlocked'],
+): readonly Finding[] {
+  const deadLettering = queues.filter((one) => 'x-dead-letter-exchange' in one.settings);
+  return [
+    ...deadLettering
+      .filter((one) => strictlyLimited.has(one) && !routing.keepsDeadLetters(one))
+      .map((one) => ({
+        text: `A kill of the command could lose the messages of ${labelOf(one)} that are on their last delivery, because ${UNSURE_DEAD_LETTERS}`,
+        risk: lastDeliveryRisk(one),
+      })),
+    ...Array.from(unlocked, ([vhost, refusal]): Finding => ({
+      text: `The command cannot lock vhost '${vhost}' against a second one, which would reorder messages and remove its safeguards: ${refusal}`,
+      risk: {
+        name: `lock:${vhost}`,
+        queues: queues.filter((one) => one.vhost === vhost),
+        endsWithBacklog: true,
+      },
+    })),
+  ];
 }
 
 /** A shovel that stays in RabbitMQ is of no concern once Polymq has one of its name. */

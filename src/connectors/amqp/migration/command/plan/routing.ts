@@ -53,6 +53,39 @@ export class Routing {
     return [...found].slice(1);
   }
 
+  /** Whether every dead letter of a queue reaches another one. RabbitMQ drops one that comes back to a queue without a rejection. */
+  keepsDeadLetters(queue: QueueName): boolean {
+    const start = this.queue(queue);
+    const { 'x-dead-letter-exchange': name, 'x-dead-letter-routing-key': key } = start?.settings ?? {};
+    if (start === undefined || typeof name !== 'string') return false;
+    return this.#certainTargets({ vhost: queue.vhost, name }, typeof key === 'string' ? key : undefined).some(
+      (one) => one !== start && !this.deadLetterTargets(one).includes(start),
+    );
+  }
+
+  hasExchangeOfType(type: string): boolean {
+    return [...this.#exchanges.values()].some(({ settings }) => settings['type'] === type);
+  }
+
+  /** Unlike `#reach`, it may find too little. Without a `key`, they get a message with any key. */
+  #certainTargets({ vhost, name }: QueueName, key: string | undefined): readonly Resource[] {
+    const queues = name === '' && key !== undefined ? [key] : [];
+    // The set grows during the loop.
+    const exchanges = new Set([name]);
+    for (const source of exchanges) {
+      const type = this.#exchanges.get(resourceKey(vhost, source))?.settings['type'];
+      for (const [bound, bindings] of this.#bindings.get(resourceKey(vhost, source)) ?? []) {
+        const isMatch =
+          type === 'topic' ? bound === '#' || bound === key : type === 'direct' && bound === key;
+        if (type !== 'fanout' && !isMatch) continue;
+        for (const { kind, destination } of bindings)
+          if (kind === 'queue') queues.push(destination);
+          else exchanges.add(destination);
+      }
+    }
+    return queues.flatMap((one) => this.#queues.get(resourceKey(vhost, one)) ?? []);
+  }
+
   #deadLetterReach({ vhost, settings }: Resource): Reach {
     const { 'x-dead-letter-exchange': name, 'x-dead-letter-routing-key': key } = settings;
     if (typeof name !== 'string') return { exchanges: new Set(), queues: [] };

@@ -3,7 +3,7 @@ import { unescape } from 'node:querystring';
 import { isObject } from '../../../../../base/json.js';
 import type { Table } from '../../../../../input/schemas/read.js';
 import { keyOf, labelOf, type QueueName } from '../../steps.js';
-import type { SourceQueue } from '../source-api.js';
+import type { SourceQueue } from '../source-fields.js';
 import { riskName, type Finding } from './findings.js';
 import { nameOf } from './source-estate.js';
 

@@ -10,12 +10,15 @@ import { PolicySet, type ApplyTo, type PolicySide } from '../../../topology/poli
 import type { FieldTable } from '../../../wire/field-table.js';
 import { describeResource, type Estate, type EstateBinding, type Resource } from '../../estate.js';
 import { keyOf, type QueueName } from '../../steps.js';
-import { CATCH_PREFIX } from '../catch-queue.js';
-import type { QueueStatistics, SourceApi, SourceExchange, SourceQueue } from '../source-api.js';
+import { isOwnPolicy } from '../own-queues.js';
+import type { QueueStatistics, SourceApi, SourceExchange } from '../source-api.js';
+import type { SourceQueue } from '../source-fields.js';
 
 export interface SourceEstate extends Estate {
   /** The queues and exchanges whose policy federates them. */
   readonly federated: ReadonlySet<Resource>;
+  /** The quorum queues whose delivery limit an argument or an operator policy sets, so that no policy can raise it. */
+  readonly strictlyLimited: ReadonlySet<Resource>;
 }
 
 /** `file` has the definitions of the selected virtual hosts, and `present` their queues by `keyOf`. */
@@ -36,7 +39,13 @@ export async function readEstate(
       .map((one) => reader.exchange(one)),
     bindings: entriesOf(file, 'bindings').map(readBinding),
     federated: reader.federated,
+    strictlyLimited: reader.strictlyLimited,
   };
+}
+
+/** Of a quorum queue. -1 means none. */
+export function defaultDeliveryLimit(file: Table): number {
+  return isFromRabbitMq4(file) ? RABBITMQ_4_DEFAULTS.quorumDeliveryLimit : -1;
 }
 
 export function nameOf(entry: Table): QueueName {
@@ -60,13 +69,14 @@ function argumentsOf({ arguments: given }: Table): FieldTable {
 
 class Reader {
   readonly federated = new Set<Resource>();
+  readonly strictlyLimited = new Set<Resource>();
   readonly #statistics: ReadonlyMap<string, QueueStatistics>;
   readonly #policies = new Map<string, PolicySet>();
   readonly #deliveryLimit: number;
 
   constructor(file: Table, statistics: ReadonlyMap<string, QueueStatistics>) {
     this.#statistics = statistics;
-    this.#deliveryLimit = isFromRabbitMq4(file) ? RABBITMQ_4_DEFAULTS.quorumDeliveryLimit : -1;
+    this.#deliveryLimit = defaultDeliveryLimit(file);
     for (const entry of entriesOf(file, 'policies')) this.#add('user', nameOf(entry), entry);
     for (const { value, ...entry } of entriesOf(file, 'parameters'))
       if (entry['component'] === 'operator_policy' && isObject(value))
@@ -76,22 +86,27 @@ class Reader {
   queue(queue: SourceQueue, entry: Table): Resource {
     const { vhost, name, type, auto_delete } = queue;
     const set = this.#policiesOf(vhost);
-    // RabbitMQ's statistics lack a new queue, and a catch policy hides the queue's own.
+    // RabbitMQ's statistics lack a new queue, and the command's policy hides the queue's own.
     const matched = set.ofQueue(name, type as QueueType);
-    const reported = { ...this.#statistics.get(keyOf(queue)), ...queue };
-    const choose = (said: string | null | undefined, otherwise: string | undefined): string | undefined =>
-      said === undefined || said?.startsWith(CATCH_PREFIX) === true ? otherwise : said || undefined;
-    const user = choose(reported.policy, matched.user);
-    const operator = choose(reported.operator_policy, matched.operator);
-    const definition = mergedDefinition(
-      set.get('user', user ?? '')?.definition ?? {},
-      set.get('operator', operator ?? '')?.definition ?? {},
-    );
+    const statistics = this.#statistics.get(keyOf(queue));
+    const said = (field: 'policy' | 'operator_policy'): string | null | undefined =>
+      queue[field] === undefined ? statistics?.[field] : queue[field];
+    const isHidden = isOwnPolicy(said('policy') ?? '');
+    const user = isHidden || said('policy') === undefined ? matched.user : said('policy') || undefined;
+    const operator =
+      said('operator_policy') === undefined ? matched.operator : said('operator_policy') || undefined;
+    const ofOperator = set.get('operator', operator ?? '')?.definition ?? {};
+    const definition = mergedDefinition(set.get('user', user ?? '')?.definition ?? {}, ofOperator);
     const effective = new Map(effectiveArguments(argumentsOf(entry), definition));
+    const shownLimit = isHidden ? undefined : queue.delivery_limit;
     if (type === 'quorum' && !effective.has('x-delivery-limit'))
-      effective.set('x-delivery-limit', { tag: 'I', value: queue.delivery_limit ?? this.#deliveryLimit });
+      effective.set('x-delivery-limit', { tag: 'I', value: shownLimit ?? this.#deliveryLimit });
     const flags = { type, durable: entry['durable'], auto_delete };
-    return this.#noted(describeResource(queue, flags, effective, { user, operator }), definition);
+    const resource = describeResource(queue, flags, effective, { user, operator });
+    const strictLimits = [queue.arguments['x-delivery-limit'], ofOperator['delivery-limit']];
+    if (type === 'quorum' && strictLimits.some((limit) => Number(limit) >= 0))
+      this.strictlyLimited.add(resource);
+    return this.#noted(resource, definition);
   }
 
   exchange({ type, durable, auto_delete, internal, policy, ...exchange }: SourceExchange): Resource {
@@ -109,7 +124,7 @@ class Reader {
   }
 
   #add(side: PolicySide, { vhost, name }: QueueName, values: Table): void {
-    if (name.startsWith(CATCH_PREFIX)) return;
+    if (isOwnPolicy(name)) return;
     this.#policiesOf(vhost).put(side, {
       name,
       pattern: readText(values, 'pattern'),

@@ -1,14 +1,14 @@
 // Compares what RabbitMQ's clients use, besides the topology, with what Polymq offers.
-import { unescape } from 'node:querystring';
+import type { Clock } from '../../../../../base/clock.js';
 import type { Table } from '../../../../../input/schemas/read.js';
 import { entriesOf } from '../../../management/definitions/entries.js';
 import { announcedRules, RABBITMQ_VERSIONS } from '../../../rabbitmq-versions.js';
-import type { Resource } from '../../estate.js';
-import { keyOf, labelOf, type BrokerFacts, type QueueName } from '../../steps.js';
-import type { Overview, SourceApi, SourceConnection, SourceNode } from '../source-api.js';
-import { listExamples } from './comparison.js';
-import type { Finding } from './findings.js';
-import type { Routing } from './routing.js';
+import type { BrokerFacts } from '../../steps.js';
+import type { SourceApi, SourceConnection, SourceNode } from '../source-api.js';
+import { hasStatistics } from '../source-fields.js';
+import { Amqp10Usage } from './amqp10-usage.js';
+import { POLLING_RISK, type Finding } from './findings.js';
+import type { Situation } from './situation.js';
 
 /** By RabbitMQ's name for a listener: how its connections name the protocol, and what gives it to them in Polymq. */
 const PROTOCOLS: Readonly<Record<string, readonly [RegExp | undefined, string]>> = {
@@ -27,40 +27,26 @@ const PROTOCOLS: Readonly<Record<string, readonly [RegExp | undefined, string]>>
 const VISIBLE_PLUGINS =
   /^rabbitmq_(management|shovel|(\w+_)?federation|\w+_exchange$|(web_)?(stomp|mqtt)|web_dispatch|amqp1_0|stream|prometheus|peer_discovery|top$)/;
 
-const LOSSES =
-  'A message that was sent over AMQP 1.0 moves in its 0-9-1 form, which lacks its subject, its address, the types of its ids and the milliseconds of its time';
-
-export interface Situation {
-  readonly overview: Overview;
-  readonly facts: BrokerFacts;
-  /** The definitions of the whole broker. */
-  readonly file: Table;
-  readonly routing: Routing;
-  /** The queues that are copied. */
-  readonly queues: readonly Resource[];
-  hasVhost(vhost: string): boolean;
-}
-
 export class Usage {
   readonly #api: SourceApi;
-  /** The queues that AMQP 1.0 clients have been seen to use, by `keyOf`. Undefined until such a client has been seen. */
-  #usedByAmqp10: Set<string> | undefined;
+  readonly #amqp10: Amqp10Usage;
 
-  constructor(api: SourceApi) {
+  constructor(api: SourceApi, clock: Clock) {
     this.#api = api;
+    this.#amqp10 = new Amqp10Usage(api, clock);
   }
 
   async findings(situation: Situation): Promise<readonly Finding[]> {
     const all = await this.#api.connections();
     const nodes = await this.#api.nodes();
-    const connections = all.filter(({ vhost }) => situation.hasVhost(vhost));
-    const amqp10 = await this.#ofAmqp10(situation, all, nodes);
-    const listeners = situation.overview.listeners.map(({ protocol }) => plainProtocol(protocol));
-    const offered = new Set(
-      amqp10.some(({ risk }) => risk !== undefined) ? [...listeners, 'amqp10'] : listeners,
-    );
+    const connections = all.filter(({ vhost }) => vhost === undefined || situation.hasVhost(vhost));
+    const amqp10 = await this.#amqp10.findings(situation, all, nodes);
+    const listeners = (await this.#api.protocols(situation.overview))?.map(plainProtocol);
+    const offered = new Set([...(listeners ?? []), ...(this.#amqp10.hasClients ? ['amqp10'] : [])]);
     return [
       ...ofVersion(situation),
+      ...(hasStatistics(situation.overview) ? [] : WITHOUT_STATISTICS),
+      ...(listeners === undefined ? [UNKNOWN_PROTOCOLS] : []),
       ...ofProtocols(offered, situation.facts, connections),
       ...amqp10,
       ...(offered.has('mqtt') ? MQTT : []),
@@ -68,53 +54,20 @@ export class Usage {
       ...ofPlugins(nodes),
     ];
   }
-
-  /** RabbitMQ does not say over which protocol a message has come, so its clients decide. */
-  async #ofAmqp10(
-    situation: Situation,
-    connections: readonly SourceConnection[],
-    nodes: readonly SourceNode[],
-  ): Promise<readonly Finding[]> {
-    const logins = await this.#api.logins(nodes, 'amqp10');
-    for (const connection of connections)
-      if (connection.protocol === '' ? logins !== 0 : connection.protocol.startsWith('AMQP 1'))
-        await this.#noteLinks(connection, situation);
-    const used = this.#usedByAmqp10;
-    const queues = situation.queues.filter((one) =>
-      used === undefined ? (logins ?? 0) > 0 : used.has(keyOf(one)),
-    );
-    if (queues.length === 0)
-      return [
-        {
-          text: `${LOSSES}. RabbitMQ shows no such client for these queues, but an earlier one may have left messages`,
-        },
-      ];
-    const who =
-      used === undefined
-        ? 'Such clients have logged in to RabbitMQ and are gone, so any queue may have their messages'
-        : `Such clients use ${listExamples(queues.map((one) => labelOf(one)))}`;
-    const text = `${LOSSES}. ${who}. To keep all of it, move their publishers first, and their consumers when they have emptied the queues in RabbitMQ`;
-    return [{ text, risk: { name: 'amqp-1.0', queues, endsWithBacklog: true } }];
-  }
-
-  async #noteLinks(
-    { name, vhost, protocol }: SourceConnection,
-    { routing, queues }: Situation,
-  ): Promise<void> {
-    const addresses = await this.#api.linkAddresses(name);
-    if (addresses === undefined && protocol === '') return;
-    const used = (this.#usedByAmqp10 ??= new Set());
-    const reached = (address: string): readonly QueueName[] => {
-      const [, kind, encoded = ''] = /^\/(queues|exchanges)\/([^/]*)/.exec(address) ?? [];
-      const place = { vhost, name: unescape(encoded) };
-      if (kind === undefined) return queues.filter((one) => one.vhost === vhost);
-      return kind === 'queues' ? [place] : routing.behind(place);
-    };
-    // A client without a link, or whose links cannot be read, may use any queue.
-    for (const queue of (addresses?.length ? addresses : ['']).flatMap(reached))
-      for (const one of [queue, ...routing.deadLetterTargets(queue)]) used.add(keyOf(one));
-  }
 }
+
+/** `ConsumerWatch` holds the queues back, because the risk concerns only a command that follows. */
+const WITHOUT_STATISTICS: readonly Finding[] = [
+  {
+    text: "RabbitMQ's statistics are off, so the command cannot tell whether a client polls a queue with basic.get. Until you turn them on, --follow forwards no queue",
+    risk: { name: POLLING_RISK, queues: [], endsWithBacklog: true },
+  },
+];
+
+const UNKNOWN_PROTOCOLS: Finding = {
+  text: 'RabbitMQ does not say which protocols it serves. If MQTT is one, its retained messages and sessions do not move. Check with `rabbitmq-diagnostics listeners`',
+  risk: { name: 'mqtt', queues: [] },
+};
 
 const MQTT: readonly Finding[] = [
   {
@@ -158,24 +111,30 @@ function ofProtocols(
   return Object.entries(PROTOCOLS).flatMap(([name, [pattern, advice]]) => {
     if (!offered.has(name) || served.has(name)) return [];
     if (pattern === undefined) return { text: advice };
-    const count = connections.filter(({ protocol }) => pattern.test(protocol)).length;
-    return { text: `RabbitMQ serves ${name} (connections now: ${count}), and Polymq does not. ${advice}` };
+    const count = connections.filter(
+      ({ protocol }) => protocol !== undefined && pattern.test(protocol),
+    ).length;
+    const now = connections.every(({ protocol }) => protocol === undefined)
+      ? ''
+      : ` (connections now: ${count})`;
+    return { text: `RabbitMQ serves ${name}${now}, and Polymq does not. ${advice}` };
   });
 }
 
 function ofUsers(file: Table, connections: readonly SourceConnection[]): readonly Finding[] {
   const known = new Set(entriesOf(file, 'users').map(({ name }) => name));
-  const clients = connections.filter(({ protocol }) => protocol !== '' && !protocol.startsWith('Direct'));
-  const outside = clients.filter(
-    ({ user, auth_mechanism }) => !known.has(user) || auth_mechanism === 'EXTERNAL',
-  );
-  return Array.from(new Set(outside.map(({ user }) => user)), (user) => ({
+  const outside = connections.flatMap(({ name, user, protocol, auth_mechanism }) => {
+    // The connection of a plug-in has the name of an Erlang process.
+    if (user === undefined || name.startsWith('<') || protocol?.startsWith('Direct') === true) return [];
+    return !known.has(user) || auth_mechanism === 'EXTERNAL' ? user : [];
+  });
+  return Array.from(new Set(outside), (user) => ({
     text: `user '${user}' logs in to RabbitMQ with a certificate, a token or another back end. Give it a login in Polymq`,
   }));
 }
 
 function ofPlugins(nodes: readonly SourceNode[]): readonly Finding[] {
-  if (nodes.every(({ enabled_plugins }) => enabled_plugins === undefined))
+  if (nodes.some(({ enabled_plugins }) => enabled_plugins === undefined))
     return [{ text: 'RabbitMQ does not say which plug-ins it has. Check them with `rabbitmq-plugins list`' }];
   const enabled = new Set(nodes.flatMap(({ enabled_plugins = [] }) => enabled_plugins));
   return [...enabled]
