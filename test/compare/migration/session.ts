@@ -1,9 +1,8 @@
-import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, type Channel } from 'amqplib';
-import { programArguments } from '../../support/broker/process.js';
+import { connect, type Channel, type ConfirmChannel } from 'amqplib';
 import { AmqpSession } from '../amqp/session.js';
 import type { Server, Session, SessionOptions, View } from '../suite.js';
+import { runCommand, type CommandOptions, type CommandResult } from './command.js';
 import type { Step } from './steps.js';
 
 const POLL_MS = 50;
@@ -46,7 +45,8 @@ export class EstateSession implements Session<Step> {
       await manage(this.#server, 'PUT', path, JSON.parse(body) as object);
     } else if (step.do === 'own policy') await this.#setOwnPolicy(step);
     else if (step.do === 'shovels') await this.#awaitShovels(step.count);
-    else if (step.do === 'migrate') await this.#amqp.reconnect(() => this.#migrate());
+    else if (step.do === 'migrate') await this.#amqp.reconnect(() => this.#migrate(step));
+    else if (step.do === 'fill') await this.#fill(step.count);
     else if (step.do === 'inspect') await this.#inspect();
     else await this.#amqp.perform(step);
     if (step.do === 'migrate') await this.#awaitShovels(this.#shovels);
@@ -91,17 +91,29 @@ export class EstateSession implements Session<Step> {
   }
 
   /** Does what an operator would: it accepts the risks that the first run names. */
-  async #migrate(): Promise<Server> {
+  async #migrate({
+    kills = [],
+    withoutStatistics = false,
+  }: Extract<Step, { do: 'migrate' }>): Promise<Server> {
     if (this.#polymq === undefined) return this.#rabbit;
-    const first = await this.#runCommand([]);
+    const run = (flags: readonly string[], killAt?: CommandOptions['killAt']): Promise<CommandResult> =>
+      this.#runCommand({ flags, killAt, withoutStatistics });
+    for (const batch of kills) await run(['--queue', this.#named('@k')], batch);
+    if (withoutStatistics) {
+      const { output, errors } = await run(['--follow'], / forwarding|waiting: RabbitMQ's statistics/);
+      if (!output.includes('--accept polling') || output.includes(' forwarding'))
+        throw new Error(`The command has followed as if no client polled:\n${output}${errors}`);
+    }
+    const first = await run([]);
     const [plan = '', rest] = first.output.split('Copied the definitions.');
     if (rest === undefined) throw new Error(`The command has failed:\n${plan}${first.errors}`);
-    const accepted = [...new Set(Array.from(plan.matchAll(/\(--accept (\S+)\)$/gm), (match) => match[1]!))];
+    const named = Array.from((plan + first.errors).matchAll(/\(--accept (\S+)\)$/gm), (match) => match[1]!);
+    const accepted = [...new Set(named)].filter((name) => name !== 'polling');
     for (const [, queue] of plan.matchAll(/queue '(\S+)' in vhost \S+ it waits for --accept/g))
-      if (first.code === 0 || !new RegExp(` ${queue} +0 `).test(first.output))
+      // Some risks end with the backlog, so an empty queue need not fail the command.
+      if (!new RegExp(` ${queue} +0 ${first.code === 0 ? '+0 ' : ''}`).test(first.output))
         throw new Error(`${queue} has moved although nobody accepted its risk:\n${first.output}`);
-    const last =
-      accepted.length > 0 ? await this.#runCommand(accepted.flatMap((name) => ['--accept', name])) : first;
+    const last = accepted.length > 0 ? await run(accepted.flatMap((name) => ['--accept', name])) : first;
     const lines = [...plan.split('\n'), ...last.errors.split('\n')];
     plans.set(
       this.#name,
@@ -112,16 +124,24 @@ export class EstateSession implements Session<Step> {
     return (this.#server = this.#polymq);
   }
 
-  #runCommand(flags: readonly string[]): Promise<{ code: unknown; output: string; errors: string }> {
-    const source = urlOf(this.#rabbit, 'amqp-management').replace('//', '//guest:guest@');
-    const args = ['migrate', 'rabbitmq', source, '--api', urlOf(this.#polymq!, 'api'), '--apply'];
-    return new Promise((resolve) =>
-      execFile(
-        process.execPath,
-        [...programArguments(), ...args, '--vhost', this.#vhost, ...flags],
-        (error, output, errors) => resolve({ code: error?.code ?? 0, output, errors }),
-      ),
-    );
+  /** The scripts have no AMQP 1.0 client. */
+  #runCommand({ flags, ...options }: Omit<CommandOptions, 'source' | 'api'>): Promise<CommandResult> {
+    const amqp = urlOf(this.#rabbit, 'amqp').replace('http', 'amqp');
+    return runCommand({
+      ...options,
+      source: urlOf(this.#rabbit, 'amqp-management'),
+      api: urlOf(this.#polymq!, 'api'),
+      flags: ['--apply', '--amqp', amqp, '--vhost', this.#vhost, '--accept', 'amqp-1.0', ...flags],
+    });
+  }
+
+  async #fill(count: number): Promise<void> {
+    await this.#asUser('guest:guest', async (channel) => {
+      for (let at = 0; at < count; at++)
+        channel.sendToQueue(this.#named('@k'), Buffer.from(`k${at}`), { persistent: true });
+      await channel.waitForConfirms();
+      return [];
+    });
   }
 
   async #inspect(): Promise<void> {
@@ -130,6 +150,7 @@ export class EstateSession implements Session<Step> {
     const purge = (queue: string) =>
       this.#asUser(user, async (channel) => [JSON.stringify(await channel.purgeQueue(this.#named(queue)))]);
     this.#seen = {
+      'backlog @k': await this.#asUser('guest:guest', (channel) => takeOnce(channel, this.#named('@k'))),
       'stream @log': await this.#asUser('guest:guest', (channel) => readStream(channel, this.#named('@log'))),
       'exchange @xr': await this.#asUser('guest:guest', async (channel) => {
         await channel.checkExchange(this.#named('@xr'));
@@ -139,15 +160,22 @@ export class EstateSession implements Session<Step> {
     };
   }
 
-  async #asUser(login: string, job: (channel: Channel) => Promise<string[]>): Promise<string[]> {
+  async #asUser(login: string, job: (channel: ConfirmChannel) => Promise<string[]>): Promise<string[]> {
     const url = `${urlOf(this.#server, 'amqp').replace('http://', `amqp://${login}@`)}/${this.#vhost}`;
     const connection = await connect(url).catch(() => undefined);
     if (connection === undefined) return ['no login'];
-    const channel = (await connection.createChannel()).on('error', () => undefined);
+    const channel = (await connection.createConfirmChannel()).on('error', () => undefined);
     return job(channel)
       .catch((error: unknown) => [`closed with ${String((error as { code?: number }).code)}`])
       .finally(() => connection.close());
   }
+}
+
+/** A kill can repeat messages. */
+async function takeOnce(channel: Channel, queue: string): Promise<string[]> {
+  const bodies = new Set<string>();
+  for (let one; (one = await channel.get(queue, { noAck: true }));) bodies.add(String(one.content));
+  return [...bodies];
 }
 
 async function readStream(channel: Channel, queue: string): Promise<string[]> {

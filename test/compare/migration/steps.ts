@@ -11,8 +11,14 @@ export type Step =
   | { readonly do: 'own policy'; readonly pattern: string; readonly definition: Table }
   /** Waits until the shovels run. */
   | { readonly do: 'shovels'; readonly count: number }
-  | { readonly do: 'migrate' }
-  /** Shows the stream, what the user may read, and whether the plug-in's exchange exists. */
+  /** Publishes to `@k`, the quorum queue whose move is killed. */
+  | { readonly do: 'fill'; readonly count: number }
+  /**
+   * First moves `@k` alone, once for each of `kills`, and kills the command when it has taken the batch of that number. `withoutStatistics`
+   * turns RabbitMQ's off for the command, which must then forward nothing.
+   */
+  | { readonly do: 'migrate'; readonly kills?: readonly number[]; readonly withoutStatistics?: boolean }
+  /** Shows `@k`, the stream, what the user may read, and whether the plug-in's exchange exists. */
   | { readonly do: 'inspect' };
 
 const APPLY_TO = ['all', 'queues', 'classic_queues', 'quorum_queues'];
@@ -37,12 +43,14 @@ class Estate extends Draws {
       tag: queue.slice(1),
       noAck: true,
     }));
+    const kills = this.random.chance(0.6) ? this.some(2, () => 1 + this.random.below(4)) : [];
     return [
       ...this.#resources(),
+      ...(kills.length > 0 ? this.#fragileQueue() : []),
       ...this.#traffic(),
       ...script.slice(0, cut),
       ...disconnects,
-      { do: 'migrate' },
+      { do: 'migrate', kills, withoutStatistics: this.random.chance(0.3) },
       ...this.#traffic(),
       { do: 'inspect' },
       ...drains,
@@ -77,6 +85,45 @@ class Estate extends Draws {
     ];
   }
 
+  /** Its messages are on their last delivery, and any dead-letter exchange routes them nowhere. */
+  #fragileQueue(): Step[] {
+    const limitBy = this.pick(['argument', 'argument', 'policy', 'policy', 'operator']);
+    const deadLettersBy = this.pick(['nothing', 'nothing', 'argument', 'policy']);
+    const policy = (path: string, pattern: string, priority: number, definition: Table): Step =>
+      put(path, { pattern, priority, definition, 'apply-to': 'queues' });
+    const given = {
+      'x-queue-type': 'quorum',
+      ...(limitBy === 'argument' && { 'x-delivery-limit': 0 }),
+      ...(deadLettersBy === 'argument' && { 'x-dead-letter-exchange': 'amq.match' }),
+    };
+    const own = {
+      'max-length': 1000,
+      ...(limitBy === 'policy' && { 'delivery-limit': 0 }),
+      ...(deadLettersBy === 'policy' && { 'dead-letter-exchange': 'amq.match' }),
+    };
+    const ignored = {
+      ...this.pick<Table>([
+        { 'queue-mode': 'lazy' },
+        { 'max-age': '1h' },
+        { 'queue-master-locator': 'client-local' },
+      ]),
+      ...this.pick<Table>([{ 'max-length': 1 }, { 'dead-letter-exchange': 'amq.match' }]),
+    };
+    const dropping = this.pick<Table>([{ 'message-ttl': 0 }, { 'max-length': 0 }]);
+    return [
+      policy('policies/$/fragile', '-k$', 2, own),
+      ...this.#sometimes(0.6, [policy('policies/$/ignored', '-k$', 6, ignored)]),
+      ...(limitBy === 'operator'
+        ? [policy('operator-policies/$/once', '-k$', 0, { 'delivery-limit': 0 })]
+        : []),
+      // These reach the command's own queues.
+      ...this.#sometimes(0.4, [policy('policies/$/strangers', '^polymq-', 8, dropping)]),
+      ...this.#sometimes(0.1, [policy('operator-policies/$/strangers', '^polymq-', 0, dropping)]),
+      put('queues/$/@k', { durable: true, arguments: given }),
+      { do: 'fill', count: 40 },
+    ];
+  }
+
   #policies(): Step[] {
     const limit = (): Table => ({ 'max-length': 1 + this.random.below(12) });
     const policy = (path: string, pattern: string, priority: number, definition: Table): Step[] =>
@@ -85,6 +132,7 @@ class Estate extends Draws {
       ...policy('policies/$/wide', '-p\\d$', 1, limit()),
       ...policy('policies/$/federated', '-(p0|log)$', 5, { 'federation-upstream-set': 'all' }),
       ...policy('policies/$/mixed', '-p1$', 4, { 'federation-upstream-set': 'all', ...limit() }),
+      ...policy('policies/$/lazy', '-p\\d$', 2, { 'queue-mode': 'lazy', ...limit() }),
       ...policy('policies/$/deliveries', '-p\\d$', 3, { 'delivery-limit': 5, ...limit() }),
       ...this.#sometimes(0.2, [
         put('operator-policies/$/cap', { pattern: '-p1$', 'apply-to': 'queues', definition: limit() }),
