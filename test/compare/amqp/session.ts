@@ -115,7 +115,7 @@ export class AmqpSession implements Session<Step>, Recorder {
     if ((await isEmpty()) && clients.every(({ unsettled }) => unsettled.length === 0)) return [books.history];
     books.nextStep();
     books.isQuiet = true;
-    // The readers come first, so that no auto-delete queue ends, and no limit drops what the channels give back.
+    // The readers come first, so that no auto-delete queue ends, and no limit drops what the channels requeue.
     await read();
     await isEmpty();
     for (const { channel } of clients) await channel.close();
