@@ -12,6 +12,8 @@ import { excuse } from './known-faults.js';
 import { kindName } from './model/model.js';
 import { drainingClient } from './model/routes/drain.js';
 import type { Prediction } from './model/steps.js';
+import { retire } from './races/retirement.js';
+import { startTraffic } from './races/traffic.js';
 import { EXPIRE_MINUTES, MINUTE_MS, type Send, type Step, type StepName } from './script.js';
 import {
   awaitShovels,
@@ -95,6 +97,7 @@ const ACTIONS: {
   edit: editResource,
   delete: (world, { name, ifEmpty }) =>
     ifEmpty ? deleteIfEmpty(world, name) : deleteResource(world, world.model.deleted.get(name)!),
+  retire,
   purge: (world, { name }) => purgeResource(world, world.model.get(name)),
   send,
   receive,
@@ -144,19 +147,25 @@ const ACTIONS: {
     const via = drainingClient(world.model, from);
     await receive(world, { do: 'receive', from, via, outcomes: ['ack'] }, prediction);
   },
-  async restart(world, { declare }) {
+  async restart(world, { declare, traffic, first, isSlow }) {
     world.cutClients();
+    const checkTraffic = await startTraffic(world, traffic);
     world.connectProxies(false);
+    if (first !== undefined) await world.broker.stopOne(first, isSlow);
     await world.broker.stop('SIGTERM');
+    world.cutClients();
     await startAgain(world, declare && declaration(world, declare));
+    await checkTraffic();
   },
-  async kill(world, { after }, prediction) {
+  async kill(world, { after, traffic }, prediction) {
+    const checkTraffic = await startTraffic(world, traffic);
     await world.broker.syncSettlements();
     if (after) await send(world, after, prediction);
     world.connectProxies(false);
     await world.broker.killLeader();
     world.cutClients();
     await startAgain(world);
+    await checkTraffic();
   },
 };
 

@@ -1,10 +1,11 @@
 /* `npm run explore`. README.md in this folder describes it. */
 import { readFileSync } from 'node:fs';
-import { Command } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 import { parseBuild, parseNumber, randomSeed, saveScript } from '../support/harness/scripts.js';
 import { Explorer, formatFailure, type Failure } from './explorer.js';
-import { conversationSeeds } from './generate/compose.js';
+import { conversationSeeds, hasShape } from './generate/compose.js';
 import { SEEDS_PER_SETUP } from './generate/scripts.js';
+import { SHAPES } from './generate/shapes/index.js';
 import { KNOWN_FAULTS } from './known-faults.js';
 import { MINUTE_MS, type Script } from './script.js';
 
@@ -13,6 +14,7 @@ interface Flags {
   readonly minutes?: number;
   readonly cluster?: boolean;
   readonly build?: string;
+  readonly shape?: string;
   readonly replay?: string;
   readonly exceptions: boolean;
   readonly find?: string[];
@@ -31,6 +33,10 @@ const flags = command
   )
   .option('--cluster', 'use a cluster on NATS, without the test clock')
   .option('--build <folder>', 'test the build of another checkout', parseBuild)
+  .option('--shape <name>', 'skip the scripts whose shape does not begin with this', (name) => {
+    if (SHAPES.some((shape) => shape.name.startsWith(name))) return name;
+    throw new InvalidArgumentError('No shape begins with that.');
+  })
   .option('--replay <file>', 'run a saved script')
   .option('--no-exceptions', 'also look for all known faults')
   .addOption(
@@ -61,7 +67,7 @@ const counts = { passed: 0, failed: 0, steps: 0 };
 const end = performance.now() + minutes * MINUTE_MS;
 let nextSeed = flags.seed ?? randomSeed();
 // Conversations check the most for their time, so a timed run takes them out of turn.
-const early = explorers.length > 1 ? conversationSeeds(nextSeed) : [];
+const early = explorers.length > 1 && flags.shape === undefined ? conversationSeeds(nextSeed) : [];
 const waiting = [...early];
 
 /** Each explorer takes all the seeds that share a broker. */
@@ -71,7 +77,7 @@ function* scripts(explorer: Explorer): Generator<Script> {
     const first = nextSeed;
     const limit = (nextSeed += SEEDS_PER_SETUP - (first % SEEDS_PER_SETUP));
     for (let seed = first; seed < limit; seed++) {
-      if (early.includes(seed)) continue;
+      if (early.includes(seed) || (flags.shape !== undefined && !hasShape(seed, flags.shape))) continue;
       const script = explorer.generate(seed);
       yield script;
       while (waiting.length > 0) {

@@ -1,5 +1,6 @@
 /* The language of scripts. A script is plain data, so it can be printed, shrunk and replayed. */
 import type { Filter, Options } from './options.js';
+import type { Busy, Retirement } from './race-script.js';
 import type { RouteOptions, RouteSteps } from './route-script.js';
 
 export type Protocol = 'aws' | 'pubsub' | 'amqp' | 'servicebus' | 'kafka' | 'mqtt' | 'native';
@@ -127,6 +128,7 @@ export interface Steps extends RouteSteps<Resource, Send> {
   edit: Resource;
   /** With `ifEmpty`, an AMQP client deletes the queue, and must be refused if it has messages. */
   delete: { readonly name: string; readonly ifEmpty?: boolean | undefined };
+  retire: Retirement;
   purge: { readonly name: string };
   send: Send;
   /** Takes the first `count` ready messages, or all. `outcomeOf` chooses each one's outcome. */
@@ -169,9 +171,9 @@ export interface Steps extends RouteSteps<Resource, Send> {
   /** Changes the network between the broker and the ends of remote shovels. */
   network: { readonly event: 'target-down' | 'target-up' | 'source-cut' };
   /** Stops cleanly, and starts with a configuration file that declares this new or changed resource. */
-  restart: { readonly declare?: Resource | undefined };
+  restart: Busy & { readonly declare?: Resource | undefined };
   /** SIGKILL, as soon as the send is confirmed. */
-  kill: { readonly after?: Send | undefined };
+  kill: Pick<Busy, 'traffic'> & { readonly after?: Send | undefined };
 }
 
 export type StepName = keyof Steps;

@@ -6,6 +6,7 @@ import type { Script, Setup, Step } from '../script.js';
 import { Builder, type Counters } from './builder.js';
 import { finish, readAll } from './exercise.js';
 import { Plan } from './plan.js';
+import { drawBusy } from './shapes/races.js';
 import { SHAPES, type Shape } from './shapes/index.js';
 
 /** The last of each so many seeds has restarts. The others have one system each. */
@@ -15,8 +16,8 @@ const SYSTEMS_PER_RESTART = 11;
 const CLUSTER_SYSTEMS_PER_RESTART = 6;
 /** What these steps leave behind is lost more easily than a message. */
 const SUBTLE_STEPS = /^(?!create|send|advance|foresee|select)/;
-/** These need the clock to themselves, or are too large. */
-const UNSHARED_SHAPES = /^(states|everyEnd|conversations)/;
+/** These need the clock to themselves, have their own restart, or are too large. */
+const UNSHARED_SHAPES = /^(states|everyEnd|conversations|busyStop)/;
 
 export function hasRestarts(seed: number): boolean {
   return (seed + 1) % SEEDS_PER_ROUND === 0;
@@ -33,11 +34,16 @@ function shapesOf(seed: number, isCluster: boolean): Shape[] {
   );
 }
 
+/** Whether the script of this seed has one system, whose shape begins with this name. */
+export function hasShape(seed: number, name: string): boolean {
+  return !hasRestarts(seed) && shapesOf(seed, false)[0]!.name.startsWith(name);
+}
+
 /** The next seed of each group of conversations. */
 export function conversationSeeds(first: number): number[] {
   const seeds: number[] = [];
   for (let seed = first; seeds.length < SHAPES.length; seed++) if (!hasRestarts(seed)) seeds.push(seed);
-  return seeds.filter((seed) => shapesOf(seed, false)[0]!.name.startsWith('conversations'));
+  return seeds.filter((seed) => hasShape(seed, 'conversations'));
 }
 
 /** Cuts a system's steps in three, right after steps that leave state behind. */
@@ -57,15 +63,16 @@ function minutesIn(steps: readonly Step[]): number {
 
 /** A clean stop writes a checkpoint, and a kill leaves the journal to be replayed. Either takes over a system's next step if it can. */
 function interrupt(b: Builder, isKill: boolean, following: readonly Step[][]): void {
+  const busy = drawBusy(b, isKill);
   for (const steps of following) {
     const merged = steps[0] && mergedWith(b, steps[0], isKill);
-    if (merged === undefined || !b.add(merged)) continue;
+    if (merged === undefined || !b.add({ ...merged, ...busy })) continue;
     steps.shift();
     if (b.model.all().some((one) => b.model.copies(one).some(({ mayRepeat }) => mayRepeat))) readAll(b);
     return;
   }
-  if (isKill) b.add({ do: 'kill' });
-  else if (!b.attempt(() => redeclaration(b))) b.add({ do: 'restart' });
+  if (isKill) b.add({ do: 'kill', ...busy });
+  else if (!b.attempt(() => ({ ...redeclaration(b), ...busy }))) b.add({ do: 'restart', ...busy });
 }
 
 function mergedWith(b: Builder, step: Step, isKill: boolean): Step | undefined {

@@ -25,6 +25,12 @@ function* simplerSteps(step: Step): Generator<Step> {
   if (step.do === 'send') yield* simplerSends(step);
   if (step.do === 'create') yield* withoutOneField(step, ['do', 'name', 'from', 'to']);
   if (step.do === 'receive') for (const outcomes of shorter(step.outcomes)) yield { ...step, outcomes };
+  if (step.do === 'retire') {
+    for (const ways of shorter(step.ways)) yield { ...step, ways };
+    for (const afterMs of shorter(step.afterMs)) yield { ...step, afterMs };
+  }
+  if ((step.do === 'restart' || step.do === 'kill') && step.traffic)
+    for (const traffic of [undefined, ...shorter(step.traffic)]) yield { ...step, traffic };
   if (step.do === 'restart' && step.declare) yield { do: 'create', ...step.declare };
   if (step.do === 'kill' && step.after) {
     yield { do: 'send', ...step.after };
@@ -34,7 +40,9 @@ function* simplerSteps(step: Step): Generator<Step> {
 
 /** Without some of the systems that share a script. Resources that a step names together are of one system. */
 function* fewerSystems(steps: readonly Step[]): Generator<Step[]> {
-  const namesIn = (step: Step): string[] => JSON.stringify(step).match(/(?<=[a-z])_\d+/g) ?? [];
+  // The traffic of a restart belongs to no system.
+  const namesIn = (step: Step): string[] =>
+    JSON.stringify({ ...step, traffic: undefined }).match(/(?<=[a-z])_\d+/g) ?? [];
   let systems: string[][] = [];
   for (const names of steps.map(namesIn).filter(({ length }) => length > 0)) {
     const joined = systems.filter((system) => names.some((name) => system.includes(name)));

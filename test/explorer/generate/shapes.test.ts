@@ -142,7 +142,8 @@ it.each(WITNESSES)('%s %s', (shape, _what, witness) => {
 it('delivers messages to a client in every shape', () => {
   expect(
     SHAPES.map(({ name }) => name).filter(
-      (name) => !occurs(name, (got, step) => got.length > 0 || step.do === 'converse'),
+      (name) =>
+        !occurs(name, (got, step) => got.length > 0 || /converse|retire/.test(step.do) || 'traffic' in step),
     ),
   ).toEqual([]);
 });

@@ -5,6 +5,7 @@ import { ABILITIES } from './abilities.js';
 import { assume, exceeds, MIB, type Copy } from './copy.js';
 import { REFERENCES } from './kind.js';
 import { kindName, type Model } from './model.js';
+import { assumeBusy, assumeRetirement } from './races.js';
 import { advance, blocksGroup, comeToRest, receive } from './receiving.js';
 import { consume, redrive, seek, snapshot } from './replays.js';
 import { seenBy } from './views.js';
@@ -143,6 +144,10 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
     model.remove(model.get(name));
     return {};
   },
+  retire(model, step) {
+    assumeRetirement(model, step);
+    return {};
+  },
   purge(model, { name }) {
     const queue = model.get(name);
     assume(queue.type !== 'compact', 'it can be purged');
@@ -229,14 +234,16 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
   drain: (model, step) => ({
     received: drain(model, step).map((copy) => seenBy(drainingClient(model, step.from), copy)),
   }),
-  restart(model, { declare }) {
+  restart(model, { declare, ...busy }) {
+    assumeBusy(model, busy, false);
     if (declare === undefined) return {};
     if (model.has(declare.name)) assumeEditable(model, declare);
     assume(!declare.usesPolicy && !declare.hasSchema && !declare.isTransient, 'the file has all of it');
     put(model, declare);
     return {};
   },
-  kill(model, { after }) {
+  kill(model, { after, ...busy }) {
+    assumeBusy(model, busy, true);
     // The client looks its target up in the model, which has already taken this step.
     const isGone = after !== undefined && model.has(after.to) && model.get(after.to).isTransient === true;
     assume(!isGone, 'the target of the last send outlives the kill');

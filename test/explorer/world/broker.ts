@@ -15,6 +15,8 @@ const NODES = 2;
 const PARTITIONS = 5;
 const RESET_MS_MAX = 30_000;
 const START_MS_MAX = 180_000;
+/** How long a slow node is frozen before the other one is told to stop, and after that. */
+const FROZEN_MS = { before: 100, after: 400 };
 /** Enough for one script. Every wait reads them all. */
 const TRACE_EVENTS_MAX = 2_000;
 
@@ -102,6 +104,10 @@ export class Broker {
   /** In a cluster, clients use the node that has to forward the most. */
   port(listener: string): number {
     return this.#nodes.at(-1)!.port(listener);
+  }
+
+  get controller(): BrokerProcess {
+    return this.#nodes[0]!;
   }
 
   api<T>(method: string, path: string, body?: object, node = this.#nodes[0]!): Promise<T> {
@@ -196,6 +202,22 @@ export class Broker {
 
   async stop(signal: NodeJS.Signals): Promise<void> {
     await Promise.all(this.#nodes.splice(0).map((node) => node.kill(signal)));
+  }
+
+  /** Stops one node of a cluster gracefully. With `isSlow`, the other one does not answer at first. */
+  async stopOne(which: 'clients' | 'controller', isSlow = false): Promise<void> {
+    const [node, other] = which === 'controller' ? this.#nodes : this.#nodes.toReversed();
+    if (isSlow) {
+      process.kill(other!.pid, 'SIGSTOP');
+      await sleep(FROZEN_MS.before);
+    }
+    const stopped = node!.kill('SIGTERM');
+    if (isSlow) {
+      await sleep(FROZEN_MS.after);
+      process.kill(other!.pid, 'SIGCONT');
+    }
+    await stopped;
+    this.#nodes = [other!];
   }
 
   async killLeader(): Promise<void> {

@@ -3,6 +3,7 @@ import { GENERATED_KINDS, type Builder } from '../builder.js';
 import { SUBSCRIBERS } from '../exercise.js';
 import * as applications from './applications.js';
 import * as options from './options.js';
+import * as races from './races.js';
 import * as rare from './rare-options.js';
 import * as routes from './routes.js';
 import { GROUPS, states } from './states.js';
@@ -87,6 +88,11 @@ const FAMILIES: readonly (readonly [(builder: Builder, variety: string) => void,
   [routes.expiry, times(1)],
   [routes.conversion, ['encode', 'keepTypes']],
   [routes.circle, ['topic', 'queue']],
+  [races.busyStop, [...times(3, 'restart'), 'kill']],
+  [
+    races.retirement,
+    ['dead-letters', 'publishes', 'mandatory'].flatMap((source) => [source, `${source} if-empty`]),
+  ],
 ];
 
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
