@@ -1,3 +1,4 @@
+import type { RegistryView } from '../../../core/registry/types.js';
 import type { Table } from '../../../input/schemas/read.js';
 
 /** The registry kind. A release without shovels keeps these entries and does not run them. */
@@ -23,6 +24,21 @@ export interface CopyBinding {
   readonly queue: string;
   readonly exchange: string;
   readonly key: string;
+}
+
+export const COPY_QUEUE_PREFIX = 'polymq-shovel-';
+
+/** Whether a stored shovel collects messages in the queue, or has left some there. That is a use, also while the shovel waits. */
+export function isKeptByShovel(registry: RegistryView, name: string): boolean {
+  return (
+    name.startsWith(COPY_QUEUE_PREFIX) &&
+    registry
+      .list<ShovelRecord>(SHOVEL_KIND)
+      .some(
+        ({ value }) =>
+          value.copyQueue === name || value.formerBindings?.some(({ queue }) => queue === name) === true,
+      )
+  );
 }
 
 export interface ShovelStatus {

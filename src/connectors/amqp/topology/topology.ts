@@ -5,7 +5,7 @@ import { IgnoredSettings } from '../mapping/ignored-settings.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import type { OrderingSettings } from '../../../core/queue-types.js';
 import { hasRoute } from '../../../core/queue-state.js';
-import { isKeptByShovel } from '../shovels/descriptor.js';
+import { isKeptByShovel } from '../model/shovels.js';
 import { creationOf, deletionOf, isDurable, quorumUpdateOf, updateOf } from './channel-settings.js';
 import { IdleQueues } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
