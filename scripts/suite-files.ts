@@ -38,7 +38,7 @@ export const HEAVY = files([
   'install/{arm64,git,package,windows}',
   'interop/growth-paths.alone',
   'process/connectors/expanding-bodies',
-  'process/connectors/{hosted,presented}-connector.mocked',
+  'process/connectors/{hosted,new,presented}-connector.mocked',
   'process/package/manual-examples',
   'system/browser/{console-monitoring,console-resources,mqtt,partitions,read-and-send,schemas,service-bus,stories,trace-search,users}',
   'system/clients/amqp/migration/{comparison,following,obstacles}',
