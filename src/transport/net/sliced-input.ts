@@ -53,7 +53,12 @@ export class SlicedInput {
 
   /** Like `end`, and resolves when `last` has run. */
   ended(last: () => void): Promise<void> {
-    return new Promise((resolve) => this.end(() => resolve(last())));
+    return new Promise((resolve) =>
+      this.end(() => {
+        last();
+        resolve();
+      }),
+    );
   }
 
   async #parseHeld(): Promise<void> {

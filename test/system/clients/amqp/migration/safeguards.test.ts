@@ -45,7 +45,7 @@ describe('a message on its last delivery', () => {
     ['does not apply the policy', { ignoresPolicies: true }],
     [
       'does not show which policy applies',
-      { edit: ((one) => omit(one, 'effective_policy_definition')) as Edit },
+      { edit: ((one) => omit(one, 'effective_policy_definition')) satisfies Edit },
     ],
   ])('stays in a RabbitMQ that %s, until that is accepted', async (_title, behaviour) => {
     const { old, here, rabbit, start } = await setUpMigration();
