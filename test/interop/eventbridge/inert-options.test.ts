@@ -20,7 +20,7 @@ it('warns of a rule or a schedule whose target will get nothing', async () => {
       target: { arn },
     });
   }
-  expect(linesWith('will drop its messages')).toHaveLength(2);
+  expect(linesWith('will dead-letter or drop its messages')).toHaveLength(2);
 });
 
 it('warns of a data protection policy', async () => {

@@ -191,6 +191,24 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
     expect(bodies).toEqual(['dead']);
   });
 
+  it('routes a delayed message again that was in an outbox during an unconditional deletion', async () => {
+    const delaying = 'delaying';
+    await admin.channel.assertExchange(delaying, 'x-delayed-message', {
+      arguments: { 'x-delayed-type': 'fanout' },
+    });
+    const queue = await queueIn(1);
+    const { exchange, bodies } = await exchangeWithAlternate(queue);
+    admin.channel.publish(delaying, '', Buffer.from('due'), { headers: { 'x-delay': EXPIRES_MS } });
+    await admin.channel.waitForConfirms();
+    await admin.channel.bindExchange(exchange, delaying, '');
+    const cut = cutOutboxes();
+    await advanceUntil(() => cut.mock.calls.length > 0);
+    expect(await admin.channel.deleteQueue(queue)).toEqual({ messageCount: 0 });
+    cut.mockRestore();
+    await advanceUntil(() => bodies.length > 0);
+    expect(bodies).toEqual(['due']);
+  });
+
   it('counts a message that an unconditional deletion drops after its first count', async () => {
     const queue = await queueIn(1);
     const pause = pauseNext(ClusterBroker.prototype, 'change');

@@ -37,6 +37,12 @@ interface DelayQueue {
   readonly publicationIn: (metadata: string) => number | undefined;
 }
 
+interface Routed {
+  readonly queues: readonly Queue[];
+  readonly publication: number | undefined;
+  readonly isHeld: boolean;
+}
+
 /** Routes each message of a delay queue when its delay ends, by the bindings of that moment. */
 export function routeWhenDue(context: DueContext, from: DelayQueue): DeliveryLoop<Delivery> {
   const { clock, log } = context;
@@ -67,7 +73,13 @@ export function routeWhenDue(context: DueContext, from: DelayQueue): DeliveryLoo
   return loop;
 }
 
-async function route(context: DueContext, from: DelayQueue, delivery: Delivery): Promise<void> {
+/** `isHeld` is false if an earlier attempt has removed the waiting message, and its queues were deleted before it arrived. */
+async function route(
+  context: DueContext,
+  from: DelayQueue,
+  delivery: Delivery,
+  isHeld = true,
+): Promise<void> {
   const { vhost, onOrphan, publicationIn } = from;
   const parts = partsOf(delivery.message);
   const { exchange: name = '', routingKey = '' } = parts === undefined ? {} : decodeRoute(parts.route);
@@ -75,7 +87,7 @@ async function route(context: DueContext, from: DelayQueue, delivery: Delivery):
   const { message } = delivery;
   const publication = events.isObserved ? publicationIn(message.metadata) : undefined;
   const drop = async (reason: string): Promise<void> => {
-    await remove(context, delivery);
+    if (isHeld) await remove(context, delivery);
     events.drop('unrouted', () => ({
       at: clock.now(),
       resource: name === '' ? delivery.channel : channelOf(topology.mapping, vhost.name, name),
@@ -95,18 +107,18 @@ async function route(context: DueContext, from: DelayQueue, delivery: Delivery):
   const keys = [routingKey, ...read.extraKeys, ...(parts.bcc ?? [])];
   const queues = vhost.route(exchange, keys, () => decodeProperties(read.bytes));
   const deleting = topology.deletionsSettle(vhost, queues);
-  if (deleting !== undefined) return deleting.then(() => route(context, from, delivery));
+  if (deleting !== undefined) return deleting.then(() => route(context, from, delivery, isHeld));
   if (queues.length === 0)
     return drop(`exchange '${name}' routed it to no queue with key '${routingKey}' when the delay ended`);
-  const refusals = await store(context, delivery, read, { queues, publication });
+  const refusals = await store(context, delivery, read, { queues, publication, isHeld });
+  if (refusals.length === 0) return;
   // A send that stores nothing may leave its acknowledgement undone.
-  if (refusals.length > 0 && ownBrokerOf(context).holds(delivery)) {
-    // Another node may have deleted the queues meanwhile.
-    await topology.deletionsSettle(vhost, queues);
-    if (refusals.length === queues.length && queues.every(({ alive }) => !alive))
-      return route(context, from, delivery);
-    await remove(context, delivery);
-  }
+  const isStillHeld = isHeld && ownBrokerOf(context).holds(delivery);
+  // Another node may have deleted the queues meanwhile.
+  await topology.deletionsSettle(vhost, queues);
+  if (refusals.length === queues.length && queues.every(({ alive }) => !alive))
+    return route(context, from, delivery, isStillHeld);
+  if (isStillHeld) await remove(context, delivery);
   for (const refusal of refusals) events.countRefusedCopy(refusal);
 }
 
@@ -118,7 +130,7 @@ async function store(
   context: DueContext,
   delivery: Delivery,
   { policy, priority, bytes }: PublishProperties,
-  { queues, publication }: { readonly queues: readonly Queue[]; readonly publication: number | undefined },
+  { queues, publication, isHeld }: Routed,
 ): Promise<readonly BrokerError[]> {
   const { events } = context;
   const broker = ownBrokerOf(context);
@@ -143,7 +155,7 @@ async function store(
     const isLast = start + step >= queues.length;
     const appends = withoutDeletedStreams(context, some.filter(({ type }) => type === 'stream').map(copyFor));
     const sends = some.filter(({ type }) => type !== 'stream').map(copyFor);
-    const outcomes = await (isLast
+    const outcomes = await (isLast && isHeld
       ? move(broker, { ...NO_WAITING, deliveries: [delivery], sends, appends })
       : broker.send(sends, { append: appends, quotas: NO_WAITING.quotas }));
     for (const outcome of outcomes) if (!outcome.ok) refusals.push(outcome.error);
