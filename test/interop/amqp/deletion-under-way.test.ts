@@ -1,4 +1,4 @@
-import { connect, type ConfirmChannel, type Options } from 'amqplib';
+import { connect, type ConfirmChannel, type GetMessage, type Options } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
@@ -77,6 +77,29 @@ it('a queue whose deletion cannot be written gets the dead letters of that time'
   server.faults.failNextGroup = new BrokerError('unavailable', 'The disk is full');
   releaseCommits();
   await expect.poll(() => readyIn('retired')).toBe(1);
+});
+
+it('an at-least-once dead letter waits for the outcome of a deletion, and is stored once', async () => {
+  await channel.assertQueue('retired');
+  await channel.bindQueue('retired', 'dead', '');
+  await channel.assertQueue('source', {
+    deadLetterExchange: 'dead',
+    arguments: {
+      'x-queue-type': 'quorum',
+      'x-overflow': 'reject-publish',
+      'x-dead-letter-strategy': 'at-least-once',
+    },
+  });
+  await send('source');
+  const worker = await (await connect(server.url)).on('error', () => undefined).createChannel();
+  const message = (await worker.get('source')) as GetMessage;
+  await beginDeletion('retired', { ifEmpty: true });
+  worker.reject(message, false);
+  await expect.poll(() => server.broker.queueStats(channelOf('source'))?.heldDeadLetters).toBe(1);
+  server.faults.failNextGroup = new BrokerError('unavailable', 'The disk is full');
+  releaseCommits();
+  await expect.poll(() => readyIn('retired'), { timeout: 10_000 }).toBe(1);
+  expect(readyIn('fallback')).toBe(0);
 });
 
 it('an unconditional deletion counts the messages that are being written', async () => {

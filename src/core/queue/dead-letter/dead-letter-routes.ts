@@ -191,7 +191,9 @@ export class DeadLetterRoutes {
       return this.#waits(from, letter, 'a storage quota is used up');
     for (const copy of copies)
       if (this.#isBeingDeleted(copy) || this.#refusing(copy, view) !== undefined) full.add(copy.channel);
-    const free = copies.filter(({ channel }) => !full.has(channel));
+    // Beside a spare copy, the others may only stand in for a target whose deletion can still fail.
+    const isUndecided = copies.some(({ isSpare }) => isSpare);
+    const free = isUndecided ? [] : copies.filter(({ channel }) => !full.has(channel));
     if (free.length === copies.length) {
       this.#core.queues.pick(queue, letter.slot);
       return this.#outcomeOf(from, this.#leave(from, view, this.#reported(from, routable, copies)));
