@@ -19,14 +19,17 @@ function useExplorer(isCluster: boolean): Explorer {
 
 function testSeeds(explorer: Explorer, first: number, count: number): void {
   // Few seeds have this shape. With the first seed's settings, it needs no broker of its own.
-  it('accounts for the messages that are on their way to deleted queues', async () => {
-    const steps = [DEAD_LETTER_WAYS, [...PUBLISH_WAYS, ...EXCHANGE_WAYS]].map(
-      (ways, i) =>
-        ({ do: 'retire', name: `retired_${i}`, ways, ifEmpty: true, afterMs: [0, -1, 1, -4, 4] }) as const,
-    );
-    const failure = await explorer.run({ ...explorer.generate(first), shapes: [], steps });
-    if (failure) expect.fail(formatFailure(failure));
-  });
+  it.each([true, false])(
+    'accounts for messages on their way to deleted queues, if-empty %s',
+    async (ifEmpty) => {
+      const steps = [DEAD_LETTER_WAYS, [...PUBLISH_WAYS, ...EXCHANGE_WAYS]].map(
+        (ways, i) =>
+          ({ do: 'retire', name: `retired_${i}`, ways, ifEmpty, afterMs: [0, -1, 1, -4, 4] }) as const,
+      );
+      const failure = await explorer.run({ ...explorer.generate(first), shapes: [], steps });
+      if (failure) expect.fail(formatFailure(failure));
+    },
+  );
 
   it.each(seeds(seedOr(first), count))('keeps every message of seed %i', async (seed) => {
     const failure = await explorer.run(explorer.generate(seed));

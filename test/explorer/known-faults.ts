@@ -11,10 +11,7 @@ export interface KnownFault {
   excuses?(copy: Copy): Partial<Expected> | false;
 }
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [
-  // In races, the count was one too low in a cluster with the way `routed-late`, and one too high on one node with dead letters.
-  { name: 'deletion-miscounts', avoids: (_model, step) => step.do === 'retire' && step.ifEmpty !== true },
-];
+export const KNOWN_FAULTS: readonly KnownFault[] = [];
 
 export function excuse(faults: readonly KnownFault[], copies: readonly Copy[]): Expected[] {
   return copies.map((copy) =>
