@@ -107,7 +107,7 @@ export class QueueService {
     this.#lapsed = lapsed;
     const serveDirty = (): void => dispatcher.serveDirty();
     this.browser = new Browser(core, { channels, bodies, effects, mover, serveDirty });
-    const returns = new Returns(core, { effects, deadLetters, lapsed });
+    const returns = new Returns(core, { effects, deadLetters, lapsed, admission: this.admission });
     this.returns = returns;
     this.#sweeper = new Sweeper(core, { deadLetters, returns });
     this.#purger = new Purger(core, {

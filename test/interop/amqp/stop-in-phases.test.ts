@@ -70,6 +70,20 @@ describe('a graceful stop', () => {
     },
   );
 
+  it('does not use up the last delivery of a message that a client holds', async () => {
+    const start = restartable();
+    const options = { arguments: { 'x-queue-type': 'quorum', 'x-delivery-limit': 0 } };
+    for (let stops = 0; stops < 3; stops++) {
+      const server = await start();
+      const channel = await (await open(server)).createConfirmChannel();
+      await channel.assertQueue('in', options);
+      if (stops === 0) channel.sendToQueue('in', Buffer.from('m'), PERSISTENT);
+      await channel.waitForConfirms();
+      expect(await channel.get('in')).toMatchObject({ fields: { redelivered: stops > 0 } });
+      await server.stop(stops === 0 ? 0 : GRACE_MS);
+    }
+  });
+
   it('delivers nothing more, and takes the acknowledgements of what a consumer holds', async () => {
     const start = restartable();
     const server = await start();

@@ -3,6 +3,7 @@ import type { CoreContext } from '../../core-context.js';
 import type { Requeue } from '../../records/records.js';
 import { dropsHead } from '../state/bounds.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
+import type { Admission } from '../enqueue/admission.js';
 import type { Effects } from '../state/effects.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { REQUEUED_LEVEL } from '../state/priority-levels.js';
@@ -21,15 +22,17 @@ export class Returns {
   readonly #effects: Effects;
   readonly #deadLetters: DeadLetters;
   readonly #lapsed: LapsedLeases;
+  readonly #admission: Admission;
 
   constructor(
     core: CoreContext,
-    parts: { effects: Effects; deadLetters: DeadLetters; lapsed: LapsedLeases },
+    parts: { effects: Effects; deadLetters: DeadLetters; lapsed: LapsedLeases; admission: Admission },
   ) {
     this.#core = core;
     this.#effects = parts.effects;
     this.#deadLetters = parts.deadLetters;
     this.#lapsed = parts.lapsed;
+    this.#admission = parts.admission;
   }
 
   /** Requeues leased messages. Those that expired or reached their delivery limit are dead-lettered. */
@@ -49,6 +52,7 @@ export class Returns {
     for (const slot of settings.ordering === undefined ? this.#bySequence(slots) : slots) {
       const queue = this.#core.queues.queueOf(slot);
       if (this.#deadLetters.endLife(queue, slot, { now, later })) continue;
+      if (how.uncounted !== true && this.#isLeftToNextStart(queue, slot)) continue;
       if (how.wasInterrupted === true) store.table.extrasOf(slot).wasInterrupted = true;
       const isParked = store.isParked(slot);
       if (queue.deadLettersInOrder && !isParked) {
@@ -68,6 +72,15 @@ export class Returns {
     if (dropsHead(settings) && settings.ordering === undefined && groupedQueue.paused === 0) this.#trim(back);
     for (const queue of ordered ?? [])
       if (queue.eligible && groupedQueue.paused === 0) this.#deadLetterFront(queue, later);
+  }
+
+  /** A stop closes its clients' connections, which must not use up a last delivery. The lease stays, as after a crash. */
+  #isLeftToNextStart(queue: Queue, slot: number): boolean {
+    return (
+      this.#admission.stopping &&
+      this.#core.queues.deadlines.of(slot) === undefined &&
+      this.#deadLetters.overLimit(queue, slot)
+    );
   }
 
   #bySequence(slots: readonly number[]): readonly number[] {
