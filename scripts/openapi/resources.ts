@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { recordsBody, resetBody } from '../../src/ops/api/channels/partitions.js';
 import {
   cursorQuery,
+  deleteQuery,
   purgeBody,
   searchQuery,
   topologyQuery,
@@ -56,6 +57,9 @@ export const RESOURCES: Topic = {
     'DELETE /api/v1/resources/{kind}/{id}': {
       id: 'deleteResource',
       summary: 'Delete a resource with its messages',
+      query: query(deleteQuery, {
+        ifEmpty: 'Keep a queue, a stream or a Kafka topic that has messages, and answer 412.',
+      }),
       responses: { 204: ['Deleted.'] },
       errors: [404, 412],
     },

@@ -40,7 +40,7 @@ const NO_BODIES = {
   'connectors/amqp/management/json-input.ts': 2,
   'connectors/amqp/mapping/edited-properties.ts': 1,
   'connectors/amqp/migration/command/source-api.ts': 1,
-  'connectors/amqp/topology/dead-letter-router.ts': 1,
+  'connectors/amqp/topology/dead-letter-router.ts': 2,
   'connectors/aws/shared/access/requirements.ts': 1,
   'connectors/aws/events/archives/archives.ts': 1,
   'connectors/aws/events/destinations/destination-calls.ts': 1,

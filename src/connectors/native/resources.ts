@@ -101,7 +101,7 @@ export function runningResources(
     ),
     idOf: ({ name }) => service.broker.baseOf(name as ChannelName),
     create: (actor, { name }) => createChannel(serviceOf(actor), type, name),
-    delete: (actor, { id }) => deleteChannel(serviceOf(actor), type, id),
+    delete: (actor, { id }, ifEmpty) => deleteChannel(serviceOf(actor), type, id, ifEmpty),
   });
   return withOperations(nativeResources(service.broker, service.prefixOf), brokerErrorOf, {
     'native-queue': { operations: operationsOf('queues') },

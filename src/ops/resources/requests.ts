@@ -41,10 +41,11 @@ export async function runRequest(
         await manager.update(actor, request.key, completed(view, request.key, request.changes)),
       );
     case 'delete':
-      if (!view.isPlainQueue(request.key.kind)) return manager.delete(actor, request.key);
+      if (!view.isPlainQueue(request.key.kind)) return manager.delete(actor, request.key, request.ifEmpty);
       return deleteQueue(client, await Resources.open(parts, client), {
         channel: manager.get(client, request.key).channel,
         force: true,
+        ifEmpty: request.ifEmpty === true,
       });
     case 'purge': {
       const resource = manager.get(client, request.key);

@@ -76,6 +76,7 @@ export type ResourceRequest =
   | { readonly do: 'list'; readonly query: ListQuery }
   | { readonly do: 'topology'; readonly query: TopologyQuery }
   | { readonly do: 'create'; readonly kind: string; readonly definition: unknown }
-  | { readonly do: 'get' | 'history' | 'delete'; readonly key: ResourceKey }
+  | { readonly do: 'get' | 'history'; readonly key: ResourceKey }
+  | { readonly do: 'delete'; readonly key: ResourceKey; readonly ifEmpty?: boolean }
   | { readonly do: 'update'; readonly key: ResourceKey; readonly changes: Definition }
   | { readonly do: 'purge'; readonly key: ResourceKey; readonly inFlight: boolean };

@@ -8,7 +8,7 @@ import { countOf } from '../terminal/table.js';
 const deleted = v.object(fieldsOf(responses.RemovedMessages, 'ready', 'delayed', 'inFlight'));
 
 /** The API's status for a queue that is deleted only on confirmation. */
-const PRECONDITION_FAILED = 412;
+export const PRECONDITION_FAILED = 412;
 
 /** `polymq queues delete <queue>`. */
 export function deleteQueueCommand(queues: Command, terminal: Terminal): void {

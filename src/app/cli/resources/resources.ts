@@ -1,7 +1,8 @@
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
 import { SORT_KEYS } from '../../../ops/resources/types.js';
-import { addApi, ApiClient, inPath, withQuery } from '../client/api-client.js';
+import { addApi, ApiClient, ApiRefusal, inPath, withQuery } from '../client/api-client.js';
+import { PRECONDITION_FAILED } from './delete-queue.js';
 import {
   kindsAnswer,
   printDetail,
@@ -157,11 +158,20 @@ function changingCommands(define: Define, terminal: Terminal): void {
       terminal.out(`${purge.opts()['json'] === true ? JSON.stringify(purged) : text}\n`);
     });
 
+  const stored = ['ready', 'delayed', 'inFlight', 'events'];
   const remove = define('delete <kind> <name>', 'delete a resource and its messages')
     .option('-y, --yes', 'delete it even if it holds messages')
     .action(async (kind: string, name: string) => {
-      const path = await confirmed(remove, kind, name, ['ready', 'delayed', 'inFlight', 'events']);
-      await new ApiClient(remove).delete(v.unknown(), path);
+      const path = await confirmed(remove, kind, name, stored);
+      // A message may have come since the count.
+      const ifEmpty = remove.opts()['yes'] === true ? undefined : 'true';
+      await new ApiClient(remove)
+        .delete(v.unknown(), withQuery(path, { ifEmpty }))
+        .catch(async (error: unknown) => {
+          if (error instanceof ApiRefusal && error.status === PRECONDITION_FAILED)
+            await confirmed(remove, kind, name, stored);
+          throw error;
+        });
       terminal.out(
         `${remove.opts()['json'] === true ? JSON.stringify({ kind, name, deleted: true }) : `${kind} ${name} deleted`}\n`,
       );

@@ -125,9 +125,13 @@ function queueOperations(context: AdminContext): ResourceOperations<Declared<'qu
       };
       await (await clientOf(context, actor, vhost)).call('queue.declare', args);
     },
-    async delete(actor, resource) {
+    async delete(actor, resource, ifEmpty = false) {
       const client = await clientOf(context, actor, vhostOf(resource));
-      await client.call('queue.delete', { ...COMMON, queue: resource.name, ifUnused: false, ifEmpty: false });
+      const args = { ...COMMON, queue: resource.name, ifUnused: false, ifEmpty };
+      await client.call('queue.delete', args).catch((caught: unknown) => {
+        const hasMessages = ifEmpty && caught instanceof ReplyError && caught.code === 406;
+        throw hasMessages ? new BrokerError('precondition', caught.message, { cause: caught }) : caught;
+      });
     },
   };
 }

@@ -23,7 +23,7 @@ import { FIFO_SUFFIX, queueArn } from '../shared/names.js';
 import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
 import { keyOf } from '../shared/namespaces.js';
 import { createQueue } from '../sqs/operations/create-queue.js';
-import { deleteQueue } from '../sqs/operations/delete-queue.js';
+import { queueDeletion } from '../sqs/operations/delete-queue.js';
 import { checkAttributes, effectiveAttribute } from '../sqs/queues/queue-attributes.js';
 import { sendMessage } from '../sqs/operations/send-message.js';
 import { setQueueAttributes } from '../sqs/operations/set-queue-attributes.js';
@@ -64,7 +64,8 @@ export function queueOperations(
       if (Object.entries(queue.tags).some(([key, value]) => record.tags[key] !== value))
         await run(actor, tagQueue, { QueueUrl, Tags: queue.tags });
     },
-    delete: (actor, { id }) => runIn(id)(actor, deleteQueue, { QueueUrl: nameOfKey(id) }),
+    delete: (actor, { id }, ifEmpty = false) =>
+      runIn(id)(actor, queueDeletion(ifEmpty), { QueueUrl: nameOfKey(id) }),
   };
   return {
     operations,

@@ -42,10 +42,10 @@ export function runningResources(
         configs: withoutEmpty({ ...topic.configs, ...configs }, configs ?? {}),
       }));
     },
-    async delete({ client }, { id }) {
+    async delete({ client }, { id }, ifEmpty) {
       requireRight({ client, rights: KAFKA_RIGHTS.DeleteTopics }, 'topic', id);
       const topic = findTopic(own.registry, id);
-      if (topic !== undefined) await topics.delete(client?.broker ?? own, topic);
+      if (topic !== undefined) await topics.delete(client?.broker ?? own, topic, ifEmpty);
     },
     // Like DeleteRecords up to the end of each partition, but the records of open transactions stay.
     async purge({ client }, { id, partitions }) {

@@ -264,13 +264,14 @@ export class Topics {
   }
 
   /** Deletes the topic with the partitions that it has by then, but not a later topic of the same name. */
-  delete(broker: Broker, { name, id }: Topic): Promise<void> {
+  delete(broker: Broker, { name, id }: Topic, ifEmpty = false): Promise<void> {
     return retryOnConflict(this.#ownBroker, async () => {
       const entry = this.#ownBroker.registry.get<TopicRecord>(TOPIC_KIND, name);
       if (entry?.value.id !== id) throw unknownTopic(name);
       const logs = Array.from({ length: entry.value.partitions }, (_, i): Change => ({
         do: 'delete-log',
         channel: channelOf(name, i),
+        ifEmpty,
       }));
       await broker.change([{ do: 'remove', kind: TOPIC_KIND, key: name, expected: entry.version }, ...logs]);
     });

@@ -213,9 +213,9 @@ export class ResourceManager {
     });
   }
 
-  async delete(actor: Actor, key: ResourceKey): Promise<void> {
+  async delete(actor: Actor, key: ResourceKey, ifEmpty = false): Promise<void> {
     await this.#change(key.kind, (operations) =>
-      operations.delete(forSteps(actor), this.get(actor.client, key)),
+      operations.delete(forSteps(actor), this.get(actor.client, key), ifEmpty),
     );
     actor.client?.noteChange(`delete ${key.kind}`, key.id);
   }

@@ -214,7 +214,8 @@ export interface ResourceOperations<D extends Definition = Definition> {
    * that the caller did not list. Absent: the protocol cannot change such a resource.
    */
   update?(actor: Actor, id: string, definition: D): Promise<unknown>;
-  delete(actor: Actor, resource: Resource): Promise<unknown>;
+  /** With `ifEmpty`, a resource that senders address directly stays if it has messages, and this fails with `precondition`. */
+  delete(actor: Actor, resource: Resource, ifEmpty?: boolean): Promise<unknown>;
   /** Of a topic: deletes its stored messages, and returns their number. Queues are purged without their connector. */
   purge?(actor: Actor, resource: Resource): Promise<number>;
 }

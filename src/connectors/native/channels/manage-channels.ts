@@ -106,6 +106,7 @@ export async function deleteChannel(
   { broker, client, prefixOf }: ChannelService,
   type: ChannelType,
   name: string,
+  ifEmpty = false,
 ): Promise<undefined> {
   const channel = check(type, name);
   // Checked first, so that only a client that may delete an alias learns what it points to.
@@ -114,10 +115,10 @@ export async function deleteChannel(
   if (prefixOf(real) !== undefined) throw new ManagementError(OWN_TEXTS.foreignChannel(name));
   switch (type) {
     case 'queues':
-      await broker.change([{ do: 'delete-queue', channel }]);
+      await broker.change([{ do: 'delete-queue', channel, ifEmpty }]);
       return;
     case 'events_store':
-      await broker.change([{ do: 'delete-log', channel }]);
+      await broker.change([{ do: 'delete-log', channel, ifEmpty }]);
       return;
     default: {
       const key = channelKey(type, channel);

@@ -225,19 +225,27 @@ export class Entities {
   }
 
   /** Deletes the entity with its messages, and a topic with its subscriptions. `isIdle`: fails with `precondition` if a send comes first. */
-  async delete(client: Client | undefined, path: string, { isIdle = false } = {}): Promise<void> {
+  async delete(
+    client: Client | undefined,
+    path: string,
+    { isIdle = false, ifEmpty = false } = {},
+  ): Promise<void> {
     const { ownBroker } = this.#context;
     requireNeeds(client, ENTITY_CHANGE.entity, path);
     await retryOnConflict(ownBroker, async () => {
       const entity = requireEntity(ownBroker.registry, path);
       const subscriptions = subscriptionsOf(ownBroker.registry, entity);
       const changesOf = (one: Entity): readonly Change[] => {
-        const ifLastSequence = ownBroker.queueStats(one.channel)?.lastSequence;
         // Messages that nobody receives do not keep a subscription alive, but they do keep its topic.
-        if (!isIdle || entity.kind === 'subscription' || ifLastSequence === undefined) return deletionOf(one);
+        const mustBeIdle = isIdle && entity.kind !== 'subscription';
+        const ifLastSequence = mustBeIdle ? ownBroker.queueStats(one.channel)?.lastSequence : undefined;
         return deletionOf(one).map((change) =>
           change.do === 'delete-queue' && change.channel === one.channel
-            ? { ...change, ifLastSequence }
+            ? {
+                ...change,
+                ifEmpty: ifEmpty && one === entity,
+                ...(ifLastSequence !== undefined && { ifLastSequence }),
+              }
             : change,
         );
       };

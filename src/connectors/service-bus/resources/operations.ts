@@ -57,7 +57,7 @@ export function runningResources(context: ServerContext, shared: Shared, router:
     create: ({ client }, definition) =>
       entities.create(client, kind, pathOf(definition), changesOf(definition)),
     update: ({ client }, id, definition) => entities.update(client, id, () => changesOf(definition)),
-    delete: ({ client }, { id }) => entities.delete(client, id),
+    delete: ({ client }, { id }, ifEmpty = false) => entities.delete(client, id, { ifEmpty }),
   });
   const sending = publishing(context, shared);
   const running = withOperations(storedResources(context.ownBroker), undefined, {

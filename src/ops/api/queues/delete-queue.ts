@@ -15,7 +15,11 @@ import { DELETE_QUEUE } from '../security/rights.js';
 export async function deleteQueue(
   client: Client,
   resources: Resources,
-  { channel, force }: { readonly channel: ChannelName; readonly force: boolean },
+  {
+    channel,
+    force,
+    ifEmpty = !force,
+  }: { readonly channel: ChannelName; readonly force: boolean; readonly ifEmpty?: boolean },
 ): Promise<Json<'RemovedMessages'>> {
   const { broker } = client;
   // The route for resources comes here too.
@@ -29,16 +33,16 @@ export async function deleteQueue(
   const { ready, delayed, inFlight } = stats;
   const messages = ready + delayed + inFlight;
   const consumers = stats.consumers + stats.waiters;
-  if (!force && messages > 0) throw needsForce(channel, `it holds ${countOf(messages, 'message')}`);
+  if (ifEmpty && messages > 0) throw needsForce(channel, `it holds ${countOf(messages, 'message')}`);
   if (!force && isInUse(broker, channel))
     throw needsForce(
       channel,
       consumers > 0 ? `it has ${countOf(consumers, 'consumer')}` : 'a route reads it',
     );
   try {
-    await broker.change([{ do: 'delete-queue', channel, ifEmpty: !force }]);
+    await broker.change([{ do: 'delete-queue', channel, ifEmpty }]);
   } catch (error) {
-    if (force || !(error instanceof BrokerError) || error.kind !== 'precondition') throw error;
+    if (!ifEmpty || !(error instanceof BrokerError) || error.kind !== 'precondition') throw error;
     throw needsForce(
       channel,
       'a message is arriving, or the queue is on another partition of a cluster that is not finalized',

@@ -58,6 +58,7 @@ export const topologyQuery = v.object({
   depth: v.optional(wholeInQuery(0, TOPOLOGY_DEPTH_MAX)),
   max: v.optional(wholeInQuery(1, TOPOLOGY_NODES_MAX), '500'),
 });
+export const deleteQuery = v.object({ ifEmpty: v.optional(oneOf(['true', 'false']), 'false') });
 export const purgeBody = structure({ inFlight: v.optional(v.boolean(), false) });
 
 interface OfResource {
@@ -122,7 +123,8 @@ export function resourceRoutes(
     }),
   );
   app.delete<OfResource>('/api/v1/resources/:kind/:id', async (request, reply) => {
-    await run(request, { do: 'delete', key: request.params });
+    const ifEmpty = readBody(deleteQuery, request.query).ifEmpty === 'true';
+    await run(request, { do: 'delete', key: request.params, ifEmpty });
     return reply.status(204).send();
   });
   app.post<OfResource>('/api/v1/resources/:kind/:id/purge', (request) =>

@@ -1,0 +1,31 @@
+import { expect, it, vi } from 'vitest';
+import { ApiClient } from '../../../src/app/cli/client/api-client.js';
+import { runCli } from '../../support/broker/cli.js';
+import { useServer } from '../../support/broker/server.js';
+import { AdminApi } from '../../support/clients/admin-api.js';
+
+const server = useServer({ alone: true, config: { store: { engine: 'memory' } } });
+
+it.each(['amqp-queue', 'sqs-queue', 'servicebus-queue', 'kafka-topic', 'native-queue', 'native-log'])(
+  '`resources delete %s` without --yes keeps a message that comes after its count',
+  async (kind) => {
+    const api = new AdminApi(server());
+    const { id } = (await api.call('POST', `resources/${kind}`, { name: kind })) as { id: string };
+    const path = `resources/${kind}/${encodeURIComponent(id)}`;
+    const spy = vi.spyOn(ApiClient.prototype, 'delete').mockImplementation(async function (
+      this: ApiClient,
+      ...args
+    ) {
+      spy.mockRestore();
+      await api.call('POST', `${path}/publish`, { body: 'late' });
+      return this.delete(...args);
+    });
+    const refused = await runCli(server(), ['resources', 'delete', kind, id]);
+    expect(refused).toMatchObject({ code: 2, error: expect.stringContaining('--yes') as unknown });
+    await api.call('GET', path);
+    expect(await runCli(server(), ['resources', 'delete', kind, id, '--yes'])).toMatchObject({ code: 0 });
+
+    await api.call('POST', `resources/${kind}`, { name: `${kind}-empty` });
+    expect(await runCli(server(), ['resources', 'delete', kind, `${id}-empty`])).toMatchObject({ code: 0 });
+  },
+);
