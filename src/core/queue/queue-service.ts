@@ -54,7 +54,7 @@ import type {
   SettleRequest,
   SettleResult,
 } from '../queue-types.js';
-import { reportRemoval } from './reports/drops.js';
+import { countDrops, reportRemoval } from './reports/drops.js';
 import { isLimited } from './state/bounds.js';
 import { losslessLoad } from './state/room.js';
 import { RecoveredLeases } from './settle/recovered-leases.js';
@@ -195,7 +195,10 @@ export class QueueService {
 
   /** Enqueues a log's fan-out copies once they are durable. */
   land(slots: readonly number[], queues: readonly Queue[]): void {
-    slots.forEach((slot, i) => this.#enqueuer.land(queues[i] as Queue, slot));
+    slots.forEach((slot, i) => {
+      const queue = queues[i] as Queue;
+      if (!this.#enqueuer.land(queue, slot)) countDrops(this.#core, queue, 'deleted');
+    });
   }
 
   /** Discards a log's fan-out copies after their write failed. */

@@ -1,7 +1,8 @@
 import { connect, type ConfirmChannel, type GetMessage, type Options } from 'amqplib';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
+import { MessageEvents } from '../../../src/core/ports/observer.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { startAmqpServer, type AmqpServer } from './amqp-server.js';
 
@@ -110,6 +111,17 @@ it('an unconditional deletion counts the messages that are being written', async
   releaseCommits();
   expect(await sent).toMatchObject([{ ok: true }]);
   expect(await outcome).toEqual({ messageCount: 1 });
+});
+
+it('a send that is refused because of a deletion is not counted as dropped', async () => {
+  const countDrops = vi.spyOn(MessageEvents.prototype, 'countDrops');
+  await channel.assertQueue('retired');
+  const { outcome } = await beginDeletion('retired', { ifEmpty: true });
+  const sent = send('retired');
+  releaseCommits();
+  await outcome;
+  expect(await sent).toMatchObject([{ ok: false }]);
+  expect(countDrops.mock.calls.filter(([, count]) => count > 0)).toEqual([]);
 });
 
 it('an unconditional deletion counts delayed messages', async () => {

@@ -394,11 +394,10 @@ export class Enqueuer {
     this.#core.queues.dedupIds.remember(groupedQueue, message.dedupId, entry);
   }
 
-  /** Enqueues a message that is now durable. Returns false if its queue was deleted meanwhile. */
+  /** Enqueues a message that is now durable. Returns false if its queue was deleted meanwhile, and counts no drop then. */
   land(queue: Queue, slot: number): boolean {
     const store = this.#core.queues;
     if (queue.deleted) {
-      countDrops(this.#core, queue, 'deleted');
       store.abandon(queue, slot);
       return false;
     }
