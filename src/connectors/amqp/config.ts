@@ -276,3 +276,6 @@ export function spreadsVhost({ spreadVhosts }: AmqpConfig, name: string): boolea
   const entries = spreadVhosts.split(',').map((entry) => entry.trim());
   return !entries.includes(`-${name}`) && (entries.includes('*') || entries.includes(name));
 }
+
+/** Begins the name of a queue in which a shovel collects the messages of an exchange. */
+export const COPY_QUEUE_PREFIX = 'polymq-shovel-';

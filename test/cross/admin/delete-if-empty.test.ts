@@ -10,7 +10,7 @@ it.each(['amqp-queue', 'sqs-queue', 'servicebus-queue', 'kafka-topic', 'native-q
   '`resources delete %s` without --yes keeps a message that comes after its count',
   async (kind) => {
     const api = new AdminApi(server());
-    const { id } = (await api.call('POST', `resources/${kind}`, { name: kind })) as { id: string };
+    const { id } = await api.call<{ id: string }>('POST', `resources/${kind}`, { name: kind });
     const path = `resources/${kind}/${encodeURIComponent(id)}`;
     const spy = vi.spyOn(ApiClient.prototype, 'delete').mockImplementation(async function (
       this: ApiClient,

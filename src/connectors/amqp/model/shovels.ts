@@ -1,5 +1,6 @@
 import type { RegistryView } from '../../../core/registry/types.js';
 import type { Table } from '../../../input/schemas/read.js';
+import { COPY_QUEUE_PREFIX } from '../config.js';
 
 /** The registry kind. A release without shovels keeps these entries and does not run them. */
 export const SHOVEL_KIND = 'amqp.shovel';
@@ -25,8 +26,6 @@ export interface CopyBinding {
   readonly exchange: string;
   readonly key: string;
 }
-
-export const COPY_QUEUE_PREFIX = 'polymq-shovel-';
 
 /** Whether a stored shovel collects messages in the queue, or has left some there. That is a use, also while the shovel waits. */
 export function isKeptByShovel(registry: RegistryView, name: string): boolean {

@@ -2,7 +2,8 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { QueueFeeds } from '../../kit/channel-prefixes.js';
 import type { QueueRecord } from '../topology/records.js';
-import { COPY_QUEUE_PREFIX, SHOVEL_KIND, type ShovelRecord } from '../model/shovels.js';
+import { COPY_QUEUE_PREFIX } from '../config.js';
+import type { ShovelRecord } from '../model/shovels.js';
 
 /** The queue in which a shovel collects the messages of an exchange counts for that exchange. */
 export const COPY_QUEUE_FEEDS: QueueFeeds = {
@@ -10,7 +11,7 @@ export const COPY_QUEUE_FEEDS: QueueFeeds = {
   read({ value }, registry) {
     const { name, channel } = value as QueueRecord;
     if (!name.startsWith(COPY_QUEUE_PREFIX)) return undefined;
-    const shovel = registry.list<ShovelRecord>(SHOVEL_KIND).find((one) => one.value.copyQueue === name);
+    const shovel = registry.list<ShovelRecord>('amqp.shovel').find((one) => one.value.copyQueue === name);
     const exchange = shovel?.value.value['src-exchange'];
     if (typeof exchange !== 'string') return undefined;
     return {
