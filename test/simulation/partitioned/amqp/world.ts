@@ -1,9 +1,10 @@
-// The connector imports these when it first needs them, which must not take real time.
+// A node imports these when it first needs them, which must not take real time.
 import '../../../../src/connectors/amqp/cluster/cluster-sharing.js';
 import '../../../../src/connectors/amqp/delays/due-messages.js';
 import '../../../../src/connectors/amqp/management/api.js';
 import '../../../../src/connectors/amqp/protocol.js';
 import '../../../../src/connectors/amqp/shovels/shovel.js';
+import '../../../../src/connectors/gcp/registry/catalog.js';
 import { CLUSTER_LIMITS } from '../../../../src/connectors/amqp/cluster/limits.js';
 import { AMQP_LIMITS } from '../../../../src/connectors/amqp/config.js';
 import { AmqpServer } from '../../../../src/connectors/amqp/server.js';
