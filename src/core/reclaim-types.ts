@@ -11,6 +11,8 @@ export type ReclaimedLock = AcquiredLock & NamedConsumer;
 export interface InheritedLeases {
   /** Keeps these leases and locks, and restores the deliveries that the journal lacks. It does nothing after `requeueRest`. */
   reclaim(tokens: readonly LeaseToken[], locks: readonly ReclaimedLock[]): void;
+  /** Leases the messages that the former leader requeued because it did not get these acknowledgements, and returns their new tokens. */
+  leaseAgain(acknowledged: readonly LeaseToken[]): readonly LeaseToken[];
   /** Requeues the messages that nobody has reclaimed. */
   requeueRest(): void;
 }

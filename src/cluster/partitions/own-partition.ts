@@ -171,7 +171,10 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
   async reclaim({ held, settled, locks }: Claim): Promise<void> {
     if (this.#hasEnded) throw new NotHere();
     this.broker.inheritedLeases.reclaim([...held, ...settled.flatMap(({ tokens }) => tokens)], locks);
-    await Promise.all(settled.map((request) => this.#settleAgain(request)));
+    const acks = settled.filter(({ settlement }) => settlement.kind === 'ack');
+    const tokens = this.broker.inheritedLeases.leaseAgain(acks.flatMap((request) => request.tokens));
+    const late: queues.SettleRequest[] = tokens.length === 0 ? [] : [{ tokens, settlement: { kind: 'ack' } }];
+    await Promise.all([...settled, ...late].map((request) => this.#settleAgain(request)));
     if (this.#hasEnded as boolean) throw new NotHere();
     await this.broker.flush();
     if (!this.leadership.held) throw notLeader();

@@ -58,6 +58,26 @@ export class RecoveredLeases implements InheritedLeases {
     for (const lock of locks) this.#parts.locks.restore(lock);
   }
 
+  leaseAgain(acknowledged: readonly LeaseToken[]): readonly LeaseToken[] {
+    if (this.#unclaimed === undefined) return [];
+    const { byName, table } = this.#core.queues;
+    const returned = new Map<GroupedQueue, Map<number, LeaseToken>>();
+    for (const token of acknowledged) {
+      const groupedQueue = byName.get(token.channel)?.groupedQueue;
+      if (groupedQueue === undefined || groupedQueue.inFlight.has(token.sequence)) continue;
+      const tokens = returned.get(groupedQueue) ?? new Map<number, LeaseToken>();
+      returned.set(groupedQueue, tokens.set(token.sequence, token));
+    }
+    return [...returned].flatMap(([groupedQueue, tokens]) =>
+      this.#find(groupedQueue, tokens).flatMap((slot) => {
+        const token = tokens.get(table.sequence(slot));
+        if (token?.attempt !== table.count(slot)) return [];
+        this.#deliverUpTo(groupedQueue, slot, token.attempt + 1);
+        return { ...token, attempt: token.attempt + 1 };
+      }),
+    );
+  }
+
   requeueRest(): void {
     const store = this.#core.queues;
     const unclaimed = this.#unclaimed ?? [];
