@@ -23,7 +23,7 @@ import { FIFO_SUFFIX, queueArn } from '../shared/names.js';
 import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
 import { keyOf } from '../shared/namespaces.js';
 import { createQueue } from '../sqs/operations/create-queue.js';
-import { queueDeletion } from '../sqs/operations/delete-queue.js';
+import { queueDeletion } from '../sqs/queues/queue-deletion.js';
 import { checkAttributes, effectiveAttribute } from '../sqs/queues/queue-attributes.js';
 import { sendMessage } from '../sqs/operations/send-message.js';
 import { setQueueAttributes } from '../sqs/operations/set-queue-attributes.js';
