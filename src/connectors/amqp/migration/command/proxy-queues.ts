@@ -173,8 +173,7 @@ export class ProxyQueues {
       this.#warn(`RabbitMQ now has ${label} too. The messages of the last seconds may arrive twice.`);
     if (isNeeded && namesake !== undefined)
       this.#warn(`Both brokers have the temporary ${label}, so the consumers on each get every message.`);
-    // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- `bind` changes it
-    if (!wasBound && proxy.isBound && !isTemporary)
+    if (proxy.isBound && !wasBound && !isTemporary)
       this.#warn(`Forwarding to ${label}, which only Polymq has, through RabbitMQ's queue '${proxy.name}'.`);
   }
 

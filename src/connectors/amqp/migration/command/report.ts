@@ -4,20 +4,10 @@ import type { Migration } from './migration.js';
 import { describeRisk } from './plan/findings.js';
 import type { Plan } from './plan/planner.js';
 import { whyStaying } from './survey.js';
-import type { SourceQueue } from './source-fields.js';
+import { EXPORTED_SECTIONS, type SourceQueue } from './source-fields.js';
 import { StreamCopy } from './stream-copy.js';
 
-const COUNTED = [
-  'vhosts',
-  'exchanges',
-  'queues',
-  'bindings',
-  'policies',
-  'parameters',
-  'users',
-  'permissions',
-  'topic_permissions',
-] as const;
+const COUNTED = [...EXPORTED_SECTIONS, 'topic_permissions'] as const;
 
 export function printList(run: MigrationRun, heading: string, lines: readonly string[]): void {
   if (lines.length > 0)

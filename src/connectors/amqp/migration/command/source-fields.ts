@@ -97,7 +97,7 @@ export const EXPORTED_SECTIONS = [
   'parameters',
   'users',
   'permissions',
-];
+] as const;
 
 export interface SourceQueue extends Omit<Read<'queue'>, 'type' | 'state'> {
   readonly type: string;
