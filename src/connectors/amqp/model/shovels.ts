@@ -17,6 +17,8 @@ export interface ShovelRecord {
   readonly owner?: string | undefined;
   /** The queue that collects the messages of a source exchange. Absent if the source is a queue. */
   readonly copyQueue?: string | undefined;
+  /** The `copyQueue` before it, which would expire in its broker. It is emptied first, and then deleted. */
+  readonly replacedQueue?: string | undefined;
   /** How earlier definitions collected their messages. A binding of the present queue is removed, and no listed queue expires. */
   readonly formerBindings?: readonly CopyBinding[] | undefined;
 }

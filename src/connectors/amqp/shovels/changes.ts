@@ -15,7 +15,9 @@ import { HIDDEN, mapUris, withoutPasswords } from './uri.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import type { AdminContext } from './running.js';
 
-type NewShovel = Omit<ShovelRecord, 'value' | 'copyQueue' | 'formerBindings'> & { readonly value: unknown };
+type NewShovel = Omit<ShovelRecord, 'value' | 'copyQueue' | 'replacedQueue' | 'formerBindings'> & {
+  readonly value: unknown;
+};
 
 /** Creates or replaces a shovel. An unchanged one keeps running. The caller must be an administrator. Throws InvalidShovel. */
 export function putShovel(
@@ -39,7 +41,8 @@ export function putShovel(
       before !== undefined && hasSameBroker(planOf(before.value), plan) ? before.copyQueue : undefined;
     const copyQueue = plan.source.queue === undefined ? (kept ?? COPY_QUEUE_PREFIX + ids.uuid()) : undefined;
     const formerBindings = before && bindingsBefore(before, copyBindingOf(plan, copyQueue));
-    const record: ShovelRecord = { vhost, name, value, owner, copyQueue, formerBindings };
+    const replacedQueue = copyQueue === before?.copyQueue ? before?.replacedQueue : undefined;
+    const record: ShovelRecord = { vhost, name, value, owner, copyQueue, replacedQueue, formerBindings };
     await ownBrokerOf(context).change([
       { do: 'put', kind: SHOVEL_KIND, key, value: record, expected: entry?.version ?? 0 },
     ]);
@@ -47,7 +50,7 @@ export function putShovel(
     if (before?.copyQueue !== undefined && before.copyQueue !== copyQueue)
       context.log.warn(
         'A shovel no longer reads the queue of its former source. If that queue remains, move its messages and delete it',
-        { vhost, shovel: name, queue: before.copyQueue },
+        { vhost, shovel: name, queue: before.copyQueue, expiringQueue: before.replacedQueue },
       );
   });
 }

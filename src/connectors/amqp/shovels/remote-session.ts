@@ -1,4 +1,4 @@
-import type { ChannelModel, ConfirmChannel, Message } from 'amqplib';
+import type { Channel, ChannelModel, ConfirmChannel, Message } from 'amqplib';
 import type { Clock } from '../../../base/clock.js';
 import type { Table } from '../../../input/schemas/read.js';
 import { readPublishProperties } from '../mapping/publish-properties.js';
@@ -80,17 +80,26 @@ export class RemoteSession implements Session {
   }
 
   async countReady(queue: string): Promise<number | undefined> {
-    // A missing queue closes the channel, so the question has its own.
-    const channel = await this.#model.createChannel();
-    channel.on('error', () => undefined);
     try {
-      const { messageCount } = await channel.checkQueue(queue);
-      await Promise.race([channel.close(), this.ended]);
-      return messageCount;
+      return (await this.#withChannel((channel) => channel.checkQueue(queue))).messageCount;
     } catch (caught) {
       if ((caught as { code?: unknown }).code === 404) return undefined;
       throw caught;
     }
+  }
+
+  /** AMQP tells a queue's arguments only in the refusal of a declaration with others. */
+  async hasUnwantedExpiry(queue: string, args: Table): Promise<boolean> {
+    if ('x-expires' in args) return false;
+    return this.#withChannel((channel) => channel.assertQueue(queue, { arguments: args })).then(
+      () => false,
+      (caught: unknown) => reasonOf(caught).includes("'x-expires'"),
+    );
+  }
+
+  async isDrained(queue: string): Promise<boolean> {
+    const { messageCount, consumerCount } = await this.#channel.checkQueue(queue);
+    return messageCount === 0 && consumerCount === 0;
   }
 
   async declare(queue: string, args: Table): Promise<void> {
@@ -102,10 +111,7 @@ export class RemoteSession implements Session {
   }
 
   async unbind(queue: string, exchange: string, key: string): Promise<void> {
-    const channel = await this.#model.createChannel();
-    channel.on('error', () => undefined);
-    await channel.unbindQueue(queue, exchange, key);
-    await Promise.race([channel.close(), this.ended]);
+    await this.#withChannel((channel) => channel.unbindQueue(queue, exchange, key));
   }
 
   async deleteQueue(queue: string, ifEmpty: boolean): Promise<void> {
@@ -166,6 +172,15 @@ export class RemoteSession implements Session {
       const closeConnection = (): Promise<void> => this.#model.close();
       this.#channel.close().then(closeConnection, closeConnection).catch(finish);
     }));
+  }
+
+  /** A refusal closes its channel, so a request that may be refused has its own. */
+  async #withChannel<T>(request: (channel: Channel) => Promise<T>): Promise<T> {
+    const channel = await this.#model.createChannel();
+    channel.on('error', () => undefined);
+    const answer = await request(channel);
+    await Promise.race([channel.close(), this.ended]);
+    return answer;
   }
 
   get #isPolymq(): boolean {

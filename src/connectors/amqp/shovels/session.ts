@@ -30,6 +30,10 @@ export interface Session {
   readonly isBlocked: boolean;
   /** The number of ready messages, or undefined if the queue does not exist. */
   countReady(queue: string): Promise<number | undefined>;
+  /** Only for another broker: whether the queue has an `x-expires`, although `args` has none. */
+  hasUnwantedExpiry?(queue: string, args: Table): Promise<boolean>;
+  /** Only for another broker: whether the queue has no ready message, and no consumer that could hold one. */
+  isDrained?(queue: string): Promise<boolean>;
   /** Declares a durable queue. */
   declare(queue: string, args: Table): Promise<void>;
   bind(queue: string, exchange: string, key: string): Promise<void>;
@@ -43,6 +47,17 @@ export interface Session {
   publish(message: ShovelMessage, done: (refusal: string | undefined) => void): void;
   /** Sends the acknowledgements that are due. The broker requeues the other deliveries. Idempotent. */
   close(): Promise<void>;
+}
+
+/** A queue that exists is used as it is, whatever its type and arguments. */
+export async function ensureQueue(
+  session: Session,
+  queue: string,
+  endpoint: { readonly queueArguments: Table; readonly isPredeclared: boolean },
+): Promise<void> {
+  if ((await session.countReady(queue)) !== undefined) return;
+  if (endpoint.isPredeclared) throw new Error(`the predeclared queue '${queue}' does not exist`);
+  await session.declare(queue, endpoint.queueArguments);
 }
 
 export function reasonOf(caught: unknown): string {

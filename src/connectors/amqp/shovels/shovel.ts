@@ -1,18 +1,18 @@
 import { setTimeout } from 'node:timers/promises';
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import { pause } from '../../kit/delivery/pause.js';
-import type { Table } from '../../../input/schemas/read.js';
 import { channelOf } from '../mapping/queue-channel.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { propertiesByName } from '../mapping/neutral-view.js';
 import { clusterNameOf } from '../topology/cluster-name.js';
+import { CopyQueue } from './copy-queue.js';
 import { ANY_MESSAGE, CYCLE, Cycles } from './cycles.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import { LocalSession } from './local-session.js';
 import { copyBindingOf, type ShovelPlan, planOf, type EndpointPlan } from './plan.js';
-import { type CopyBinding, type ShovelStatus, type ShovelRecord, SHOVEL_KIND } from '../model/shovels.js';
+import { type ShovelStatus, type ShovelRecord, SHOVEL_KIND } from '../model/shovels.js';
 import { rewrite } from './rewrite.js';
-import { reasonOf, type Session } from './session.js';
+import { ensureQueue, reasonOf, type Session } from './session.js';
 import { Transfer } from './transfer.js';
 import type { ShovelUri } from './uri.js';
 import type { Worker } from '../../kit/delivery/worker-kind.js';
@@ -57,6 +57,8 @@ export class Shovel implements Worker<unknown> {
   readonly #source: Endpoint;
   readonly #destination: Endpoint;
   readonly #transfer: Transfer;
+  /** Undefined if the source is a queue. */
+  readonly #copyQueue: CopyQueue | undefined;
   readonly #closing = new AbortController();
   readonly #loops: Promise<unknown>;
   #closed: Promise<void> | undefined;
@@ -93,6 +95,8 @@ export class Shovel implements Worker<unknown> {
     this.#source = endpointOf('source');
     this.#destination = endpointOf('destination');
     this.#definition = definition;
+    const binding = copyBindingOf(plan, record.copyQueue);
+    this.#copyQueue = binding && new CopyQueue(context, definition, binding, plan.source.queueArguments);
     this.#rights = rights;
     this.#pausedFor = rights.reason;
     this.#restart = restart;
@@ -158,7 +162,8 @@ export class Shovel implements Worker<unknown> {
   /** After a stop: deletes the queue of a source exchange, if the registry's definition no longer has it. Only a removal deletes a backlog. */
   async cleanUp(): Promise<void> {
     const now = this.#context.broker.registry.get<ShovelRecord>(SHOVEL_KIND, this.#definition.key);
-    if (now?.value.copyQueue !== this.record.copyQueue) await this.#deleteCopyQueue(now !== undefined);
+    const isKept = [now?.value.copyQueue, now?.value.replacedQueue].includes(this.record.copyQueue);
+    if (!isKept) await this.#deleteCopyQueue(now !== undefined);
   }
 
   /**
@@ -271,17 +276,25 @@ export class Shovel implements Worker<unknown> {
 
   async #serveSource(session: Session): Promise<string> {
     const { source, destination, consumerName, consumerArguments, deleteAfter, prefetch } = this.#plan;
-    const queue = source.queue ?? this.record.copyQueue ?? '';
-    const binding = copyBindingOf(this.#plan, this.record.copyQueue);
-    await (binding === undefined ? ensureQueue(session, queue, source) : this.#collect(session, binding));
+    if (source.queue !== undefined) await ensureQueue(session, source.queue, source);
+    const queue =
+      source.queue ?? (await this.#copyQueue?.open(session, this.#source.uri.remote === undefined));
+    this.#onPrepared();
+    if (queue === undefined) return session.ended;
     // Each delivery that cannot be passed on counts towards the source's delivery limit, and is kept from other consumers.
-    const ended = await this.#untilReady(session, binding);
+    const ended = await this.#untilReady(session, queue);
     if (ended !== undefined) return ended;
     if (deleteAfter === 'queue-length')
       this.#remaining = ((await session.countReady(queue)) ?? 0) + this.#transfer.size;
     this.#consuming = session;
     const cycles = Cycles.of(this.#context.topology);
     const forget = cycles.add(this.#plan, queue);
+    const watch =
+      queue === this.record.replacedQueue
+        ? this.#poll(session, queue, SHOVEL_LIMITS.replacedQueuePollMs, () => {
+            if (this.#transfer.size === 0 && this.#closed === undefined) this.#restart();
+          })
+        : undefined;
     try {
       if (destination.queue !== undefined && cycles.leadsBack(this.#plan, ANY_MESSAGE))
         return `nothing is moved to queue '${destination.queue}', because ${CYCLE}`;
@@ -305,46 +318,32 @@ export class Shovel implements Worker<unknown> {
       return await this.#whileWorking(this.#source, session);
     } finally {
       this.#consuming = undefined;
+      watch?.cancel();
       forget();
       this.#transfer.forgetUnacknowledged();
     }
   }
 
-  async #collect(session: Session, { queue, exchange, key }: CopyBinding): Promise<void> {
-    // Another broker does not know that the shovel still exists, so it would let the queue expire with a backlog.
-    const queueArguments: Table = {
-      ...(this.#source.uri.remote === undefined && { 'x-expires': SHOVEL_LIMITS.copyQueueExpiresMs }),
-      ...this.#plan.source.queueArguments,
-    };
-    await ensureQueue(session, queue, { queueArguments, isPredeclared: false });
-    try {
-      await session.bind(queue, exchange, key);
-    } finally {
-      // They go after the new binding has come, so that no message that matches both is missed.
-      for (const former of this.record.formerBindings ?? [])
-        if (former.queue === queue)
-          await session
-            .unbind(queue, former.exchange, former.key)
-            .catch((caught: unknown) =>
-              this.#warn('Failed to unbind a former source of a shovel', queue, caught),
-            );
-    }
-    this.#onPrepared();
+  /** Resolves when the destination takes messages, or with the reason why the source's session has ended. */
+  async #untilReady(session: Session, queue: string): Promise<string | undefined> {
+    const mayExpire = this.#copyQueue !== undefined && this.#source.uri.remote !== undefined;
+    const renewal = mayExpire ? this.#poll(session, queue, SHOVEL_LIMITS.copyQueueRenewalMs) : undefined;
+    const ended = await Promise.race([this.#transfer.whenReady(), session.ended]);
+    renewal?.cancel();
+    return ended ?? undefined;
   }
 
-  /** Resolves when the destination takes messages, or with the reason why the source's session has ended. */
-  async #untilReady(session: Session, binding: CopyBinding | undefined): Promise<string | undefined> {
-    let timer: Timer | undefined;
-    const renewLater = (queue: string): void => {
-      timer = this.#clock.after(SHOVEL_LIMITS.copyQueueRenewalMs, () => {
-        renewLater(queue);
-        session.countReady(queue).catch(() => session.close());
-      });
+  /** Counts the queue's messages at intervals, which is a use of it. */
+  #poll(session: Session, queue: string, intervalMs: number, onEmpty?: () => void): Timer {
+    const poll = (): void => {
+      timer = this.#clock.after(intervalMs, poll);
+      session.countReady(queue).then(
+        (count) => count === 0 && onEmpty?.(),
+        () => session.close(),
+      );
     };
-    if (binding !== undefined && this.#source.uri.remote !== undefined) renewLater(binding.queue);
-    const ended = await Promise.race([this.#transfer.whenReady(), session.ended]);
-    timer?.cancel();
-    return ended ?? undefined;
+    let timer = this.#clock.after(intervalMs, poll);
+    return { cancel: () => timer.cancel() };
   }
 
   async #serveDestination(session: Session): Promise<string> {
@@ -383,31 +382,22 @@ export class Shovel implements Worker<unknown> {
   }
 
   async #deleteCopyQueue(ifEmpty: boolean): Promise<void> {
-    const binding = copyBindingOf(this.#plan, this.record.copyQueue);
+    const queue = this.#copyQueue;
     const { uri } = this.#source;
-    if (binding === undefined || (uri.remote ?? this.#context.topology.vhosts.known(uri.vhost)) === undefined)
+    if (queue === undefined || (uri.remote ?? this.#context.topology.vhosts.known(uri.vhost)) === undefined)
       return;
-    const { queue, exchange, key } = binding;
     const timeout = new AbortController();
     const timer = this.#clock.after(SHOVEL_LIMITS.stopStepMs, () => timeout.abort());
     try {
-      await this.#withSession(this.#source, timeout.signal, async (session) => {
-        if (ifEmpty) await session.unbind(queue, exchange, key);
-        await session.deleteQueue(queue, ifEmpty);
-      });
+      await this.#withSession(this.#source, timeout.signal, (session) => queue.delete(session, ifEmpty));
     } catch (caught) {
       const text = ifEmpty
         ? "The queue of a shovel's former source remains"
         : 'Failed to delete the queue of a removed shovel; delete it, because it goes on collecting messages';
-      this.#warn(text, queue, caught);
+      queue.warn(text, caught);
     } finally {
       timer.cancel();
     }
-  }
-
-  #warn(text: string, queue: string, caught: unknown): void {
-    const { vhost, name } = this.record;
-    this.#context.log.warn(text, { vhost, shovel: name, queue, reason: reasonOf(caught) });
   }
 
   /** Logs a reason once, until another one comes or the shovel has caught up. */
@@ -420,17 +410,6 @@ export class Shovel implements Worker<unknown> {
       reason,
     });
   }
-}
-
-/** A queue that exists is used as it is, whatever its type and arguments. */
-async function ensureQueue(
-  session: Session,
-  queue: string,
-  endpoint: Pick<EndpointPlan, 'queueArguments' | 'isPredeclared'>,
-): Promise<void> {
-  if ((await session.countReady(queue)) !== undefined) return;
-  if (endpoint.isPredeclared) throw new Error(`the predeclared queue '${queue}' does not exist`);
-  await session.declare(queue, endpoint.queueArguments);
 }
 
 /** A shovel runs while its owner could create it, and may use its endpoints in this broker. */

@@ -1,5 +1,5 @@
 import { connect } from 'amqplib';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../../src/base/clock.js';
 import { RemoteSession } from '../../../../src/connectors/amqp/shovels/remote-session.js';
 import { channelName } from '../../../../src/core/channel-name.js';
@@ -63,6 +63,63 @@ it('gives its queue in another broker no expiry', async () => {
   await put(here, { 'src-uri': there.url, 'src-exchange': 'amq.fanout' });
   await eventually(() => bindingsOf(there)).toHaveLength(1);
   expect(JSON.stringify(await get(there, 'queues'))).not.toContain('x-expires');
+});
+
+describe('a queue in another broker that an earlier release has given an expiry', () => {
+  /** The queue has the messages `0` and `1`, and the shovel's definition no longer asks for its expiry. */
+  async function upgraded() {
+    const here = await start();
+    const there = await start();
+    const source = { 'src-uri': there.url, 'src-exchange': 'amq.fanout', 'src-prefetch-count': 1 };
+    await put(here, { ...source, 'src-queue-args': { 'x-expires': 24 * HOUR_MS } });
+    await eventually(() => bindingsOf(there)).toHaveLength(1);
+    const [{ name }] = (await get(there, 'queues')) as [{ name: string }];
+    for (const key of '01') await publish(there, 'amq.fanout', key);
+    await put(here, source);
+    await eventually(async () =>
+      JSON.stringify(await get(there, `queues/%2F/${name}/bindings`)),
+    ).not.toContain('amq.fanout');
+    await publish(there, 'amq.fanout', '2');
+    return { here, there, source, name };
+  }
+
+  async function expectMoved(here: AmqpServer, there: AmqpServer, bodies: string): Promise<void> {
+    await eventually(() => depthsOf(here, 'out')).toEqual([3]);
+    const moved = await here.broker.peek(channelName('amqp.default.out'), 10);
+    expect(moved.map(({ message }) => Buffer.from(message.body).toString()).join('')).toBe(bodies);
+    await eventually(() => depthsOf(there)).toEqual([0]);
+    expect(JSON.stringify(await get(there, 'queues'))).not.toContain('x-expires');
+  }
+
+  it('is replaced, and its backlog is moved first, also after a change and a crash', async () => {
+    const { here, there, source } = await upgraded();
+    await put(here, { ...source, 'reconnect-delay': 2 });
+    const image = here.journal.image();
+    await here.stop();
+    const after = await start({ journal: new MemoryJournal({ image }) });
+    await openDestination(after);
+    await expectMoved(after, there, '012');
+  });
+
+  it('stays while the connection of a failed host holds one of its messages', async () => {
+    const { here, there, name } = await upgraded();
+    const connection = await connect(there.url);
+    const channel = await connection.createChannel();
+    await channel.prefetch(1);
+    await new Promise((resolve) => void channel.consume(name, resolve));
+    await openDestination(here);
+    await eventually(() => depthsOf(here, 'out')).toEqual([1]);
+    await call(here, 'DELETE', 'shovels/vhost/%2F/s/restart');
+    await eventually(() => get(here, 'shovels')).toMatchObject([{ state: 'running' }]);
+    await connection.close();
+    await expectMoved(here, there, '102');
+  });
+
+  it('is deleted with the shovel', async () => {
+    const { here, there } = await upgraded();
+    await call(here, 'DELETE', PATH);
+    await eventually(() => depthsOf(there)).toEqual([]);
+  });
 });
 
 it('renews a queue that expires in another broker while it waits for its destination', async () => {
