@@ -71,7 +71,8 @@ export class Acknowledgements {
   ): number {
     if (receiveCount === RABBITMQ_4_DEFAULTS.quorumDeliveryLimit + 2) this.#onDefaultLimitPassed(queue);
     const tag = ++this.#lastTag;
-    this.#unacked.add(tag, { channel, sequence, attempt, receiveCount, queue, consumer });
+    const publishesBefore = this.#channel.host.translatedPublishes;
+    this.#unacked.add(tag, { channel, sequence, attempt, receiveCount, queue, consumer, publishesBefore });
     if (consumer !== undefined) {
       consumer.unacked++;
       this.#ofConsumers++;

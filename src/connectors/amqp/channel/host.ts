@@ -79,7 +79,9 @@ export interface ChannelHost extends SessionServices {
    * Settles a delivery. All settlements of one tick are passed to the broker together. With `after`, it first waits for the outcomes
    * of those publishes.
    */
-  settle(token: LeaseToken, how: SettleHow | Retry, after?: PendingPublishes): void;
+  settle(token: SettledToken, how: SettleHow | Retry, after?: PendingPublishes): void;
+  /** The number of messages that a client of AMQP 1.0 or STOMP has sent. */
+  readonly translatedPublishes?: number;
   /** Only where a client publishes and acknowledges on different channels of the model: those that have pending publishes. */
   readonly busyChannels?: Set<PendingPublishes> | undefined;
   /** A stop has begun, so consumers get no more messages. */
@@ -107,6 +109,11 @@ export interface ChannelHost extends SessionServices {
 
 /** `requeue` is for a failed delivery, and `return` for one that the client gives back. See `countsOnlyFailures`. */
 export type SettleHow = 'ack' | 'requeue' | 'return' | 'return-uncounted' | 'reject';
+
+export interface SettledToken extends LeaseToken {
+  /** The connection's `translatedPublishes` at the time of the delivery. */
+  readonly publishesBefore?: number | undefined;
+}
 
 const SETTLEMENTS: Readonly<Record<SettleHow, Settlement>> = {
   ack: { kind: 'ack' },

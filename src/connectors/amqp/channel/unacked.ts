@@ -1,8 +1,8 @@
 import { NumberMap } from '../../../base/number-map.js';
-import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Queue } from '../model/types.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Consumer } from './consuming/consumer.js';
+import type { SettledToken } from './host.js';
 
 /**
  * Up to this many tag numbers per outstanding tag, scanning the range is cheaper than sorting the
@@ -11,7 +11,7 @@ import type { Consumer } from './consuming/consumer.js';
 const GAPS_PER_TAG_MAX = 8;
 
 /** A delivery that waits for its acknowledgement: the lease token, and whose prefetch it counts against. */
-export interface Unacked extends LeaseToken {
+export interface Unacked extends SettledToken {
   readonly queue: Queue;
   readonly receiveCount: number;
   /** Undefined for messages taken with basic.get. */

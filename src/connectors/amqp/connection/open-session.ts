@@ -1,12 +1,11 @@
 import type { Slice } from '../../../base/slices.js';
 import { linkHolder, type Holder } from '../../../base/memory/holder.js';
 import { logRefusal } from '../../../base/refusal-log.js';
-import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { ClientWriter } from '../channel/client-writer.js';
 import type { Consumer } from '../channel/consuming/consumer.js';
-import type { ClientCapabilities, SettleHow } from '../channel/host.js';
+import type { ClientCapabilities, SettledToken, SettleHow } from '../channel/host.js';
 import type { PendingPublishes } from '../channel/pending-publishes.js';
 import { HeldBytes, type Commit } from '../channel/transaction.js';
 import { AMQP_LIMITS } from '../config.js';
@@ -85,6 +84,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   /** Why the session has no room for more from its client. */
   backPressure: PauseReason | undefined;
   readonly busyChannels: Set<PendingPublishes> | undefined;
+  translatedPublishes = 0;
   hasEndedDeliveries = false;
   /** A stop is closing the connection. Later acknowledgements must be ignored, because the client's other connections are closing too. */
   isLeaving = false;
@@ -133,23 +133,23 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     return this.#line.isMoving;
   }
 
-  settle(token: LeaseToken, how: SettleHow | Retry, after?: PendingPublishes): void {
-    const publishes = after && this.#earlierPublishes(after);
+  settle(token: SettledToken, how: SettleHow | Retry, after?: PendingPublishes): void {
+    const publishes =
+      after && (this.busyChannels === undefined ? after.done() : this.earlierPublishes(token));
     if (publishes === undefined) this.#settlements.add(token, how);
     else this.#settlements.addAfter(publishes, token, how);
   }
 
-  #earlierPublishes(own: PendingPublishes): Promise<boolean> | undefined {
+  /**
+   * Like `PendingPublishes.done`, for all of `busyChannels`. A message that was delivered after the last publish has no copy among
+   * them, and does not wait in AMQP 1.0. So such a connection can end the resource alarm that blocks its senders, as in RabbitMQ.
+   */
+  earlierPublishes({ publishesBefore }: SettledToken): Promise<boolean> | undefined {
     const busy = this.busyChannels;
-    if (busy === undefined) return own.done();
-    if (busy.size === 0 || this.#consumesWhileBlocked) return undefined;
+    if (busy === undefined || busy.size === 0) return undefined;
+    if (this.#line.isAmqp10 === true && publishesBefore === this.translatedPublishes) return undefined;
     const all = Array.from(busy, (channel) => channel.done() as Promise<boolean>);
     return all.length === 1 ? all[0] : Promise.all(all).then((results) => results.every(Boolean));
-  }
-
-  /** As in RabbitMQ, a connection of AMQP 1.0 can end the resource alarm that blocks its own senders. */
-  get #consumesWhileBlocked(): boolean {
-    return this.#line.isAmqp10 === true && this.publisher.batches.isBlocked;
   }
 
   /** See `DrainablePeer`. */
@@ -217,7 +217,6 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   }
 
   onBlocked(reason: string | undefined): void {
-    if (this.#consumesWhileBlocked) this.#settlements.releaseHeld();
     if (this.#line.running && this.capabilities.connectionBlocked) {
       if (reason === undefined) this.writer.method(0, 'connection.unblocked', {});
       else this.writer.method(0, 'connection.blocked', { reason: reason.slice(0, 200) });

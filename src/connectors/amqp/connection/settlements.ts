@@ -8,11 +8,6 @@ const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return', 'retu
 
 type Context = Pick<ChannelHost, 'broker' | 'faults' | 'sharing'>;
 
-interface Held {
-  readonly token: LeaseToken;
-  readonly how: SettleHow | Retry;
-}
-
 /** The broker trims a queue to its length limit after each run of its tokens, so several runs could reorder its dead letters. */
 function groupedByQueue(tokens: readonly LeaseToken[]): readonly LeaseToken[] {
   if (tokens.every(({ channel }) => channel === tokens[0]?.channel)) return tokens;
@@ -41,8 +36,6 @@ export class Settlements {
   #count = 0;
   /** Those that a request through another node could overtake, and deliveries that never reached the client. */
   readonly #unanswered = new Set<Promise<unknown>>();
-  /** Those that wait for earlier publishes. */
-  readonly #held = new Set<Held>();
   #flushesSoon = false;
   /** Counted since the connection opened. */
   settled = 0;
@@ -67,19 +60,13 @@ export class Settlements {
 
   /** If one of the publishes is discarded, the message is requeued instead, because that publish may have been its only copy. */
   addAfter(publishes: Promise<boolean>, token: LeaseToken, how: SettleHow | Retry): void {
-    const held = { token, how };
-    this.#held.add(held);
-    void publishes.then((areStored) => this.#release(held, areStored));
+    void publishes.then((areStored) => {
+      this.add(token, areStored ? how : 'return-uncounted');
+      this.#flushSoon();
+    });
   }
 
-  /** Applies the settlements that wait for publishes. */
-  releaseHeld(): void {
-    for (const held of this.#held) this.#release(held, true);
-  }
-
-  #release(held: Held, applies: boolean): void {
-    if (!this.#held.delete(held)) return;
-    this.add(held.token, applies ? held.how : 'return-uncounted');
+  #flushSoon(): void {
     if (this.#flushesSoon) return;
     this.#flushesSoon = true;
     queueMicrotask(() => {

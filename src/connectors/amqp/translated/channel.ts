@@ -96,6 +96,7 @@ export class TranslatedChannel {
    */
   publish(target: PublishMethod, properties: Buffer, body: Buffer, done?: Unconfirmed['done']): void {
     const { model } = this;
+    this.#owner.session.translatedPublishes++;
     const behind =
       model.transaction === undefined ? (this.#delayed ?? model.host.sharing.catchUp()) : undefined;
     if (behind === undefined) {

@@ -1,5 +1,6 @@
 /** Settles deliveries of quorum queues whose `modified` outcome has annotations. The change and the settlement are one commit. */
 import { COMMITS } from '../../../../core/ports/store-features.js';
+import type { SettleHow } from '../../channel/host.js';
 import { type Unacked, isOfDeletedQueue } from '../../channel/unacked.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
 import { modified } from '../messages/modified.js';
@@ -30,13 +31,16 @@ export function settleAnnotated(
   const retry =
     how === 'reject' ? undefined : annotatedRetry(connection, unacked, how === 'requeue', annotations);
   const change = { annotations, isUnfailedReturn: how === 'return' && retry === undefined };
+  const settle = (settlement: SettleHow | Retry): void => {
+    connection.session.settle(token, settlement);
+    connection.session.flushSettlements();
+  };
   const settlePlainly = (error: unknown): void => {
     log.warn("Settled an AMQP 1.0 delivery without storing its outcome's annotations", {
       queue: queue.name,
       error,
     });
-    connection.session.settle(token, retry ?? how);
-    connection.session.flushSettlements();
+    settle(retry ?? how);
   };
   const apply = async (): Promise<void> => {
     const grant = grantModify(connection.session, queue.name);
@@ -54,7 +58,13 @@ export function settleAnnotated(
         .then(() => undefined, settlePlainly),
     );
   };
-  applied.set(connection, Promise.resolve(applied.get(connection)).then(apply).catch(settlePlainly));
+  const applyInTurn = (): void => {
+    applied.set(connection, Promise.resolve(applied.get(connection)).then(apply).catch(settlePlainly));
+  };
+  // The client may have published the message's copy without waiting for its outcome.
+  const publishes = how === 'reject' ? connection.session.earlierPublishes(unacked) : undefined;
+  if (publishes === undefined) applyInTurn();
+  else void publishes.then((areStored) => (areStored ? applyInTurn() : settle('return-uncounted')));
 }
 
 /** A time in `x-opt-delivery-time` that is still to come wins over the queue's delayed retries, and needs none. */
