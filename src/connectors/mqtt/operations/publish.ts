@@ -119,7 +119,8 @@ function confirm(peer: Peer, { qos, packetId }: Publish, isMatched: boolean): vo
 function refuse(peer: Peer, { qos, packetId }: Publish, error: unknown): void {
   const { kind } = error instanceof MqttError ? { kind: undefined } : BrokerError.from(error);
   const mustClose = dropsConnection(error) || kind === 'draining' || kind === 'internal';
-  if (mustClose || qos === 0 || peer.connection.version !== 5) {
+  if (mustClose || qos === 0 || peer.connection.version !== 5 || peer.connection.isClosed) {
+    peer.hasDiscardedPublish = true;
     peer.fail(error);
     return;
   }

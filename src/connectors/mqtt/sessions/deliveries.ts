@@ -129,7 +129,15 @@ export class Deliveries {
     const pending = this.#inFlight.get(packetId);
     if (pending?.qos === 2 || this.#session.released?.has(packetId) === true)
       throw protocolError('A PUBACK cannot answer a message with QoS 2');
-    if (pending !== undefined) this.#finish(packetId, pending);
+    if (pending === undefined) return;
+    this.#inFlight.delete(packetId);
+    // Most libraries send the PUBACK when the handler returns, right behind the copy that it has published.
+    this.#link.afterPublishes((isDiscarded) => {
+      const { source } = pending;
+      if (isDiscarded) source.release([pending], { uncounted: false }, 'a publish before its PUBACK failed');
+      else source.ack(pending);
+    });
+    this.#pump();
   }
 
   pubrec(packetId: number, reason: number): void {
