@@ -157,9 +157,16 @@ export class Services {
   /** Loads the shared subscriptions, and the stored sessions that are not in memory. */
   #loadSessions(): Session[] {
     this.shares.load();
-    return recordsWith<SessionRecord>(this.parts.queues.registry, SESSION_PREFIX).flatMap(([, record]) =>
-      this.sessions.get(record.clientId) === undefined ? [this.sessions.restore(record)] : [],
+    const restored = recordsWith<SessionRecord>(this.parts.queues.registry, SESSION_PREFIX).flatMap(
+      ([, record]) =>
+        this.sessions.get(record.clientId) === undefined ? [this.sessions.restore(record)] : [],
     );
+    for (const claimant of this.shares.claimants()) {
+      const session = this.sessions.get(claimant.clientId);
+      if (session?.isDurable === true && session.incarnation === claimant.incarnation)
+        this.subscriptions.restoreClaims(session, claimant);
+    }
+    return restored;
   }
 
   #restoreWill(will: Will, due: Will[]): void {

@@ -38,6 +38,9 @@ function lastingFilters(config: MqttConfig, registry: RegistryView): string[] {
   const subscribed = [...sessions.filter(({ isDurable }) => isDurable), ...config.sessions]
     .flatMap(({ subscriptions = [] }) => subscriptions.map(({ filter }) => parseFilter(filter).filter))
     .filter((filter) => config.mapping !== 'kubemq' || isOrdinary(filter, config));
-  const kept = [...shares.filter(({ isKept }) => isKept === true), ...config.sharedSubscriptions];
+  const kept = [
+    ...shares.filter(({ isKept, isEnded }) => isKept === true && isEnded !== true),
+    ...config.sharedSubscriptions,
+  ];
   return [...subscribed, ...kept.map(({ filter }) => filter), ...routes.map(([, { filter }]) => filter)];
 }

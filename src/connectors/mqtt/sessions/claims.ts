@@ -2,7 +2,7 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Subscription } from '../publishing/subscriber.js';
 import type { Queues } from '../store/queues.js';
-import type { Session } from './session.js';
+import type { Session, SessionRecord } from './session.js';
 
 /** The messages of a shared subscription that a former member has been sent, and that nobody has settled. They stay in the shared queue. */
 export interface Claim {
@@ -10,6 +10,8 @@ export interface Claim {
   readonly subscription: Subscription;
   readonly sequences: Set<number>;
 }
+
+export type Claimant = Pick<SessionRecord, 'clientId' | 'incarnation' | 'claims'>;
 
 /** The key of a claim among a connection's sources, which is no valid filter. */
 export function claimKey(channel: ChannelName): string {
@@ -35,6 +37,14 @@ export class Claims {
   sequencesIn(channel: ChannelName): Set<number> {
     const holders = [...(this.#holders.get(channel) ?? [])];
     return new Set(holders.flatMap((session) => [...(session.claims?.get(channel)?.sequences ?? [])]));
+  }
+
+  claimantsOf(channel: ChannelName): Claimant[] {
+    return Array.from(this.#holders.get(channel) ?? [], (session) => {
+      const { clientId, incarnation, claims } = session.record;
+      const filter = session.claims?.get(channel)?.subscription.filter;
+      return { clientId, incarnation, claims: claims?.filter((one) => one.filter === filter) };
+    });
   }
 
   add(

@@ -11,7 +11,7 @@ import { MQTT_RIGHTS } from '../topics/declarations.js';
 import { parseSubscription } from '../topics/filters.js';
 import { SHARE_PREFIX, shareChannel } from '../topics/names.js';
 import type { Qos } from '../wire/packets.js';
-import { Claims } from './claims.js';
+import { Claims, type Claimant } from './claims.js';
 import type { Session } from './session.js';
 
 export interface ShareRecord {
@@ -23,6 +23,11 @@ export interface ShareRecord {
   readonly createdBy?: string | undefined;
   /** Only its queue is left, with the messages that former members have claims on. */
   readonly isEnded?: true;
+  /**
+   * A copy of those claims. Release 0.6.0 knows no claims: it removes them from the sessions' records, and keeps this record and its
+   * queue only because an ended one also has `isKept`.
+   */
+  readonly claimants?: readonly Claimant[];
 }
 
 /** A shared subscription: one queue, which the connected members consume together. */
@@ -105,6 +110,11 @@ export class Shares {
     for (const [channel, record] of recordsWith<ShareRecord>(this.#parts.queues.registry, SHARE_PREFIX))
       if (record.isEnded === true) this.#ended.set(channel, record);
       else this.#activate(new Share(record));
+  }
+
+  /** The stored claims on those that have ended. */
+  claimants(): Claimant[] {
+    return [...this.#ended.values()].flatMap(({ claimants = [] }) => claimants);
   }
 
   /** Adds a member in memory. `repair` stores what is missing then. */
@@ -200,7 +210,7 @@ export class Shares {
   #end(share: Share): Promise<void> {
     const { group, filter } = share.record;
     this.#forget(share);
-    this.#ended.set(share.channel, { group, filter, isEnded: true });
+    this.#ended.set(share.channel, { group, filter, isEnded: true, isKept: true });
     return this.#clearInTurn(share.channel);
   }
 
@@ -220,7 +230,7 @@ export class Shares {
       this.#ended.delete(channel);
       return;
     }
-    await this.#save({ channel, record });
+    await this.#save({ channel, record: { ...record, claimants: this.claims.claimantsOf(channel) } });
     const claimed = this.claims.sequencesIn(channel);
     for await (const page of queues.pagesOf(channel, { state: 'any', after: 0 })) {
       // Deleting the queue is faster.

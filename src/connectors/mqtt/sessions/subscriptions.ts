@@ -10,10 +10,10 @@ import { subscriberLimits } from '../store/queues.js';
 import { parseFilter, parseSubscription, sampleTopic } from '../topics/filters.js';
 import { shareChannel } from '../topics/names.js';
 import { requireUsableFilter } from '../topics/usable-filter.js';
-import { claimKey } from './claims.js';
+import { claimKey, type Claimant } from './claims.js';
 import { Deliveries, OWN_QUEUE } from './deliveries.js';
 import type { Link } from './link.js';
-import type { Session, SessionRecord } from './session.js';
+import type { Session } from './session.js';
 import type { Shares } from './shares.js';
 import type { SourceOptions } from './source.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
@@ -156,7 +156,7 @@ export class Subscriptions {
     else this.#shares.adopt(group, filter, session);
   }
 
-  restoreClaims(session: Session, { claims = [] }: SessionRecord): void {
+  restoreClaims(session: Session, { claims = [] }: Claimant): void {
     for (const { sequences, ...options } of claims) {
       const { group = '', filter } = parseSubscription(options);
       const subscription = { ...options, subscriber: session };
