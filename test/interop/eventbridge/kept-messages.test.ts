@@ -83,6 +83,20 @@ it('dead-letters the events for a target of a service that Polymq lacks', async 
   ]);
 });
 
+it.each([
+  ['is above its MaximumMessageSize', 'x'.repeat(2000)],
+  ['would be above it with the reason for the failure', 'x'.repeat(750)],
+  ['has a character that SendMessage refuses', '\uffff'],
+])('gives a dead-letter queue an event that %s', async (_, text) => {
+  const { rule, put, take, depth, sqs } = await start();
+  const { QueueUrl } = await sqs.getQueueUrl({ QueueName: 'dead' });
+  await sqs.setQueueAttributes({ QueueUrl, Attributes: { MaximumMessageSize: '1024' } });
+  await rule('a', 'r', SHOP, { Arn: arnOf('sqs', 'missing'), ...DEAD });
+  await put('a', { text });
+  await expect.poll(() => depth('eventbridge.a'), SOON).toBe(0);
+  expect(await take('dead')).toMatchObject([{ Body: expect.stringContaining(text) }]);
+});
+
 describe('a host that the allow-list no longer has', () => {
   /** Sets up a webhook, an API destination and a function, and restarts with a list that lacks their host. */
   async function blocked(hasDeadLetterQueue = false) {

@@ -24,7 +24,10 @@ export interface LastBody {
   known?: { readonly payload: string; readonly body: Buffer; readonly md5: string };
 }
 
-/** Builds the message for an SQS queue with the checks of SendMessage. Only a dead letter has `input`: its parameters besides the body. */
+/**
+ * Builds the message for an SQS queue with the checks of SendMessage. Only a dead letter has `input`: its parameters besides the body.
+ * Its size and its characters are not checked, because it has nowhere else to go.
+ */
 export function queueMessage(
   services: QueueContext,
   handOver: HandOver,
@@ -34,7 +37,8 @@ export function queueMessage(
   const queue = services.queues.find(queueKey);
   if (queue === undefined) return permanentFailure('NO_RESOURCE', `the queue '${queueKey}' does not exist`);
   const ruleArn = handOver.deadLetterAttributes['RULE_ARN'];
-  const needsPolicy = input === undefined && ruleArn !== undefined && handOver.target.RoleArn === undefined;
+  const isDeadLetter = input !== undefined;
+  const needsPolicy = !isDeadLetter && ruleArn !== undefined && handOver.target.RoleArn === undefined;
   const refusal = needsPolicy ? senderRefusal(services, queue, ruleArn) : undefined;
   if (refusal !== undefined) return permanentFailure('NO_PERMISSIONS', refusal);
   try {
@@ -43,9 +47,9 @@ export function queueMessage(
     const known = last.known?.payload === payload ? last.known : undefined;
     const checked = checkMessage(
       call,
-      queue,
+      isDeadLetter ? { ...queue, messageBytesMax: Infinity } : queue,
       { ...(input ?? parametersOf(handOver)), MessageBody: payload },
-      known?.body,
+      isDeadLetter ? Buffer.from(payload) : known?.body,
     );
     const { message: prepared, bodyMd5: md5 } = prepareMessage(call, checked, known?.md5);
     const message = sentOnTime(services, handOver, queue, prepared);
