@@ -8,6 +8,7 @@ function files(folder: string, names: readonly string[]): string[] {
 /** These run through the node that leads no partition. */
 export const SHORT_RUN = [
   ...files('cross', [
+    'admin/delete-if-empty',
     'any-to-any',
     'resources',
     'resources-amqp',

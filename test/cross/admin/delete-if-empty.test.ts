@@ -1,10 +1,11 @@
 import { expect, it, vi } from 'vitest';
 import { ApiClient } from '../../../src/app/cli/client/api-client.js';
+import type { ChannelName } from '../../../src/core/channel-name.js';
 import { runCli } from '../../support/broker/cli.js';
 import { useServer } from '../../support/broker/server.js';
 import { AdminApi } from '../../support/clients/admin-api.js';
 
-const server = useServer({ alone: true, config: { store: { engine: 'memory' } } });
+const server = useServer();
 
 it.each(['amqp-queue', 'sqs-queue', 'servicebus-queue', 'kafka-topic', 'native-queue', 'native-log'])(
   '`resources delete %s` without --yes keeps a message that comes after its count',
@@ -29,3 +30,20 @@ it.each(['amqp-queue', 'sqs-queue', 'servicebus-queue', 'kafka-topic', 'native-q
     expect(await runCli(server(), ['resources', 'delete', kind, `${id}-empty`])).toMatchObject({ code: 0 });
   },
 );
+
+it("`resources delete` without --yes keeps a Service Bus queue's dead letters", async () => {
+  const api = new AdminApi(server());
+  await api.call('POST', 'resources/servicebus-queue', { name: 'failing' });
+  const { channel } = await api.call<{ channel: ChannelName }>(
+    'GET',
+    'resources/servicebus-dead-letter-queue/failing',
+  );
+  await server().broker.send([{ channel, body: Buffer.from('dead') }]);
+  const command = ['resources', 'delete', 'servicebus-queue', 'failing'];
+  expect(await runCli(server(), command)).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('dead letters. Add --yes'),
+  });
+  expect(await server().broker.peek(channel, 10)).toHaveLength(1);
+  expect(await runCli(server(), [...command, '--yes'])).toMatchObject({ code: 0 });
+});

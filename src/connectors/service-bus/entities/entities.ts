@@ -240,11 +240,11 @@ export class Entities {
         const mustBeIdle = isIdle && entity.kind !== 'subscription';
         const ifLastSequence = mustBeIdle ? ownBroker.queueStats(one.channel)?.lastSequence : undefined;
         return deletionOf(one).map((change) =>
-          change.do === 'delete-queue' && change.channel === one.channel
+          change.do === 'delete-queue'
             ? {
                 ...change,
                 ifEmpty: ifEmpty && one === entity,
-                ...(ifLastSequence !== undefined && { ifLastSequence }),
+                ...(ifLastSequence !== undefined && change.channel === one.channel && { ifLastSequence }),
               }
             : change,
         );

@@ -1,3 +1,4 @@
+import { BrokerError } from '../../../core/errors.js';
 import type * as v from 'valibot';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import { declarationsIn, type Declaration } from '../../kit/resources/declarations.js';
@@ -57,7 +58,12 @@ export function runningResources(context: ServerContext, shared: Shared, router:
     create: ({ client }, definition) =>
       entities.create(client, kind, pathOf(definition), changesOf(definition)),
     update: ({ client }, id, definition) => entities.update(client, id, () => changesOf(definition)),
-    delete: ({ client }, { id }, ifEmpty = false) => entities.delete(client, id, { ifEmpty }),
+    delete: ({ client }, { id }, ifEmpty = false) =>
+      entities.delete(client, id, { ifEmpty }).catch((caught: unknown) => {
+        if (!ifEmpty || BrokerError.from(caught).kind !== 'precondition') throw caught;
+        const text = `Cannot delete '${id}', because it has messages or dead letters. Add --yes to delete them too, or leave out the API's ifEmpty`;
+        throw new BrokerError('precondition', text, { cause: caught });
+      }),
   });
   const sending = publishing(context, shared);
   const running = withOperations(storedResources(context.ownBroker), undefined, {
