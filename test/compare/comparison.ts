@@ -163,7 +163,7 @@ export class Comparison {
       for (const server of servers)
         sessions.push(await this.#suite.open(server, { ...options, keepsBooks: server === this.#polymq }));
       const { outcome, isUnlisted, ...result } = await this.#compareSteps(script, sessions, pace);
-      const histories = (await sessions[1]!.drain?.(new Patience(drainMs))) ?? [];
+      const histories = await sessions[1]!.drain(new Patience(drainMs));
       for (const history of histories) history.emptied();
       const violations = histories.flatMap((history) => history.violations.map(({ message }) => message));
       if (violations.length === 0 && !isUnlisted) return result;

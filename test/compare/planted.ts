@@ -42,7 +42,7 @@ export function withTampering(suite: Suite): Suite {
           accomplice ??= await step.tamper?.(server, options);
         },
         observe: () => session.observe(),
-        drain: (patience) => session.drain!(patience),
+        drain: (patience) => session.drain(patience),
         async close() {
           await accomplice?.close();
           await session.close();

@@ -40,7 +40,7 @@ export interface Session<Step> {
    * Takes all that the server still has, until no confirmed message is missing or the patience is over. Returns the histories of the
    * script's messages. It needs `keepsBooks`.
    */
-  drain?(patience: Patience): Promise<readonly History[]>;
+  drain(patience: Patience): Promise<readonly History[]>;
   /** Removes what the script has created. */
   close(): Promise<void>;
 }

@@ -1,7 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Channel, type ConfirmChannel } from 'amqplib';
+import type { History } from '../../rig/history/history.js';
+import { audit } from '../../rig/history/named-history.js';
+import type { Patience } from '../../rig/patience.js';
 import { AmqpSession } from '../amqp/session.js';
 import type { Server, Session, SessionOptions, View } from '../suite.js';
+import { EstateBooks } from './books.js';
 import { runCommand, type CommandOptions, type CommandResult } from './command.js';
 import type { Step } from './steps.js';
 
@@ -19,6 +23,11 @@ export class EstateSession implements Session<Step> {
   readonly #name: string;
   readonly #vhost: string;
   readonly #amqp: AmqpSession;
+  readonly #books: EstateBooks | undefined;
+  /** Set if the command has left a backlog in RabbitMQ. */
+  #moveRest: (() => Promise<unknown>) | undefined;
+  /** What has been taken from `@k`. */
+  readonly #taken: string[] = [];
   #server: Server;
   #shovels = 0;
   #seen: View = {};
@@ -29,6 +38,7 @@ export class EstateSession implements Session<Step> {
     this.#name = options.name;
     this.#vhost = `${options.name}${polymq ? 'moved' : 'copy'}`;
     this.#amqp = new AmqpSession(rabbit, options, this.#vhost);
+    this.#books = this.#amqp.books && new EstateBooks(this.#amqp.books.definitions, this.#named('@'));
   }
 
   async start(): Promise<this> {
@@ -50,6 +60,21 @@ export class EstateSession implements Session<Step> {
     else if (step.do === 'inspect') await this.#inspect();
     else await this.#amqp.perform(step);
     if (step.do === 'migrate') await this.#awaitShovels(this.#shovels);
+    this.#books?.performed(step);
+  }
+
+  async drain(patience: Patience): Promise<History[]> {
+    // The script has ended before its migration.
+    if (this.#server === this.#rabbit) return [];
+    const [histories] = await Promise.all([this.#amqp.drain(patience), this.#moveRest?.()]);
+    const { filled, streamed } = this.#books!;
+    const owed = (bodies: readonly string[]) => bodies.map((body) => [body, 'owed'] as const);
+    if (filled.length > 0) {
+      await this.#takeBacklog();
+      histories.push(audit('@k', owed(filled), this.#taken));
+    }
+    if (streamed !== undefined) histories.push(audit('@log', owed(streamed), await this.#readLog()));
+    return histories;
   }
 
   async observe(): Promise<View> {
@@ -113,7 +138,9 @@ export class EstateSession implements Session<Step> {
       // Some risks end with the backlog, so an empty queue need not fail the command.
       if (!new RegExp(` ${queue} +0 ${first.code === 0 ? '+0 ' : ''}`).test(first.output))
         throw new Error(`${queue} has moved although nobody accepted its risk:\n${first.output}`);
-    const last = accepted.length > 0 ? await run(accepted.flatMap((name) => ['--accept', name])) : first;
+    const runAccepting = () => run(accepted.flatMap((name) => ['--accept', name]));
+    const last = accepted.length > 0 ? await runAccepting() : first;
+    if (last.code !== 0) this.#moveRest = runAccepting;
     const lines = [...plan.split('\n'), ...last.errors.split('\n')];
     plans.set(
       this.#name,
@@ -150,14 +177,24 @@ export class EstateSession implements Session<Step> {
     const purge = (queue: string) =>
       this.#asUser(user, async (channel) => [JSON.stringify(await channel.purgeQueue(this.#named(queue)))]);
     this.#seen = {
-      'backlog @k': await this.#asUser('guest:guest', (channel) => takeOnce(channel, this.#named('@k'))),
-      'stream @log': await this.#asUser('guest:guest', (channel) => readStream(channel, this.#named('@log'))),
+      'backlog @k': await this.#takeBacklog(),
+      'stream @log': await this.#readLog(),
       'exchange @xr': await this.#asUser('guest:guest', async (channel) => {
         await channel.checkExchange(this.#named('@xr'));
         return ['exists'];
       }),
       user: [...(await purge('@none-p0')), ...(await purge('@none-p1'))],
     };
+  }
+
+  async #takeBacklog(): Promise<string[]> {
+    const bodies = await this.#asUser('guest:guest', (channel) => takeOnce(channel, this.#named('@k')));
+    this.#taken.push(...bodies);
+    return bodies;
+  }
+
+  #readLog(): Promise<string[]> {
+    return this.#asUser('guest:guest', (channel) => readStream(channel, this.#named('@log')));
   }
 
   async #asUser(login: string, job: (channel: ConfirmChannel) => Promise<string[]>): Promise<string[]> {
