@@ -46,13 +46,13 @@ export function overriding(
 }
 
 /**
- * Takes one of the durable queues out of the user's policies, if they limit it. Resolves with the limits that remain, which an operator
+ * Takes one of the durable queues out of the user's policies, if they may limit it. Resolves with the limits that remain, which an operator
  * policy has set, or with undefined if RabbitMQ does not say.
  */
 export async function removeLimits(api: SourceApi, queue: QueueName): Promise<readonly string[] | undefined> {
   const { vhost, name } = queue;
   let settings = await api.settingsOf(queue);
-  if (settings !== undefined && limitsIn(settings.definition).length > 0) {
+  if (settings === undefined || limitsIn(settings.definition).length > 0) {
     // A policy needs a key, and this one has no effect without a limit.
     const policy = overriding(await api.policies(vhost), name, { overflow: 'reject-publish' });
     await api.setPolicy(vhost, keepingPolicyName(name), policy);
@@ -65,6 +65,12 @@ export async function removeLimits(api: SourceApi, queue: QueueName): Promise<re
 /** The name of the policy that `removeLimits` may have added. */
 export function keepingPolicyName(queue: string): string {
   return `${queue}-keep`;
+}
+
+/** Whether a queue with these arguments, merged with its policies, keeps every message that reaches it. */
+export function isUnlimited(settings: Table): boolean {
+  const entries = Object.entries(settings).map(([key, value]) => [key.replace(/^x-/, ''), value] as const);
+  return limitsIn(Object.fromEntries(entries)).length === 0;
 }
 
 /** Hosted brokers give every queue a maximum length of several millions. */

@@ -12,6 +12,7 @@ import {
   PROXY_PREFIX,
   removeLimits,
 } from './own-queues.js';
+import { riskName, type RiskyFinding } from './plan/findings.js';
 import { QueueMove } from './queue-move.js';
 import type { SourceQueue } from './source-fields.js';
 
@@ -37,6 +38,8 @@ export class ProxyQueue {
   /** When to try again each binding whose exchange RabbitMQ lacks, and when to check the queue's limits again. */
   readonly #retryAt = new Map<string, number>();
   #checkAt = 0;
+  /** Why RabbitMQ's policies can drop its messages, as of the last `protect`. */
+  risk: RiskyFinding | undefined;
 
   /** The subscriber of a durable proxy queue that RabbitMQ lists. Undefined for any other queue. */
   static subscriberOf({
@@ -89,18 +92,19 @@ export class ProxyQueue {
     }
   }
 
-  /** Resolves with a warning if RabbitMQ's policies can drop messages from a durable proxy queue. It checks only now and then. */
-  async protect(): Promise<string | undefined> {
+  /** Takes a durable proxy queue out of the user's policies, and renews `risk`. It checks only now and then. */
+  async protect(): Promise<void> {
     const { api, clock } = this.#migration;
     const { vhost, label, isTemporary } = this.subscriber;
-    if (isTemporary || clock.now() < this.#checkAt) return undefined;
+    if (isTemporary || clock.now() < this.#checkAt) return;
     await this.#declare();
     const limits = await removeLimits(api, { vhost, name: this.name }).catch(() => undefined);
-    this.#checkAt = clock.now() + MIGRATION_LIMITS.patienceMs;
-    if (limits?.length === 0) return undefined;
+    this.#checkAt = clock.now() + MIGRATION_LIMITS[limits === undefined ? 'statisticsMs' : 'patienceMs'];
     const problem =
       limits === undefined ? 'may have limits' : `has the ${limits.join(' and ')} of an operator policy`;
-    return `RabbitMQ's queue '${this.name}', which collects the messages for ${label}, ${problem}.`;
+    const text = `RabbitMQ's queue '${this.name}', which collects the messages for ${label}, ${problem}, so some can be missing`;
+    const risk = { name: riskName('proxy', this.subscriber), queues: [] };
+    this.risk = limits?.length === 0 ? undefined : { text, risk };
   }
 
   /** With `ifEmpty`, it rejects if the queue has messages. */

@@ -6,6 +6,7 @@ import type { Migration } from './migration.js';
 import { describeMissingBindings } from './missing-bindings.js';
 import { idlePauseMs, takeTurns } from './move.js';
 import { OWN_PREFIX } from './own-queues.js';
+import { describeRisk, unaccepted } from './plan/findings.js';
 import { ProxyQueue } from './proxy-queue.js';
 import type { QueueMove } from './queue-move.js';
 import { whyStaying } from './survey.js';
@@ -32,6 +33,19 @@ export class ProxyQueues {
       const subscriber = ProxyQueue.subscriberOf(queue);
       if (subscriber !== undefined && migration.selection.allows(subscriber))
         this.#proxies.set(keyOf(subscriber), new ProxyQueue(migration, subscriber));
+    }
+  }
+
+  /** Call it first. If RabbitMQ has got a queue while its proxy queue was left bound, both may have the same messages. */
+  async countInheritedRepeats(): Promise<void> {
+    const migration = this.#migration;
+    for (const [key, proxy] of this.#proxies) {
+      if (!migration.moves.has(key)) continue;
+      const { vhost, label } = proxy.subscriber;
+      await proxy.bind([]);
+      const { messageCount: add } = await migration.linkTo(vhost).use((one) => one.checkQueue(proxy.name));
+      await migration.call('repeats', { source: migration.source, add, isLast: false });
+      this.#warn(`RabbitMQ now has ${label} too. Up to ${add} of its messages may arrive twice.`);
     }
   }
 
@@ -76,10 +90,13 @@ export class ProxyQueues {
       else left.push(`${copies} wait in RabbitMQ's queue '${name}': ${reason}`);
     };
     for (const proxy of this.#proxies.values())
-      await proxy.bind([]).then(
-        () => unbound.push(proxy),
-        (caught: unknown) => report(proxy, reasonOf(caught)),
-      );
+      await proxy
+        .bind([])
+        .then(() => proxy.protect())
+        .then(
+          () => unbound.push(proxy),
+          (caught: unknown) => report(proxy, reasonOf(caught)),
+        );
     const moves = unbound.map(({ move }) => move);
     for (const move of moves) move.wake();
     while ((await takeTurns(moves)) > 0 && !signal.aborted);
@@ -88,7 +105,8 @@ export class ProxyQueues {
       if (ready > 0) report(proxy, failure ?? refusal ?? 'the command has stopped before it could move them');
       else await proxy.delete(true).catch((caught: unknown) => report(proxy, reasonOf(caught)));
     }
-    return left;
+    const risks = unbound.flatMap(({ risk }) => risk ?? []);
+    return [...left, ...unaccepted(risks, this.#migration.selection).map(describeRisk)];
   }
 
   #poll(mirrored: number | undefined): Promise<Answers['subscribers']> {
@@ -166,8 +184,8 @@ export class ProxyQueues {
     const proxy = this.#proxies.get(key) ?? new ProxyQueue(this.#migration, subscriber);
     this.#proxies.set(key, proxy);
     const wasBound = proxy.isBound;
-    const warning = await proxy.protect();
-    if (warning !== undefined) this.#warn(warning);
+    await proxy.protect();
+    if (proxy.risk !== undefined) this.#warn(describeRisk(proxy.risk));
     await proxy.bind(wanted);
     if (wasBound && !isNeeded)
       this.#warn(`RabbitMQ now has ${label} too. The messages of the last seconds may arrive twice.`);

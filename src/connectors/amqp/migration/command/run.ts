@@ -33,6 +33,7 @@ export async function migrate(run: MigrationRun): Promise<readonly string[]> {
 async function moveMessages(run: MigrationRun, migration: Migration): Promise<readonly string[]> {
   const drain = new Drain(run, migration);
   const proxies = new ProxyQueues(migration, (line) => drain.warn(line));
+  await proxies.countInheritedRepeats();
   if (migration.isFollowing) await followUntilInterrupted(run, migration, drain, proxies);
   const signal = run.interruption();
   const left = [

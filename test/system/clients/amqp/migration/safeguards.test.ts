@@ -70,6 +70,10 @@ describe('a message on its last delivery', () => {
       retry: { 'x-message-ttl': 3_600_000, ...to('circling') },
       kept: { ...LAST_DELIVERY, ...to('dead') },
       dead: {},
+      crowded: { ...LAST_DELIVERY, ...to('full') },
+      full: { 'x-max-length': 1, 'x-overflow': 'reject-publish' },
+      fading: { ...LAST_DELIVERY, ...to('brief') },
+      brief: { 'x-message-ttl': 3_600_000 },
     };
     for (const [queue, given] of Object.entries(queues)) {
       await old.assertQueue(queue, { arguments: given });
@@ -77,8 +81,8 @@ describe('a message on its last delivery', () => {
     }
     const [plan, rest] = (await start().ended).split('Copied the definitions.');
     const risks = (text = '') => [...new Set(text.match(/(?<=--accept last-delivery:)\w+/g))].sort();
-    expect(risks(plan)).toEqual(['capped', 'circling', 'unrouted']);
-    expect(risks(rest)).toEqual(['capped', 'circling', 'uncaught', 'unrouted']);
+    expect(risks(plan)).toEqual(['capped', 'circling', 'crowded', 'fading', 'unrouted']);
+    expect(risks(rest)).toEqual(['capped', 'circling', 'crowded', 'fading', 'uncaught', 'unrouted']);
     for (const queue of risks(rest)) expect(rest).toContain(`${queue} 0 1 0`);
     expect(rest).toContain('kept 1 0 1');
   });
@@ -122,6 +126,45 @@ describe('a durable queue that only Polymq has', () => {
     expect(await start().ended).toContain(DRAINED);
     expect(await takeAll(here, 'new')).toBe('c');
     expect(await manage('GET', 'definitions')).not.toContain('polymq-migrate');
+  });
+
+  /** Leaves the messages `abc` in the proxy queue. */
+  async function interrupt({ old, here, startDoomed }: Awaited<ReturnType<typeof setUpMigration>>) {
+    await here.assertQueue('new');
+    await here.bindQueue('new', 'amq.fanout', '');
+    const command = startDoomed({ follow: true });
+    await command.prints(/Forwarding to queue 'new'/);
+    for (const body of 'abc') old.publish('amq.fanout', '', Buffer.from(body));
+    await old.waitForConfirms();
+    command.interrupt();
+    await command.ended;
+  }
+
+  it('is protected from a policy that RabbitMQ does not show', async () => {
+    const setup = await setUpMigration();
+    setup.rabbit.edit = (one) => omit(one, 'effective_policy_definition');
+    await setup.manage('PUT', 'policies/%2F/all', policy('^polymq', { 'max-length': 1 }));
+    await interrupt(setup);
+    expect(await setup.start({ accept: ['proxy:new'] }).ended).toContain(DRAINED);
+    expect(await takeAll(setup.here, 'new')).toBe('abc');
+  });
+
+  it('fails the command if an operator policy may have dropped its messages', async () => {
+    const setup = await setUpMigration();
+    await setup.manage('PUT', 'operator-policies/%2F/all', policy('^polymq', { 'message-ttl': 3_600_000 }));
+    await interrupt(setup);
+    const output = await setup.start().ended;
+    expect(output).toMatch(/message-ttl of an operator policy.*--accept proxy:new/);
+    expect(output).not.toContain(DRAINED);
+  });
+
+  it('has its repeats counted if RabbitMQ has got such a queue between two runs', async () => {
+    const setup = await setUpMigration();
+    await interrupt(setup);
+    await setup.old.assertQueue('new');
+    const output = await setup.start().ended;
+    expect(output).toContain("RabbitMQ now has queue 'new' too");
+    expect(Number(/may have been repeated: (\d+)/.exec(output)?.[1])).toBeGreaterThanOrEqual(3);
   });
 });
 

@@ -24,7 +24,7 @@ export type RiskyFinding = Required<Finding>;
 export const POLLING_RISK = 'polling';
 
 export const UNSURE_DEAD_LETTERS =
-  'no policy can raise its delivery limit, and its dead-letter exchange may not keep them. Bind a queue there that gets every dead letter';
+  'no policy can raise its delivery limit, and its dead-letter exchange may not keep them. Bind a queue without limits there that gets every dead letter';
 
 export function lastDeliveryRisk(queue: QueueName): Risk {
   return { name: riskName('last-delivery', queue), queues: [queue], endsWithBacklog: true };

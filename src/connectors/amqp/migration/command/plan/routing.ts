@@ -1,6 +1,7 @@
 import { resourceKey } from '../../../topology/records.js';
 import type { Estate, EstateBinding, Resource } from '../../estate.js';
 import { keyOf, type QueueName } from '../../steps.js';
+import { isUnlimited } from '../own-queues.js';
 
 /** Where a message can go from an exchange. */
 interface Reach {
@@ -53,13 +54,13 @@ export class Routing {
     return [...found].slice(1);
   }
 
-  /** Whether every dead letter of a queue reaches another one. RabbitMQ drops one that comes back to a queue without a rejection. */
+  /** Whether every dead letter of a queue stays in another one. RabbitMQ drops one that comes back to a queue without a rejection. */
   keepsDeadLetters(queue: QueueName): boolean {
     const start = this.queue(queue);
     const { 'x-dead-letter-exchange': name, 'x-dead-letter-routing-key': key } = start?.settings ?? {};
     if (start === undefined || typeof name !== 'string') return false;
     return this.#certainTargets({ vhost: queue.vhost, name }, typeof key === 'string' ? key : undefined).some(
-      (one) => one !== start && !this.deadLetterTargets(one).includes(start),
+      (one) => one !== start && isUnlimited(one.settings) && !this.deadLetterTargets(one).includes(start),
     );
   }
 
