@@ -42,6 +42,7 @@ export class RemoteSession implements Session {
   #model!: ChannelModel;
   #channel!: ConfirmChannel;
   #resolveEnded: (reason: string) => void = () => undefined;
+  #consumer: Promise<{ readonly consumerTag: string }> | undefined;
   #isEnded = false;
   #closed: Promise<void> | undefined;
 
@@ -128,8 +129,12 @@ export class RemoteSession implements Session {
           if (!this.#isEnded) channel.ack(message);
         });
     };
-    await channel.prefetch(prefetch);
-    await channel.consume(queue, receive, { consumerTag, arguments: subscription.arguments });
+    const options = { consumerTag, arguments: subscription.arguments };
+    await (this.#consumer = channel.prefetch(prefetch).then(() => channel.consume(queue, receive, options)));
+  }
+
+  async cancel(): Promise<void> {
+    if (this.#consumer !== undefined) await this.#channel.cancel((await this.#consumer).consumerTag);
   }
 
   /** RabbitMQ closes a connection that sends `channel.flow`. */

@@ -41,6 +41,8 @@ export interface Session {
   unbind(queue: string, exchange: string, key: string): Promise<void>;
   deleteQueue(queue: string, ifEmpty: boolean): Promise<void>;
   consume(subscription: Subscription): Promise<void>;
+  /** Only for another broker, which counts what a closed session has left. Resolves after the consumer's last delivery. */
+  cancel?(): Promise<void>;
   /** Pauses or resumes deliveries, if the broker can. The consumer stays, because its queue may be deleted without one. */
   setFlow(active: boolean): Promise<void>;
   /** `done` gets undefined for a confirm, or why the message was not stored. It is not called if the session ends first. */

@@ -66,6 +66,8 @@ export class Shovel implements Worker<unknown> {
   #stopped: Promise<void> | undefined;
   /** The source's session, from the moment at which it asks for messages. */
   #consuming: Session | undefined;
+  /** A stop waits for the last deliveries of another broker. */
+  #isCancelling = false;
   #forwarded = 0;
   #remaining: number;
   #since: number;
@@ -182,8 +184,11 @@ export class Shovel implements Worker<unknown> {
     );
   }
 
-  /** Waits a short time for the confirms that are due, so that a stop repeats no message. */
+  /** Waits a short time for the deliveries and confirms that are due, so that a stop neither repeats a message nor uses up its last delivery. */
   async #close(): Promise<void> {
+    const cancelled = this.#consuming?.cancel?.();
+    this.#isCancelling = cancelled !== undefined;
+    void cancelled?.catch(() => undefined).then(() => (this.#isCancelling = false));
     // The caller may be in the middle of settling a message.
     await Promise.resolve();
     const { uri, session } = this.#destination;
@@ -192,7 +197,8 @@ export class Shovel implements Worker<unknown> {
       uri.remote === undefined && session?.isBlocked !== true ? this.graceMs : 0,
     );
     // Unlike the clock's timers, this one keeps a stopping process alive.
-    for (let ms = 0; this.#transfer.isBusy && ms < waitMs; ms += STOP_POLL_MS) await setTimeout(STOP_POLL_MS);
+    for (let ms = 0; (this.#isCancelling || this.#transfer.isBusy) && ms < waitMs; ms += STOP_POLL_MS)
+      await setTimeout(STOP_POLL_MS);
     this.#closing.abort();
     await this.#loops;
     this.#reportLost();
@@ -309,7 +315,7 @@ export class Shovel implements Worker<unknown> {
             // The source requeues what is not taken when the session closes.
             if (
               this.#consuming === session &&
-              this.#closed === undefined &&
+              (this.#closed === undefined || this.#isCancelling) &&
               this.#transfer.size < this.#remaining
             )
               this.#transfer.add(message, acknowledge);

@@ -2,6 +2,8 @@ import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../../src/base/clock.js';
 import { RemoteSession } from '../../../../src/connectors/amqp/shovels/remote-session.js';
+import { SHOVEL_LIMITS } from '../../../../src/connectors/amqp/shovels/limits.js';
+import { Shovel } from '../../../../src/connectors/amqp/shovels/shovel.js';
 import { channelName } from '../../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../../src/journal/memory/index.js';
 import { startAmqpServer, type AmqpServer, type AmqpServerOptions } from '../amqp-server.js';
@@ -192,4 +194,26 @@ it("does not use up a held message's last delivery in a crash", async () => {
   const after = await start({ journal: new MemoryJournal({ image: before.journal.image() }) });
   await call(after, 'POST', 'bindings/%2F/e/amq.fanout/q/out', {});
   await eventually(() => depthsOf(after, 'out')).toEqual([1]);
+});
+
+it("does not use up the last delivery of another broker's messages when it stops", async () => {
+  const here = await start();
+  const there = await start();
+  const queue = { durable: true, arguments: { 'x-queue-type': 'quorum', 'x-delivery-limit': 0 } };
+  await call(there, 'PUT', 'queues/%2F/in', queue);
+  await put(here, { 'src-uri': there.url, 'src-queue': 'in', 'dest-predeclared': false });
+  await eventually(() => get(here, 'shovels')).toMatchObject([{ state: 'running' }]);
+  vi.spyOn(SHOVEL_LIMITS as { stopStepMs: number }, 'stopStepMs', 'get').mockReturnValue(HOUR_MS);
+  const stops = vi.spyOn(Shovel.prototype, 'stop');
+  // The stop waits for the first message's confirm, and the second one comes meanwhile.
+  here.faults.holdCommits = true;
+  await publish(there, '', 'in');
+  await eventually(() => here.broker.stats().messages).toBe(1);
+  const restarted = call(here, 'DELETE', 'shovels/vhost/%2F/s/restart');
+  await eventually(() => stops).toHaveBeenCalled();
+  await publish(there, '', 'in');
+  here.faults.holdCommits = false;
+  here.journal.commit();
+  await restarted;
+  await eventually(() => depthsOf(here, 'out')).toEqual([2]);
 });
