@@ -1,8 +1,10 @@
 import { once } from 'node:events';
 import { connect, type ChannelModel } from 'amqplib';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
+import { BrokerError } from '../../../src/core/errors.js';
+import { QueueService } from '../../../src/core/queue/queue-service.js';
 import { startServer } from '../../support/broker/server.js';
 import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import { RawStomp } from '../../support/clients/raw-stomp.js';
@@ -161,4 +163,18 @@ it.each([0, GRACE_MS])('a stop with %i ms of grace keeps a durable auto-delete q
   await channel.waitForConfirms();
   await server.stop(graceMs);
   expect(await bodiesIn(await start(), 'jobs')).toEqual(['kept']);
+});
+
+it('closes the connection of a relay without confirms whose copy the broker has failed to store', async () => {
+  const server = await restartable()();
+  await fill(server, 1);
+  const raw = await RawAmqp.open(server.address('amqp').port);
+  await raw.get('in', false);
+  const error = new BrokerError('unavailable', 'Not now');
+  const send = vi.spyOn(QueueService.prototype, 'send').mockResolvedValueOnce([{ ok: false, error }]);
+  raw.publish('out', 'copy');
+  await expect.poll(() => send.mock.settledResults).toMatchObject([{ type: 'fulfilled' }]);
+  raw.send(1, 'basic.ack', { deliveryTag: 1, multiple: false });
+  expect(await raw.declare('in', { passive: true })).toContain('CONN 506');
+  await expect.poll(() => bodiesIn(server, 'in')).toEqual(['0']);
 });

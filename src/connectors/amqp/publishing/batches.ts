@@ -284,7 +284,11 @@ export class Batches {
       const owner = owners[i];
       if (isRolledBack || outcome.error.kind !== 'not-found' || queueExists(this.#host, copy.channel)) {
         if (owner !== undefined) owner.isStored = false;
-        if (isOutage(outcome.error)) owner?.channel.publishes.onDiscarded();
+        if (owner !== undefined && isOutage(outcome.error)) {
+          owner.channel.publishes.onDiscarded();
+          // Without confirms, only the close keeps the client from acknowledging this message's original later.
+          if (owner.number === 0) this.#host.onFailure(outcome.error);
+        }
         this.#reportRefused([copy], outcome.error);
         count++;
         continue;
