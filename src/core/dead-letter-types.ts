@@ -25,7 +25,7 @@ export interface DeadLetterCopy {
   readonly isSpare?: true;
 }
 
-/** A dead letter's route, and all channels to which that has sent it. */
+/** A dead letter's route, and all channels to which that has sent it, or none if they are too many to list. */
 export interface Routing {
   readonly route: string;
   readonly channels: readonly ChannelName[];

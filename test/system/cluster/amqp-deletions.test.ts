@@ -191,6 +191,29 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
     expect(bodies).toEqual(['dead']);
   });
 
+  it('does not bring back a queue whose deletion has met a dead letter with very many targets', async () => {
+    const { channel } = admin;
+    const { exchange } = await channel.assertExchange('wide', 'fanout');
+    const queue = await queueIn(1);
+    const last = await queueIn(1);
+    const others = Array.from({ length: 16 }, (_, at) => `wide${at}`);
+    for (const name of [queue, ...others, last]) {
+      await channel.assertQueue(name);
+      await channel.bindQueue(name, exchange, '');
+    }
+    const bodies = await collect(admin, last);
+    const source = await queueIn(2, { deadLetterExchange: exchange, maxLength: 1 });
+    const pause = pauseAfterCheck();
+    const deleting = deleteIfEmpty(queue);
+    await pause.reached;
+    for (const body of ['dead', 'behind it']) await publish(bystander, '', source, body);
+    await Promise.all([pause.resume(), deleting]);
+    await publish(bystander, '', source, 'alive');
+    await advanceUntil(() => bodies.length === 2);
+    await useNeighbour();
+    expect(leader.broker.queueStats(channelOf(queue))).toBeUndefined();
+  });
+
   it('routes a delayed message again that was in an outbox during an unconditional deletion', async () => {
     const delaying = 'delaying';
     await admin.channel.assertExchange(delaying, 'x-delayed-message', {

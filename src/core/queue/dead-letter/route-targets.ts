@@ -74,6 +74,7 @@ export class RouteTargets {
 
   /** The further targets of a copy whose own was deleted on its way. Throws `unavailable` while its router is missing. */
   again(copy: StoredMessage, routing: Routing): readonly DeadLetterCopy[] {
+    if (routing.channels.length === 0) return [];
     const { router, rest } = this.#routerOf(routing.route);
     if (router === undefined && this.#core.clock.now() < this.#routersDueAt)
       throw new BrokerError('unavailable', 'The router of a dead letter has not been registered yet');
@@ -90,9 +91,9 @@ export class RouteTargets {
   }
 
   #withRouting(copies: readonly DeadLetterCopy[], { route, channels }: Routing): readonly DeadLetterCopy[] {
-    if (this.#channels.outboxPort === undefined || channels.length + copies.length > LISTED_TARGETS_MAX)
-      return copies;
-    const routing = { route, channels: [...channels, ...copies.map(({ channel }) => channel)] };
+    if (this.#channels.outboxPort === undefined) return copies;
+    const all = [...channels, ...copies.map(({ channel }) => channel)];
+    const routing = { route, channels: all.length > LISTED_TARGETS_MAX ? [] : all };
     return copies.map((copy) => ({ ...copy, routing }));
   }
 }
