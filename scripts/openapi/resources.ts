@@ -58,7 +58,7 @@ export const RESOURCES: Topic = {
       id: 'deleteResource',
       summary: 'Delete a resource with its messages',
       query: query(deleteQuery, {
-        ifEmpty: 'Keep a queue, a stream or a Kafka topic that has messages, and answer 412.',
+        ifEmpty: 'Keep a resource that holds messages, and answer 412.',
       }),
       responses: { 204: ['Deleted.'] },
       errors: [404, 412],

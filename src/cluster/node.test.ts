@@ -229,6 +229,16 @@ describe('calls', () => {
     await expect(deleted).rejects.toMatchObject({ kind: 'precondition' });
   });
 
+  it('with if-empty do not delete a non-empty log of any partition', async () => {
+    const [{ broker }] = await threeNodes();
+    for (const channel of ALL) {
+      await broker.change([{ do: 'create-log', channel }]);
+      await broker.append([to(channel, '1')]);
+      const deleted = broker.change([{ do: 'delete-log', channel, ifEmpty: true }]);
+      await expect(deleted).rejects.toMatchObject({ kind: 'precondition' });
+    }
+  });
+
   it('with if-empty do not delete a queue that receives a message during the deletion', async () => {
     const [controller] = await threeNodes();
     await controller.broker.change(make(...ALL));

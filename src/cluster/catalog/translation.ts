@@ -76,10 +76,10 @@ export class Translation {
     }
     if (known === undefined || known.partition === CONTROLLER) return change;
     // The queue's leader accepts messages until it learns of the deletion, so a prior check could lose some.
-    if (change.do === 'delete-queue' && change.ifEmpty === true)
+    if ((change.do === 'delete-queue' || change.do === 'delete-log') && change.ifEmpty === true)
       throw new BrokerError(
         'precondition',
-        `Cannot delete queue '${change.channel}' with if-empty: it is on another partition, where that cannot be checked until the cluster is finalized`,
+        `Cannot delete ${kind} '${change.channel}' with if-empty: it is on another partition, where that cannot be checked until the cluster is finalized`,
       );
     const place = { kind: RECORD_KINDS[kind], key: name };
     if (change.do === 'delete-queue' || change.do === 'delete-log') {

@@ -47,7 +47,7 @@ export type Change =
 
 /**
  * Deletes a channel with its groups and messages, if it exists. A condition that does not hold fails the batch with `precondition`.
- * So does `ifEmpty` on a queue outside the controller partition, until the cluster is finalized.
+ * So does `ifEmpty` on a channel outside the controller partition, until the cluster is finalized.
  */
 export type Deletion =
   | {

@@ -1,7 +1,8 @@
 import { notPurgeable } from '../../connectors/kit/resources/resource-manager.js';
-import type { Definition, ResourceCollection } from '../../connectors/kit/resources/resources.js';
+import type { Definition, Resource, ResourceCollection } from '../../connectors/kit/resources/resources.js';
+import { BrokerError } from '../../core/errors.js';
 import { isTable } from '../../input/schemas/read.js';
-import { deleteQueue } from '../api/queues/delete-queue.js';
+import { countOf, deleteQueue } from '../api/queues/delete-queue.js';
 import { Resources } from '../api/resources/resources.js';
 import type { Json } from '../api/responses/json.js';
 import { detailOf } from './detail.js';
@@ -41,6 +42,7 @@ export async function runRequest(
         await manager.update(actor, request.key, completed(view, request.key, request.changes)),
       );
     case 'delete':
+      if (request.ifEmpty === true) await requireEmpty(view, manager.get(client, request.key));
       if (!view.isPlainQueue(request.key.kind)) return manager.delete(actor, request.key, request.ifEmpty);
       return deleteQueue(client, await Resources.open(parts, client), {
         channel: manager.get(client, request.key).channel,
@@ -105,4 +107,16 @@ function wantedReaders(
   if (key.kind === kind) return { id: key.id };
   const hasDetail = request.do === 'get' || request.do === 'update';
   return hasDetail && description.linksTo.includes(key.kind) ? { source: key.id } : undefined;
+}
+
+/** For a subscription or a session, this check is enough: a message that comes after it would also miss one that is deleted. */
+async function requireEmpty(view: ResourceView, resource: Resource): Promise<void> {
+  await view.refresh([resource]);
+  const { ready = 0, delayed = 0, inFlight = 0 } = view.statsOf(resource);
+  const count = ready + delayed + inFlight;
+  if (count > 0)
+    throw new BrokerError(
+      'precondition',
+      `Cannot delete '${resource.id}' with ifEmpty, because it holds ${countOf(count, 'message')}`,
+    );
 }

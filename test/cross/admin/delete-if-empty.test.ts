@@ -42,8 +42,38 @@ it("`resources delete` without --yes keeps a Service Bus queue's dead letters", 
   const command = ['resources', 'delete', 'servicebus-queue', 'failing'];
   expect(await runCli(server(), command)).toMatchObject({
     code: 1,
-    error: expect.stringContaining('dead letters. Add --yes'),
+    error: expect.stringContaining('dead letters, add --yes'),
   });
   expect(await server().broker.peek(channel, 10)).toHaveLength(1);
   expect(await runCli(server(), [...command, '--yes'])).toMatchObject({ code: 0 });
+});
+
+it("`resources delete` without --yes keeps the backlog of a Service Bus topic's subscription", async () => {
+  const api = new AdminApi(server());
+  await api.call('POST', 'resources/servicebus-topic', { name: 'news' });
+  await api.call('POST', 'resources/servicebus-subscription', { topic: 'news', name: 'reader' });
+  await api.call('POST', 'resources/servicebus-topic/news/publish', { body: 'm' });
+  const command = ['resources', 'delete', 'servicebus-topic', 'news'];
+  expect(await runCli(server(), command)).toMatchObject({ code: 1, error: expect.stringContaining('--yes') });
+  expect(await api.names('kind=servicebus-subscription')).toHaveLength(1);
+  expect(await runCli(server(), [...command, '--yes'])).toMatchObject({ code: 0 });
+});
+
+it.each([
+  ['pubsub-subscription', { name: 'reader', topic: 'news' }],
+  ['mqtt-session', { name: 'reader' }],
+  ['mqtt-shared-subscription', { name: 'readers', filter: 'news' }],
+])('the API keeps a %s that has messages, with ifEmpty', async (kind, definition) => {
+  const api = new AdminApi(server());
+  if ('topic' in definition) await api.call('POST', 'resources/pubsub-topic', { name: definition.topic });
+  const { id, channel } = await api.call<{ id: string; channel: ChannelName }>(
+    'POST',
+    `resources/${kind}`,
+    definition,
+  );
+  const path = `resources/${kind}/${encodeURIComponent(id)}`;
+  await server().broker.send([{ channel, body: Buffer.from('m') }]);
+  await expect(api.call('DELETE', `${path}?ifEmpty=true`)).rejects.toThrow('holds 1 message');
+  await api.call('POST', `${path}/purge`, {});
+  await api.call('DELETE', `${path}?ifEmpty=true`);
 });

@@ -1,3 +1,5 @@
+import { BrokerError } from '../../../core/errors.js';
+import { isEmpty } from '../../../core/queue-state.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { QueueStats } from '../../../core/queue-stats-types.js';
 import { subscriptionsOf, type Entity } from './entity.js';
@@ -43,4 +45,12 @@ export async function countMessages(broker: Broker, entity: Entity): Promise<Mes
     total: lengthOf(own) + lengthOf(deadLetters) + lengthOf(transferDeadLetters),
     bytes: all.reduce((sum, stats) => sum + (stats?.bytes ?? 0), 0),
   };
+}
+
+/** Throws `precondition` if one of the entities has a message or a dead letter. */
+export async function requireEmpty(broker: Broker, entities: readonly Entity[]): Promise<void> {
+  const channels = entities.flatMap((one) => [one.channel, one.deadLetters, one.transferDeadLetters]);
+  await broker.refresh(channels);
+  const filled = channels.find((channel) => !isEmpty(broker.queueStats(channel)));
+  if (filled !== undefined) throw new BrokerError('precondition', `Queue '${filled}' is not empty`);
 }

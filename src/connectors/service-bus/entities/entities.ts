@@ -9,7 +9,7 @@ import { entityNotFound, ServiceBusError } from '../errors.js';
 import { defaultRule, type Rule } from '../rules/rule.js';
 import { checkEntityStrictly } from '../strict/entity-rules.js';
 import { checkPath, checkSettings } from './checks.js';
-import { countMessages, type MessageCounts } from './counts.js';
+import { countMessages, requireEmpty, type MessageCounts } from './counts.js';
 import { creationOf, deletionOf } from './changes.js';
 import { checkRules } from './rule-lists.js';
 import {
@@ -243,13 +243,15 @@ export class Entities {
           change.do === 'delete-queue'
             ? {
                 ...change,
-                ifEmpty: ifEmpty && one === entity,
+                ifEmpty,
                 ...(ifLastSequence !== undefined && change.channel === one.channel && { ifLastSequence }),
               }
             : change,
         );
       };
       const all = [...subscriptions, entity].map(changesOf);
+      // A refusal in a later change would leave a topic with only some of its subscriptions.
+      if (ifEmpty && all.length > DELETIONS_PER_CHANGE) await requireEmpty(ownBroker, subscriptions);
       for (let i = 0; i < all.length; i += DELETIONS_PER_CHANGE)
         await ownBroker.change(all.slice(i, i + DELETIONS_PER_CHANGE).flat());
       client?.noteChange(`delete-${entity.kind}`, entity.channel);

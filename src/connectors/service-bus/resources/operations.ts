@@ -60,8 +60,9 @@ export function runningResources(context: ServerContext, shared: Shared, router:
     update: ({ client }, id, definition) => entities.update(client, id, () => changesOf(definition)),
     delete: ({ client }, { id }, ifEmpty = false) =>
       entities.delete(client, id, { ifEmpty }).catch((caught: unknown) => {
-        if (!ifEmpty || BrokerError.from(caught).kind !== 'precondition') throw caught;
-        const text = `Cannot delete '${id}', because it has messages or dead letters. Add --yes to delete them too, or leave out the API's ifEmpty`;
+        const { kind: failure, message } = BrokerError.from(caught);
+        if (!ifEmpty || failure !== 'precondition') throw caught;
+        const text = `${message}. To delete '${id}' with all its messages and dead letters, add --yes, or leave out the API's ifEmpty`;
         throw new BrokerError('precondition', text, { cause: caught });
       }),
   });

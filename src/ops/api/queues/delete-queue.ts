@@ -67,6 +67,6 @@ function needsForce(channel: ChannelName, reason: string): BrokerError {
   );
 }
 
-function countOf(count: number, noun: string): string {
+export function countOf(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
