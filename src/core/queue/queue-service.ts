@@ -174,6 +174,13 @@ export class QueueService {
       (options.append?.length ?? 0) + (options.acks?.length ?? 0) === 0
     )
       return Promise.resolve([]);
+    if (options.transfer !== undefined || (options.acks?.length ?? 0) > 0) {
+      const deletion = this.channels.deletionOf(messages) ?? this.channels.deletionOf(options.append);
+      if (deletion !== undefined)
+        return deletion.then(() =>
+          this.#core.leadership.held ? this.send(messages, options) : Promise.reject(notLeader()),
+        );
+    }
     try {
       const sent = this.#enqueuer.send(messages, options);
       this.dispatcher.serveDirty();
@@ -242,6 +249,8 @@ export class QueueService {
           (done) => this.#core.pipeline.whenDurable({ position: -1, commit: done, lose: done }),
           request,
         );
+      const deletion = request.settlement.kind === 'move' && this.channels.deletionOf([request.settlement]);
+      if (deletion) return this.#settleAfter((done) => void deletion.then(done), request);
       const settled = this.#settlements.settle(request);
       // The consumers that have requeued messages compete for them too.
       if (request.settlement.kind === 'nack') this.dispatcher.serveSoon();

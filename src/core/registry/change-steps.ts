@@ -297,8 +297,7 @@ export class ChangeSteps {
     const queue = this.#parts.queues.channels.find(name);
     if (queue === undefined || queue.isGroup) return { version: 0 };
     const { groupedQueue } = queue;
-    const { beingDeleted } = this.#parts.queues.channels;
-    beingDeleted.add(queue.name);
+    const end = this.#parts.queues.channels.beginDeletion(queue.name);
     return {
       // What is being written is stored, and confirmed, before the deletion.
       version: isCounted ? waitingIn(this.#parts.queues.stats(queue.name)) + queue.arriving : 0,
@@ -308,10 +307,10 @@ export class ChangeSteps {
         w.u32(queue.id);
       },
       apply: () => {
-        beingDeleted.delete(queue.name);
+        end();
         if (!queue.deleted) this.#parts.queues.drop(groupedQueue, { report: true });
       },
-      lose: () => void beingDeleted.delete(queue.name),
+      lose: end,
     };
   }
 
@@ -337,8 +336,7 @@ export class ChangeSteps {
   #deleteLog(name: ChannelName): Step {
     const log = this.#parts.logs.find(name);
     if (log === undefined) return { version: 0 };
-    const { beingDeleted } = this.#parts.queues.channels;
-    beingDeleted.add(log.name);
+    const end = this.#parts.queues.channels.beginDeletion(log.name);
     return {
       version: 0,
       write: (w) => {
@@ -346,10 +344,10 @@ export class ChangeSteps {
         w.u32(log.id);
       },
       apply: () => {
-        beingDeleted.delete(log.name);
+        end();
         if (!log.deleted) this.#parts.logs.delete(log);
       },
-      lose: () => void beingDeleted.delete(log.name),
+      lose: end,
     };
   }
 

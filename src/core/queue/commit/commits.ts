@@ -50,7 +50,10 @@ export class Commits {
     const awaited = new Set<DedupEntry>();
     for (;;) {
       const plan = this.#planner.plan(commit);
-      const obstacle = this.#earlyDeliveryIn(plan) ?? this.#pendingOriginalsOf(sends, awaited);
+      const obstacle =
+        this.#earlyDeliveryIn(plan) ??
+        this.#parts.channels.deletionOf(sends) ??
+        this.#pendingOriginalsOf(sends, awaited);
       if (obstacle === undefined) return this.#carryOut(plan, sends);
       await obstacle;
       if (!this.#core.leadership.held) throw notLeader();

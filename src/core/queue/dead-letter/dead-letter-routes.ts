@@ -125,12 +125,6 @@ export class DeadLetterRoutes {
     );
   }
 
-  #isBeingDeleted({ channel }: DeadLetterCopy): boolean {
-    return (
-      this.#channels.beingDeleted.has(channel) || this.#channels.outboxPort?.isBeingDeleted(channel) === true
-    );
-  }
-
   /** A dead letter whose move has failed is held again. */
   #outcomeOf({ queue, slot }: DeadLetterPlace, leaving: Promise<void> | undefined): Forwarding {
     if (leaving !== undefined) this.#underWay.leavesAfter(leaving);
@@ -190,7 +184,8 @@ export class DeadLetterRoutes {
     if (this.#core.storageQuotas?.holdsBack(copies) === true)
       return this.#waits(from, letter, 'a storage quota is used up');
     for (const copy of copies)
-      if (this.#isBeingDeleted(copy) || this.#refusing(copy, view) !== undefined) full.add(copy.channel);
+      if (this.#channels.isBeingDeleted(copy.channel) || this.#refusing(copy, view) !== undefined)
+        full.add(copy.channel);
     // Beside a spare copy, the others may only stand in for a target whose deletion can still fail.
     const isUndecided = copies.some(({ isSpare }) => isSpare);
     const free = isUndecided ? [] : copies.filter(({ channel }) => !full.has(channel));
@@ -210,7 +205,7 @@ export class DeadLetterRoutes {
     return this.#waits(
       from,
       letter,
-      `${blocked.channel} is ${this.#isBeingDeleted(blocked) ? 'being deleted' : 'full'}`,
+      `${blocked.channel} is ${this.#channels.isBeingDeleted(blocked.channel) ? 'being deleted' : 'full'}`,
     );
   }
 

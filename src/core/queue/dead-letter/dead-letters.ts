@@ -136,14 +136,14 @@ export class DeadLetters {
     this.#drop(queue, slot);
   }
 
-  /** Whether the message has reached its delivery limit. A queue's limit is suspended while the target that it needs is missing. */
+  /** Whether the message has reached its delivery limit. A queue's limit is suspended while the target that it needs is missing or being deleted. */
   overLimit(queue: Queue, slot: number): boolean {
     const { table } = this.#core.queues;
     const own = table.extras.size > 0 ? (table.extras.get(slot)?.maxReceiveCount ?? 0) : 0;
     const limit = own > 0 ? own : (queue.groupedQueue.settings.deadLetter?.maxReceiveCount ?? 0);
     if (limit <= 0 || table.receives(slot) < limit) return false;
     const needed = own > 0 ? undefined : neededTarget(queue);
-    return needed === undefined || this.#channels.exists(needed);
+    return needed === undefined || (this.#channels.exists(needed) && !this.#channels.isBeingDeleted(needed));
   }
 
   /**

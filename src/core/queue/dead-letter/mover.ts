@@ -85,9 +85,11 @@ export class Mover {
 
   /**
    * Moves one message from any state. Without `createMissing`, a missing target throws `not-found` and
-   * nothing changes. Returns a promise if the body has to be read first.
+   * nothing changes. Returns a promise if it has to wait for the body, or for the outcome of the target's deletion.
    */
   move(queue: Queue, slot: number, given: MoveOrder): Promise<void> | undefined {
+    const deletion = this.#channels.deletionOf([{ channel: given.target }]);
+    if (deletion !== undefined) return this.#moveAfter(deletion, { queue, slot }, given);
     const place = given.isExactTarget === true ? given.target : this.#placeIn(queue, given.target);
     const { outboxPort } = this.#channels;
     const address = outboxPort?.afterDeletion(place) ?? outboxPort?.forMove(place, given.createMissing);
@@ -118,7 +120,8 @@ export class Mover {
     }
     return this.#bodies.read(slot).then(
       (read) => {
-        if (queue.deleted || target.deleted) this.#return(queue, slot);
+        const isGone = target.deleted || this.#channels.beingDeleted.has(target.groupedQueue.base.name);
+        if (queue.deleted || isGone) this.#return(queue, slot);
         else this.#carry({ queue, slot, target, order, body: read });
       },
       (caught: unknown) => {
@@ -132,6 +135,22 @@ export class Mover {
         this.#return(queue, slot);
       },
     );
+  }
+
+  async #moveAfter(
+    deletion: Promise<void>,
+    { queue, slot }: { queue: Queue; slot: number },
+    order: MoveOrder,
+  ): Promise<void> {
+    this.#core.queues.pick(queue, slot);
+    await deletion;
+    try {
+      if (queue.deleted) this.#return(queue, slot);
+      else await this.move(queue, slot, order);
+    } catch {
+      // The target is gone, or cannot be created.
+      this.#return(queue, slot);
+    }
   }
 
   #report(queue: Queue, slot: number, { cause, target: name }: MoveOrder): Provenance | undefined {

@@ -25,7 +25,7 @@ export class RouteTargets {
   readonly #logs: Logs;
   readonly #routersDueAt: number;
   readonly #isGone: IsGone = (target) =>
-    this.#channels.beingDeleted.has(target.channel) || !this.exists(target);
+    this.#channels.deletionOf([target]) !== undefined || !this.exists(target);
 
   constructor(core: CoreContext, channels: Channels, logs: Logs) {
     this.#core = core;
@@ -52,6 +52,8 @@ export class RouteTargets {
     }
     try {
       let copies = router(rest, letter);
+      // Such a router has no other target, and decides after the deletion whether the message stays.
+      if (router.again === undefined && this.#channels.deletionOf(copies) !== undefined) return undefined;
       if (copies.some(this.#isGone)) {
         const others = (router.again === undefined ? copies : router(rest, letter, this.#isGone)).filter(
           (copy) => !this.#isGone(copy),

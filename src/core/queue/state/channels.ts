@@ -1,3 +1,4 @@
+import { deferred } from '../../../base/deferred.js';
 import type { ChannelName } from '../../channel-name.js';
 import { channelNameProblem } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
@@ -37,8 +38,8 @@ export interface ConsumePlace {
 
 /** Finds queues and message groups by name or alias, and creates them on first use. */
 export class Channels {
-  /** The queues that were found empty, while their deletion is being written. A message that enters one is deleted with it. */
-  readonly beingDeleted = new Set<ChannelName>();
+  /** The queues and logs whose deletion is being written, with its end. A message that enters one is deleted with it. */
+  readonly beingDeleted = new Map<ChannelName, Promise<void>>();
   readonly #core: CoreContext;
   readonly ids: ChannelIds;
   // A separate writer, because a channel may be created while another entry is being written.
@@ -74,6 +75,36 @@ export class Channels {
   /** Whether any partition has this queue. */
   exists(name: ChannelName): boolean {
     return (this.outboxPort === undefined ? this.find(name) : this.outboxPort.settingsOf(name)) !== undefined;
+  }
+
+  /** Whether any partition is deleting this channel. The deletion may still fail. */
+  isBeingDeleted(name: ChannelName): boolean {
+    return this.beingDeleted.has(this.resolve(name)) || this.outboxPort?.isBeingDeleted(name) === true;
+  }
+
+  /** Returns the function to call when the deletion is durable or has failed. */
+  beginDeletion(name: ChannelName): () => void {
+    const ended = deferred<undefined>();
+    this.beingDeleted.set(name, ended.promise);
+    return () => {
+      this.beingDeleted.delete(name);
+      ended.resolve(undefined);
+    };
+  }
+
+  /**
+   * The end of a deletion that is being written for one of these targets. Whatever removes a message in order to store it there
+   * must wait for that and begin again, because a refusal would come too late for the message.
+   */
+  deletionOf(targets: readonly { readonly channel: ChannelName }[] = []): Promise<void> | undefined {
+    if (this.beingDeleted.size === 0) return undefined;
+    for (const { channel } of targets) {
+      const real = this.resolve(channel);
+      const base = this.#core.queues.directory.groupedQueueOf(real)?.base.name ?? real;
+      const deletion = this.beingDeleted.get(real) ?? this.beingDeleted.get(base);
+      if (deletion !== undefined) return deletion;
+    }
+    return undefined;
   }
 
   /** The queue to send to. Creates message groups on demand, and queues if asked. Throws `not-found`. */
