@@ -151,7 +151,7 @@ it('a stop sends an MQTT client nothing more, and waits for its acknowledgement'
   await stopped;
 });
 
-// An MQTT client keeps each publish until its PUBACK, and sends it again when it resumes its session [MQTT-4.4.0-1].
+// MQTT's relays are in mqtt/relay.test.ts.
 describe.each(['AMQP 0-9-1', 'AMQP 1.0', 'STOMP'])(
   'a relay of %s that does not wait for its confirms',
   (name) => {
@@ -191,6 +191,15 @@ describe.each(['AMQP 0-9-1', 'AMQP 1.0', 'STOMP'])(
       journal.faults.holdCommits = false;
       journal.commit();
       await expect.poll(counts).toEqual([BODIES.length, BODIES.length]);
+    });
+
+    it('does not hold up a stop if there is no room for its copies, and keeps the originals', async () => {
+      const { journal, server, counts, relay } = await start();
+      journal.faults.lowSpace = true;
+      relay();
+      // The grace period is longer than the test may take.
+      await server.stop(3_600_000);
+      expect(counts()).toEqual([0, 0]);
     });
 
     it('has its copies stored by a stop during a resource alarm', async () => {

@@ -255,6 +255,8 @@ export const AMQP_LIMITS = {
   transactionBytes: 128 * 1024 * 1024,
   /** The interval between retries of a publish that the broker refused for lack of space. */
   blockedRetryMs: 100,
+  /** How long a stop waits for room for a connection's publishes. No consumer is left by then, so only a slow disk can still make some. */
+  blockedLeaveMs: 2000,
   /** The minimum interval between two heartbeat checks of a connection. */
   heartbeatTickMsMin: 250,
 } as const;

@@ -55,7 +55,7 @@ export function serveRabbitMq(context: ConnectionContext, session: SessionContex
     describe: () => ({ consumes: [] }),
     endDeliveries: () => dialect?.session?.endDeliveries(),
     drain() {
-      if (dialect?.session !== undefined) dialect.session.isLeaving = true;
+      dialect?.session?.leave();
       served.drain(forcedClose('The broker is stopping', dialect?.mayBeRabbitMqPython === true));
     },
     destroy: () => served.destroy(),

@@ -228,7 +228,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     await this.#frames.handled();
     if (!this.running) return;
     this.#phase = 'leaving';
-    session.isLeaving = true;
+    session.leave();
     await session.channels.finished();
     if (!(this.running as boolean)) return;
     this.#writeClose(new ReplyError(320, 'broker is shutting down'), undefined);

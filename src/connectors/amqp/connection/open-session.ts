@@ -1,3 +1,4 @@
+import { realTime, type Timer } from '../../../base/clock.js';
 import type { Slice } from '../../../base/slices.js';
 import { linkHolder, type Holder } from '../../../base/memory/holder.js';
 import { logRefusal } from '../../../base/refusal-log.js';
@@ -88,6 +89,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   hasEndedDeliveries = false;
   /** A stop is closing the connection. Later acknowledgements must be ignored, because the client's other connections are closing too. */
   isLeaving = false;
+  #leaveTimer: Timer | undefined;
   #settledAtLastPoll = 0;
   #ended: Promise<void> | undefined;
 
@@ -161,6 +163,16 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     this.hasEndedDeliveries = true;
     for (const { credit } of channels) credit.pauseAll();
     return true;
+  }
+
+  /** Sets `isLeaving`. Publishes that find no room in time are refused, which requeues the messages that were acknowledged behind them. */
+  leave(): void {
+    const { batches } = this.publisher;
+    this.isLeaving = true;
+    this.#leaveTimer?.cancel();
+    this.#leaveTimer = realTime(this.clock).after(AMQP_LIMITS.blockedLeaveMs, () => {
+      if (batches.isBlocked) batches.stop();
+    });
   }
 
   requeuedBy(consumer: Consumer): void {
@@ -268,6 +280,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
 
   /** Stops the publisher, and adds the connection's counts to the connector's totals. */
   onSocketClosed(): void {
+    this.#leaveTimer?.cancel();
     this.publisher.batches.flush();
     this.publisher.batches.stop();
     this.sharing.reports.sendSoon();

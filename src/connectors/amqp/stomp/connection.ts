@@ -105,7 +105,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   /** Ends only the output. The input is read to its end, for the sends whose outcome the client will never learn. */
   async #leave(amqp: TranslatedConnection): Promise<void> {
     amqp.session.endDeliveries();
-    amqp.session.isLeaving = true;
+    amqp.session.leave();
     await this.#lastWait;
     await amqp.publishesDone();
     if (this.#isClosing) return;
