@@ -27,9 +27,18 @@ describe.each([
     await other.subscribe('out', { qos: 1 });
     await other.publish('in', 'original');
     const { messageId } = await relay.expect({ payload: 'original' });
-    const forward = (options = {}): void =>
-      relay.send(relay.publishOf('out', 'copy', options), { cmd: 'puback', messageId: messageId! });
-    return { journal, server, relay, other, resume, forward, stats: () => server.broker.queueStats(source) };
+    const puback = { cmd: 'puback', messageId: messageId! } as const;
+    const forward = (options = {}): void => relay.send(relay.publishOf('out', 'copy', options), puback);
+    return {
+      journal,
+      server,
+      relay,
+      other,
+      resume,
+      forward,
+      puback,
+      stats: () => server.broker.queueStats(source),
+    };
   }
 
   it.each(['stays', 'is lost'])(
@@ -60,11 +69,29 @@ describe.each([
     expect(stats()).toMatchObject({ ready: 1, acknowledged: 0 });
   });
 
-  it('can still empty its queue during an alarm, if it is told that the copy is refused', async () => {
-    const { journal, relay, forward, stats } = await start();
+  it.each(['before', 'after'])(
+    'gets it again if an alarm refuses the copy %s the PUBACK has come',
+    async (when) => {
+      const { journal, relay, forward, puback, stats } = await start();
+      journal.faults.lowSpace = true;
+      if (when === 'after') forward();
+      else relay.send(relay.publishOf('out', 'copy'));
+      await relay.expect({ cmd: 'puback', reasonCode: 0x83 });
+      if (when === 'before') relay.send(puback);
+      await expect.poll(() => stats()?.inFlight).toBe(0);
+      expect(stats()).toMatchObject({ ready: 1, acknowledged: 0 });
+      await relay.closed;
+    },
+  );
+
+  it('can acknowledge a message that it has got after the refusal', async () => {
+    const { journal, relay, other, puback, stats } = await start();
     journal.faults.lowSpace = true;
-    forward();
+    relay.send(puback, relay.publishOf('out', 'unrelated'));
     await relay.expect({ cmd: 'puback', reasonCode: 0x83 });
-    await expect.poll(stats).toMatchObject({ ready: 0, acknowledged: 1 });
+    journal.faults.lowSpace = false;
+    await other.publish('in', 'later');
+    await relay.receive({ payload: 'later' });
+    await expect.poll(stats).toMatchObject({ ready: 0, acknowledged: 2 });
   });
 });

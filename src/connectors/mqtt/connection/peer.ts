@@ -33,8 +33,7 @@ export class Peer implements Link {
   readonly client: ProtocolClient;
   readonly receiveMaximum: number;
   readonly isBridge: boolean;
-  /** A publish was refused without an acknowledgement that says so. The connection is closed. */
-  hasDiscardedPublish = false;
+  discardedPublishes = 0;
   readonly #wantsProblems: boolean;
   readonly #aliasesMax: number;
   /** Topic aliases last as long as the connection, and each direction has its own. */
@@ -111,10 +110,10 @@ export class Peer implements Link {
     this.connection.output.write(encodeAcknowledgement(this.connection.version, type, packetId, reason));
   }
 
-  afterPublishes(done: (isDiscarded: boolean) => void): void {
+  afterPublishes(done: () => void): void {
     const { replies } = this.connection;
-    if (replies.isEmpty) done(false);
-    else replies.finish(replies.begin(0), () => done(this.hasDiscardedPublish));
+    if (replies.isEmpty) done();
+    else replies.finish(replies.begin(0), done);
   }
 
   /** Writes a packet that may have a reason string, which the client can decline [MQTT-3.1.2-29]. */

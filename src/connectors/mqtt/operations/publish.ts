@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
-import { dropsConnection } from '../../../core/ports/faults.js';
+import { dropsConnection, InjectedFault } from '../../../core/ports/faults.js';
 import type { Peer } from '../connection/peer.js';
 import { mqttErrorOf } from '../errors.js';
 import { expiryOf, type Message } from '../messages/message.js';
@@ -120,10 +120,13 @@ function refuse(peer: Peer, { qos, packetId }: Publish, error: unknown): void {
   const { kind } = error instanceof MqttError ? { kind: undefined } : BrokerError.from(error);
   const mustClose = dropsConnection(error) || kind === 'draining' || kind === 'internal';
   if (mustClose || qos === 0 || peer.connection.version !== 5 || peer.connection.isClosed) {
-    peer.hasDiscardedPublish = true;
+    peer.discardedPublishes++;
     peer.fail(error);
     return;
   }
+  // A session that ends with its connection could not get a message again.
+  const canResume = peer.session.isDurable && peer.session.expirySeconds > 0;
+  if (kind === 'unavailable' && canResume && !(error instanceof InjectedFault)) peer.discardedPublishes++;
   const { reason, message } = mqttErrorOf(error, 'puback');
   peer.answer(
     (text) => encodeAcknowledgement(5, qos === 1 ? 'puback' : 'pubrec', packetId, reason, text),

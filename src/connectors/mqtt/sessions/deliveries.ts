@@ -9,7 +9,7 @@ import { isExpired, secondsLeft } from '../messages/message.js';
 import type { Parts } from '../parts.js';
 import { queuedCopy } from '../publishing/copies.js';
 import { deleteState, putState } from '../store/state-map.js';
-import { FIRST_FAILURE, protocolError, REASON } from '../wire/reasons.js';
+import { FIRST_FAILURE, MqttError, protocolError, REASON } from '../wire/reasons.js';
 import type { Link } from './link.js';
 import { ownPacketId, SharedPacketIds } from './packet-ids.js';
 import type { Session } from './session.js';
@@ -132,12 +132,18 @@ export class Deliveries {
     if (pending === undefined) return;
     this.#inFlight.delete(packetId);
     // Most libraries send the PUBACK when the handler returns, right behind the copy that it has published.
-    this.#link.afterPublishes((isDiscarded) => {
-      const { source } = pending;
-      if (isDiscarded) source.release([pending], { uncounted: false }, 'a publish before its PUBACK failed');
-      else source.ack(pending);
+    this.#link.afterPublishes(() => {
+      if (this.#link.discardedPublishes === pending.discardedBefore) pending.source.ack(pending);
+      else this.#refusePuback(pending);
     });
     this.#pump();
+  }
+
+  /** A message can be sent again only on a new connection [MQTT-4.4.0-1]. */
+  #refusePuback(pending: Pending): void {
+    const reason = 'a publish before its PUBACK was not stored, and may have been its copy';
+    this.#link.fail(new MqttError(REASON.serverBusy, `A message will be sent again, because ${reason}`));
+    pending.source.release([pending], { uncounted: false }, reason);
   }
 
   pubrec(packetId: number, reason: number): void {
@@ -290,6 +296,7 @@ export class Deliveries {
       expirySeconds,
       subscriptionIds,
     });
+    pending.discardedBefore = this.#link.discardedPublishes;
     if (refusal !== undefined) this.#drop(pending, refusal);
     else if (qos === 0) source.ack(pending);
     else this.#inFlight.set(packetId, pending);

@@ -26,8 +26,10 @@ export interface Link {
   /** Like `sendDirect`, but also while the connection is congested. */
   send(publish: OutgoingPublish): Drop | undefined;
   acknowledge(type: Acknowledgement['type'], packetId: number, reason?: number): void;
-  /** Calls `done` when the client's publishes so far have their outcomes, with true if one was refused and the client not told which. */
-  afterPublishes(done: (isDiscarded: boolean) => void): void;
+  /** Calls `done` when the client's publishes so far have their outcomes. */
+  afterPublishes(done: () => void): void;
+  /** Its publishes that were refused by closing the connection, or for a persistent session because the broker had no room. */
+  readonly discardedPublishes: number;
   describeConnection(): ConsumerConnection | undefined;
   /** Tells the client the reason if its version can, and closes the connection. The session is detached before it returns. */
   fail(error: unknown): void;
