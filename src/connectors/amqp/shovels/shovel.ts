@@ -196,9 +196,10 @@ export class Shovel implements Worker<unknown> {
       SHOVEL_LIMITS.stopStepMs,
       uri.remote === undefined && session?.isBlocked !== true ? this.graceMs : 0,
     );
+    const isDue = (ms: number): boolean =>
+      this.#transfer.isBusy || (this.#isCancelling && ms < SHOVEL_LIMITS.stopStepMs);
     // Unlike the clock's timers, this one keeps a stopping process alive.
-    for (let ms = 0; (this.#isCancelling || this.#transfer.isBusy) && ms < waitMs; ms += STOP_POLL_MS)
-      await setTimeout(STOP_POLL_MS);
+    for (let ms = 0; isDue(ms) && ms < waitMs; ms += STOP_POLL_MS) await setTimeout(STOP_POLL_MS);
     this.#closing.abort();
     await this.#loops;
     this.#reportLost();
