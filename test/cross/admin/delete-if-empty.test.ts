@@ -48,16 +48,27 @@ it("`resources delete` without --yes keeps a Service Bus queue's dead letters", 
   expect(await runCli(server(), [...command, '--yes'])).toMatchObject({ code: 0 });
 });
 
-it("`resources delete` without --yes keeps the backlog of a Service Bus topic's subscription", async () => {
-  const api = new AdminApi(server());
-  await api.call('POST', 'resources/servicebus-topic', { name: 'news' });
-  await api.call('POST', 'resources/servicebus-subscription', { topic: 'news', name: 'reader' });
-  await api.call('POST', 'resources/servicebus-topic/news/publish', { body: 'm' });
-  const command = ['resources', 'delete', 'servicebus-topic', 'news'];
-  expect(await runCli(server(), command)).toMatchObject({ code: 1, error: expect.stringContaining('--yes') });
-  expect(await api.names('kind=servicebus-subscription')).toHaveLength(1);
-  expect(await runCli(server(), [...command, '--yes'])).toMatchObject({ code: 0 });
-});
+// One change deletes at most 100 subscriptions.
+it.each([0, 100])(
+  '`resources delete` without --yes keeps a Service Bus topic with a backlog, and its %i empty subscriptions',
+  async (count) => {
+    const api = new AdminApi(server());
+    const topic = `news${count}`;
+    const subscribe = (name: string) =>
+      api.call('POST', 'resources/servicebus-subscription', { topic, name });
+    await api.call('POST', 'resources/servicebus-topic', { name: topic });
+    await subscribe('reader');
+    await api.call('POST', `resources/servicebus-topic/${topic}/publish`, { body: 'm' });
+    for (let at = 0; at < count; at++) await subscribe(`empty${at}`);
+    const command = ['resources', 'delete', 'servicebus-topic', topic];
+    expect(await runCli(server(), command)).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('--yes'),
+    });
+    expect(await api.names('kind=servicebus-subscription&max=200')).toHaveLength(count + 1);
+    expect(await runCli(server(), [...command, '--yes'])).toMatchObject({ code: 0 });
+  },
+);
 
 it.each([
   ['pubsub-subscription', { name: 'reader', topic: 'news' }],
