@@ -3,6 +3,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { builtModules } from './scripts/built-modules.js';
 import { memoryFolder } from './scripts/memory-folder.js';
 import { HEAVY, SLOW_CLIENTS, SLOW_UNITS } from './scripts/suite-files.js';
+import { LATE_OPTIMIZATION } from './test/support/harness/optimizer.js';
 import { scaledTimeout } from './test/support/harness/switches.js';
 
 /*
@@ -15,6 +16,7 @@ const { POLYMQ_TEST_BUILT, POLYMQ_TEST_CLUSTER, POLYMQ_TEST_STALLS, TMPDIR = mem
 
 const shared = {
   pool: 'forks',
+  execArgv: LATE_OPTIMIZATION,
   environment: 'node',
   restoreMocks: true,
   unstubEnvs: true,
@@ -108,6 +110,9 @@ const clients = {
   isolate: false,
 };
 
+/** For projects with tests that measure the heap or the event loop. */
+const asReleased = { execArgv: [] };
+
 /** Each file runs a whole cluster under load. */
 const hosts = { ...real, maxWorkers: 1, sequence: { groupOrder: 3 } };
 
@@ -158,6 +163,7 @@ export default defineConfig({
       {
         name: 'system:process',
         ...inMemory,
+        ...asReleased,
         include: ['test/{fuzz,install,process,system}/**/*.test.ts', ALONE],
         exclude: [FOREIGN_CLIENTS, MOCKED, ...WITH_EXAMPLE, ...SERVERS, ...HEAVY],
       },
@@ -188,6 +194,7 @@ export default defineConfig({
       {
         name: 'extended:process',
         ...real,
+        ...asReleased,
         include: HEAVY,
         exclude: [FOREIGN_CLIENTS, MOCKED, CLUSTER_FAULTS],
       },

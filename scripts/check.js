@@ -2,10 +2,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
+/** These tools allocate much that is soon garbage. */
+const env = { ...process.env, NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --max-semi-space-size=64` };
+
 /** The longest comes first. */
 const CHECKS = {
   // One process, because each would load the types of the whole project.
-  lint: 'node --max-old-space-size=8192 --max-semi-space-size=64 node_modules/eslint/bin/eslint.js .',
+  lint: 'node --max-old-space-size=8192 node_modules/eslint/bin/eslint.js .',
   types: 'tsc --noEmit && tsc --noEmit -p web',
   format: 'prettier --check --log-level warn .',
   layers:
@@ -22,7 +25,7 @@ if (!waiting.every((name) => Object.hasOwn(CHECKS, name))) {
 async function runWaiting() {
   while (waiting.length > 0) {
     const name = waiting.shift();
-    const [code] = await once(spawn(CHECKS[name], { shell: true, stdio: 'inherit' }), 'close');
+    const [code] = await once(spawn(CHECKS[name], { shell: true, stdio: 'inherit', env }), 'close');
     if (code === 0) continue;
     console.error(`npm run check -- ${name} failed`);
     process.exitCode = 1;

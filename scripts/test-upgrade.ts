@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { upgrade } from '../test/fault/cluster/upgrade.js';
 import { clusterMissing } from '../test/rig/deployments/cluster.js';
+import { LATE_OPTIMIZATION } from '../test/support/harness/optimizer.js';
 import { buildRelease, RELEASE } from './build-release.js';
 import { report, skipSuite, type Counts } from './counts.js';
 import { buildForTests } from './vitest.js';
@@ -38,6 +39,8 @@ const folder =
 const release = resolve(folder, 'dist/app/main.js');
 if (!existsSync(release)) refuse(`${folder} is not a built release: it has no dist/app/main.js`);
 buildForTests();
+// The nodes inherit these.
+process.execArgv.push(...LATE_OPTIMIZATION);
 
 // The servers and nodes are killed by `exit` handlers, which a signal would skip.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));

@@ -1,4 +1,5 @@
 import { programArguments } from '../../support/broker/process.js';
+import { inheritedFlags } from '../../support/harness/optimizer.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { watchOutput } from '../../support/harness/internal-errors.js';
 import type { Endpoint } from '../clients/client.js';
@@ -55,7 +56,7 @@ export class BrokerNode extends Program implements Endpoint {
 }
 
 export function serveCommand(program = programArguments()): string[] {
-  return [process.execPath, ...program, 'serve', '--all'];
+  return [process.execPath, ...inheritedFlags(), ...program, 'serve', '--all'];
 }
 
 /** The programs under test. `suffer` in faults.ts injects faults into them. */

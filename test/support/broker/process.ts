@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { watchOutput } from '../harness/internal-errors.js';
+import { inheritedFlags } from '../harness/optimizer.js';
 import { FREE_HOSTED_PORTS } from './hosted-ports.js';
 
 const root = join(import.meta.dirname, '../../..');
@@ -102,6 +103,7 @@ export async function spawnBroker(options: ProcessOptions): Promise<BrokerProces
   const command = [
     ...(options.wrapper ?? []),
     process.execPath,
+    ...inheritedFlags(),
     ...(options.nodeFlags ?? []),
     ...(options.main === undefined ? programArguments() : [options.main]),
     'serve',
