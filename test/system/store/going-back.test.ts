@@ -16,7 +16,7 @@ describe.skipIf(release === undefined)('the message that an unsubscribed MQTT wo
     const start = async (build = {}) => {
       const environment = { CONNECTORS_MQTT_ENABLE: 'true' };
       const broker = await spawnBroker({ folder: folder.path, environment, ...build });
-      onTestFinished(async () => void (await broker.kill()));
+      onTestFinished(() => broker.kill().then(() => undefined));
       return { broker, worker: await RawMqtt.open(broker.port('mqtt'), persistent('worker')) };
     };
     const { broker, worker } = await start();

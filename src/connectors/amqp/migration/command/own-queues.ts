@@ -59,7 +59,7 @@ export async function removeLimits(api: SourceApi, queue: QueueName): Promise<re
     settings = await api.settingsOf(queue);
     if (settings?.policy !== keepingPolicyName(name)) return undefined;
   }
-  return settings && limitsIn(settings.definition);
+  return limitsIn(settings.definition);
 }
 
 /** The name of the policy that `removeLimits` may have added. */
