@@ -361,13 +361,13 @@ export class Serving {
     coreOf: () => StoppingCore | undefined,
     graceMsMax: GraceOf = () => Infinity,
   ): Stage {
-    const { connectors, clock } = this;
+    const { connectors } = this;
     const drainConnectors = (leftMs: number): Promise<void> =>
       this.drainConnectors((name) => Math.min(leftMs, graceMsMax(name)));
     return {
       name: 'connectors',
       start: () => this.memory.whileStarting(start),
-      drain: (graceMs) => stopInPhases({ connectors, core: coreOf(), clock, drainConnectors }, graceMs),
+      drain: (graceMs) => stopInPhases({ connectors, core: coreOf(), drainConnectors }, graceMs),
       stop: async () => {
         // A stop without a grace period has not done this yet.
         coreOf()?.beginStop();

@@ -1,8 +1,8 @@
 // The first phases of closing many connections. See docs/adr/0092.
 import type { Socket } from 'node:net';
-import type { Clock } from '../../base/clock.js';
+// These waits are part of every stop, so they cannot depend on a clock that an embedding program may hold still.
+import { setTimeout } from 'node:timers/promises';
 import { hasWaitingSlices } from '../../base/slices.js';
-import { realSleep } from '../../base/within.js';
 import { inputOf } from './connection-input.js';
 
 /** The longest wait for consumers to settle what they hold. No deliveries reach them meanwhile. */
@@ -29,7 +29,6 @@ export interface DrainablePeer {
  */
 export async function dismissConsumers(
   peers: () => Iterable<readonly [Socket, DrainablePeer]>,
-  clock: Clock,
   graceMs: number,
   beforeClosing?: () => void,
 ): Promise<number> {
@@ -48,12 +47,12 @@ export async function dismissConsumers(
       bytesRead.set(socket, socket.bytesRead);
     }
     if (waitedMs + POLL_MS > waitMsMax || (consumers.length === 0 && !isBehind)) break;
-    await realSleep(clock, POLL_MS);
+    await setTimeout(POLL_MS);
   }
   beforeClosing?.();
   for (const consumer of consumers) consumer.drain();
   if (consumers.length === 0 || waitedMs === 0) return waitedMs;
-  await realSleep(clock, POLL_MS);
+  await setTimeout(POLL_MS);
   return waitedMs + POLL_MS;
 }
 

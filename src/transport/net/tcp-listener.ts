@@ -150,7 +150,7 @@ export class TcpListener {
   async #drainLeaving(): Promise<void> {
     const peers = (): (readonly [Socket, PeerConnection])[] =>
       [...this.peers()].filter(([socket]) => this.#leaving.has(socket));
-    await dismissConsumers(peers, this.#options.clock, Infinity);
+    await dismissConsumers(peers, Infinity);
     for (const [, peer] of peers()) peer.drain();
     this.#leaving.clear();
   }

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect, type ChannelModel } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
+import { ManualClock } from '../../../src/base/clock.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { QueueService } from '../../../src/core/queue/queue-service.js';
@@ -177,4 +178,12 @@ it('closes the connection of a relay without confirms whose copy the broker has 
   raw.send(1, 'basic.ack', { deliveryTag: 1, multiple: false });
   expect(await raw.declare('in', { passive: true })).toContain('CONN 506');
   await expect.poll(() => bodiesIn(server, 'in')).toEqual(['0']);
+});
+
+it('stops with an open connection although the clock that it was given stands still', async () => {
+  const server = await startServer({ connectors: ['amqp'], alone: true, clock: new ManualClock() });
+  const connection = await open(server);
+  const closed = new Promise((resolve) => connection.once('close', resolve));
+  await server.stop(GRACE_MS);
+  expect(String(await closed)).toContain('CONNECTION_FORCED');
 });

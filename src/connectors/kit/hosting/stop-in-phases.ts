@@ -1,4 +1,3 @@
-import type { Clock } from '../../../base/clock.js';
 import { dismissConsumers } from '../../../transport/net/consumers-first.js';
 import type { Connector } from '../connector.js';
 
@@ -11,20 +10,19 @@ export interface StoppingCore {
 export interface StopParts {
   readonly connectors: readonly Connector[];
   readonly core: StoppingCore | undefined;
-  readonly clock: Clock;
   /** Drains all connectors, each for `graceMs` at most. */
   readonly drainConnectors: (graceMs: number) => Promise<void>;
 }
 
 /** A graceful stop: end deliveries, store what clients send until their connections close, and only then drain the core. */
 export async function stopInPhases(
-  { connectors, core, clock, drainConnectors }: StopParts,
+  { connectors, core, drainConnectors }: StopParts,
   graceMs: number,
 ): Promise<void> {
   for (const connector of connectors) connector.stopAccepting();
   const peers = (): ReturnType<Connector['peers']> => connectors.flatMap((one) => [...one.peers()]);
   // A consumer whose connection the broker closes must not take an auto-delete queue with it.
-  const spentMs = await dismissConsumers(peers, clock, graceMs, () => core?.beginStop());
+  const spentMs = await dismissConsumers(peers, graceMs, () => core?.beginStop());
   const closed = drainConnectors(graceMs - spentMs);
   // Once more, for the long polls that began while the consumers left.
   core?.beginStop();
