@@ -55,7 +55,13 @@ export class HeldNames {
 
   async take(names: readonly string[]): Promise<DeletionHold> {
     const key = this.#parts.ids.uuid();
-    await this.#parts.access.change([{ do: 'put', kind: HOLD_KIND, key, value: names }]);
+    try {
+      await this.#parts.access.change([{ do: 'put', kind: HOLD_KIND, key, value: names }]);
+    } catch (caught) {
+      // A controller that was leaving may have stored it, even if this node has not seen that yet.
+      void this.#remove(key);
+      throw caught;
+    }
     return {
       end: { do: 'remove', kind: HOLD_KIND, key, expected: 1 },
       isHeld: () => this.#byKey.has(key),
@@ -69,7 +75,10 @@ export class HeldNames {
   }
 
   async #release(key: string): Promise<void> {
-    if (!this.#byKey.has(key)) return;
+    if (this.#byKey.has(key)) await this.#remove(key);
+  }
+
+  async #remove(key: string): Promise<void> {
     await this.#parts.access.change([{ do: 'remove', kind: HOLD_KIND, key }]).catch(() => undefined);
     const hold = this.#byKey.get(key);
     hold?.timer.cancel();

@@ -4,6 +4,7 @@ import { ManualClock } from '../../../src/base/clock.js';
 import { deferred } from '../../../src/base/deferred.js';
 import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
 import { HOLD_LIMITS } from '../../../src/cluster/catalog/held-names.js';
+import { HOLD_KIND } from '../../../src/cluster/catalog/records.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { OwnPartition } from '../../../src/cluster/partitions/own-partition.js';
 import { ClusterLocks } from '../../../src/connectors/amqp/cluster/locks.js';
@@ -35,7 +36,7 @@ function pauseNext(prototype: object, method: string, isMeant = (_args: unknown[
   const methods = prototype as Record<string, (...args: unknown[]) => Promise<unknown>>;
   const original = methods[method]!;
   const reached = deferred<unknown[]>();
-  const resumed = deferred<undefined>();
+  const resumed = deferred<Error | undefined>();
   const ended = deferred<undefined>();
   let isReached = false;
   const spy = vi.spyOn(methods, method).mockImplementation(async function (this: unknown, ...args) {
@@ -43,11 +44,14 @@ function pauseNext(prototype: object, method: string, isMeant = (_args: unknown[
     spy.mockRestore();
     isReached = true;
     reached.resolve(args);
-    await resumed.promise;
-    return original.apply(this, args).finally(() => ended.resolve(undefined));
+    const error = await resumed.promise;
+    const result = await original.apply(this, args).finally(() => ended.resolve(undefined));
+    if (error !== undefined) throw error;
+    return result;
   });
-  const resume = (): Promise<undefined> => {
-    resumed.resolve(undefined);
+  /** With an error, the call takes effect and then fails. */
+  const resume = (error?: Error): Promise<undefined> => {
+    resumed.resolve(error);
     return ended.promise;
   };
   onTestFinished(() => void resume());
@@ -146,6 +150,24 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
     await publish(await clientOf(gateway), '', queue, 'm');
     await pause.resume();
     expect(await outcome).toEqual(expect.stringContaining('not empty'));
+    expect((await admin.channel.checkQueue(queue)).messageCount).toBe(1);
+  });
+
+  it('lets the queue go on if the answer to its hold is lost', async () => {
+    const queue = await queueIn(1);
+    vi.spyOn(HOLD_LIMITS, 'ageMs', 'get').mockReturnValue(LONGER_THAN_A_TEST_MS);
+    const pause = pauseNext(CatalogAccess.prototype, 'change', (args) =>
+      JSON.stringify(args).includes(HOLD_KIND),
+    );
+    const deleting = gateway.broker.change([
+      { do: 'delete-queue', channel: channelOf(queue), ifEmpty: true },
+    ]);
+    await pause.reached;
+    await Promise.all([
+      pause.resume(new BrokerError('unavailable', 'No answer')),
+      expect(deleting).rejects.toThrow('No answer'),
+    ]);
+    await publish(bystander, '', queue, 'm');
     expect((await admin.channel.checkQueue(queue)).messageCount).toBe(1);
   });
 
