@@ -82,7 +82,6 @@ function refuse(usage: string): never {
   process.exit(2);
 }
 
-/** In the order in which they run. The upgrades come first, so that a run that is stopped has their result. */
 const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts>>> = {
   upgrade: (args) => runScript('test-upgrade.ts', args),
   finalize: (args) =>
@@ -98,28 +97,32 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
   examples: (args) => runScript('test-examples.ts', args),
   'new-seeds': tryNewSeeds,
 };
-/** These run one test at a time, so the simulations go on beside them on the second core. */
-const BESIDE_SIMULATIONS = ['manual', 'examples'];
 
 const [chosen, ...args] = process.argv.slice(2);
-const parts = Object.entries(PARTS).filter(([name]) => chosen === undefined || name === chosen);
-if (parts.length === 0) refuse(`Usage: npm run test:extended -- [${Object.keys(PARTS).join('|')}] [filters]`);
+if (chosen !== undefined && !Object.hasOwn(PARTS, chosen))
+  refuse(`Usage: npm run test:extended -- [${Object.keys(PARTS).join('|')}] [filters]`);
 buildForTests();
 const results: Counts[] = [];
 const summary: string[] = [];
 const secondsSince = (ms: number): string => ((performance.now() - ms) / 1000).toFixed(0);
-let simulations: Promise<void> | undefined;
-for (const [name, run] of parts) {
-  if (!BESIDE_SIMULATIONS.includes(name)) await simulations;
-  console.log(`== ${name} (after ${secondsSince(0)} s)`);
-  const startedAt = performance.now();
-  const finished = run(args).then((counts) => {
+
+async function inTurn(...names: readonly string[]): Promise<void> {
+  for (const name of names.filter((one) => one === (chosen ?? one))) {
+    console.log(`== ${name} (after ${secondsSince(0)} s)`);
+    const startedAt = performance.now();
+    const counts = await PARTS[name]!(args);
     results.push(counts);
     summary.push(`${name.padEnd(12)} ${secondsSince(startedAt).padStart(5)} s (${formatCounts(counts)})`);
-  });
-  if (name === 'simulations') simulations = finished;
-  else await finished;
+  }
 }
-await simulations;
+
+// The upgrades come first, so that a run that is stopped has their result.
+await inTurn('upgrade', 'finalize', 'programs', 'seeds');
+// These parts often wait, or use only one core.
+await Promise.all([
+  inTurn('cluster', 'examples'),
+  inTurn('newest-node', 'arm64', 'azure').then(() => Promise.all([inTurn('simulations'), inTurn('manual')])),
+]);
+await inTurn('new-seeds');
 console.log([`== ${secondsSince(0)} s in all`, ...summary].join('\n'));
 report(results);
