@@ -9,7 +9,7 @@ import type { Delivery } from './deliveries.js';
 import { LONG_SECONDS, Packets } from './packets.js';
 import { Shares } from './shares.js';
 import { State } from './state.js';
-import { WATCHER, type Disconnect, type Message, type Step } from './steps.js';
+import { isShare, WATCHER, type Disconnect, type Message, type Step } from './steps.js';
 
 /** Mosquitto counts in whole seconds, and looks at its deadlines ten times a second. */
 const LATE_MS = 1300;
@@ -52,9 +52,14 @@ export class MqttSession implements Session<Step>, Surroundings {
   }
 
   async perform(step: Step): Promise<void> {
+    const state = this.#state.of(step.client);
+    // A shared QoS 2 message ends with the session that was chosen for it [MQTT-4.8.2-5], so the books must first see who that is.
+    const mayBeChosen = [...(state.subscriptions ?? [])].some(
+      ([filter, { qos }]) => isShare(filter) && qos === 2,
+    );
+    if (mayBeChosen && (step.do === 'connect' || step.do === 'disconnect')) await this.#awaitStore();
     for (const client of this.#clients.values()) client.forget();
     this.shares.before(step);
-    const state = this.#state.of(step.client);
     if (!state.allows(step)) return;
     this.books?.before(step);
     const client = this.#client(step.client);
