@@ -99,8 +99,9 @@ export interface Broker {
   /**
    * Resolves when `queueStats` and `logStats` are current for these names; undefined if they are, as on a
    * single node. For another node's channel they give exact settings and the last refreshed counts, if any.
+   * Without `waitsForLeader`, it gives up on a partition that has no leader sooner than other calls do, as a list must.
    */
-  refresh(channels: readonly ChannelName[]): Promise<void> | undefined;
+  refresh(channels: readonly ChannelName[], options?: { readonly waitsForLeader: boolean }): Promise<void> | undefined;
   queueStats(channel: ChannelName, withActivity?: boolean): QueueStats | undefined;
   /** The sorted names of the queues that begin with `prefix`, without message groups. */
   queues(prefix: string): readonly ChannelName[];

@@ -26,6 +26,7 @@ export type ErrorKind =
  * - `missing-service`: the other node has no such service, because it is older or still starting.
  * - `no-room`: a transfer does not fit into a queue: now (`limit`), or even if that were empty (`invalid-argument`). `detail` may name the queue.
  * - `not-admitted`: a resource alarm or a backlog has refused the call, so it has certainly had no effect (`unavailable`).
+ * - `outcome-unknown`: the call may have had its effect (`unavailable`, `draining`).
  * - `queue-deleted`: the queue of some outbox messages is gone. `detail` lists their numbers.
  * - `queue-full`: a partition has no room for some outbox messages. `detail` lists their numbers.
  * - `storage-quota`: a send would reach a channel whose storage quota is used up (`unavailable`).
@@ -38,6 +39,7 @@ export type ErrorCode =
   | 'missing-service'
   | 'no-room'
   | 'not-admitted'
+  | 'outcome-unknown'
   | 'queue-deleted'
   | 'queue-full'
   | 'storage-quota'
@@ -50,6 +52,7 @@ export interface BrokerErrorOptions extends ErrorOptions {
 }
 
 export const NOT_ADMITTED: BrokerErrorOptions = { errorCode: 'not-admitted' };
+export const OUTCOME_UNKNOWN: BrokerErrorOptions = { errorCode: 'outcome-unknown' };
 
 /** The one error class of the broker. `message` is for people; programs decide by `kind` and `errorCode`. */
 export class BrokerError extends Error {

@@ -181,8 +181,8 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
     return this.#broker.pendingDeadLetters(channel);
   }
 
-  refresh(channels: readonly ChannelName[]): Promise<void> | undefined {
-    return this.#broker.refresh(channels);
+  refresh(...request: Parameters<Broker['refresh']>): Promise<void> | undefined {
+    return this.#broker.refresh(...request);
   }
 
   queueStats(channel: ChannelName, withActivity?: boolean): QueueStats | undefined {

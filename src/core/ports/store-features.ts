@@ -31,6 +31,9 @@ export const OWN_GROUPS = 'own-groups';
  */
 export const INDEPENDENT_PARTITIONS = 'independent-partitions';
 
+/** The feature for a cluster that stores the outcomes of its nodes' calls, so that a repeated call takes effect once. */
+export const NUMBERED_CALLS = 'numbered-calls';
+
 /** The feature that keeps the old part of a log's index in the journal. */
 export const INDEX_PAGES = 'index-pages';
 
@@ -49,6 +52,7 @@ export const STORE_FEATURES = new Map<string, number>([
   [ROUTE_STANDARD_JSON, 11],
   [OWN_GROUPS, 12],
   [INDEPENDENT_PARTITIONS, 13],
+  [NUMBERED_CALLS, 14],
 ]);
 
 /** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */
