@@ -10,7 +10,8 @@ export interface MoveSource {
   readonly positions?: readonly PositionMove[] | undefined;
 }
 
-export interface Move extends MoveSource, Pick<SendOptions, 'createMissing' | 'quotas'> {
+export interface Move
+  extends MoveSource, Pick<SendOptions, 'createMissing' | 'quotas' | 'isMove' | 'isShared'> {
   readonly sends: readonly OutgoingMessage[];
   readonly appends?: readonly OutgoingMessage[] | undefined;
   /**
@@ -21,12 +22,14 @@ export interface Move extends MoveSource, Pick<SendOptions, 'createMissing' | 'q
   readonly mayDrop?: readonly ChannelName[] | undefined;
   /** If a queue refuses its message or is missing. `keep`: nothing is stored or removed. `skip`: the rest of the move takes place. */
   readonly whenRefused: 'keep' | 'skip';
+  /** A client asked for it, so it may come from any node. A worker must lead the source, where a target's refusal can still reach it. */
+  readonly isForClient?: boolean;
 }
 
 /**
  * Stores messages and removes their source in one journal entry, exactly once: if a lease has ended or a position has moved, it rejects with
- * `lease-lost` and stores nothing. With `overflow`, it rejects with `unavailable` unless this node leads the source. Returns the outcomes
- * of `sends`. Background work uses this, and no other way, to replace messages by their copies.
+ * `lease-lost` and stores nothing. With `overflow`, a worker's move rejects with `unavailable` unless this node leads the source. Returns the outcomes
+ * of `sends`. This is the one way to replace messages by their copies.
  */
 export function move(broker: Pick<Broker, 'send'>, order: Move): Promise<readonly SendOutcome[]> {
   const {
@@ -37,12 +40,17 @@ export function move(broker: Pick<Broker, 'send'>, order: Move): Promise<readonl
     whenFull,
     whenRefused,
     mayDrop,
+    isForClient = false,
     ...rest
   } = order;
   const options = { ...rest, acks: deliveries, append: appends, allOrNothing: whenRefused === 'keep' };
-  // Only a finalized cluster passes `needsValidAcks` between nodes, whereas a transfer has always been passed.
   if (whenFull === 'overflow')
-    return broker.send(sends, { ...options, together: true, needsValidAcks: true, onlyAsLeader: true });
+    return broker.send(sends, {
+      ...options,
+      together: true,
+      needsValidAcks: true,
+      onlyAsLeader: !isForClient,
+    });
   const reports = deliveries.map(({ report }) => report);
   return broker.send(sends, { ...options, transfer: { positions, reports, ...(mayDrop && { mayDrop }) } });
 }

@@ -173,6 +173,7 @@ export class Inbox {
     });
     // A message without a queued copy has no journal entry that could have removed it.
     if (error === undefined) return { kind: ownBrokerOf(this.#parts).holds(delivery) ? 'done' : 'settled' };
+    if (error.kind === 'lease-lost') return { kind: 'settled' };
     this.#pause(error);
     return { kind: 'interrupted', isCounted: false };
   }

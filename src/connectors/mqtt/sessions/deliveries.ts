@@ -3,7 +3,7 @@ import { holderOf } from '../../../base/memory/holder.js';
 import type { Drop } from '../../../core/drop-reasons.js';
 import { NumberMap } from '../../../base/number-map.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { BrokerError } from '../../../core/errors.js';
+import { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { isExpired, secondsLeft } from '../messages/message.js';
 import type { Parts } from '../parts.js';
@@ -196,8 +196,13 @@ export class Deliveries {
   #storeRelease(packetId: number, pending: Pending): void {
     const { writer, context } = this.#parts;
     const { source, delivery } = pending;
+    const state = [putState(this.#session.stateKey('released', packetId), PRESENT)];
     const store = (): Promise<void> =>
-      writer.store([putState(this.#session.stateKey('released', packetId), PRESENT)], [delivery]);
+      writer.store(state, [delivery]).catch((error: unknown) => {
+        if (BrokerError.from(error).kind !== 'lease-lost') throw error;
+        // The message was purged meanwhile. The client keeps its identifier until it gets the PUBREL.
+        return writer.store(state);
+      });
     const stored = (): Promise<void> => store().then(() => this.#release(packetId));
     pending.isSettling = true;
     (context.faults?.calls.acknowledge([delivery], stored) ?? stored()).then(

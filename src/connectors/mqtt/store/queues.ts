@@ -6,6 +6,7 @@ import { BrokerError } from '../../../core/errors.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import type { QueueSettings, LeaseToken } from '../../../core/queue-types.js';
 import type { Change, RegistryView } from '../../../core/registry/types.js';
+import { move, requireStored } from '../../kit/delivery/move.js';
 import type { MqttConfig } from '../config.js';
 import { keyOf, PREFIX, QUEUE_KIND } from '../topics/names.js';
 import type { OutgoingMessage } from '../../../core/message.js';
@@ -54,12 +55,14 @@ export class Queues {
 
   /** Stores the copy and acknowledges the delivery atomically. */
   async move(delivery: LeaseToken, copy: OutgoingMessage): Promise<void> {
-    const [outcome] = await this.#broker.send([copy], {
-      acks: [delivery],
-      allOrNothing: true,
+    const outcomes = await move(this.#broker, {
+      deliveries: [delivery],
+      sends: [copy],
+      whenFull: 'overflow',
+      whenRefused: 'keep',
       quotas: 'pass',
     });
-    if (outcome?.ok === false) throw outcome.error;
+    requireStored(outcomes);
   }
 
   /** A queue's messages in the order of their sequences. A missing queue has none. */

@@ -2,7 +2,8 @@ import { Slice } from '../../../base/slices.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken, SendOptions, SendOutcome } from '../../../core/queue-types.js';
+import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
+import { move } from '../../kit/delivery/move.js';
 import { STATE_CHANNEL } from '../topics/names.js';
 import { type StateMap, deleteState } from './state-map.js';
 
@@ -10,6 +11,8 @@ import { type StateMap, deleteState } from './state-map.js';
 const BATCH = { messagesMax: 10_000, bytesMax: 128 * 1024 * 1024 };
 /** Writes are joined up to this size, with shared content counted once, so that a batch stays a small part of the write backlog. */
 const JOINED_BYTES_MAX = 4 * 1024 * 1024;
+/** A full or missing queue treats a moved copy as it treats a published one. */
+const AS_PUBLISHED = { whenFull: 'overflow', whenRefused: 'skip', isForClient: true } as const;
 
 /** Messages and acknowledgements that are stored in one journal entry, unless they are more than one send takes. */
 export interface Write {
@@ -17,6 +20,7 @@ export interface Write {
   readonly messages: readonly OutgoingMessage[];
   /** Events for logs. Those whose log is gone are left out. */
   readonly appends?: readonly OutgoingMessage[] | undefined;
+  /** If one of these leases has ended, this write fails with `lease-lost`. */
   readonly acks?: readonly LeaseToken[] | undefined;
   /**
    * Called when it is durable or has failed, in the order of the writes. A copy that a full queue refuses is no failure, and is in
@@ -87,20 +91,27 @@ export class Writer {
   }
 
   async #run(): Promise<void> {
-    while (this.#waiting.length > 0) {
-      const writes = this.#takeBatch();
-      const error = await this.#send(writes).then(
-        () => undefined,
-        (caught: unknown) => BrokerError.from(caught),
-      );
-      for (const write of writes) {
-        // It may send a message to every QoS 0 subscriber.
-        if (this.#slice.isSpent()) await this.#slice.next();
-        write.done(contentsOf(write).length > 0 ? error : undefined, this.#refused);
-      }
-      if (this.#refused.size > 0) this.#refused.clear();
-    }
+    while (this.#waiting.length > 0) await this.#complete(this.#takeBatch());
     this.#isRunning = false;
+  }
+
+  async #complete(writes: readonly Write[]): Promise<void> {
+    const error = await this.#send(writes).then(
+      () => undefined,
+      (caught: unknown) => BrokerError.from(caught),
+    );
+    if (error?.kind === 'lease-lost' && writes.length > 1) {
+      // Joined writes fit one send, so nothing was stored. Halving them isolates those whose lease has ended.
+      const half = Math.ceil(writes.length / 2);
+      await this.#complete(writes.slice(0, half));
+      return this.#complete(writes.slice(half));
+    }
+    for (const write of writes) {
+      // It may send a message to every QoS 0 subscriber.
+      if (this.#slice.isSpent()) await this.#slice.next();
+      write.done(contentsOf(write).length > 0 ? error : undefined, this.#refused);
+    }
+    if (this.#refused.size > 0) this.#refused.clear();
   }
 
   #takeBatch(): readonly Write[] {
@@ -139,22 +150,20 @@ export class Writer {
     }
     if (hasState) await this.#state.prepare();
     if (messages.length + appends.length === 0) return;
-    const isMove = writes.every(freesSpace);
+    const broker = this.#broker;
+    const options = { isMove: writes.every(freesSpace), isShared: true, quotas: 'pass' } as const;
     let from = 0;
     do {
-      const part = partOf(messages, from);
-      from += part.length;
-      const options = from === messages.length ? this.#lastOptions(acks, appends) : {};
-      this.#check(
-        part,
-        await this.#broker.send(part, { ...options, isMove, isShared: true, quotas: 'pass' }),
-      );
+      const sends = partOf(messages, from);
+      from += sends.length;
+      const isLast = from === messages.length;
+      const append = isLast ? appends.filter(({ channel }) => broker.logStats(channel) !== undefined) : [];
+      const sent =
+        isLast && acks.length > 0
+          ? move(broker, { ...options, ...AS_PUBLISHED, deliveries: acks, sends, appends: append })
+          : broker.send(sends, { ...options, append });
+      this.#check(sends, await sent);
     } while (from < messages.length);
-  }
-
-  #lastOptions(acks: readonly LeaseToken[], appends: readonly OutgoingMessage[]): SendOptions {
-    const append = appends.filter(({ channel }) => this.#broker.logStats(channel) !== undefined);
-    return { ...(acks.length > 0 && { acks }), ...(append.length > 0 && { append }) };
   }
 
   #check(messages: readonly OutgoingMessage[], outcomes: readonly SendOutcome[]): void {

@@ -23,6 +23,7 @@ import { makeMoveTarget } from '../queues/move-target.js';
 import { takingFrom } from '../../../transport/net/consumer-connection.js';
 import { reportRefused } from '../refused-sends.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
+import { move, requireStored } from '../../kit/delivery/move.js';
 import { NATIVE_RIGHTS } from '../rights.js';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
@@ -225,14 +226,22 @@ class StreamSession {
     const message = request.modifiedMessage;
     if (held === undefined || message === undefined) return;
     try {
-      const [outcome] = await this.#service.broker.send([outgoingQueueMessage(message)], {
+      const outcomes = await move(this.#service.broker, {
+        deliveries: [held.delivery],
+        sends: [outgoingQueueMessage(message)],
         createMissing: true,
-        acks: [held.delivery],
+        whenFull: 'overflow',
+        whenRefused: 'keep',
+        isForClient: true,
       });
-      if (outcome?.ok === false) throw outcome.error;
+      requireStored(outcomes);
       this.#service.counters.messages_sent++;
       this.#settled(request);
     } catch (caught) {
+      if (BrokerError.from(caught).kind === 'lease-lost') {
+        this.#lost(request);
+        return;
+      }
       this.#putBack(held);
       reportRefused(this.#service, message, caught);
       this.#refuse(request, failureText(caught, TEXTS.sendFailed));
