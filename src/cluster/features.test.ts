@@ -123,23 +123,29 @@ describe('a feature that needs new records, in a cluster', () => {
     await expect(broker.change([useStoreFeature(FEATURE)])).rejects.toThrow(
       `Cannot use ${FEATURE} until every node of the cluster supports it. Node ${olderNode.id} on old-host runs an older`,
     );
-    expect(featuresInUse(broker.registry)).toEqual([]);
+    expect(featuresInUse(broker.registry)).not.toContain(FEATURE);
 
     olderNode.announce = announce;
     await broker.change([useStoreFeature(FEATURE)]);
-    for (const node of nodes) expect(featuresInUse(node.broker.registry)).toEqual([FEATURE]);
+    for (const node of nodes) expect(featuresInUse(node.broker.registry)).toContain(FEATURE);
   });
 
-  it('keeps the catalog from an older node that joins later, until it is upgraded', async () => {
-    const cluster = newCluster();
-    await (await cluster.join()).broker.change([useStoreFeature(FEATURE)]);
-    const joining = cluster.join('gateway');
-    const late = cluster.nodes[1] as (typeof cluster.nodes)[number];
-    const { announce } = late;
-    late.announce = asOlderRelease;
-    await cluster.arrived();
-    expect(late.node.access.isCurrent).toBe(false);
-    late.announce = announce;
-    await joining;
-  });
+  it.each([FEATURE, 'lease.witness'])(
+    'keeps the catalog from a node without %s that joins later, until it is upgraded',
+    async (lacked) => {
+      const cluster = newCluster();
+      await (await cluster.join()).broker.change([useStoreFeature(FEATURE)]);
+      const joining = cluster.join('gateway');
+      const late = cluster.nodes[1] as (typeof cluster.nodes)[number];
+      const { announce } = late;
+      late.announce = (about) => ({
+        ...about,
+        features: String(announce(about)['features']).replace(lacked, ''),
+      });
+      await cluster.arrived();
+      expect(late.node.access.isCurrent).toBe(false);
+      late.announce = announce;
+      await joining;
+    },
+  );
 });

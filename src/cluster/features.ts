@@ -5,8 +5,8 @@ import { STORE_FEATURES } from '../core/ports/store-features.js';
 import type { Coordinator, Member, MemberAbout } from './contract.js';
 
 /**
- * The calls and services that were added after the first release. Add each new one here, and never rename one. A node that announces
- * nothing runs one of the first two releases: 939d9ab has none of these, and 95c202c has the services but not the calls.
+ * The calls and services that a node announces. Add each new one here, and never rename one. 0.6.0 has all but `outbox.routing`, and
+ * checks them, so they stay in the list although this version takes them for granted.
  */
 const NODE_FEATURES = [
   // Calls to a partition (`Ask` in remote/protocol.ts).
@@ -74,6 +74,11 @@ export function isOlder(member: Member): boolean {
   return member.about !== undefined && !ownFeatures().every((feature) => announces(member, feature));
 }
 
+/** Whether the member runs a release before 0.6.0, beside which this version does not run. */
+export function isUnsupported(member: Member): boolean {
+  return member.about !== undefined && !announces(member, 'lease.witness');
+}
+
 /** Throws `precondition`, with the name of each node to upgrade, unless all other nodes announce these features. */
 export function requireOnAllNodes(
   coordinator: Pick<Coordinator, 'self' | 'members'>,
@@ -99,7 +104,10 @@ export function missingService(service: string): BrokerError {
 }
 
 /** Names a node as `polymq cluster status` does. */
-export function upgradeAdvice({ id, about }: Member): string {
-  const host = about?.['host'] === undefined ? '' : ` on ${about['host']}`;
-  return `Node ${id}${host} runs an older version of Polymq. Upgrade that node`;
+export function describeNode({ id, about }: Member): string {
+  return about?.['host'] === undefined ? id : `${id} on ${about['host']}`;
+}
+
+export function upgradeAdvice(member: Member): string {
+  return `Node ${describeNode(member)} runs an older version of Polymq. Upgrade that node`;
 }

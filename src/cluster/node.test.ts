@@ -120,7 +120,7 @@ describe('the catalog', () => {
   });
 
   it('updates a follower after its stream broke, and reports only the differences to its watchers', async () => {
-    const [controller, , gateway] = await threeNodes({ grantMs: 50 });
+    const [controller, , gateway] = await threeNodes();
     const put = (key: string): Change => ({ do: 'put', kind: 'k', key, value: key });
     await controller.broker.change([put('stays'), put('goes')]);
     const heard: string[] = [];
@@ -160,10 +160,10 @@ describe('calls', () => {
   });
 
   it('that only check whether the catalog is current cause no unhandled rejection', async () => {
-    const [, , gateway] = await threeNodes({ grantMs: 50 });
+    const [controller, , gateway] = await threeNodes();
     gateway.bus.isIsolated = true;
     gateway.bus.cut();
-    await cluster.arrived();
+    await controller.broker.change(make(a));
     const unhandled = vi.fn();
     process.on('unhandledRejection', unhandled);
     onTestFinished(() => void process.off('unhandledRejection', unhandled));
@@ -398,7 +398,7 @@ describe('when partitions move', () => {
   });
 
   it('a node that cannot reach the controller gives up its partitions, and gets them back later', async () => {
-    const [controller, other, { broker }] = await threeNodes({ grantMs: 50 });
+    const [controller, other, { broker }] = await threeNodes();
     await broker.send(
       ALL.map((channel) => to(channel, channel)),
       { createMissing: true },
@@ -412,11 +412,11 @@ describe('when partitions move', () => {
   });
 
   it('a node keeps its partitions if its own lease is in doubt too, because NATS may be electing a leader', async () => {
-    const [, { node, bus }] = await threeNodes({ grantMs: 50 });
+    const [, { node, bus }] = await threeNodes();
     for (const { leadership } of node.own.all()) vi.spyOn(leadership, 'held', 'get').mockReturnValue(false);
     bus.isIsolated = true;
     bus.cut();
-    await expect.poll(() => node.access.isCurrent).toBe(false);
+    await expect.poll(() => node.access.reachesLeader).toBe(false);
     const looks = vi.spyOn(node.access, 'isCurrent', 'get');
     await expect.poll(() => looks.mock.calls.length, { timeout: 10_000 }).toBeGreaterThan(100);
     expect(reportOf({ id: '', about: node.about() })).toMatchObject({ takes: 5, owns: [{}, {}] });

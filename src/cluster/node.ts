@@ -14,6 +14,7 @@ import { ON_CONTROLLER } from '../core/ports/placement.js';
 import type { StorageQuotas } from '../core/storage-quotas/storage-quotas.js';
 import { Catalog, knownBy } from './catalog/catalog.js';
 import { CatalogAccess } from './catalog/catalog-access.js';
+import { completeFormat, type RecordedFormat } from './catalog/controller-format.js';
 import { HeldNames } from './catalog/held-names.js';
 import { isOnAllNodes } from './features.js';
 import type { Bus, Coordinator, MemberAbout } from './contract.js';
@@ -44,6 +45,7 @@ export interface NodeParts {
   readonly coordinator: Coordinator;
   readonly bus: Bus;
   readonly partitions: number;
+  readonly format: RecordedFormat;
   /** New channels with these prefixes go to the controller partition. */
   readonly controllerPrefixes: readonly string[];
   readonly leaseMs: number;
@@ -236,6 +238,7 @@ export class ClusterNode {
     for (const [protocol, translator] of this.#extensions.translators)
       broker.registerTranslator(protocol, translator);
     for (const [scheme, router] of this.#extensions.routers) broker.registerRouter(scheme, router);
+    if (partition === CONTROLLER) await completeFormat(this.#parts, this.access, broker);
     return broker;
   }
 

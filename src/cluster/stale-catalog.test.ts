@@ -12,7 +12,7 @@ const alternate = channelName('alternate');
 /** `source` is led by `other`. Its expired messages go to `target`, or to `alternate` if that is gone. */
 async function twoNodes(atLeastOnce = false) {
   const clock = new ManualClock(Date.now());
-  const cluster = new MemoryCluster({ partitions: 3, grantMs: 500, clock });
+  const cluster = new MemoryCluster({ partitions: 3, clock });
   const { broker, node } = await cluster.join();
   const other = await cluster.join();
   onTestFinished(() => {
@@ -34,6 +34,8 @@ async function twoNodes(atLeastOnce = false) {
     vi.spyOn(other.node.access, 'reachesLeader', 'get').mockReturnValue(true);
     other.bus.isIsolated = true;
     other.bus.cut();
+    // The leader revokes the lease of a node that misses a change.
+    await broker.change([{ do: 'put', kind: 'k', key: 'missed', value: 1 }]);
     await cluster.arrived();
   };
   const expire = async (count: number): Promise<void> => {

@@ -18,7 +18,7 @@ it.each(Object.entries(ENDS))('a cluster in memory leaves no timer running after
   const clock = new ManualClock();
   const running = runClockFast(clock, { stepMs: 1, everyMs: 1 });
   onTestFinished(() => clearInterval(running));
-  const cluster = new MemoryCluster({ partitions: 2, clusterClock: clock, grantMs: 200 });
+  const cluster = new MemoryCluster({ partitions: 2, clusterClock: clock });
   await cluster.join('gateway');
   const node = await cluster.join();
   const channel = channelName('orders');

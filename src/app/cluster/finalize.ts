@@ -1,9 +1,18 @@
+import type { Log } from '../../base/log.js';
 import type { Coordinator, Member } from '../../cluster/contract.js';
 import { announces, upgradeAdvice } from '../../cluster/features.js';
+import { KEY_SPACE, keySpaceOf } from '../../cluster/keyed/keys.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import { BrokerError } from '../../core/errors.js';
-import { isFinalized, INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
+import {
+  featuresInUse,
+  NUMBERED_CALLS,
+  STORE_FEATURE_KIND,
+  useStoreFeature,
+} from '../../core/ports/store-features.js';
+import type { RegistryView } from '../../core/registry/types.js';
 import type { ClusterStatus, FinalizeOutcome } from '../../ops/cluster-status.js';
+import type { Inventory } from './inventory/inventory.js';
 
 /** A node without a current catalog cannot know whether the cluster is finalized, and says nothing. */
 export function pendingUpgradeOf(
@@ -28,12 +37,29 @@ export async function finalize(
       'precondition',
       `Cannot finalize the upgrade yet. ${older.map(upgradeAdvice).join('. ')}`,
     );
-  await broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
+  await broker.change([useStoreFeature(NUMBERED_CALLS)]);
   return 'finalized';
+}
+
+/** Copies the catalog's format to the inventory, which outlives a loss of the controller. */
+export function rememberFormat(inventory: Inventory, registry: RegistryView, log: Log): void {
+  const remember = (): void => {
+    if (keySpaceOf(registry) === 1) return;
+    // Every node writes it, and does so again at its next start.
+    inventory.recordFormat(keySpaceOf(registry), isFinalized(registry)).catch((error: unknown) => {
+      log.warn("Failed to record the store's format in the cluster's inventory", { error: String(error) });
+    });
+  };
+  registry.watch(KEY_SPACE.kind, remember);
+  registry.watch(STORE_FEATURE_KIND, remember);
+}
+
+function isFinalized(registry: RegistryView): boolean {
+  return featuresInUse(registry).includes(NUMBERED_CALLS);
 }
 
 function olderMembers(coordinator: Coordinator): readonly Member[] {
   return coordinator
     .members()
-    .filter((member) => member.id !== coordinator.self.id && !announces(member, INDEPENDENT_PARTITIONS));
+    .filter((member) => member.id !== coordinator.self.id && !announces(member, NUMBERED_CALLS));
 }

@@ -31,6 +31,7 @@ import { JournalGuard } from './inventory/guard.js';
 import { Inventory, upTo } from './inventory/inventory.js';
 import { openRecords } from './inventory/records.js';
 import { natsFiles, requireNatsFiles } from './nats-files.js';
+import { refuseOlderNodes } from './older-nodes.js';
 import type { Config } from '../settings.js';
 
 /** Number of lease renewals per lease period. */
@@ -58,6 +59,8 @@ interface JoinParts {
   readonly mustExist?: boolean;
   /** A retry may connect to any server, because the first may be reachable but cut off from the others. */
   readonly isRetry?: boolean;
+  /** This process has been a member before, so an older node that has joined since must not keep it out. */
+  readonly isPatient?: boolean;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -77,6 +80,8 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     const partitions = parts.mustExist === true ? 0 : nats.partitions;
     const streams = await planClusterStreams({ nc, config: parts.config, partitions, problems, clock, log });
     const records = await openRecords(nc, bucketName(parts.config));
+    if (parts.mustExist !== true && parts.isPatient !== true)
+      await refuseOlderNodes(records, parts.config, clock);
     const isPartitioned = partitions > 1;
     const inventory = new Inventory({ name: nats.name, nodeId: id, isPartitioned, records, streams, clock });
     const guard = new JournalGuard({ inventory, problems, clock, log });

@@ -6,7 +6,7 @@ import { CONTROLLER_PREFIXES } from '../serving/connectors.js';
 import { indexLimits } from '../core-limits.js';
 import type { InstanceParts } from '../instance.js';
 import { clusterLimits } from './cluster-limits.js';
-import { openPartition, rememberFinalizing } from './first-format.js';
+import { rememberFormat } from './finalize.js';
 import type { Membership } from './membership.js';
 
 /**
@@ -39,8 +39,7 @@ export function createNode(
     controllerPrefixes: CONTROLLER_PREFIXES,
     leaseMs: config.nats.leaseMs,
     openJournal: (request) => membership.openJournal({ ...request, ...journalSizes }),
-    openBroker: (options) =>
-      openPartition({ ...membership.cluster, partitions: config.nats.partitions }, options),
+    format: membership.cluster.inventory,
     generationOf: (partition) => membership.cluster.guard.generationOf(partition),
     limitsOf: (partition) => ({
       ...limits,
@@ -58,6 +57,6 @@ export function createNode(
     storageQuotas,
     log: parts.log.child({ component: 'cluster' }),
   });
-  rememberFinalizing(membership.cluster, node.broker.registry, parts.log);
+  rememberFormat(membership.cluster.inventory, node.broker.registry, parts.log);
   return node;
 }

@@ -29,6 +29,7 @@ export interface CatalogAccessParts extends Omit<CatalogFollowerParts, 'granted'
   readonly partitions: number;
   readonly controllerPrefixes: readonly string[];
   readonly ids: IdSource;
+  readonly monotonicMs: () => number;
   /** How often a loss of the partition's data has been accepted. */
   readonly generationOf?: ((partition: number) => number) | undefined;
   /** Called when the catalog becomes current again. */
@@ -163,11 +164,16 @@ export class CatalogAccess {
     return this.catalog.prepare(storedFacts(state, this.#parts.generationOf?.(CONTROLLER)));
   }
 
+  /** Applies what `prepareToLead` has found. */
+  matchJournal(broker: OpenBroker): void {
+    if (this.#replacement?.() !== true) runAtOnce(this.#compareWith(broker))?.();
+    this.#replacement = undefined;
+  }
+
   /** Makes this node the catalog leader. Call it when the node starts to lead the controller partition. */
   lead(broker: OpenBroker, leadership: AcquiredLeadership): void {
     this.#follower.stop();
-    if (this.#replacement?.() !== true) runAtOnce(this.#compareWith(broker))?.();
-    this.#replacement = undefined;
+    this.matchJournal(broker);
     const catalogLeader = new CatalogLeader({ ...this.#parts, broker, leadership });
     const unserve = this.#parts.links.serve(CHANGE_SERVICE, async (body) =>
       Buffer.from(JSON.stringify(await catalogLeader.change(decodeChanges(body)))),

@@ -3,20 +3,15 @@ import type { Log } from '../../base/log.js';
 import { runInTurns } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { isFinalized } from '../../core/ports/store-features.js';
 import type { Bus, BusStream, Coordinator, Member } from '../contract.js';
-import { announces } from '../features.js';
+import { keySpaceOf } from '../keyed/keys.js';
 import { leadershipNameOf } from '../partitions/leadership-name.js';
 import type { Catalog, Replacement } from './catalog.js';
 import { flatten } from './differences.js';
 import type { Fact } from './facts.js';
-import { CATALOG_SERVICE, Frame, frame, jsonOf, RESUME_SERVICE } from './frames.js';
+import { Answer, CATALOG_SERVICE, Frame, frame, jsonOf } from './frames.js';
 import { TermScopedLease } from './term-scoped-lease.js';
 
-/** The share of a catalog lease that is left unused, to allow for clock drift. */
-const SAFETY_SHARE = 0.1;
-/** If the wall clock falls behind the monotonic clock by more than this, it was set back. */
-const JUMP_MS = 50;
 /** The pause between attempts to reach the catalog leader: at first, and after 20 attempts. */
 const RETRY_MS = 25;
 const RETRY_MS_MAX = 150;
@@ -25,41 +20,31 @@ export interface CatalogFollowerParts {
   readonly catalog: Catalog;
   readonly coordinator: Coordinator;
   readonly bus: Bus;
-  /** The interval between requests to renew a timed lease. */
+  /** The interval between requests that the leader has not fulfilled. */
   readonly askMs: number;
   /** Called when a catalog lease is granted. */
   readonly granted: () => void;
   readonly clock: Clock;
-  readonly monotonicMs: () => number;
   readonly log: Log;
-}
-
-interface LeaseRequest {
-  readonly monotonicMs: number;
-  wallMs: number;
-  readonly answered: (() => void) | undefined;
 }
 
 interface Connection {
   readonly controller: Member;
   readonly stream: BusStream;
-  readonly asks: LeaseRequest[];
+  /** For each unanswered `ask`: the callers of `catchUp` that wait for it. */
+  readonly asks: (() => void)[][];
   hasClaimed: boolean;
 }
 
 /**
  * The catalog follower. Its catalog is *current* while it holds a catalog lease, during which no leader confirms a change that this
- * follower has not applied. A timed lease (a grant) never outlasts the leader's node lease, and counts from before the request, on this
- * node's own clocks. It is renewed only while the node has no term-scoped lease.
+ * follower has not applied.
  */
 export class CatalogFollower {
   readonly termScoped: TermScopedLease;
   readonly #parts: CatalogFollowerParts;
   #connection: Connection | undefined;
-  #until = { monotonicMs: -Infinity, wallMs: -Infinity };
-  /** How far the wall clock was ahead of the monotonic clock at the last check. */
-  #offsetMs = -Infinity;
-  /** Callbacks that wait for the answer to a lease request that has not been sent yet. */
+  /** Callbacks that wait for the answer to an `ask` that has not been sent yet. */
   #unasked: (() => void)[] = [];
   #timer: Timer | undefined;
   #wake = (): void => undefined;
@@ -72,17 +57,7 @@ export class CatalogFollower {
   }
 
   get isCurrent(): boolean {
-    return this.termScoped.isGranted ? this.termScoped.holds : this.#hasTimedLease();
-  }
-
-  #hasTimedLease(): boolean {
-    const [monotonicMs, wallMs] = [this.#parts.monotonicMs(), this.#parts.clock.now()];
-    const wasMs = this.#offsetMs;
-    this.#offsetMs = wallMs - monotonicMs;
-    // A wall clock that was set back cannot reveal a suspend, so only leases requested from now on count.
-    if (this.#offsetMs < wasMs - JUMP_MS)
-      for (const moment of [this.#until, ...(this.#connection?.asks ?? [])]) moment.wallMs = -Infinity;
-    return monotonicMs < this.#until.monotonicMs && wallMs < this.#until.wallMs;
+    return this.termScoped.holds;
   }
 
   /** The catalog leader that this node follows. */
@@ -101,7 +76,7 @@ export class CatalogFollower {
     const { coordinator, clock, log } = this.#parts;
     this.#unwatch = [
       // The node lease may have returned in a new term.
-      coordinator.watchLeaderships(() => this.#renewLater()),
+      coordinator.watchLeaderships(() => this.#askLater()),
       coordinator.watchReports?.((member) => this.#obeyRevocation(member)),
     ];
     for (let tries = 0; !this.#stopped(); tries++) {
@@ -141,26 +116,28 @@ export class CatalogFollower {
 
   /** Resolves when the stream ends, with true if it delivered a complete catalog. */
   async #follow(controller: Member): Promise<boolean> {
-    const { bus, catalog, coordinator } = this.#parts;
-    const resumes = coordinator
-      .members()
-      .some((one) => one.id === controller.id && announces(one, RESUME_SERVICE));
-    const stream = await bus.open(controller, resumes ? RESUME_SERVICE : CATALOG_SERVICE);
+    const { bus, catalog, log } = this.#parts;
+    const stream = await bus.open(controller, CATALOG_SERVICE);
     const connection: Connection = { controller, stream, asks: [], hasClaimed: false };
     this.#connection = connection;
     const parts: (readonly Fact[])[] = [];
     try {
       if (this.#stopped()) return false;
-      if (resumes) this.#send(Frame.version, JSON.stringify(catalog.version.digests()));
+      this.#send(Frame.version, JSON.stringify(catalog.version.digests()));
       this.#ask();
-      this.#renewLater();
+      this.#askLater();
       const replace = await this.#readFirstBatch(stream);
       if (this.#connection !== connection || replace?.() !== true) return false;
+      // A node of 0.6.0 has started after this one, and has won the election on data that needs the migration.
+      if (keySpaceOf(catalog.registry) === 1)
+        log.error(
+          'This node cannot serve until the earlier upgrade is finalized. Stop the nodes that run 0.6.0',
+        );
       this.#applied(connection);
       for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
         if (this.#connection !== connection) break;
-        if (chunk[0] === Frame.grant) this.#granted(connection.asks, jsonOf(chunk, 1) as number);
-        else if (chunk[0] === Frame.termScoped) this.#grantedTermScoped(jsonOf(chunk, 1) as number);
+        if (chunk[0] === Frame.answer) this.#answered(connection, jsonOf(chunk, 1) as number);
+        else if (chunk[0] === Frame.termScoped) this.#granted(jsonOf(chunk, 1) as number);
         else parts.push(jsonOf(chunk, 1) as Fact[]);
         if (chunk[0] !== Frame.lastFacts) continue;
         catalog.apply(parts.splice(0).flat());
@@ -188,13 +165,11 @@ export class CatalogFollower {
     }
   }
 
-  /** Drops the timed lease first, because the leader stops waiting for it when the stream ends. */
   #leave(): void {
-    this.#until = { monotonicMs: -Infinity, wallMs: -Infinity };
     const connection = this.#connection;
     this.#connection = undefined;
     if (connection === undefined) return;
-    for (const { answered } of connection.asks) if (answered !== undefined) this.#unasked.push(answered);
+    this.#unasked = [...connection.asks.flat(), ...this.#unasked];
     connection.stream.end();
   }
 
@@ -208,16 +183,16 @@ export class CatalogFollower {
     this.#parts.log.warn(
       "This node has missed a change of definitions, and serves again when it reaches the controller's leader",
     );
-    this.#renewLater();
+    this.#askLater();
   }
 
   /** The timer stops once the node has a term-scoped lease and no caller waits to catch up. */
-  #renewLater(): void {
+  #askLater(): void {
     this.#timer ??= this.#parts.clock.after(this.#parts.askMs, () => {
       this.#timer = undefined;
       const connection = this.#connection;
       if (connection === undefined || (this.termScoped.isGranted && this.#unasked.length === 0)) return;
-      this.#renewLater();
+      this.#askLater();
       // An unanswered request is not repeated: the stream either delivers the answer or breaks.
       if (connection.asks.length > 0) return;
       this.#ask();
@@ -226,48 +201,33 @@ export class CatalogFollower {
   }
 
   #claim(connection: Connection): void {
-    if (!isFinalized(this.#parts.catalog.registry)) return;
+    if (keySpaceOf(this.#parts.catalog.registry) === 1) return;
     const claim = this.termScoped.claim();
     if (claim === undefined) return;
     connection.hasClaimed = true;
     this.#send(Frame.claim, JSON.stringify(claim));
   }
 
-  #grantedTermScoped(serial: number): void {
+  #granted(serial: number): void {
     this.termScoped.granted(serial);
-    // Nothing watches the clocks for the timed lease from now on.
-    if (this.termScoped.isGranted) this.#until.monotonicMs = -Infinity;
     this.#parts.granted();
   }
 
   #ask(): void {
     if (this.#connection === undefined) return;
-    const waiting = this.#unasked.splice(0);
-    const answered = (): void => {
-      for (const done of waiting) done();
-    };
-    this.#connection.asks.push({
-      monotonicMs: this.#parts.monotonicMs(),
-      wallMs: this.#parts.clock.now(),
-      answered: waiting.length === 0 ? undefined : answered,
-    });
+    this.#connection.asks.push(this.#unasked.splice(0));
     this.#send(Frame.ask);
   }
 
-  #granted(asks: LeaseRequest[], ms: number): void {
-    const ask = asks.shift();
-    if (ask === undefined) return;
-    // The leader is unsure of its own node lease, so its catalog may be incomplete.
-    if (ms === 0) {
-      if (ask.answered !== undefined) this.#unasked.push(ask.answered);
-      this.#renewLater();
+  #answered({ asks }: Connection, answer: number): void {
+    const waiting = asks.shift() ?? [];
+    if (answer !== Answer.unsure) {
+      for (const done of waiting) done();
       return;
     }
-    const usedMs = ms * (1 - SAFETY_SHARE);
-    if (!this.termScoped.isGranted)
-      this.#until = { monotonicMs: ask.monotonicMs + usedMs, wallMs: ask.wallMs + usedMs };
-    ask.answered?.();
-    this.#parts.granted();
+    // The leader is unsure of its own node lease, so its catalog may be incomplete.
+    this.#unasked = [...waiting, ...this.#unasked];
+    this.#askLater();
   }
 
   /** Write errors are ignored, because a broken stream also fails its reader. */

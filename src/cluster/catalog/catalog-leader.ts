@@ -79,9 +79,9 @@ export class CatalogLeader {
     return written.finally(() => this.confirmed());
   }
 
-  /** See `CatalogFollowers.confirmed`. */
+  /** See `LeaseHolders.confirmed`. */
   confirmed(): Promise<unknown> | undefined {
-    return this.#followers.confirmed();
+    return this.#followers.holders.confirmed();
   }
 
   about(): MemberAbout {

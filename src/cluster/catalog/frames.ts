@@ -3,30 +3,34 @@ import type { Fact } from './facts.js';
 import { SliceCounter } from './slicing.js';
 
 /** Bus services: the stream that a catalog follower reads, and the call that makes a change. */
-export const CATALOG_SERVICE = 'catalog';
+export const CATALOG_SERVICE = 'catalog.resume';
 export const CHANGE_SERVICE = 'catalog.change';
-/** Like `CATALOG_SERVICE`, but the follower begins with `version`, and the leader with `buckets`. */
-export const RESUME_SERVICE = 'catalog.resume';
 
-/** The first byte of a chunk. Each `ask` is answered by one `grant`, each `lastFacts` by one `applied`, in order. */
+/**
+ * The first byte of a chunk. The follower begins with `version`, and the leader with `buckets`. Each `ask` is answered by one `answer`,
+ * and each `lastFacts` by one `applied`, in order.
+ */
 export const Frame = {
   /** From the leader: a JSON array of updates, with more to follow. */
   facts: 1,
-  /** From the leader: the last array of a batch. The first batch replaces the whole catalog, or its `buckets`. */
+  /** From the leader: the last array of a batch. The first batch replaces the `buckets`. */
   lastFacts: 2,
-  /** From the leader: a catalog lease in ms (JSON), counted from the follower's `ask`. */
-  grant: 3,
+  /** From the leader: `Answer.unsure`, or any other number if it has sent all that was committed before the `ask` (JSON). */
+  answer: 3,
   ask: 4,
   applied: 5,
   /** From the follower: the `Digests` of its catalog (JSON). */
   version: 6,
   /** From the leader: the buckets that differ (JSON). */
   buckets: 7,
-  /** From the follower, once the catalog has `INDEPENDENT_PARTITIONS`: the `Claim` of a term-scoped lease (JSON). It may go unanswered. */
+  /** From the follower: the `Claim` of a term-scoped lease (JSON). It may go unanswered. */
   claim: 8,
   /** From the leader: the serial of the term-scoped lease that it grants (JSON). */
   termScoped: 9,
 } as const;
+
+/** 0.6.0 takes a positive answer for a lease of that many ms. */
+export const Answer = { unsure: 0, caughtUp: -1 } as const;
 
 export function frame(kind: (typeof Frame)[keyof typeof Frame], json = ''): Uint8Array {
   return Buffer.from(String.fromCharCode(kind) + json);

@@ -72,8 +72,10 @@ export class LeaseHolders {
     const holder = this.#add(claim, this.batch);
     for (const other of this.#heldBy(claim.term.id))
       if (other.claim.serial < claim.serial) this.#remove(other);
+    // Without its lease, a node could not serve the consumers that end a memory alarm.
+    const record = { do: 'put', kind, key: keyOf(claim), value: claim, passesAlarm: true } as const;
     try {
-      await (holder.stored ??= this.#parts.write({ do: 'put', kind, key: keyOf(claim), value: claim }));
+      await (holder.stored ??= this.#parts.write(record));
     } catch (error) {
       holder.stored = undefined;
       throw error;

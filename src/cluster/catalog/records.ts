@@ -1,6 +1,7 @@
 import type { Broker } from '../../core/broker-api.js';
 import type { LogSettings } from '../../core/log-types.js';
 import type { QueueSettings } from '../../core/queue-types.js';
+import { keySpaceOf } from '../keyed/keys.js';
 
 /** Queues and logs have separate namespaces, so a queue and a log may share a name. */
 export type ChannelKind = 'queue' | 'log';
@@ -39,8 +40,8 @@ export interface CreatedRecord extends Pick<ChannelRecord, 'incarnation'> {
   readonly generation?: number;
 }
 
-/** One more than the highest partition in which the controller's registry has a channel. */
+/** One more than the highest partition in which the controller's registry has a channel or keys. */
 export function partitionCountIn(registry: Broker['registry']): number {
   const records = CHANNEL_KINDS.flatMap((kind) => registry.list<ChannelRecord>(RECORD_KINDS[kind]));
-  return records.reduce((count, { value }) => Math.max(count, value.partition + 1), 1);
+  return records.reduce((count, { value }) => Math.max(count, value.partition + 1), keySpaceOf(registry));
 }

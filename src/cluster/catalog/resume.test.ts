@@ -10,12 +10,18 @@ import { RegistryStore } from '../../core/registry/registry-store.js';
 import type { Change } from '../../core/registry/types.js';
 import type { Fact } from './facts.js';
 import { Frame, jsonOf } from './frames.js';
+import { bucketOf } from './version.js';
 
 const RECORDS = 10_000;
 const SLICE = 500;
 const queue = channelName('queue');
 const alias = channelName('alias');
 const put = (key: string, value: unknown = 0): Change => ({ do: 'put', kind: 'k', key, value });
+
+/** A node gives its lease up when it becomes the leader or misses a change, so the buckets of these records differ too. */
+const LEASE_BUCKETS = ['n1', 'n2'].map((id) =>
+  bucketOf({ of: 'record', kind: 'cluster.ids', key: `lease.${id}.0` }),
+);
 
 let cluster: MemoryCluster;
 afterEach(async () => {
@@ -25,22 +31,28 @@ afterEach(async () => {
 
 /** The controller's leader, the node that leads next, and a follower. */
 async function threeNodes(): Promise<readonly [MemoryNode, MemoryNode, MemoryNode]> {
-  cluster = new MemoryCluster({ partitions: 2, grantMs: 1_000 });
+  cluster = new MemoryCluster({ partitions: 2 });
   const leader = await cluster.join();
   await leader.broker.change(Array.from({ length: RECORDS }, (_, i) => put(`key-${i}`)));
   return [leader, await cluster.join('gateway'), await cluster.join('gateway')];
 }
 
 /** Records the frames with catalog entries from now on. */
-function watchFrames(): () => { entries: number; mostEntries: number; mostBytes: number } {
+function watchFrames(
+  ignoredBuckets = LEASE_BUCKETS,
+): () => { entries: number; mostEntries: number; mostBytes: number } {
   const write = vi.spyOn(MemoryStream.prototype, 'write');
   return () => {
     const frames = write.mock.calls
       .map(([chunk]) => Buffer.from(chunk))
       .filter((chunk) => chunk[0]! <= Frame.lastFacts && chunk.includes('[{"of"'));
     const counts = frames.map((chunk) => (jsonOf(chunk, 1) as Fact[]).length);
+    const facts = frames
+      .flatMap((chunk) => jsonOf(chunk, 1) as Fact[])
+      .filter((fact) => !ignoredBuckets.includes(bucketOf(fact)));
     return {
-      entries: counts.reduce((sum, count) => sum + count, 0),
+      // The cluster's own records change with every node that comes or goes.
+      entries: facts.filter((fact) => fact.of !== 'record' || fact.kind === 'k').length,
       mostEntries: Math.max(0, ...counts),
       mostBytes: Math.max(0, ...frames.map(({ length }) => length)),
     };
@@ -161,16 +173,13 @@ describe('a catalog follower', { timeout: 60_000 }, () => {
     expect(follower.broker.aliases()).toEqual([]);
   });
 
-  it.each(['resumes', 'is older'])('gets a full copy in slices from a leader that %s', async (how) => {
+  it('gets a full copy in slices', async () => {
     const [leader] = await threeNodes();
-    if (how === 'is older') leader.announce = (about) => about;
     await leader.broker.change(Array.from({ length: 100 }, (_, i) => put(`large-${i}`, 'x'.repeat(10_000))));
-    const asked = vi.spyOn(leader.bus, 'handlersOf');
-    const sent = watchFrames();
+    const sent = watchFrames([]);
     expect(await busiestTurn(() => cluster.join('gateway'))).toBeLessThanOrEqual(2 * SLICE);
     expect(sent()).toMatchObject({ entries: RECORDS + 100, mostEntries: SLICE });
     expect(sent().mostBytes).toBeLessThan(256 * 1024 + 11_000);
-    expect(asked).toHaveBeenCalledWith(how === 'resumes' ? 'catalog.resume' : 'catalog');
     await expectSame(leader, cluster.nodes.at(-1)!);
   });
 

@@ -1,6 +1,5 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MemoryCluster, type MemoryNode } from '../../../test/support/cluster/memory-cluster.js';
-import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
 import type { Coordinator } from '../contract.js';
 import { withFeatures } from '../features.js';
 import { NotHere } from '../partitions/partition.js';
@@ -26,14 +25,13 @@ it('a term-scoped lease returns with a node lease that was in doubt, but not in 
   expect(lease.holds).toBe(false);
 });
 
-describe('a change in a finalized cluster', { timeout: 60_000 }, () => {
+describe('a change of the catalog', { timeout: 60_000 }, () => {
   let cluster: MemoryCluster;
   afterEach(() => cluster.stop());
 
   async function threeNodes(): Promise<readonly [MemoryNode, MemoryNode, MemoryNode]> {
     cluster = new MemoryCluster({ partitions: 3 });
     const nodes = [await cluster.join(), await cluster.join(), await cluster.join('gateway')] as const;
-    await nodes[0].broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
     await cluster.arrived();
     return nodes;
   }
@@ -56,6 +54,14 @@ describe('a change in a finalized cluster', { timeout: 60_000 }, () => {
     gateway.bus.isIsolated = false;
     await expect.poll(() => gateway.node.access.isCurrent, PATIENTLY).toBe(true);
     expect(gateway.broker.registry.get('k', 'x')?.value).toBe(1);
+  });
+
+  it('for the lease of a new node passes a memory alarm that refuses other records', async () => {
+    cluster = new MemoryCluster({ partitions: 2, limitsOf: () => ({ memoryBytesMax: 1 }) });
+    const { broker } = await cluster.join();
+    await broker.change([{ ...PUT[0], key: 'large', value: 'x'.repeat(100_000) }]);
+    await expect(broker.change(PUT)).rejects.toThrow(/memory/);
+    expect((await cluster.join('gateway')).node.access.isCurrent).toBe(true);
   });
 
   it('is repeated when a former leader refuses it without effect', async () => {

@@ -10,8 +10,6 @@ import type { Catalog } from './catalog.js';
 import { chooseSeries, deletionRecord, wasInCatalog, type Series } from './lineage.js';
 import type { Placing } from './placing.js';
 import { RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
-import { INDEPENDENT_PARTITIONS, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
-import { KEY_SPACE, keySpaceOf } from '../keyed/keys.js';
 
 export type ChannelChange = Extract<Change, { channel: ChannelName }> & { do: `${string}-${ChannelKind}` };
 type Creation = Extract<Change, { do: 'create-queue' | 'create-log' }>;
@@ -27,7 +25,6 @@ export function kindOf(change: ChannelChange): ChannelKind {
 export interface TranslationParts {
   readonly catalog: Catalog;
   readonly placing: Placing;
-  readonly partitions: number;
   readonly series: Series[];
   /** New channels with these prefixes go to the controller partition. */
   readonly controllerPrefixes: readonly string[];
@@ -44,7 +41,6 @@ export class Translation {
   readonly #made = { queue: new Map<ChannelName, number>(), log: new Map<ChannelName, number>() };
   readonly #deleted = new Set<string>();
   #series: Series | undefined;
-  #finalizes = false;
 
   constructor(parts: TranslationParts) {
     this.#parts = parts;
@@ -53,8 +49,6 @@ export class Translation {
   /** Translates one change, or returns undefined if it needs no write. Throws as `Broker.change` does. */
   of(change: Change): Change | undefined {
     if (change.do === 'set-alias') this.#checkAlias(change.alias);
-    if (change.do === 'put' && change.kind === STORE_FEATURE_KIND && change.key === INDEPENDENT_PARTITIONS)
-      this.#finalizes = true;
     if (!isChannelChange(change)) return change;
     const kind = kindOf(change);
     const name = this.#parts.catalog.resolve(change.channel);
@@ -79,7 +73,7 @@ export class Translation {
     if ((change.do === 'delete-queue' || change.do === 'delete-log') && change.ifEmpty === true)
       throw new BrokerError(
         'precondition',
-        `Cannot delete ${kind} '${change.channel}' with if-empty: it is on another partition, where that cannot be checked until the cluster is finalized`,
+        `Cannot delete ${kind} '${change.channel}' with if-empty: it is on another partition, where emptiness cannot be checked atomically`,
       );
     const place = { kind: RECORD_KINDS[kind], key: name };
     if (change.do === 'delete-queue' || change.do === 'delete-log') {
@@ -89,15 +83,13 @@ export class Translation {
     return { do: 'put', ...place, value: { ...known, settings: updated(known, change.settings) } };
   }
 
-  /** The records by which a partition can later tell that a channel of this batch was deleted, and which keys are its own. */
+  /** The records by which a partition can later tell that a channel of this batch was deleted. */
   lineage(): readonly Change[] {
     const { registry } = this.#parts.catalog;
     const records: Change[] = [...this.#deleted]
       .filter((one) => !wasInCatalog(registry, one))
       .map(deletionRecord);
     if (this.#series !== undefined) records.push(this.#series.record());
-    if (this.#finalizes && keySpaceOf(registry) === 1)
-      records.push({ do: 'put', ...KEY_SPACE, value: this.#parts.partitions });
     return records;
   }
 

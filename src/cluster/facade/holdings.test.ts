@@ -19,8 +19,8 @@ const bodies = (list: readonly Pick<Delivery, 'message'>[]) =>
   list.map(({ message }) => Buffer.from(message.body).toString());
 
 /** The leader has the queue. The controller's leader, which the tests use as its successor, and two gateways have none. */
-async function start(settings: Partial<QueueSettings> = RUNS_ONCE, grantMs = 200) {
-  const cluster = new MemoryCluster({ partitions: 2, grantMs });
+async function start(settings: Partial<QueueSettings> = RUNS_ONCE) {
+  const cluster = new MemoryCluster({ partitions: 2 });
   onTestFinished(() => cluster.stop());
   const successor = await cluster.join('starting');
   const leader = await cluster.join();
@@ -255,7 +255,7 @@ it('a send with acknowledgements that reaches a draining leader waits for the ne
 });
 
 it("a leader's own refresh follows a consumer that waits at its gate, so that a refusal comes first", async () => {
-  const { leader, gateway } = await start({}, 60_000);
+  const { leader, gateway } = await start({});
   consume(gateway, { exclusive: true });
   await gateway.broker.refresh([channel]);
   // A call for a queue that the catalog does not have holds up the later ones until the controller has answered.

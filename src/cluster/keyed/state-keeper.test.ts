@@ -1,7 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { MemoryCluster, type MemoryClusterOptions } from '../../../test/support/cluster/memory-cluster.js';
 import type { PartitionStore, RecordChange } from '../../core/ports/partition-state.js';
-import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
 import { MOVE_KIND } from './keys.js';
 
 const KIND = 'test.position';
@@ -10,12 +9,13 @@ const POLL = { timeout: 30_000, interval: 5 };
 const keyOf = (owner: string, n: number): string => `${owner.replace(/[%/]/g, encodeURIComponent)}/${n}`;
 const put = (key: string, value: unknown): RecordChange => ({ do: 'put', kind: KIND, key, value });
 
-async function start(options: MemoryClusterOptions) {
+async function start(options: MemoryClusterOptions, inCatalog: readonly RecordChange[] = []) {
   const cluster = new MemoryCluster(options);
   onTestFinished(() => cluster.stop());
   const stores = new Map<number, PartitionStore>();
   const { broker, node } = await cluster.join();
   const second = await cluster.join();
+  if (inCatalog.length > 0) await broker.change(inCatalog);
   for (const { placement } of [node, second.node])
     onTestFinished(
       placement.state.keep({
@@ -34,20 +34,18 @@ async function start(options: MemoryClusterOptions) {
   return { cluster, broker, placement: node.placement, second, stores, storeOf, read, moved };
 }
 
-async function finalized() {
-  const rig = await start({ partitions: 4 });
-  await rig.broker.change(
+async function migrated() {
+  const rig = await start(
+    { partitions: 4 },
     OWNERS.flatMap((owner) => Array.from({ length: 100 }, (_, n) => put(keyOf(owner, n), owner))),
   );
-  expect([rig.placement.partitionOf({ key: 'a' }), rig.stores.size]).toEqual([0, 0]);
-  await rig.broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
   await rig.moved();
   return rig;
 }
 
 describe('keyed state', () => {
-  it('moves from the catalog to the partitions of its keys when the cluster is finalized', async () => {
-    const { read, stores, placement } = await finalized();
+  it('moves from the catalog to the partitions of its keys', async () => {
+    const { read, stores, placement } = await migrated();
     expect(OWNERS.map((owner) => read(owner, 99))).toEqual(OWNERS);
     expect(read('last')).toBe('released');
     expect([...stores.values()].reduce((sum, { registry }) => sum + registry.count(KIND), 0)).toBe(1001);
@@ -58,7 +56,7 @@ describe('keyed state', () => {
   });
 
   it('follows its partition to the next leader, and refuses the former one', async () => {
-    const { second, stores, moved, read } = await finalized();
+    const { second, stores, moved, read } = await migrated();
     const former = stores.get(second.node.own.all()[0]!.number)!;
     await second.stop();
     await moved();
@@ -68,15 +66,14 @@ describe('keyed state', () => {
   });
 
   it('stays where it is when the number of partitions is raised', async () => {
-    const { cluster } = await finalized();
-    const { broker, moved, read } = await start({ partitions: 7, journals: cluster.crash() });
-    await broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
+    const { cluster } = await migrated();
+    const { moved, read } = await start({ partitions: 7, journals: cluster.crash() });
     await moved();
     expect(OWNERS.map((owner) => read(owner))).toEqual(OWNERS);
   });
 
   it('is replaced by that of a catalog which has gone back to before the move', async () => {
-    const { broker, moved, read } = await finalized();
+    const { broker, moved, read } = await migrated();
     await broker.change([put('a/0', 'restored'), { do: 'remove', kind: MOVE_KIND, key: 'test' }]);
     await moved();
     expect([read('a'), read('b')]).toEqual(['restored', undefined]);

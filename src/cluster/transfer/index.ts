@@ -22,7 +22,7 @@ import {
 import { followCatalog, merge } from './merge.js';
 import { spread, type TargetOf } from './spread.js';
 import { openAll, type StoppedCluster } from './stopped-cluster.js';
-import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../core/ports/store-features.js';
+import { CLUSTER_FEATURES, useStoreFeature } from '../../core/ports/store-features.js';
 import { KEY_SPACE } from '../keyed/keys.js';
 
 export type { RestoreRouting, TargetOf, StoppedCluster };
@@ -73,8 +73,8 @@ export async function importCluster(
     putEntry(whole, { ...FIRST_CHANNEL_ID, version: 1, value: whole.queues.channels.ids.next });
     if (stores.length === 1) return [whole];
     // The cluster is new, so it starts finalized. Its nodes then move the keyed records to their partitions.
-    const { kind, key, value } = useStoreFeature(INDEPENDENT_PARTITIONS);
-    putEntry(whole, { kind, key, value, version: 1 });
+    for (const { kind, key, value } of CLUSTER_FEATURES.map(useStoreFeature))
+      putEntry(whole, { kind, key, value, version: 1 });
     putEntry(whole, { ...KEY_SPACE, value: stores.length, version: 1 });
     const states = stores.map(emptyState);
     spread(whole, states, { targetOf: allInFirst ? () => ON_CONTROLLER : targetsBy(whole.registry), ids });

@@ -1,6 +1,6 @@
 import type { KeyedKind } from '../../core/ports/partition-state.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { INDEPENDENT_PARTITIONS, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
+import { CLUSTER_FEATURES, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
 import type { RegistryStore } from '../../core/registry/registry-store.js';
 import type { RegistryEntry } from '../../core/registry/types.js';
 import { FIRST_CHANNEL_ID, HOLD_KIND, RECORD_KINDS } from '../catalog/records.js';
@@ -33,7 +33,7 @@ export function* mergedRecords(registries: readonly RegistryStore[]): Generator<
     const rule = keyed.get(kind);
     if (rule !== undefined)
       return rule.isDerived !== true && holderOf(rule.name, routingKeyOf(rule, key)) === partition;
-    if (kind === STORE_FEATURE_KIND) return partition === CONTROLLER && key !== INDEPENDENT_PARTITIONS;
+    if (kind === STORE_FEATURE_KIND) return partition === CONTROLLER && !CLUSTER_FEATURES.includes(key);
     return partition === CONTROLLER ? !CLUSTER_KINDS.has(kind) : !kind.startsWith('cluster.');
   };
   for (const [partition, registry] of registries.entries())

@@ -10,7 +10,7 @@ import { DEFAULT_QUEUE_SETTINGS, type Delivery } from '../../core/queue-types.js
 import { createMemoryJournal } from '../../journal/memory/index.js';
 import { FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelKind, type ChannelRecord } from '../catalog/records.js';
 import type { TargetOf } from './index.js';
-import { INDEPENDENT_PARTITIONS, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
+import { CLUSTER_FEATURES, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
 import { KEY_SPACE, keySpaceOf } from '../keyed/keys.js';
 
 const on = (name: string): ChannelName => name as ChannelName;
@@ -184,7 +184,7 @@ describe('a store that is transferred between single nodes and clusters', () => 
       const state = await store.state(CONTROLLER);
       expect(keySpaceOf(state.registry)).toBe(partitions);
       state.registry.remove(KEY_SPACE.kind, KEY_SPACE.key);
-      state.registry.remove(STORE_FEATURE_KIND, INDEPENDENT_PARTITIONS);
+      for (const feature of CLUSTER_FEATURES) state.registry.remove(STORE_FEATURE_KIND, feature);
       expect(contentsOf(state)).toEqual(contentsOf(await first.state(CONTROLLER)));
     }
   });

@@ -14,6 +14,8 @@ export type RecordChange =
       readonly kind: string;
       readonly key: string;
       readonly value: unknown;
+      /** A memory alarm does not refuse it. Only for the broker's own records, whose number no client can raise. */
+      readonly passesAlarm?: boolean;
       readonly expected?: number;
     }
   | { readonly do: 'remove'; readonly kind: string; readonly key: string; readonly expected?: number };

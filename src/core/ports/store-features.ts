@@ -34,6 +34,9 @@ export const INDEPENDENT_PARTITIONS = 'independent-partitions';
 /** The feature for a cluster that stores the outcomes of its nodes' calls, so that a repeated call takes effect once. */
 export const NUMBERED_CALLS = 'numbered-calls';
 
+/** The features of a cluster with several partitions. They mean nothing to another store, so an export leaves them out. */
+export const CLUSTER_FEATURES: readonly string[] = [INDEPENDENT_PARTITIONS, NUMBERED_CALLS];
+
 /** The feature that keeps the old part of a log's index in the journal. */
 export const INDEX_PAGES = 'index-pages';
 

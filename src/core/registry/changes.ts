@@ -28,7 +28,11 @@ function additionOf(changes: readonly Change[]): false | 'entries' | 'channels' 
   )
     return 'channels';
   // Index pages free memory, so a store must be able to start using them during a memory alarm.
-  return changes.some((change) => change.do === 'put' && change.kind !== STORE_FEATURE_KIND) && 'entries';
+  return (
+    changes.some(
+      (change) => change.do === 'put' && change.kind !== STORE_FEATURE_KIND && change.passesAlarm !== true,
+    ) && 'entries'
+  );
 }
 
 /** The channels and aliases that a change concerns. A new part of a log changes that log too. */

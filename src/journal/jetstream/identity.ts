@@ -4,8 +4,10 @@ export interface JournalIdentity {
   readonly cluster: number;
   /** The number of partitions that the cluster is known to have. */
   readonly partitions: number;
-  /** Only in a finalized cluster: the number of partitions that it had when it was finalized. */
+  /** With several partitions: their number when the cluster got store format 13. It decides where keys belong. */
   readonly keySpace?: number | undefined;
+  /** The cluster uses `NUMBERED_CALLS`. */
+  readonly numbersCalls?: boolean;
   /** The number of times that an operator has accepted a loss of this partition's data. */
   readonly generation: number;
 }

@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { Change } from '../../../src/core/registry/types.js';
-import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../src/core/ports/store-features.js';
+import { NUMBERED_CALLS, useStoreFeature } from '../../../src/core/ports/store-features.js';
 import { Violation } from '../history.js';
 import { orRefusal, type Calls } from './calls.js';
 import { DEAD } from './channels.js';
@@ -39,7 +39,7 @@ export class Changes {
     await this.#calls.pause(afterMs);
     while (!this.#world.isEnding) {
       const answer = await this.#calls.make(await this.#calls.anyMember(), 'finalize', (broker) =>
-        orRefusal(broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]), 'precondition'),
+        orRefusal(broker.change([useStoreFeature(NUMBERED_CALLS)]), 'precondition'),
       );
       if (Array.isArray(answer)) return;
       await this.#calls.pause(RETRY_MS);

@@ -1,9 +1,8 @@
 import { deferred } from '../../../src/base/deferred.js';
 import { SeededIds } from '../../../src/base/ids.js';
-import { RESUME_SERVICE } from '../../../src/cluster/catalog/frames.js';
 import { ClockGuard } from '../../../src/cluster/clocks/clock-guard.js';
 import { MessageClock } from '../../../src/cluster/clocks/message-clock.js';
-import type { Bus, Coordinator, MemberAbout } from '../../../src/cluster/contract.js';
+import type { Bus, Coordinator } from '../../../src/cluster/contract.js';
 import { withFeatures } from '../../../src/cluster/features.js';
 import { pause } from '../../../src/cluster/held-calls.js';
 import { openNatsBus } from '../../../src/cluster/nats/bus.js';
@@ -118,7 +117,7 @@ export class PartitionedProcess extends BaseProcess {
     let [coordinator, bus, node]: [Coordinator?, Bus?, ClusterNode?] = [];
     try {
       coordinator = await this.join(election, () =>
-        this.#announce({ ...election.about(), ...guard?.about(), ...node?.about() }),
+        withFeatures({ ...election.about(), ...guard?.about(), ...node?.about() }),
       );
       bus = await openNatsBus({
         subjects: this.#world.network.connect(this),
@@ -172,12 +171,6 @@ export class PartitionedProcess extends BaseProcess {
     await coordinator?.close();
   }
 
-  #announce(report: MemberAbout): MemberAbout {
-    const about = withFeatures(report);
-    if (this.name !== this.#world.olderNode) return about;
-    return { ...about, features: String(about['features']).replace(RESUME_SERVICE, '') };
-  }
-
   async #serve(member: Member, ended: Promise<unknown>): Promise<void> {
     const { node } = member;
     const connectors = this.#connectors;
@@ -203,6 +196,7 @@ export class PartitionedProcess extends BaseProcess {
       coordinator,
       bus,
       partitions: journals.length,
+      format: { isNew: async () => this.#world.startsFinalized },
       controllerPrefixes: [],
       leaseMs: TIMES.leaseMs,
       openJournal: (request) => this.openJournal(request),

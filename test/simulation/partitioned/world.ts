@@ -48,8 +48,8 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   readonly gateway = this.random.chance(0.25) ? this.nodeNames[0] : undefined;
   /** In some seeds every partition counts as large, so that its next leader follows it. */
   readonly largeBytes = this.random.chance(0.3) ? 0 : Infinity;
-  /** In some seeds one node does not announce that its catalog can be resumed, so that its followers ask for a full copy. */
-  readonly olderNode = this.random.chance(0.25) ? this.nodeNames[1] : undefined;
+  /** A third of the seeds start with `NUMBERED_CALLS`, a third get it among the faults, and a third never. */
+  readonly startsFinalized: boolean = this.seed % 3 === 1;
   /** Small, so that faults and changes happen in the middle of a copy. */
   readonly catalogSliceEntries = 2 + this.random.below(20);
   readonly catalogs = new Catalogs();
@@ -88,7 +88,8 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
       const { lockedGroups } = this;
       if (lockedGroups !== undefined) await this.finish(lockedGroups.setUp());
       const disasters = new Disasters(this, mishapsOf(this, this.#changes));
-      await this.#finalize();
+      if (this.seed % 3 === 2 && this.outage === undefined)
+        this.calls.supervise(this.#changes.finalize(this.random.below(TROUBLE_MS)));
       if (this.outage === undefined) disasters.begin();
       this.wrongClock?.begin();
       if (this.outage?.isBusy !== false) {
@@ -162,13 +163,6 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
     await this.finish(
       this.calls.anyMember().then(({ node }) => node.broker.change(this.wrongClock?.setUp ?? SET_UP)),
     );
-  }
-
-  /** A third of the seeds finalize the upgrade before the faults, a third among them, and a third never. An outage needs it first. */
-  async #finalize(): Promise<void> {
-    if (this.seed % 3 === 1) await this.finish(this.#changes.finalize(0));
-    else if (this.outage !== undefined) this.calls.supervise(this.#changes.finalize(PAUSE_MS_MAX));
-    else if (this.seed % 3 === 2) this.calls.supervise(this.#changes.finalize(this.random.below(TROUBLE_MS)));
   }
 
   /** Jobs do not wait for each other, so a node that hangs delays only its own calls. */

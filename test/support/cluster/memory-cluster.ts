@@ -16,7 +16,8 @@ import type { OwnBroker } from '../../../src/core/own-broker.js';
 
 /** Short, so that nodes poll often. Leases never expire in this cluster. */
 const LEASE_MS = 40;
-const GRANT_MS = 60_000;
+const LEASE_LEFT_MS = 60_000;
+const GRACE_MS = 60_000;
 const TURNS = 30;
 const EXTENT_BYTES = 4096;
 
@@ -26,8 +27,8 @@ export type MemoryClusterOptions = Pick<NodeParts, 'partitions'> &
   > & {
     /** The journals of an earlier cluster, to restart from. */
     readonly journals?: ReadonlyMap<number, WatchedJournal>;
-    /** How long the catalog leader waits for a follower that does not answer. */
-    readonly grantMs?: number;
+    /** With false, a new cluster lacks `NUMBERED_CALLS`, like one that was upgraded from 0.6.0. */
+    readonly isFinalized?: boolean;
   };
 
 export interface MemoryNode {
@@ -78,6 +79,7 @@ export class MemoryCluster {
       ...this.#options,
       coordinator,
       bus,
+      format: { isNew: async () => this.#options.isFinalized ?? true },
       leaseMs: LEASE_MS,
       openJournal: async ({ partition, leaderEpoch, onFollow }) => {
         onFollow(0);
@@ -110,7 +112,7 @@ export class MemoryCluster {
         node.lead();
       },
       stop: async () => {
-        await node.leave(GRANT_MS);
+        await node.leave(GRACE_MS);
         await node.close();
         await controllerLeadership?.release();
         await bus.close();
@@ -245,7 +247,7 @@ export class MemoryCluster {
       get held() {
         return state.owner !== undefined;
       },
-      leaseLeftMs: this.#options.grantMs ?? GRANT_MS,
+      leaseLeftMs: LEASE_LEFT_MS,
       leaseAgeMs: 0,
       lost: lost.promise,
       release: async () => {

@@ -35,7 +35,7 @@ function PendingUpgrade({ command, olderNodes }: NonNullable<Cluster['pendingUpg
   return (
     <Card title="The upgrade is not finalized">
       <p class="card-text">
-        Every partition still depends on the controller's leader.{' '}
+        A change of leader can still fail or repeat a call.{' '}
         {olderNodes.length > 0 && `First upgrade these nodes: ${olderNodes.join(', ')}. `}
         To finalize the upgrade, run <code>{command}</code>. That ends the way back to the earlier release.
       </p>

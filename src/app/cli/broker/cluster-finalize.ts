@@ -10,8 +10,7 @@ const WAIT_MS = 300_000;
 const NO_WAY_BACK = 'Earlier releases can no longer join this cluster or open its store.';
 
 const OUTCOMES: Readonly<Record<FinalizeOutcome, string>> = {
-  finalized: `The upgrade is finalized. ${NO_WAY_BACK}
-Open connections that a node has forwarded to the controller's leader depend on it until their clients reconnect. \`polymq cluster status\` counts them.`,
+  finalized: `The upgrade is finalized. ${NO_WAY_BACK}`,
   'already-finalized': `The cluster was already finalized. ${NO_WAY_BACK}`,
   'not-needed': 'A cluster with one partition has nothing to finalize. Nothing was changed.',
 };
@@ -49,7 +48,7 @@ export function formatPendingUpgrade(pending: ClusterStatus['pendingUpgrade']): 
   if (pending === undefined) return '';
   const { olderNodes, command } = pending;
   return [
-    "\nThe upgrade is not finalized, so every partition still depends on the controller's leader.\n",
+    '\nThe upgrade is not finalized, so a change of leader can still fail or repeat a call.\n',
     olderNodes.length > 0 ? `First upgrade these nodes: ${olderNodes.join(', ')}\n` : '',
     `To finalize it, which ends the way back to the earlier release, run: ${command}\n`,
   ].join('');
@@ -58,6 +57,5 @@ export function formatPendingUpgrade(pending: ClusterStatus['pendingUpgrade']): 
 /** `counts` names each node that forwards connections, with their number. */
 export function formatForwarded(counts: readonly string[]): string {
   if (counts.length === 0) return '';
-  return `\nConnections that are forwarded to the controller's leader, and close when it changes: ${counts.join(', ')}
-Those from before the upgrade was finalized stay there until their clients reconnect.\n`;
+  return `\nConnections that are forwarded to the controller's leader, and close when it changes: ${counts.join(', ')}\n`;
 }

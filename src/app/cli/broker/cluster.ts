@@ -69,7 +69,7 @@ function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): v
   const forwarded = found.members.flatMap(({ id, forwardedConnections: count }) =>
     count === undefined ? [] : `${id.slice(0, SHORT_ID)} (${count})`,
   );
-  if (found.pendingUpgrade === undefined) terminal.out(formatForwarded(forwarded));
+  terminal.out(formatForwarded(forwarded));
   terminal.out(formatHealth(found.health));
 }
 

@@ -65,14 +65,19 @@ export class Inventory {
     return this.#record.keySpace;
   }
 
+  get numbersCalls(): boolean {
+    return this.#record.numbersCalls === true;
+  }
+
   /** See `ClusterRecord.isNew`. */
   async isNew(): Promise<boolean> {
     return this.#record.isNew === true && (await this.#parts.records.cluster.read())?.isNew === true;
   }
 
-  /** Records that the cluster is no longer new, and with a key space, that it is finalized. */
-  async recordFormat(keySpace?: number): Promise<void> {
-    const chosen = { isNew: undefined, ...(keySpace !== undefined && { keySpace }) };
+  /** Records the format, and that the cluster is no longer new. `numbersCalls` never turns off. */
+  async recordFormat(keySpace: number, numbersCalls: boolean): Promise<void> {
+    if (this.keySpace !== undefined && (this.numbersCalls || !numbersCalls)) return;
+    const chosen = { isNew: undefined, keySpace, ...(numbersCalls && { numbersCalls }) };
     this.#record = { ...this.#record, ...chosen };
     await this.#parts.records.cluster.update((known) =>
       known?.cluster === this.clusterId ? { ...known, ...chosen } : undefined,
@@ -202,9 +207,10 @@ export class Inventory {
     const votes = ({ cluster }: JournalIdentity): number =>
       identities.filter((one) => one.cluster === cluster).length;
     const cluster = identities.toSorted((a, b) => votes(b) - votes(a))[0]?.cluster ?? newClusterId(nodeId);
+    const own = identities.filter((one) => one.cluster === cluster);
     let partitions = Math.max(
       all.findLastIndex((contents) => contents?.journal.isEmpty === false) + 1,
-      ...identities.filter((one) => one.cluster === cluster).map((one) => one.partitions),
+      ...own.map((one) => one.partitions),
     );
     // In every release, a partition that has had a leader has had streams.
     while ((await records.leadership(partitions).read()) !== undefined) partitions++;
@@ -212,7 +218,8 @@ export class Inventory {
       cluster,
       partitions,
       ...(partitions === 0 && this.#parts.isPartitioned && { isNew: true }),
-      keySpace: identities.find((one) => one.cluster === cluster && one.keySpace !== undefined)?.keySpace,
+      keySpace: own.find((one) => one.keySpace !== undefined)?.keySpace,
+      ...(own.some((one) => one.numbersCalls === true) && { numbersCalls: true }),
     };
     await records.cluster.update((known) => (known === undefined ? rebuilt : undefined));
     return (await records.cluster.read()) ?? rebuilt;

@@ -1,10 +1,18 @@
 // The inventory's keys in the cluster's bucket: `identity`, and `partitions.{n}`. Older releases ignore them.
-import { jetstream } from '@nats-io/jetstream';
+import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { Kvm, type KV } from '@nats-io/kv';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { isConflict, leadershipKey, type LeadershipRecord } from '../../../cluster/nats/bucket.js';
+import type { Member } from '../../../cluster/contract.js';
+import {
+  heartbeatOf,
+  isConflict,
+  leadershipKey,
+  memberKey,
+  type LeadershipRecord,
+} from '../../../cluster/nats/bucket.js';
 import { leadershipNameOf } from '../../../cluster/partitions/leadership-name.js';
 import { BrokerError } from '../../../core/errors.js';
+import { isStreamMissing } from '../../../journal/jetstream/index.js';
 
 /** Attempts of a compare-and-set that other nodes keep winning. */
 const TRIES = 10;
@@ -18,6 +26,12 @@ export interface ClusterRecord {
   readonly isNew?: true | undefined;
   /** See `JournalIdentity.keySpace`. */
   readonly keySpace?: number | undefined;
+  readonly numbersCalls?: boolean;
+}
+
+/** A member as its last heartbeat describes it, however old that is. */
+export interface StoredMember extends Member {
+  readonly revision: number;
 }
 
 /** The sequences that a partition's streams are known to have reached. */
@@ -77,10 +91,22 @@ class Entry<T> {
 export class Records {
   readonly cluster: Entry<ClusterRecord>;
   readonly #kv: KV;
+  readonly #memberIds: () => Promise<readonly string[]>;
 
-  constructor(kv: KV) {
+  constructor(kv: KV, memberIds: () => Promise<readonly string[]>) {
     this.#kv = kv;
+    this.#memberIds = memberIds;
     this.cluster = new Entry(kv, 'identity');
+  }
+
+  /** For a node that has not joined. A member asks its coordinator. */
+  async members(): Promise<readonly StoredMember[]> {
+    const read = async (id: string): Promise<readonly StoredMember[]> => {
+      const entry = await this.#kv.get(memberKey(id)).catch(unavailable);
+      const about = heartbeatOf(entry)?.about;
+      return entry === null || about === undefined ? [] : [{ id, about, revision: entry.revision }];
+    };
+    return (await Promise.all((await this.#memberIds()).map(read))).flat();
   }
 
   partition(partition: number): Entry<PartitionRecord> {
@@ -95,7 +121,19 @@ export class Records {
 /** Sends no request, so the bucket need not exist yet. */
 export async function openRecords(nc: NatsConnection, bucket: string): Promise<Records> {
   const manager = new Kvm(jetstream(nc, { timeout: REQUEST_TIMEOUT_MS }));
-  return new Records(await manager.open(bucket, { allow_direct: false }));
+  return new Records(await manager.open(bucket, { allow_direct: false }), () => listMemberIds(nc, bucket));
+}
+
+/** `KV.keys` would create a consumer, for which the account may have no room. */
+async function listMemberIds(nc: NatsConnection, bucket: string): Promise<readonly string[]> {
+  const prefix = `$KV.${bucket}.${memberKey('')}`;
+  const { streams } = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS, checkAPI: false });
+  try {
+    const { state } = await streams.info(`KV_${bucket}`, { subjects_filter: `${prefix}>` });
+    return Object.keys(state.subjects ?? {}).map((subject) => subject.slice(prefix.length));
+  } catch (error) {
+    return isStreamMissing(error) ? [] : unavailable(error);
+  }
 }
 
 function unavailable(cause: unknown): never {

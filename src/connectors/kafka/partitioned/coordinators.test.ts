@@ -5,7 +5,6 @@ import { ManualClock } from '../../../base/clock.js';
 import { deferred } from '../../../base/deferred.js';
 import { SeededIds } from '../../../base/ids.js';
 import { silentLog } from '../../../base/log.js';
-import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../core/ports/store-features.js';
 import { settings } from '../config.js';
 import { channelOf, TOPIC_KIND } from '../topics/names.js';
 import { Topics } from '../topics/topics.js';
@@ -22,7 +21,6 @@ async function start() {
   const { placement } = node;
   const context = { ownBroker: broker, clock: new ManualClock(), ids: new SeededIds(1), log: silentLog };
   const topic = await new Topics(CONFIG, context).create(broker, { name: 'a' });
-  await broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
   const all = new PartitionedCoordinators({
     config: CONFIG,
     context,
