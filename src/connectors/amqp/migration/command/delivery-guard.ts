@@ -2,8 +2,16 @@ import type { Table } from '../../../../input/schemas/read.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 import { labelOf, type QueueName } from '../steps.js';
 import type { Link } from './link.js';
-import { CATCH_PREFIX, keepingPolicyName, overriding, ownQueueName, removeLimits } from './own-queues.js';
+import {
+  CATCH_PREFIX,
+  isUnlimited,
+  keepingPolicyName,
+  overriding,
+  ownQueueName,
+  removeLimits,
+} from './own-queues.js';
 import { acceptOption, lastDeliveryRisk, UNSURE_DEAD_LETTERS } from './plan/findings.js';
+import type { Path } from './plan/routing.js';
 import type { QueueSettings, SourceApi } from './source-api.js';
 
 const { ampleLimit } = MIGRATION_LIMITS;
@@ -20,8 +28,8 @@ export interface GuardedQueue extends QueueName {
   readonly isAccepted: boolean;
   /** Whether the last survey has found its catch queue. */
   hasCatchQueue(): boolean;
-  /** Whether its own dead-letter exchange routes every message to a queue. */
-  keepsDeadLetters(): boolean;
+  /** Where its dead letters would be kept with these arguments, as of the last plan. */
+  deadLetterPaths(settings: Table): readonly Path[];
 }
 
 /**
@@ -132,7 +140,7 @@ export class DeliveryGuard {
     const deadLettering = this.#deadLettering(settings);
     if (deadLettering === 'none') return 'unknown';
     if (deadLettering === 'own') {
-      if (this.#queue.keepsDeadLetters()) return 'safe';
+      if (await this.#keepsDeadLetters(settings)) return 'safe';
       return this.#needsPolicy(settings) ? 'unknown' : { cause: UNSURE_DEAD_LETTERS };
     }
     const limits = await removeLimits(api, { vhost, name: this.name });
@@ -143,6 +151,17 @@ export class DeliveryGuard {
     };
   }
 
+  /** Someone may have changed a binding or a policy since the plan. */
+  async #keepsDeadLetters(settings: QueueSettings): Promise<boolean> {
+    const { api } = this.#queue;
+    for (const { target, bindings } of this.#queue.deadLetterPaths(asArguments(settings))) {
+      const found = await Promise.all(bindings.map((one) => api.hasBinding(one)));
+      const now = found.every(Boolean) ? await api.settingsOf(target) : undefined;
+      if (now !== undefined && isUnlimited(asArguments(now))) return true;
+    }
+    return false;
+  }
+
   /** Of an argument and a policy, the lower limit applies. */
   #hasLimit({ arguments: given, definition }: QueueSettings): boolean {
     const limits = [given['x-delivery-limit'], definition['delivery-limit']].filter(
@@ -151,13 +170,17 @@ export class DeliveryGuard {
     return (limits.length > 0 ? limits : [this.#queue.defaultLimit]).some(isLimit);
   }
 
-  /** An argument overrides a policy. */
-  #deadLettering({ arguments: given, definition }: QueueSettings): 'none' | 'caught' | 'own' {
-    const exchange = given['x-dead-letter-exchange'] ?? definition['dead-letter-exchange'];
-    const key = given['x-dead-letter-routing-key'] ?? definition['dead-letter-routing-key'];
+  #deadLettering(settings: QueueSettings): 'none' | 'caught' | 'own' {
+    const { 'x-dead-letter-exchange': exchange, 'x-dead-letter-routing-key': key } = asArguments(settings);
     if (exchange === undefined) return 'none';
     return exchange === '' && key === this.name ? 'caught' : 'own';
   }
+}
+
+/** An argument overrides a policy. */
+function asArguments({ arguments: given, definition }: QueueSettings): Table {
+  const ofPolicy = Object.entries(definition).map(([key, value]) => [`x-${key}`, value] as const);
+  return { ...Object.fromEntries(ofPolicy), ...given };
 }
 
 function isLimit(value: unknown): boolean {

@@ -212,7 +212,7 @@ export class Migration implements Endpoints {
       defaultLimit: plan.deliveryLimit,
       isAccepted: this.selection.accepts(lastDeliveryRisk({ vhost, name }).name),
       hasCatchQueue: () => this.survey.own.has(keyOf({ vhost, name: ownQueueName(CATCH_PREFIX, name) })),
-      keepsDeadLetters: () => (this.#plan ?? plan).routing.keepsDeadLetters({ vhost, name }),
+      deadLetterPaths: (settings) => (this.#plan ?? plan).routing.deadLetterPaths({ vhost, name }, settings),
     });
   }
 

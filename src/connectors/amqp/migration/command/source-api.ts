@@ -8,6 +8,7 @@ import type { Environment } from '../../../../input/files/variables.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import { reasonOf } from '../../shovels/session.js';
 import { parseUri, type RemoteBroker } from '../../shovels/uri.js';
+import type { EstateBinding } from '../estate.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 import { keyOf, type QueueName } from '../steps.js';
 import { SHOVEL_COMPONENT } from '../../model/shovels.js';
@@ -153,6 +154,12 @@ export class SourceApi {
   /** Without a queue, all of them. */
   bindings(queue?: QueueName): Promise<readonly Read<'binding'>[]> {
     return this.#get(queue ? `${pathOf(queue)}/bindings` : 'bindings', v.array(FIELDS.binding));
+  }
+
+  async hasBinding({ vhost, source, kind, destination, key }: EstateBinding): Promise<boolean> {
+    const path = ['bindings', vhost, 'e', source, kind === 'queue' ? 'q' : 'e', destination];
+    const found = await this.#get(path.map(encodeURIComponent).join('/'), v.array(FIELDS.binding));
+    return found.some(({ routing_key }) => routing_key === key);
   }
 
   policies(vhost: string): Promise<readonly SourcePolicy[]> {

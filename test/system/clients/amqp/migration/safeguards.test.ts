@@ -42,6 +42,32 @@ describe('a message on its last delivery', () => {
   });
 
   it.each([
+    ['is unbound', 'DELETE', 'bindings/%2F/e/inner/q/dead/~', undefined],
+    ['is cut off earlier', 'DELETE', 'bindings/%2F/e/amq.fanout/e/inner/~', undefined],
+    ['gets a limit', 'PUT', 'policies/%2F/full', policy('^dead$', { 'max-length': 0 })],
+    ['is replaced', 'PUT', 'policies/%2F/dlx', policy('^jobs$', { 'dead-letter-exchange': 'amq.topic' })],
+  ])('stays in RabbitMQ if its dead-letter queue %s between two batches', async (_title, ...change) => {
+    const { old, manage, start } = await setUpMigration();
+    await manage('PUT', 'policies/%2F/dlx', policy('^jobs$', { 'dead-letter-exchange': 'amq.fanout' }));
+    await old.assertQueue('jobs', { arguments: LAST_DELIVERY });
+    await old.assertQueue('dead');
+    await old.assertExchange('inner', 'fanout');
+    await old.bindExchange('inner', 'amq.fanout', '');
+    await old.bindQueue('dead', 'inner', '');
+    await fill(old, 'jobs', 'abc');
+    let batches = 0;
+    const output = await start({
+      async around(step, call) {
+        if (step === 'store' && ++batches === 1) await manage(...change);
+        if (batches > 1) throw new Error('Polymq is gone');
+        return call();
+      },
+    }).ended;
+    expect(await takeAll(old, 'jobs')).toBe('bc');
+    expect(output).toContain('--accept last-delivery:jobs');
+  });
+
+  it.each([
     ['does not apply the policy', { ignoresPolicies: true }],
     [
       'does not show which policy applies',

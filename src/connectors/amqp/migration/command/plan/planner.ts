@@ -207,7 +207,7 @@ function safeguardFindings(
   const deadLettering = queues.filter((one) => 'x-dead-letter-exchange' in one.settings);
   return [
     ...deadLettering
-      .filter((one) => strictlyLimited.has(one) && !routing.keepsDeadLetters(one))
+      .filter((one) => strictlyLimited.has(one) && routing.deadLetterPaths(one).length === 0)
       .map((one) => ({
         text: `A kill of the command could lose the messages of ${labelOf(one)} that are on their last delivery, because ${UNSURE_DEAD_LETTERS}`,
         risk: lastDeliveryRisk(one),

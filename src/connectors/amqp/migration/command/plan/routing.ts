@@ -10,6 +10,12 @@ interface Reach {
   readonly queues: readonly Resource[];
 }
 
+/** A queue that is sure to get a message, and the bindings that lead there. */
+export interface Path {
+  readonly target: Resource;
+  readonly bindings: readonly EstateBinding[];
+}
+
 /** Follows bindings, alternate exchanges and dead-letter exchanges. Only a direct exchange is asked for the key, so it may find too much. */
 export class Routing {
   readonly #queues: ReadonlyMap<string, Resource>;
@@ -54,13 +60,14 @@ export class Routing {
     return [...found].slice(1);
   }
 
-  /** Whether every dead letter of a queue stays in another one. RabbitMQ drops one that comes back to a queue without a rejection. */
-  keepsDeadLetters(queue: QueueName): boolean {
+  /** The ways on which every dead letter of a queue stays in another one. RabbitMQ drops one that comes back to a queue without a rejection. */
+  deadLetterPaths(queue: QueueName, settings = this.queue(queue)?.settings): readonly Path[] {
     const start = this.queue(queue);
-    const { 'x-dead-letter-exchange': name, 'x-dead-letter-routing-key': key } = start?.settings ?? {};
-    if (start === undefined || typeof name !== 'string') return false;
-    return this.#certainTargets({ vhost: queue.vhost, name }, typeof key === 'string' ? key : undefined).some(
-      (one) => one !== start && isUnlimited(one.settings) && !this.deadLetterTargets(one).includes(start),
+    const { 'x-dead-letter-exchange': name, 'x-dead-letter-routing-key': key } = settings ?? {};
+    if (start === undefined || typeof name !== 'string') return [];
+    return this.#certainPaths({ vhost: queue.vhost, name }, typeof key === 'string' ? key : undefined).filter(
+      ({ target }) =>
+        target !== start && isUnlimited(target.settings) && !this.deadLetterTargets(target).includes(start),
     );
   }
 
@@ -69,22 +76,24 @@ export class Routing {
   }
 
   /** Unlike `#reach`, it may find too little. Without a `key`, they get a message with any key. */
-  #certainTargets({ vhost, name }: QueueName, key: string | undefined): readonly Resource[] {
-    const queues = name === '' && key !== undefined ? [key] : [];
-    // The set grows during the loop.
-    const exchanges = new Set([name]);
-    for (const source of exchanges) {
+  #certainPaths({ vhost, name }: QueueName, key: string | undefined): readonly Path[] {
+    const queues = new Map<string, Path['bindings']>(name === '' && key !== undefined ? [[key, []]] : []);
+    // The map grows during the loop.
+    const exchanges = new Map<string, Path['bindings']>([[name, []]]);
+    for (const [source, before] of exchanges) {
       const type = this.#exchanges.get(resourceKey(vhost, source))?.settings['type'];
       for (const [bound, bindings] of this.#bindings.get(resourceKey(vhost, source)) ?? []) {
         const isMatch =
           type === 'topic' ? bound === '#' || bound === key : type === 'direct' && bound === key;
         if (type !== 'fanout' && !isMatch) continue;
-        for (const { kind, destination } of bindings)
-          if (kind === 'queue') queues.push(destination);
-          else exchanges.add(destination);
+        for (const binding of bindings)
+          (binding.kind === 'queue' ? queues : exchanges).set(binding.destination, [...before, binding]);
       }
     }
-    return queues.flatMap((one) => this.#queues.get(resourceKey(vhost, one)) ?? []);
+    return [...queues].flatMap(([queue, bindings]) => {
+      const target = this.#queues.get(resourceKey(vhost, queue));
+      return target === undefined ? [] : { target, bindings };
+    });
   }
 
   #deadLetterReach({ vhost, settings }: Resource): Reach {
