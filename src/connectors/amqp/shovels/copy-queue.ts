@@ -1,7 +1,6 @@
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { Table } from '../../../input/schemas/read.js';
-import { COPY_QUEUE_PREFIX } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { SHOVEL_KIND, type CopyBinding, type ShovelRecord } from '../model/shovels.js';
 import { SHOVEL_LIMITS } from './limits.js';
@@ -9,6 +8,8 @@ import { ensureQueue, reasonOf, type Session } from './session.js';
 
 /** The queue in which a shovel collects the messages of its source exchange. */
 export class CopyQueue {
+  /** Releases up to 0.6.0 declared it with an expiry, and a queue's arguments cannot be changed. Set by `open`. */
+  needsReplacing = false;
   readonly #context: ConnectionContext;
   readonly #definition: RegistryEntry<ShovelRecord>;
   readonly #binding: CopyBinding;
@@ -47,14 +48,32 @@ export class CopyQueue {
             .catch((caught: unknown) => this.warn('Failed to unbind a former source of a shovel', caught));
     }
     if (replacedQueue !== undefined && !isLocal) return this.#openReplaced(session, replacedQueue);
-    if ((await session.hasUnwantedExpiry?.(queue, queueArguments)) !== true) return queue;
-    // Releases up to 0.6.0 declared it with an expiry, and a queue's arguments cannot be changed.
+    this.needsReplacing = (await session.hasUnwantedExpiry?.(queue, queueArguments)) === true;
+    return queue;
+  }
+
+  /**
+   * Call it while the session consumes. Those releases read only the definition's `copyQueue`, so that changes when the new queue has every
+   * message that is still to be moved. `hasMovedAll` waits for the deliveries so far.
+   */
+  async replaceIfDrained(session: Session, hasMovedAll: () => Promise<boolean>): Promise<void> {
+    const { queue, exchange, key } = this.#binding;
+    const isDrained = async (): Promise<boolean> =>
+      (await session.isDrained?.(queue, 1)) === true && hasMovedAll();
+    if (!(await isDrained())) return;
+    await session.declare(this.#successor, this.#arguments);
+    await session.bind(this.#successor, exchange, key);
+    if (!(await isDrained())) return;
     await this.#change({
-      copyQueue: COPY_QUEUE_PREFIX + this.#context.ids.uuid(),
+      copyQueue: this.#successor,
       replacedQueue: queue,
-      formerBindings: [...formerBindings, this.#binding],
+      formerBindings: [...(this.#definition.value.formerBindings ?? []), this.#binding],
     });
-    return undefined;
+  }
+
+  /** A fixed name, so that an interrupted replacement leaves no queue behind. */
+  get #successor(): string {
+    return `${this.#binding.queue}-2`;
   }
 
   async delete(session: Session, ifEmpty: boolean): Promise<void> {
@@ -63,6 +82,7 @@ export class CopyQueue {
     if (ifEmpty) await session.unbind(queue, exchange, key);
     await session.deleteQueue(queue, ifEmpty);
     if (replacedQueue !== undefined) await session.deleteQueue(replacedQueue, ifEmpty);
+    if (this.needsReplacing) await session.deleteQueue(this.#successor, false);
   }
 
   warn(text: string, caught: unknown): void {
@@ -82,7 +102,7 @@ export class CopyQueue {
     // Only its last binding is left, because `open` has removed the others.
     const bound = formerBindings.findLast((one) => one.queue === queue);
     if (bound !== undefined) await session.unbind(queue, bound.exchange, bound.key);
-    if ((await session.isDrained?.(queue)) !== true) return queue;
+    if ((await session.isDrained?.(queue, 0)) !== true) return queue;
     await session.deleteQueue(queue, false);
     await this.#change({
       replacedQueue: undefined,

@@ -19,6 +19,6 @@ export const SHOVEL_LIMITS = {
   copyQueueExpiresMs: 24 * 60 * 60 * 1000,
   /** How often a waiting shovel renews that queue in another broker, where an earlier release or the user has given it an expiry. */
   copyQueueRenewalMs: 60 * 60 * 1000,
-  /** How often a shovel checks whether it has emptied the queue that it has replaced. */
+  /** How often a shovel checks whether it has emptied a queue that it replaces. */
   replacedQueuePollMs: 1000,
 } as const;

@@ -98,9 +98,9 @@ export class RemoteSession implements Session {
     );
   }
 
-  async isDrained(queue: string): Promise<boolean> {
+  async isDrained(queue: string, ownConsumers: number): Promise<boolean> {
     const { messageCount, consumerCount } = await this.#channel.checkQueue(queue);
-    return messageCount === 0 && consumerCount === 0;
+    return messageCount === 0 && consumerCount === ownConsumers;
   }
 
   async declare(queue: string, args: Table): Promise<void> {

@@ -32,8 +32,8 @@ export interface Session {
   countReady(queue: string): Promise<number | undefined>;
   /** Only for another broker: whether the queue has an `x-expires`, although `args` has none. */
   hasUnwantedExpiry?(queue: string, args: Table): Promise<boolean>;
-  /** Only for another broker: whether the queue has no ready message, and no consumer that could hold one. */
-  isDrained?(queue: string): Promise<boolean>;
+  /** Only for another broker: whether the queue has no ready message, and no other consumer that could hold one. */
+  isDrained?(queue: string, ownConsumers: number): Promise<boolean>;
   /** Declares a durable queue. */
   declare(queue: string, args: Table): Promise<void>;
   bind(queue: string, exchange: string, key: string): Promise<void>;

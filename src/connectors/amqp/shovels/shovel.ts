@@ -297,10 +297,8 @@ export class Shovel implements Worker<unknown> {
     const cycles = Cycles.of(this.#context.topology);
     const forget = cycles.add(this.#plan, queue);
     const watch =
-      queue === this.record.replacedQueue
-        ? this.#poll(session, queue, SHOVEL_LIMITS.replacedQueuePollMs, () => {
-            if (this.#transfer.size === 0 && this.#closed === undefined) this.#restart();
-          })
+      queue === this.record.replacedQueue || this.#copyQueue?.needsReplacing === true
+        ? this.#poll(session, queue, SHOVEL_LIMITS.replacedQueuePollMs, () => this.#replaceQueue(session))
         : undefined;
     try {
       if (destination.queue !== undefined && cycles.leadsBack(this.#plan, ANY_MESSAGE))
@@ -331,6 +329,19 @@ export class Shovel implements Worker<unknown> {
     }
   }
 
+  /** Takes the next step in replacing the queue that it reads, which has no ready message. */
+  async #replaceQueue(session: Session): Promise<void> {
+    if (this.#closed !== undefined) return;
+    if (this.#copyQueue?.needsReplacing === true)
+      await this.#copyQueue.replaceIfDrained(session, async () => {
+        const isPending = this.#transfer.watchPresent();
+        for (let ms = 0; isPending() && ms < SHOVEL_LIMITS.stopStepMs; ms += STOP_POLL_MS)
+          await setTimeout(STOP_POLL_MS);
+        return !isPending() && this.#consuming === session && this.#closed === undefined;
+      });
+    else if (this.#transfer.size === 0) this.#restart();
+  }
+
   /** Resolves when the destination takes messages, or with the reason why the source's session has ended. */
   async #untilReady(session: Session, queue: string): Promise<string | undefined> {
     const mayExpire = this.#copyQueue !== undefined && this.#source.uri.remote !== undefined;
@@ -341,13 +352,13 @@ export class Shovel implements Worker<unknown> {
   }
 
   /** Counts the queue's messages at intervals, which is a use of it. */
-  #poll(session: Session, queue: string, intervalMs: number, onEmpty?: () => void): Timer {
+  #poll(session: Session, queue: string, intervalMs: number, onEmpty?: () => Promise<void>): Timer {
     const poll = (): void => {
       timer = this.#clock.after(intervalMs, poll);
-      session.countReady(queue).then(
-        (count) => count === 0 && onEmpty?.(),
-        () => session.close(),
-      );
+      session
+        .countReady(queue)
+        .then((count) => (count === 0 ? onEmpty?.() : undefined))
+        .catch(() => session.close());
     };
     let timer = this.#clock.after(intervalMs, poll);
     return { cancel: () => timer.cancel() };

@@ -68,6 +68,12 @@ export class Transfer {
     return undefined;
   }
 
+  /** Returns a test of whether it still has one of the messages that it has now. */
+  watchPresent(): () => boolean {
+    const present = [...this.#items];
+    return () => present.some((item) => this.#items.has(item));
+  }
+
   add(message: ShovelMessage, acknowledge: () => void): void {
     const item = { message, acknowledge, sentTo: undefined, refusal: undefined, isSuspect: false };
     this.#items.add(item);

@@ -1,6 +1,7 @@
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../../src/base/clock.js';
+import { SHOVEL_KIND } from '../../../../src/connectors/amqp/model/shovels.js';
 import { RemoteSession } from '../../../../src/connectors/amqp/shovels/remote-session.js';
 import { SHOVEL_LIMITS } from '../../../../src/connectors/amqp/shovels/limits.js';
 import { Shovel } from '../../../../src/connectors/amqp/shovels/shovel.js';
@@ -68,7 +69,7 @@ it('gives its queue in another broker no expiry', async () => {
 });
 
 describe('a queue in another broker that an earlier release has given an expiry', () => {
-  /** The queue has the messages `0` and `1`, and the shovel's definition no longer asks for its expiry. */
+  /** The queue has the messages `0` to `2`, and the shovel's definition no longer asks for its expiry. */
   async function upgraded() {
     const here = await start();
     const there = await start();
@@ -77,10 +78,10 @@ describe('a queue in another broker that an earlier release has given an expiry'
     await eventually(() => bindingsOf(there)).toHaveLength(1);
     const [{ name }] = (await get(there, 'queues')) as [{ name: string }];
     for (const key of '01') await publish(there, 'amq.fanout', key);
+    const checks = vi.spyOn(RemoteSession.prototype, 'hasUnwantedExpiry');
+    onTestFinished(() => checks.mockRestore());
     await put(here, source);
-    await eventually(async () =>
-      JSON.stringify(await get(there, `queues/%2F/${name}/bindings`)),
-    ).not.toContain('amq.fanout');
+    await eventually(() => checks.mock.settledResults).toContainEqual({ type: 'fulfilled', value: true });
     await publish(there, 'amq.fanout', '2');
     return { here, there, source, name };
   }
@@ -89,9 +90,15 @@ describe('a queue in another broker that an earlier release has given an expiry'
     await eventually(() => depthsOf(here, 'out')).toEqual([3]);
     const moved = await here.broker.peek(channelName('amqp.default.out'), 10);
     expect(moved.map(({ message }) => Buffer.from(message.body).toString()).join('')).toBe(bodies);
-    await eventually(() => depthsOf(there)).toEqual([0]);
-    expect(JSON.stringify(await get(there, 'queues'))).not.toContain('x-expires');
+    await eventually(async () => JSON.stringify(await get(there, 'queues'))).not.toContain('x-expires');
+    expect(depthsOf(there)).toEqual([0]);
   }
+
+  it('stays the queue that such a release would read while it has a backlog', async () => {
+    const { here, there, name } = await upgraded();
+    expect(here.broker.registry.list(SHOVEL_KIND)).toMatchObject([{ value: { copyQueue: name } }]);
+    expect(depthsOf(there)).toEqual([3]);
+  });
 
   it('is replaced, and its backlog is moved first, also after a change and a crash', async () => {
     const { here, there, source } = await upgraded();
@@ -110,11 +117,12 @@ describe('a queue in another broker that an earlier release has given an expiry'
     await channel.prefetch(1);
     await new Promise((resolve) => void channel.consume(name, resolve));
     await openDestination(here);
-    await eventually(() => depthsOf(here, 'out')).toEqual([1]);
-    await call(here, 'DELETE', 'shovels/vhost/%2F/s/restart');
-    await eventually(() => get(here, 'shovels')).toMatchObject([{ state: 'running' }]);
+    await eventually(() => depthsOf(here, 'out')).toEqual([2]);
+    const checks = vi.spyOn(RemoteSession.prototype, 'isDrained');
+    onTestFinished(() => checks.mockRestore());
+    await eventually(() => checks.mock.settledResults).toContainEqual({ type: 'fulfilled', value: false });
     await connection.close();
-    await expectMoved(here, there, '102');
+    await expectMoved(here, there, '120');
   });
 
   it('is deleted with the shovel', async () => {
