@@ -1,10 +1,13 @@
 import type { Clock, Timer } from '../base/clock.js';
+import { within } from '../base/within.js';
 import type { Coordinator } from './contract.js';
 
 /** NATS needs up to ten seconds for an election, and the node must have had time to try another server. */
 const CUT_OFF_MS_MIN = 15_000;
 const CUT_OFF_LEASES = 7.5;
 const POLL_MS = 1_000;
+/** How long a node without a node lease waits for its partitions to close. */
+const CLOSE_MS_MAX = 2_000;
 
 interface CutOffParts {
   readonly coordinator: Pick<Coordinator, 'hasLease'>;
@@ -30,4 +33,20 @@ export function watchForCutOff(
   };
   let timer = clock.after(POLL_MS, poll);
   return { cancel: () => timer.cancel() };
+}
+
+/**
+ * Waits until partitions have closed, but not for long without a node lease. A replay or a checkpoint would repeat its requests for
+ * minutes. It ends with the connection to NATS, and the next leader fences it as after a crash.
+ */
+export async function closedOrCutOff(
+  { coordinator, clock }: Omit<CutOffParts, 'leaseMs'>,
+  closing: Promise<unknown>,
+): Promise<void> {
+  const state = { isClosed: false };
+  const closed = closing.then(() => (state.isClosed = true));
+  for (let expiredMs = 0; !state.isClosed && expiredMs < CLOSE_MS_MAX;) {
+    await within(clock, POLL_MS, closed);
+    expiredMs = coordinator.hasLease === false ? expiredMs + POLL_MS : 0;
+  }
 }

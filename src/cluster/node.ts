@@ -18,6 +18,7 @@ import { completeFormat, type RecordedFormat } from './catalog/controller-format
 import { HeldNames } from './catalog/held-names.js';
 import { isOnAllNodes } from './features.js';
 import type { Bus, Coordinator, MemberAbout } from './contract.js';
+import { closedOrCutOff } from './cut-off.js';
 import { ClusterBroker, type OwnPartitions } from './facade/cluster-broker.js';
 import { ClusterPlacement } from './facade/cluster-placement.js';
 import { Routes } from './facade/route.js';
@@ -102,6 +103,7 @@ export class ClusterNode {
   readonly #large = new WeakSet<OpenBroker>();
   #hasExtensions = false;
   #controller: OwnPartition | undefined;
+  #closing: Promise<void> | undefined;
 
   constructor(parts: NodeParts) {
     this.#parts = parts;
@@ -314,14 +316,20 @@ export class ClusterNode {
     this.#routes.close();
   }
 
-  /** Closes all partitions, and releases the leadership of all except the controller. */
-  async close(): Promise<void> {
+  /** Closes all partitions, and releases the leadership of all except the controller. Idempotent. */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
     this.drain();
     const controller = this.#controller;
     this.#controller = undefined;
     controller?.end();
     try {
-      await Promise.all([this.#balancer.close(), controller?.broker.close()]);
+      const { coordinator, clusterClock: clock } = this.#parts;
+      const closing = Promise.all([this.#balancer.close(), controller?.broker.close()]);
+      await closedOrCutOff({ coordinator, clock }, closing);
     } finally {
       this.#routes.close();
       this.broker.holdings.close();

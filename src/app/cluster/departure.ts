@@ -1,4 +1,4 @@
-// What a stopping node does for its clients before its stages stop.
+// What a stopping node does for its clients before its stages stop, and how it ends their waits.
 import type { Clock } from '../../base/clock.js';
 import { within } from '../../base/within.js';
 import type { ClusterNode } from '../../cluster/node.js';
@@ -11,14 +11,34 @@ import type { Membership } from './membership.js';
 const HAND_OVER_GRACE_MS = 100;
 /** How long a node without NATS takes to send its clients their last errors. */
 const REFUSAL_GRACE_MS = 250;
+/** How long, beyond the grace period, a stopping node waits for its connectors to finish starting or stopping. */
+const OVERRUN_MS = 4_000;
 
-interface Departure {
+export interface Departure {
   /** Only with several partitions. */
   readonly node: ClusterNode | undefined;
   readonly election: ControllerElection;
   readonly membership: Membership;
   readonly serving: Serving;
   readonly clock: Clock;
+}
+
+/** The first step of a stop. */
+export function beginDeparture({ node, election }: Pick<Departure, 'node' | 'election'>): void {
+  election.cancel();
+  // A former leader of the controller never has a current catalog again.
+  void election.lost.then(() => node?.access.stopHolding());
+}
+
+/** Connectors may wait for the cluster without a time limit. If their `work` overruns, closing the node rejects all their calls. */
+export async function awaitConnectors(
+  { node, clock }: Pick<Departure, 'node' | 'clock'>,
+  graceMs: number,
+  work: Promise<void>,
+): Promise<void> {
+  // The later call of `close` reports its failure.
+  const timer = clock.after(graceMs + OVERRUN_MS, () => void node?.close().catch(() => undefined));
+  await work.finally(() => timer.cancel());
 }
 
 /** Does all that is possible while the controller still serves the other nodes, which keeps their pause short. */

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { partitionCountIn } from '../../cluster/catalog/records.js';
 import type { MemberAbout } from '../../cluster/contract.js';
+import { closedOrCutOff } from '../../cluster/cut-off.js';
 import { requireOnAllNodes } from '../../cluster/features.js';
 import { pause } from '../../cluster/held-calls.js';
 import { aboutEndpoints } from '../../cluster/layout.js';
@@ -30,7 +31,14 @@ import type { Config } from '../settings.js';
 import { leaderSources, nodeSources } from './api-sources.js';
 import { clusterLimits } from './cluster-limits.js';
 import { clusterNodes } from './cluster-nodes.js';
-import { answerWaitingClients, clientGraceMsMax, handOverController } from './departure.js';
+import {
+  answerWaitingClients,
+  awaitConnectors,
+  beginDeparture,
+  clientGraceMsMax,
+  handOverController,
+  type Departure,
+} from './departure.js';
 import { withInterimProbes } from './interim-probes.js';
 import { Membership, requirePartitions } from './membership.js';
 import { SelfChecks } from './self-checks.js';
@@ -60,6 +68,8 @@ export class ClusterRoot implements Instance, RunningBroker {
   /** Resolves when this node serves as the controller's leader. Rejects when it never will. */
   #takingOver = Promise.resolve();
   #stopping: Promise<void> | undefined;
+  /** The grace period of the stop, if this node was serving. */
+  #graceMs = 0;
 
   constructor(given: InstanceParts) {
     const { config, clusterClock: clock = given.clock } = given;
@@ -96,11 +106,7 @@ export class ClusterRoot implements Instance, RunningBroker {
         ? leaderSources(started(this.#controller), membership, phase)
         : nodeSources(this.#node, membership, phase),
     );
-    const connectors = serving.connectorsStage(
-      () => this.#startConnectors(),
-      () => this.#node ?? this.#controller?.broker,
-      (name) => clientGraceMsMax(election, name),
-    );
+    const connectors = this.#connectorsStage();
     this.#life = new Lifecycle(
       [
         serving.securityStage(),
@@ -165,15 +171,16 @@ export class ClusterRoot implements Instance, RunningBroker {
 
   async start(): Promise<RunningBroker> {
     const starting = this.#life.start();
+    // The standby of a single partition has clients while it is still starting. A library's caller would not start it again.
+    const failed = this.#parts.waitsForNats === true ? [this.#checks.failed] : [];
     try {
-      // The standby of a single partition has clients while it is still starting. A library's caller would not start it again.
-      const reason = await (this.#parts.waitsForNats === true
-        ? Promise.race([starting, this.#checks.failed])
-        : starting);
-      if (typeof reason === 'string') {
+      const reason = await Promise.race([starting, this.#election.lost, ...failed]);
+      // A start that fails or is stopped releases the leadership too, and has its own error.
+      if (typeof reason === 'string' && this.phase === 'starting') {
         await this.stop(0);
         throw new BrokerError('unavailable', reason);
       }
+      await starting;
     } catch (error) {
       throw this.#membership.hasJoined ? TakeOverFailed.ifUnavailable(error) : error;
     }
@@ -194,22 +201,42 @@ export class ClusterRoot implements Instance, RunningBroker {
   /** The other partitions are handed over first and the controller last, while all clients are still served. */
   async #stop(graceMs: number): Promise<void> {
     const isServing = this.#life.phase === 'serving';
-    this.#election.cancel();
+    const departure = this.#departure;
+    this.#graceMs = isServing ? graceMs : 0;
+    beginDeparture(departure);
     if (isServing) await this.#node?.leave(graceMs);
     // Connectors must not be stopped while they are starting.
-    if (this.#controller !== undefined) await this.#takingOver.catch(() => undefined);
-    const departure = {
+    if (this.#controller !== undefined) await this.#awaitConnectors(this.#takingOver).catch(() => undefined);
+    if (isServing) await handOverController(departure, graceMs);
+    if (isServing && graceMs === 0) await answerWaitingClients(departure);
+    const stopped = this.#life.stop(graceMs);
+    // That waits for the stage that is starting.
+    this.#awaitConnectors(this.#life.start()).catch(() => undefined);
+    // A node that will join again stops without grace, which takes seconds if NATS does not answer.
+    await (graceMs === 0 ? withInterimProbes(this.#parts, this.#serving, stopped) : stopped);
+  }
+
+  get #departure(): Departure {
+    return {
       node: this.#node,
       election: this.#election,
       membership: this.#membership,
       serving: this.#serving,
       clock: this.#clock,
     };
-    if (isServing) await handOverController(departure, graceMs);
-    if (isServing && graceMs === 0) await answerWaitingClients(departure);
-    const stopped = this.#life.stop(graceMs);
-    // A node that will join again stops without grace, which takes seconds if NATS does not answer.
-    await (graceMs === 0 ? withInterimProbes(this.#parts, this.#serving, stopped) : stopped);
+  }
+
+  #awaitConnectors(work: Promise<void>): Promise<void> {
+    return awaitConnectors(this.#departure, this.#graceMs, work);
+  }
+
+  #connectorsStage(): Stage {
+    const stage = this.#serving.connectorsStage(
+      () => this.#startConnectors(),
+      () => this.#node ?? this.#controller?.broker,
+      (name) => clientGraceMsMax(this.#election, name),
+    );
+    return { ...stage, stop: () => this.#awaitConnectors(stage.stop()) };
   }
 
   /** Starts to follow the controller partition. */
@@ -259,8 +286,13 @@ export class ClusterRoot implements Instance, RunningBroker {
       },
       stop: async () => {
         this.#election.cancel();
-        await this.#takingOver.catch(() => undefined);
-        await (this.#node ?? this.#controller?.broker)?.close();
+        await this.#awaitConnectors(this.#takingOver).catch(() => undefined);
+        if (this.#node !== undefined) await this.#node.close();
+        else if (this.#controller !== undefined)
+          await closedOrCutOff(
+            { ...membership.cluster, clock: this.#clock },
+            this.#controller.broker.close(),
+          );
       },
     };
   }
@@ -335,12 +367,9 @@ export class ClusterRoot implements Instance, RunningBroker {
 
   /** Rejects when this node is stopped meanwhile, or fails as the controller's leader. */
   async #until(condition: () => boolean): Promise<void> {
-    const { failed, lost } = this.#election;
-    const fenced = lost.then((reason) => Promise.reject(new BrokerError('unavailable', reason)));
-    fenced.catch(() => undefined);
     while (!condition()) {
       if (this.#stopping !== undefined) throw stoppedWhileStarting();
-      await Promise.race([failed, fenced, pause(this.#clock, POLL_MS)]);
+      await Promise.race([this.#election.failed, pause(this.#clock, POLL_MS)]);
     }
   }
 }

@@ -4,6 +4,7 @@ import { within } from '../../base/within.js';
 import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { AcquiredLeadership, MemberAbout } from '../contract.js';
+import { closedOrCutOff } from '../cut-off.js';
 import { pause } from '../held-calls.js';
 import { leadershipNameOf } from './leadership-name.js';
 import {
@@ -142,7 +143,9 @@ export class ControllerElection {
     this.cancel();
     this.#replica?.stop();
     this.#closed.resolve();
-    await Promise.all([this.#running, this.#replica?.done]);
+    const replica = this.#replica;
+    await this.#running;
+    if (this.#parts !== undefined && replica !== undefined) await closedOrCutOff(this.#parts, replica.done);
     if (this.#hasLed) this.#lost.resolve('released');
   }
 

@@ -1,3 +1,4 @@
+import { awaitConnectors, beginDeparture } from '../../../src/app/cluster/departure.js';
 import { deferred } from '../../../src/base/deferred.js';
 import { SeededIds } from '../../../src/base/ids.js';
 import { ClockGuard } from '../../../src/cluster/clocks/clock-guard.js';
@@ -59,6 +60,8 @@ export class PartitionedProcess extends BaseProcess {
   #election: ControllerElection | undefined;
   #guard: ClockGuard | undefined;
   #connectors: Connectors | undefined;
+  /** Resolves when the connectors are neither starting nor taking over. */
+  #starting = Promise.resolve();
   readonly #mayLead = (): boolean => this.#guard?.mayLead ?? true;
 
   constructor(world: PartitionedWorld, name: string, faults: ClockFaults) {
@@ -152,14 +155,15 @@ export class PartitionedProcess extends BaseProcess {
     } catch (error) {
       this.rethrowIfBug(error);
     }
-    election.cancel();
+    const departure = { node, election, clock };
     const connectors = this.#connectors;
-    if (this.member?.isServing === true) {
-      const graceMs = this.#stopping() ? (connectors?.graceMs ?? GRACE_MS) : 0;
-      await node?.leave(graceMs);
-      await (connectors?.leave(graceMs) ?? election.handOver(graceMs));
-    }
-    if (connectors !== undefined) await connectors.stop();
+    const isServing = this.member?.isServing === true;
+    const graceMs = isServing && this.#stopping() ? (connectors?.graceMs ?? GRACE_MS) : 0;
+    beginDeparture(departure);
+    if (isServing) await node?.leave(graceMs);
+    await awaitConnectors(departure, graceMs, this.#starting);
+    if (isServing) await (connectors?.leave(graceMs) ?? election.handOver(graceMs));
+    if (connectors !== undefined) await awaitConnectors(departure, graceMs, connectors.stop());
     this.member?.drain();
     this.member?.end();
     // A journal that does not answer cannot be closed cleanly.
@@ -178,12 +182,16 @@ export class PartitionedProcess extends BaseProcess {
     const life = { isOver: false };
     const over = ended.finally(() => (life.isOver = true));
     while (!node.access.isCurrent && !life.isOver) await Promise.race([over, pause(this.clock, POLL_MS)]);
-    if (!life.isOver) {
-      if (connectors !== undefined) await connectors.start();
+    const start = async (): Promise<void> => {
+      if (!life.isOver && connectors !== undefined) await connectors.start();
+      if (life.isOver) return;
       member.begin();
       if (!this.isGateway) node.takePartitions();
-      if (connectors !== undefined) await Promise.race([over, connectors.takeOver()]);
-    }
+      await connectors?.takeOver();
+    };
+    const starting = start();
+    this.#starting = starting.catch(() => undefined);
+    await Promise.race([over, starting]);
     await over;
   }
 

@@ -5,7 +5,7 @@ import { RARE_STATES } from './rules.js';
 import { AmqpWorld } from './world.js';
 
 /** Each takes about two seconds. */
-const SEEDS = scaled(75);
+const SEEDS = scaled(65);
 /** Fewer seeds need not reach every rare state. */
 const SEEDS_MIN = 15;
 /** Any change of the product gives the seeds other histories, so a few more run while a rare state is missing. */

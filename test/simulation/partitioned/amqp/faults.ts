@@ -4,6 +4,7 @@ import { Violation } from '../../history.js';
 import type { PartitionedProcess } from '../node.js';
 import { signal } from './clients.js';
 import type { Host } from './host.js';
+import type { RareState } from './rules.js';
 import type { AmqpWorld } from './world.js';
 
 /**
@@ -15,6 +16,7 @@ export type Weather = 'planned' | 'failures' | 'chaos';
 const POLL_MS = 20;
 const STALL_MS_MAX = 8;
 const STOP_MS_MAX = 15_000;
+const DISTURB_MS_MAX = 1_500;
 /** Less than a node must be silent to be taken off the list. */
 const UNLIST_MS_MAX = 1_800;
 /** How long the other nodes may go on dispatching to a failed one after they have taken over its partitions. */
@@ -159,6 +161,7 @@ export class Faults {
     const endsAt = world.time.now + STOP_MS_MAX;
     world.tell(`${process.name} stops`);
     process.clock.after(0, () => void process.stop());
+    await this.#mayDisturb(process, 'a fault during a stop');
     while (!process.clock.ended) {
       if (world.time.now > endsAt) throw new Violation(`${process.name} does not stop`);
       await world.calls.pause(POLL_MS);
@@ -229,6 +232,24 @@ export class Faults {
     const world = this.#world;
     await world.calls.pause(20 + world.random.below(700));
     world.tell(`${process.name} starts`);
-    world.start(world.nodeNames.indexOf(process.name));
+    const index = world.nodeNames.indexOf(process.name);
+    world.start(index);
+    await this.#mayDisturb(world.machines[index]!.process!, 'a fault during a start');
+  }
+
+  /** Sometimes cuts off or freezes a process that has just begun to start or to stop. */
+  async #mayDisturb(process: PartitionedProcess, state: RareState): Promise<void> {
+    const world = this.#world;
+    const { random, calls } = world;
+    if (world.isPlanned || !random.chance(process.isStopping ? 0.7 : 0.3)) return;
+    await calls.pause(random.below(150));
+    if (process.clock.ended) return;
+    this.#fail(process, `meets ${state}`);
+    world.reach(state);
+    process.sever(true);
+    if (random.chance(0.5)) process.pause();
+    await calls.pause(random.below(DISTURB_MS_MAX));
+    process.sever(false);
+    if (process.isPaused) process.resume(false);
   }
 }

@@ -50,6 +50,8 @@ export const RARE_STATES = [
   'a worker drains because its partition has moved',
   'a worker follows another on its node',
   'a direct reply crosses nodes',
+  'a fault during a start',
+  'a fault during a stop',
   'a silent host returns',
   'the bucket has no leader',
   'a second fault before the recovery',
