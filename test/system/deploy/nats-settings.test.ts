@@ -18,6 +18,15 @@ const SERVERS = [0, 1, 2];
 /** What the manual of 0.4.0 advised. */
 const OWN_ACCOUNT = 'accounts { POLYMQ { jetstream: enabled, users: [{ user: polymq, password: secret }] } }';
 const BARE = 'jetstream {\n}\ncluster {\n}';
+const PAGE = readFileSync(NATS_GUIDE_FILE, 'utf8');
+
+function withOwnLines(settings: string): string {
+  let completed = settings;
+  for (const [, block, line = ''] of PAGE.matchAll(/^\| (?:none|`(\w+)`) +\| `(\w+: .*)` +\|$/gm))
+    completed =
+      block === undefined ? `${line}\n${completed}` : completed.replace(`${block} {\n`, `$&${line}\n`);
+  return completed;
+}
 
 async function setUp() {
   const folder = temporaryFolder();
@@ -25,11 +34,10 @@ async function setUp() {
   const addressOf = (kind: number, server: number): string =>
     `127.0.0.1:${ports[kind * SERVERS.length + server]}`;
   const fileOf = (server: number): string => join(folder.path, `${server}.conf`);
-  const passwords = { NATS_PASSWORD: 'secret', ROUTE_PASSWORD: 'route' };
+  const passwords = { NATS_PASSWORD: 'secret', ROUTE_PASSWORD: 'other7' };
   const servers = SERVERS.map((i) => new Program(`n${i}`, [natsServer()!, '-c', fileOf(i)], passwords));
   const stop = () => Promise.all(servers.map((server) => server.end('SIGINT')));
   onTestFinished(() => stop().then(() => folder.remove()));
-  const routes = SERVERS.map((i) => `"nats-route://route:route@${addressOf(1, i)}"`).join();
   /** Asks until JetStream answers. */
   const ask = <T>(question: (manager: JetStreamManager, nc: NatsConnection) => Promise<T | false>) =>
     until('JetStream to answer', async () => {
@@ -46,17 +54,22 @@ async function setUp() {
     });
   return {
     ask,
-    /** Restarts the servers with these settings, and those that the page leaves to the operator. */
+    /** Restarts the servers with these settings, and the lines of the page's table. */
     configure: async (settings: string): Promise<void> => {
       await stop();
       for (const i of SERVERS) {
-        const completed = settings
+        // The page shows the first server. Only its placeholders are replaced.
+        const serverOf = (number: string): number => (i + Number(number) - 1) % SERVERS.length;
+        const completed = withOwnLines(settings)
           .replace('http_port: 8222', `http: "${addressOf(2, i)}"`)
-          .replace(/^jetstream \{/m, `$&\nstore_dir: "${join(folder.path, `n${i}`)}"`)
-          .replace(/^cluster \{/m, `$&\nname: tests, listen: "${addressOf(1, i)}", routes: [${routes}]`)
+          .replaceAll(/nats-(\d):4222/g, (_, number: string) => addressOf(0, serverOf(number)))
+          .replaceAll(/nats-(\d):6222/g, (_, number: string) => addressOf(1, serverOf(number)))
+          .replace('nats-1', `n${i}`)
+          .replace('/data', join(folder.path, `n${i}`))
+          .replaceAll(/\bPASSWORD\b/g, passwords.ROUTE_PASSWORD)
           // The disk of this machine may be smaller.
           .replace(/(max_file_store|max_file): \d+/g, '$1: 64MB');
-        writeFileSync(fileOf(i), `server_name: n${i}\nlisten: "${addressOf(0, i)}"\n${completed}`);
+        writeFileSync(fileOf(i), completed);
         servers[i]!.start();
       }
     },
@@ -68,9 +81,8 @@ async function setUp() {
 
 describe('the NATS settings of the deployment guide', { timeout: 240_000 }, () => {
   it('are up to date (npm run generate -- settings)', () => {
-    const page = readFileSync(NATS_GUIDE_FILE, 'utf8');
-    expect(page).toBe(natsGuide());
-    expect(page).toMatch(/### New servers.*accounts \{.*### Servers that hold streams.*http_port/s);
+    expect(PAGE).toBe(natsGuide());
+    expect(PAGE).toMatch(/### New servers.*accounts \{.*### Servers that hold streams.*http_port/s);
     expect(forExisting).not.toMatch(/account/);
   });
 
