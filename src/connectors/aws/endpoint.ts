@@ -136,18 +136,18 @@ export class AwsEndpoint implements CallHost {
       const call = invocation.authorize();
       const { quotas } = this.#services.clients;
       if (quotas !== undefined) await awaitQuota(quotas, exchange, operation.name, call);
+      const runHere = async (): Promise<void> => {
+        const start = performance.now();
+        const result = await operation.run(call);
+        call.noteSuccess?.();
+        if (request.send !== undefined) reportRefusedEntries(request.send, result as BatchResult<unknown>);
+        this.durations.observe(service, operation, start);
+        invocation.reply(result);
+      };
       if (this.routing !== undefined && routedAs !== undefined) {
         const admitted = { service: routedAs, operation: operation.name, requestId: context.requestId, call };
-        const forwarded = this.routing.forward(exchange, admitted);
-        if (forwarded !== undefined && (await forwarded)) return;
-      }
-
-      const start = performance.now();
-      const result = await operation.run(call);
-      call.noteSuccess?.();
-      if (request.send !== undefined) reportRefusedEntries(request.send, result as BatchResult<unknown>);
-      this.durations.observe(service, operation, start);
-      invocation.reply(result);
+        await this.routing.run(exchange, admitted, runHere);
+      } else await runHere();
     } catch (caught) {
       if (request.send !== undefined) reportRefusedRequest(request.send, caught);
       if (droppedByFault(exchange, caught)) return;

@@ -5,6 +5,7 @@ import { applyDeclarations, declarationsIn, type Declaration } from '../kit/reso
 import { Compactor } from './compaction/compactor.js';
 import type { KafkaConfig } from './config.js';
 import { Coordination } from './coordination.js';
+import { LeaderWaits } from './network/leader-waits.js';
 import { Brokers } from './network/brokers.js';
 import { admittingTranslator } from './records/admission.js';
 import { FORMAT } from './records/translator.js';
@@ -68,6 +69,7 @@ function createShared(config: KafkaConfig, context: ServerContext, coordination:
     quotas: context.identity.quotas,
     strict: context.strict,
     brokers: new Brokers(config, context.nodes),
+    leaderWaits: new LeaderWaits(context.clock, context.placement.isPartitioned ? context.nodes : undefined),
     topics: new Topics(config, context),
     groups: groupService.operations,
     transactions: transactionService.operations,

@@ -1,6 +1,7 @@
 import type { KafkaConfig } from './config.js';
 import type { GroupOperations } from './groups/operations.js';
 import type { Brokers } from './network/brokers.js';
+import type { LeaderWaits } from './network/leader-waits.js';
 import type { InjectedFaults } from './testing/injected-faults.js';
 import type { Resets } from './testing/resets.js';
 import type { Topics } from './topics/topics.js';
@@ -17,6 +18,7 @@ export interface Shared {
   readonly config: KafkaConfig;
   readonly counters: Counters;
   readonly brokers: Brokers;
+  readonly leaderWaits: LeaderWaits;
   readonly topics: Topics;
   readonly users: Logins;
   readonly quotas: Quotas | undefined;

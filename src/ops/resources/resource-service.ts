@@ -1,3 +1,4 @@
+import { within } from '../../base/within.js';
 import { keepingNumbers, stringifyExactJson } from '../../base/exact-json.js';
 import { BrokerError } from '../../core/errors.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
@@ -24,6 +25,8 @@ const SERVICES = {
   migration: 'admin.migration',
 } as const;
 const READS: ReadonlySet<Request['do']> = new Set(['kinds', 'list', 'get', 'history', 'topology']);
+/** How long a read waits for the controller's leader. */
+const READ_WAIT_MS = 3_000;
 
 /** The numbers in a definition keep every digit. */
 const CALL_CODEC: Codec<Call> = {
@@ -70,14 +73,16 @@ export class ResourceService {
       request.do === 'publish' &&
       (request.message.properties ?? request.message.attributeTypes) !== undefined;
     const untyped = request.do === 'migrate' ? 'migration' : 'plain';
-    return this.#calls[isTyped ? 'typedPublish' : untyped]
-      .call(ON_CONTROLLER, [caller, request])
-      .catch((error: unknown) => {
-        // The leader may be of a release without this service. This node then knows all but AMQP's transient resources.
-        if (READS.has(request.do) && error instanceof BrokerError && error.kind === 'unavailable')
-          return this.#runHere(caller, request);
-        throw error;
-      });
+    const answer = this.#calls[isTyped ? 'typedPublish' : untyped].call(ON_CONTROLLER, [caller, request]);
+    const { placement, clock } = this.#parts;
+    if (!READS.has(request.do) || placement.isHere(ON_CONTROLLER)) return answer;
+    // Without the controller's leader, this node still knows all but AMQP's transient resources.
+    let read = (): Promise<unknown> => this.#runHere(caller, request);
+    const answered = answer.then(() => (read = () => answer));
+    await within(clock, READ_WAIT_MS, answered).catch((error: unknown) => {
+      if (BrokerError.from(error).kind !== 'unavailable') throw error;
+    });
+    return read();
   }
 
   async #runHere(caller: Caller, request: Request): Promise<unknown> {

@@ -78,6 +78,16 @@ describe('a message on a stream of its own', () => {
     expect(stats('s.old')).toMatchObject({ ready: 0, inFlight: 0 });
     expect((await client.receive('s.new')).Messages[0]!.Body.toString()).toBe('new');
   });
+
+  it('is not replaced once its lease has ended', async () => {
+    const { stream } = await held('s.purged');
+    await server.broker.purge('s.purged' as never, { ready: true, delayed: true, inFlight: true });
+    const ModifiedMessage = { ClientID: 'c', Channel: 's.purged', Body: Buffer.from('new') };
+    expect(await ask(stream, Type.modified, { ModifiedMessage })).toMatchObject({
+      Error: TEXTS.visibilityExpired,
+    });
+    expect(stats('s.purged')).toMatchObject({ ready: 0 });
+  });
 });
 
 describe('every request has one answer', () => {

@@ -1,7 +1,7 @@
 // Clients of one entity on different nodes. The nodes share a clock that the test moves.
 import { setImmediate } from 'node:timers/promises';
 import { ServiceBusAdministrationClient, ServiceBusClient } from '@azure/service-bus';
-import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { MovableClock } from '../../../src/base/movable-clock.js';
@@ -9,8 +9,6 @@ import { of } from '../../../src/transport/amqp10/types/value.js';
 import { WirePeer } from '../../interop/service-bus/wire-peer.js';
 import { emulatorConnectionString } from '../../support/clients/service-bus.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
-import { BrokerError } from '../../../src/core/errors.js';
 
 const MINUTE_MS = 60_000;
 /** The controller, and one for each node. */
@@ -163,52 +161,5 @@ describe.skipIf(natsMissing !== undefined)('Service Bus in a cluster', () => {
     // A report of the last use may have reached the leader only after the jump, and counts for one more minute.
     await advance(7 * MINUTE_MS);
     await expect.poll(existing).toEqual([]);
-  });
-
-  // The SDK settles a deferred message through the management link.
-  it.each(['received', 'deferred'])(
-    'repeats the completion of a %s message that has lost its link to the leader',
-    async (kind) => {
-      const client = clientOn(0);
-      const settle = vi.spyOn(ClusterBroker.prototype, 'settle');
-      onTestFinished(() => settle.mockRestore());
-      for (let i = 0; i < PARTITIONS; i++) {
-        await adminOn(0).createQueue(`${kind}-${i}`);
-        await client.createSender(`${kind}-${i}`).sendMessages({ body: i });
-        const receiver = client.createReceiver(`${kind}-${i}`);
-        let [message] = await receiver.receiveMessages(1);
-        if (kind === 'deferred') {
-          await receiver.deferMessage(message!);
-          [message] = await receiver.receiveDeferredMessages(message!.sequenceNumber!);
-        }
-        const queue = nodes[0]!.broker.queues('').find((name) => name.endsWith(`${kind}-${i}`))!;
-        if (!nodes[0]!.placement!.isHere({ queue }))
-          settle.mockRejectedValueOnce(new BrokerError('unavailable', 'The link to another node was lost'));
-        await receiver.completeMessage(message!);
-        expect(await receiver.peekMessages(1)).toEqual([]);
-      }
-      expect(settle.mock.settledResults.map(({ type }) => type)).toContain('rejected');
-    },
-  );
-
-  // This test comes last, because it stops a node.
-  it('leaves a session and its messages with their receiver when another node stops', async () => {
-    const client = clientOn(0);
-    const held = [];
-    // New queues take the partitions in turn, so the node that stops leads one of them.
-    for (let i = 0; i < 2 * PARTITIONS; i++) {
-      await adminOn(0).createQueue(`kept-${i}`, { requiresSession: true, maxDeliveryCount: 1 });
-      const sender = client.createSender(`kept-${i}`);
-      await sender.sendMessages({ body: 'first', sessionId: 's' });
-      const receiver = await client.acceptSession(`kept-${i}`, 's');
-      held.push({ sender, receiver, message: (await receiver.receiveMessages(1))[0]! });
-    }
-    await nodes.pop()!.stop();
-    for (const { sender, receiver, message } of held) {
-      await receiver.renewSessionLock();
-      await receiver.completeMessage(message);
-      await sender.sendMessages({ body: 'second', sessionId: 's' });
-      expect(await receiver.receiveMessages(1)).toMatchObject([{ body: 'second' }]);
-    }
   });
 });

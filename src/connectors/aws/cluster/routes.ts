@@ -15,13 +15,15 @@ import type { TopicContext } from '../sns/topics/topic-registry.js';
 export interface Route {
   readonly target: RoutingTarget;
   /** A long poll is cancelled when its client disconnects or this node drains. */
-  readonly isLongPoll: boolean;
+  readonly isLongPoll?: boolean;
+  /** Running it twice is harmless, so it is repeated if its leader fails. */
+  readonly isRepeatable?: boolean;
 }
 
 /** Returns undefined if the request can run on any node. */
 type Rule = (call: Call<TopicContext>) => Route | undefined;
 
-const CONTROLLER: Route = { target: ON_CONTROLLER, isLongPoll: false };
+const CONTROLLER: Route = { target: ON_CONTROLLER };
 const anywhere: Rule = () => undefined;
 
 /** These operations only read the registry, which every node has. */
@@ -37,7 +39,7 @@ const RULES: Readonly<Record<Service, ReadonlyMap<string, Rule>>> = {
     ['DeleteMessage', settlement],
     ['DeleteMessageBatch', settlement],
     ['ListMessageMoveTasks', moveTask],
-    ['PurgeQueue', (call) => ({ target: { queue: queueOf(call).channel }, isLongPoll: false })],
+    ['PurgeQueue', (call) => ({ target: { queue: queueOf(call).channel }, isRepeatable: true })],
     ['ReceiveMessage', receive],
     ['SendMessage', anywhere],
     ['SendMessageBatch', anywhere],
@@ -72,6 +74,7 @@ function receive(call: Call<TopicContext>): Route | undefined {
   if (!fifo) return undefined;
   return {
     target: { queue: channel },
+    isRepeatable: true,
     isLongPoll: (optionalInteger(call.input, 'WaitTimeSeconds') ?? receiveWaitMs) > 0,
   };
 }
@@ -79,7 +82,7 @@ function receive(call: Call<TopicContext>): Route | undefined {
 /** Settling a FIFO message invalidates the receive attempt that returned it, which only the queue's leader knows. */
 function settlement(call: Call<TopicContext>): Route | undefined {
   const { fifo, channel } = queueOf(call);
-  return fifo ? { target: { queue: channel }, isLongPoll: false } : undefined;
+  return fifo ? { target: { queue: channel }, isRepeatable: true } : undefined;
 }
 
 /** A FIFO topic deduplicates and orders messages where its ledger is stored. */
@@ -89,7 +92,8 @@ function publication(call: Call<TopicContext>): Route | undefined {
     return typeof arn === 'string' && arn.endsWith(FIFO_SUFFIX);
   });
   if (field === undefined) return undefined;
-  return atWorker(call, ledgerChannel(topicOf(call, { TopicArn: call.input[field] }).name));
+  const queue = ledgerChannel(topicOf(call, { TopicArn: call.input[field] }).name);
+  return { target: { queue }, isRepeatable: true };
 }
 
 /** The progress of a running task is kept in memory. */
@@ -104,7 +108,7 @@ function cancellation(call: Call<TopicContext>): Route | undefined {
 }
 
 function atWorker({ services }: Call<TopicContext>, queue: ChannelName): Route {
-  return { target: services.placement.workTarget({ queue }), isLongPoll: false };
+  return { target: services.placement.workTarget({ queue }) };
 }
 
 /** Many clients create a resource before each use. If it exists, that is only a read. */

@@ -1,4 +1,6 @@
 import { within } from '../../../base/within.js';
+import { BrokerError, isOutage, OUTCOME_UNKNOWN } from '../../../core/errors.js';
+import { repeatIfInterrupted } from '../../kit/forwarding/repeat.js';
 import { Forwarder } from '../../kit/forwarding/forwarder.js';
 import { decodeAnswer, encodeRequest, ForwardedExchange } from '../../kit/forwarding/http.js';
 import type { HttpExchange } from '../../../transport/http1/exchange.js';
@@ -53,14 +55,28 @@ export class AwsRouting {
     this.forwarder.stop();
   }
 
-  /** Resolves with true when the leader's answer has been sent to the client. On false or undefined, the request runs locally. */
-  forward(exchange: Exchange, request: AdmittedRequest): Promise<boolean> | undefined {
-    if ('forwarded' in exchange) return undefined;
+  /** Answers the request on the node that has its state. `runHere` runs the operation and replies. */
+  run(exchange: Exchange, request: AdmittedRequest, runHere: () => Promise<void>): Promise<void> {
     const route = routeOf(request.service, request.operation, request.call);
-    if (route === undefined || !this.forwarder.isRemote(route.target)) return undefined;
-    return this.#forward(exchange, request, route);
+    if (route === undefined) return runHere();
+    const attempt = async (isRepeat: boolean | undefined): Promise<void> => {
+      request.call.isRepeat = isRepeat;
+      const isRemote = !('forwarded' in exchange) && this.forwarder.isRemote(route.target);
+      if (isRemote && (await this.#forward(exchange, request, route))) return;
+      await runHere().catch((caught: unknown) => {
+        const { errorCode, message } = BrokerError.from(caught);
+        const hasLostLeadership = isOutage(caught) && this.forwarder.isRemote(route.target);
+        if (!hasLostLeadership && errorCode !== 'outcome-unknown') throw caught;
+        const interruption = new BrokerError('unavailable', message, OUTCOME_UNKNOWN);
+        if (!('forwarded' in exchange)) throw interruption;
+        exchange.interruption = interruption;
+      });
+    };
+    if ('forwarded' in exchange) return attempt(exchange.forwarded.isRepeat);
+    return route.isRepeatable === true ? repeatIfInterrupted(attempt) : attempt(false);
   }
 
+  /** Resolves with true when the leader's answer has been sent to the client. Otherwise the request runs locally. */
   async #forward(
     exchange: HttpExchange,
     { requestId, operation, call }: AdmittedRequest,
@@ -71,11 +87,16 @@ export class AwsRouting {
     // With access rules, the leader's audit log needs the client's address.
     const connection = takes || call.services.clients.hasRules ? call.connection : undefined;
     if (takes) takingFrom(target.queue, connection);
-    const request = encodeRequest(exchange, { requestId, origin: call.origin, connection });
+    const request = encodeRequest(exchange, {
+      requestId,
+      origin: call.origin,
+      connection,
+      isRepeat: call.isRepeat,
+    });
     const send = (signal?: AbortSignal): Promise<Uint8Array | undefined> =>
       this.forwarder.call(route.target, request, signal);
     // A cancelled long poll runs locally, where it returns no messages at once.
-    const answer = await (route.isLongPoll ? call.whileConnected(send) : send());
+    const answer = await (route.isLongPoll === true ? call.whileConnected(send) : send());
     if (answer === undefined) return false;
     const { status, headers, body } = decodeAnswer(answer);
     if (status >= 400) this.#services.counters.faults++;

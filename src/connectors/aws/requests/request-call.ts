@@ -34,6 +34,7 @@ export class RequestCall implements Call<EndpointContext> {
   readonly senderId: string;
   readonly signed: boolean;
   readonly path: string;
+  isRepeat: boolean | undefined;
   noteSuccess: (() => void) | undefined;
   readonly #host: CallHost;
   readonly #exchange: Exchange;

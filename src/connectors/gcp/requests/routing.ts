@@ -19,6 +19,9 @@ const AT_SUBSCRIPTION = [
   'streamingPull',
 ];
 
+/** Running these twice is harmless. What a lost Pull has leased is delivered again after its deadline. */
+const REPEATABLE = new Set(['acknowledge', 'modifyAckDeadline', 'pull', 'seek']);
+
 /** On the controller, a write is checked against the current registry, and creation times come from one clock. */
 const AT_CONTROLLER = [
   'commitSchema',
@@ -57,5 +60,10 @@ export function gcpRouting(
     catalog.subscription(projects.keyOf(name, 'subscriptions')),
   );
   // As on a single node, a drain answers a waiting Pull with no messages.
-  return { targets, waiting: new Set(['pull']), emptyAnswers: { pull: Buffer.alloc(0) } };
+  return {
+    targets,
+    repeatable: REPEATABLE,
+    waiting: new Set(['pull']),
+    emptyAnswers: { pull: Buffer.alloc(0) },
+  };
 }

@@ -137,7 +137,8 @@ export class PullStream implements CreditHolder, SubscriptionStream {
   end(reason: BrokerError | undefined): void {
     if (this.#ended) return;
     this.release();
-    this.#call.fail(statusOf(reason ?? STREAM_CLOSED));
+    // Clients open a new stream after STREAM_CLOSED, but give up after the status of a lost lease.
+    this.#call.fail(statusOf(reason === undefined || reason.kind === 'lease-lost' ? STREAM_CLOSED : reason));
   }
 
   /**

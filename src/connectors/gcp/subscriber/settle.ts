@@ -21,6 +21,12 @@ export interface SettleOutcome {
   readonly unordered: readonly number[];
 }
 
+interface AckRequest {
+  readonly ackIds: AckIdList;
+  readonly room?: number;
+  readonly isDurable?: boolean;
+}
+
 const UNREPORTED: SettleOutcome = { settled: [], invalid: [], unordered: [] };
 
 /**
@@ -33,7 +39,7 @@ const UNREPORTED: SettleOutcome = { settled: [], invalid: [], unordered: [] };
 export function acknowledgeIds(
   services: GcpServices,
   subscription: LiveSubscription,
-  request: { readonly ackIds: AckIdList; readonly room?: number },
+  request: AckRequest,
 ): Promise<SettleOutcome> {
   const { faults } = services;
   if (faults?.isActive !== true) return acknowledgeNow(services, subscription, request);
@@ -47,7 +53,7 @@ export function acknowledgeIds(
 async function acknowledgeNow(
   services: GcpServices,
   subscription: LiveSubscription,
-  request: { readonly ackIds: AckIdList; readonly room?: number },
+  request: AckRequest,
 ): Promise<SettleOutcome> {
   const { ackIds } = request;
   const { counters, clock } = services;
@@ -55,7 +61,7 @@ async function acknowledgeNow(
   if (!subscription.exactlyOnce) {
     const tokens = leaseTokens(subscription, subscription.channel(), ackIds);
     // A durable acknowledgement holds back the next message of its ordering key, so a crash cannot reorder the two.
-    const durable = subscription.info.resource.enableMessageOrdering;
+    const durable = subscription.info.resource.enableMessageOrdering || request.isDurable === true;
     const { refused } = await settle(services, subscription, {
       tokens,
       settlement: { kind: 'ack' },

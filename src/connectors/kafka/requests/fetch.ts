@@ -183,7 +183,8 @@ async function readMore(reading: Reading, budget: Budget, call: Call, atLeastOne
       atLeastOne,
       committedOnly,
     };
-    const { page, records } = wirePageOf(await call.client.broker.batches.read(request), request);
+    const read = (): Promise<BatchPage> => call.client.broker.batches.read(request);
+    const { page, records } = wirePageOf(await call.shared.leaderWaits.read(request.channel, read), request);
     const { start, stable, end } = page.offsets;
     const isOtherLog = reading.pages.length > 0 && reading.pages[0]?.logId !== page.logId;
     if (isOtherLog || position.offset < start || position.offset > end)

@@ -45,7 +45,9 @@ export const listOffsets: Handler<'ListOffsets'> = {
             refusalWith(ErrorCode.INVALID_REQUEST),
           );
         const search = (): Promise<Found> =>
-          offsetAt(client.broker.batches, log, timestamp, isolationLevel === READ_COMMITTED);
+          call.shared.leaderWaits.read(log, () =>
+            offsetAt(client.broker.batches, log, timestamp, isolationLevel === READ_COMMITTED),
+          );
         return { partitionIndex, ...(await (isSearch ? inTurn(search) : search())) };
       } catch (caught) {
         return { partitionIndex, errorCode: failureOf(caught, call).errorCode };

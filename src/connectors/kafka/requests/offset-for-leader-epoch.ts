@@ -15,11 +15,8 @@ export const offsetForLeaderEpoch: Handler<'OffsetForLeaderEpoch'> = {
     const endOf = async (topic: string, partition: number): Promise<EndOffset> => {
       try {
         const log = partitionLog(requireTopic(call, topic), partition);
-        return {
-          partition,
-          leaderEpoch: LEADER_EPOCH,
-          endOffset: (await offsetsOf(client.broker.batches, log)).end,
-        };
+        const { end } = await call.shared.leaderWaits.read(log, () => offsetsOf(client.broker.batches, log));
+        return { partition, leaderEpoch: LEADER_EPOCH, endOffset: end };
       } catch (caught) {
         return { partition, errorCode: failureOf(caught, call).errorCode };
       }

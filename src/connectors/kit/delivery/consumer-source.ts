@@ -94,10 +94,9 @@ export class ConsumerSource implements Source<Delivery> {
     try {
       await this.#options.broker.settle({ tokens: [delivery], settlement: requeue(false, RECOVERY_MS) });
     } catch (refusal) {
-      // The message still returns: its leader applies the requeue later (see `UnansweredSettlements`), or the message lease ends
-      // with the leadership or with the link to the leader.
+      // The message still returns, because its lease ends with this node's leadership or membership.
       const { kind } = BrokerError.from(refusal);
-      if (kind !== 'unavailable' && kind !== 'draining') throw refusal;
+      if (kind !== 'unavailable' && kind !== 'draining' && kind !== 'lease-lost') throw refusal;
     }
   }
 

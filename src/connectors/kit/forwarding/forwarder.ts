@@ -12,8 +12,8 @@ export interface ForwardedHandlers {
 
 /**
  * Forwards one connector's requests to the leader of their routing target, and serves the requests that other nodes forward here.
- * During a failover, `Placement` holds a request for a few seconds and retries it until a leader accepts it. A request that may have
- * reached a leader is never sent again.
+ * During a failover, `Placement` holds a request until a leader accepts it. One that may have reached a leader is sent again only by
+ * `repeatIfInterrupted`.
  */
 export class Forwarder {
   readonly #placement: Placement;
@@ -55,7 +55,7 @@ export class Forwarder {
 
   /**
    * Returns the leader's answer, or undefined if this node has become the leader or `signal` has fired. Rejects with `unavailable` when
-   * no leader is found in time, or when the connection to it is lost.
+   * no leader is found in time, and with the code `outcome-unknown` when the connection to it is lost.
    */
   async call(
     target: RoutingTarget,

@@ -10,6 +10,8 @@ interface RequestContext {
   readonly origin: string;
   /** An earlier release sends none. */
   readonly connection?: ConsumerConnection | undefined;
+  /** An earlier attempt may have had its effect. */
+  readonly isRepeat?: boolean | undefined;
 }
 
 interface RequestHead extends RequestContext {
@@ -43,6 +45,8 @@ export class ForwardedExchange {
   readonly method: string;
   readonly url: string;
   readonly body: Buffer;
+  /** Set in place of a reply if this node has lost the leadership, so that the other node can repeat the request. */
+  interruption: BrokerError | undefined;
   readonly #headers: ReadonlyMap<string, string | undefined>;
   readonly #cancelled: AbortSignal;
   #onPeerGone: (() => void) | undefined;
@@ -50,8 +54,8 @@ export class ForwardedExchange {
 
   constructor(bytes: Uint8Array, cancelled: AbortSignal) {
     const { head, body } = unpack(bytes);
-    const { method, url, headers, requestId, origin, connection } = head as RequestHead;
-    this.forwarded = { requestId, origin, connection };
+    const { method, url, headers, requestId, origin, connection, isRepeat } = head as RequestHead;
+    this.forwarded = { requestId, origin, connection, isRepeat };
     this.method = method;
     this.url = url;
     this.body = body;
@@ -61,6 +65,7 @@ export class ForwardedExchange {
 
   /** The encoded reply. Throws `internal` if there has been none. */
   get answer(): Buffer {
+    if (this.interruption !== undefined) throw this.interruption;
     if (this.#answer === undefined)
       throw new BrokerError('internal', 'A forwarded request produced no response');
     return this.#answer;

@@ -68,7 +68,8 @@ export function endReceiver(peer: Peer, link: Link, caught: unknown): void {
     service.placement.isPartitioned &&
     caught.status.code === status.UNAVAILABLE &&
     caught.status.errorCode === undefined;
-  if (hasLostLeader || needsReconnect(caught))
+  const hasLostLeases = caught instanceof BrokerError && caught.kind === 'lease-lost';
+  if (hasLostLeader || hasLostLeases || needsReconnect(caught))
     connection.close(new AmqpError(CONDITIONS.connectionForced, error.message));
   else link.detach(error);
 }

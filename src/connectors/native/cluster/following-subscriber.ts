@@ -89,7 +89,7 @@ export class FollowingSubscriber {
       // The channel must exist before its leader can be found.
       await broker.change([{ do: 'create-log', channel: broker.resolve(channel), ifMissing: true }]);
     } else if (isFromEnd) {
-      await broker.refresh([channel]);
+      await broker.refresh([channel], { waitsForLeader: true });
       last = broker.logStats(channel)?.lastSequence ?? 0;
     }
     if (isFromEnd) {

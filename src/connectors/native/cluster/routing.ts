@@ -43,6 +43,8 @@ export class NativeRouting {
       ...api,
       targets: { SendRequest: (request: Request) => targetOfRequest(request, service.placement) },
       waiting: new Set(['SendRequest']),
+      // A query whose answer may be cached has no effect.
+      repeatable: new Set(['SendRequest']),
       open: OPEN_METHODS,
     });
     return { definition: api.definition, handlers };

@@ -22,7 +22,7 @@ export async function ackAllQueueMessages(
   }
   const channel = request.channel as ChannelName;
   try {
-    await service.broker.refresh([channel]);
+    await service.broker.refresh([channel], { waitsForLeader: true });
     requireNeeds(service.client, NATIVE_RIGHTS.AckAllQueueMessages.each.queue, request);
     if (service.broker.queueStats(channel) === undefined) return { requestId };
     const purged = await service.broker.purge(channel, {

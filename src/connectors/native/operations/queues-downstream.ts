@@ -48,7 +48,7 @@ class DownstreamSession {
   /** The client has closed its side, so it can no longer settle what it holds. */
   #isHalfClosed = false;
   #isOver = false;
-  /** The status of an injected fault that ends the stream. */
+  /** The status of the failure that ends the stream. */
   #failure: GrpcStatus | undefined;
 
   constructor(service: NativeService, call: Call) {

@@ -50,7 +50,7 @@ async function peek(
   request: ReceiveQueueMessagesRequest,
 ): Promise<readonly PeekedMessage[]> {
   const channel = request.channel as ChannelName;
-  await broker.refresh([channel]);
+  await broker.refresh([channel], { waitsForLeader: true });
   if (broker.queueStats(channel) === undefined) return [];
   return broker.peek(channel, request.maxNumberOfMessages);
 }

@@ -1,4 +1,5 @@
 import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
 import type { Settlement } from '../../../core/queue-types.js';
 import { InjectedFault } from '../../../core/ports/faults.js';
 import { OWN_TEXTS, TEXTS } from '../error-texts.js';
@@ -83,7 +84,8 @@ function settlementOf(verb: Verb, to: { readonly channel: string; readonly delay
 /**
  * Applies a decision and returns an error text, if any. Known sequences are settled even when
  * others are unknown, and the text names the first unknown one. The messages leave the transaction
- * synchronously, and are put back if the broker fails. Rejects only with `InjectedFault`.
+ * synchronously, and are put back if the broker fails. Rejects if the stream must end: with
+ * `InjectedFault`, or because the queue's leader has given up on this node's leases.
  */
 export async function settle(
   service: NativeService,
@@ -105,6 +107,9 @@ export async function settle(
       service.counters.messages_settled += taken.deliveries.length - refused.length;
       unknown ??= refused[0] === undefined ? undefined : taken.deliveries[refused[0]]?.sequence;
     } catch (caught) {
+      const { kind, message } = BrokerError.from(caught);
+      // Clients open a new stream after UNAVAILABLE.
+      if (kind === 'lease-lost') throw new BrokerError('unavailable', message);
       transaction.putBack(taken);
       if (caught instanceof InjectedFault) throw caught;
       return failureText(decision.verb, taken, nativeText(caught));

@@ -20,7 +20,7 @@ import {
   plainSettlementOf,
   prepareSettlement,
   RELEASE,
-  throughFailover,
+  underLock,
   type Disposition,
 } from './settlement.js';
 
@@ -112,7 +112,8 @@ export class Dispositions {
       await Promise.resolve();
       this.#batches.delete(kind);
       const tokens = deliveries.map(({ context }) => context);
-      const result = await throughFailover(this.#peer, this.#endpoint, () =>
+      const result = await underLock(
+        this.#endpoint,
         this.#endpoint.client.broker.settle({ tokens, settlement, durable: kind === 'ack' }),
       );
       if (kind === 'release') {
@@ -130,9 +131,7 @@ export class Dispositions {
   }
 
   async #commit(delivery: Locked, disposition: Disposition): Promise<void> {
-    await throughFailover(this.#peer, this.#endpoint, () =>
-      commitSettlements(this.#endpoint, [delivery.context], disposition),
-    );
+    await commitSettlements(this.#endpoint, [delivery.context], disposition);
     countSettled(this.#peer.shared, disposition.outcome);
     delivery.settle(CONFIRMATIONS[disposition.outcome]);
   }

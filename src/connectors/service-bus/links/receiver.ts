@@ -1,4 +1,4 @@
-import { realTime } from '../../../base/clock.js';
+import { realTime, type Timer } from '../../../base/clock.js';
 import { InjectedFault } from '../../../core/ports/faults.js';
 import type { Delivery, LeaseToken, MessageSelector, Settlement } from '../../../core/queue-types.js';
 import type { AttachAnswer, OutgoingLink, Sender } from '../../../transport/amqp10/dialect.js';
@@ -13,8 +13,10 @@ import type { SessionLock } from './session-lock.js';
 import { RELEASE } from './settlement.js';
 
 const RECEIVE = { messagesMax: 500, bytesMax: 512 * 1024, waitMs: 20_000 } as const;
-/** While the queue's partition has no leader, a receive is tried again for about 15 seconds. Then the link ends. */
-const RETRY = { attempts: 60, delayMs: 250 } as const;
+/** A partition that is changing its leader ends waits early, and must not be asked again at once. */
+const ASK_AGAIN_MS = 250;
+/** How long a drain waits for another node. The JavaScript SDK closes its link after 200 ms, which would end a session's lock. */
+const DRAIN_MS = 100;
 /** A receive-and-delete link leases a message until it is written, so that one that is never written is not lost. */
 const WRITE_LEASE_MS = 300_000;
 /**
@@ -48,6 +50,7 @@ export class Receiver {
   /** Whether the client has abandoned, deferred or dead-lettered a message. */
   #hasOtherOutcomes = false;
   #pump: Promise<void> | undefined;
+  #drainTimer: Timer | undefined;
 
   constructor(peer: Peer, link: OutgoingLink, endpoint: Endpoint, session: SessionLock | undefined) {
     this.#peer = peer;
@@ -103,8 +106,17 @@ export class Receiver {
     if (sender === undefined) return;
     this.#deleteWritten();
     if (this.#isWaiting && (sender.isDraining || sender.credit === 0)) this.#wait.abort();
+    if (this.#pump !== undefined && sender.isDraining) this.#limitDrain(sender);
     if (this.#pump !== undefined || !this.#wantsMore(sender)) return;
     this.#pump = this.#receiveAll(sender).catch((caught: unknown) => this.#fail(caught));
+  }
+
+  /** The client has already waited for messages, so its drain need not wait for a leader. Messages that come too late are released. */
+  #limitDrain(sender: Sender<LeaseToken>): void {
+    const { shared, context } = this.#peer;
+    if (shared.leads(this.#endpoint.channel)) return;
+    this.#drainTimer?.cancel();
+    this.#drainTimer = realTime(context.clock).after(DRAIN_MS, () => sender.finishDrain());
   }
 
   #wantsMore(sender: Sender<LeaseToken>): boolean {
@@ -115,29 +127,20 @@ export class Receiver {
 
   async #receiveAll(sender: Sender<LeaseToken>): Promise<void> {
     const clock = realTime(this.#peer.context.clock);
-    let failures = 0;
     do {
       if (this.#wait.signal.aborted) this.#wait = new AbortController();
       const { isDraining } = sender;
       const { signal } = this.#wait;
       this.#isWaiting = !isDraining;
       const startedAt = clock.now();
-      try {
-        const deliveries = await this.#receive(sender.credit, isDraining ? 0 : RECEIVE.waitMs, signal);
-        failures = 0;
-        this.#send(sender, deliveries);
-        if (deliveries.length === 0 && isDraining) sender.finishDrain();
-        // A partition that is changing its leader ends waits early, and must not be asked again at once.
-        else if (deliveries.length === 0 && clock.now() - startedAt < RETRY.delayMs)
-          await pause(clock, RETRY.delayMs, signal);
-      } catch (caught) {
-        if (caught instanceof InjectedFault || !isKind(caught, 'unavailable') || ++failures > RETRY.attempts)
-          throw caught;
-        if (isDraining) sender.finishDrain();
-        else await pause(clock, RETRY.delayMs, signal);
-      }
+      const deliveries = await this.#receive(sender.credit, isDraining ? 0 : RECEIVE.waitMs, signal);
+      this.#send(sender, deliveries);
+      if (deliveries.length === 0 && isDraining) sender.finishDrain();
+      else if (deliveries.length === 0 && clock.now() - startedAt < ASK_AGAIN_MS)
+        await pause(clock, ASK_AGAIN_MS, signal);
       this.#isWaiting = false;
     } while (this.#wantsMore(sender));
+    this.#drainTimer?.cancel();
     this.#pump = undefined;
   }
 

@@ -8,16 +8,9 @@ import { ServiceBusMessage } from '../messages/message.js';
 import { isKind, notAllowed } from '../session/refusals.js';
 import type { Shared } from '../shared.js';
 import type { Endpoint } from './endpoint.js';
-import { realTime } from '../../../base/clock.js';
-import { realSleep } from '../../../base/within.js';
-import { InjectedFault } from '../../../core/ports/faults.js';
-import type { Peer } from '../session/peer.js';
 
 /** The properties that a message may have after a settlement has changed them: twice those of a send. */
 const CHANGED_PROPERTY_BYTES_MAX = 128 * 1024;
-
-/** How long a settlement waits for a new leader. */
-const FAILOVER = { waitMs: 15_000, retryMs: 250 } as const;
 
 export interface Disposition {
   readonly outcome: CommittedSettlement['outcome'];
@@ -70,29 +63,6 @@ export async function underLock<T>(endpoint: Pick<Endpoint, 'hasSessions'>, work
     return await work;
   } catch (caught) {
     throw isKind(caught, 'lease-lost') ? lockLost(endpoint) : caught;
-  }
-}
-
-/**
- * Repeats a settlement while the queue's leader on another node is being replaced, because the SDKs settle a delivery only once. If an
- * attempt took effect although it failed, the next one finds the lock lost.
- */
-export async function throughFailover<T>(
-  peer: Peer,
-  { channel }: Endpoint,
-  attempt: () => Promise<T>,
-): Promise<T> {
-  const clock = realTime(peer.context.clock);
-  const givesUpAt = clock.now() + FAILOVER.waitMs;
-  const isRemote = !peer.shared.leads(channel);
-  for (;;) {
-    try {
-      return await attempt();
-    } catch (caught) {
-      const mayRetry = isRemote && !peer.isStopping && clock.now() < givesUpAt;
-      if (!mayRetry || caught instanceof InjectedFault || !isKind(caught, 'unavailable')) throw caught;
-    }
-    await realSleep(clock, FAILOVER.retryMs);
   }
 }
 

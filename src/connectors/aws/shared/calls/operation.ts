@@ -26,6 +26,8 @@ export interface Call<C = AwsContext> {
   readonly path: string;
   /** Set for a call of the configuration or the admin API. */
   readonly isInProcess?: true;
+  /** Set by the routing if an earlier attempt has lost its leader, and may have had its effect. */
+  isRepeat?: boolean | undefined;
   /** Absent for a call from this process, and often for one that another node has forwarded. */
   readonly connection?: ConsumerConnection | undefined;
   /** Of an audited request: records that it has succeeded. */

@@ -97,7 +97,8 @@ async function deliverInOrder(
   const { createdAt } = topic.record;
   if (grant.queueStats(ledger) === undefined) await services.topics.restoreLedger(topic.name);
   const limited = limitedQueues(services, services.topics.subscriptionsOf(topic.name));
-  const refreshing = limited.length === 0 ? undefined : services.broker.refresh(limited);
+  const refreshing =
+    limited.length === 0 ? undefined : services.broker.refresh(limited, { waitsForLeader: true });
   if (refreshing !== undefined) await refreshing;
   const { heldPublishes } = services.topics;
   while (heldPublishes.has(topic.name)) await heldPublishes.get(topic.name);

@@ -25,7 +25,9 @@ export const getQueueAttributes = operation<QueueContext>({
     }
     // Only the counts need the queue's partition to have a leader.
     const counts = [...asked].some((name) => name === 'All' || name.startsWith('ApproximateNumberOf'));
-    const counting = counts ? call.services.broker.refresh([queue.channel]) : undefined;
+    const counting = counts
+      ? call.services.broker.refresh([queue.channel], { waitsForLeader: true })
+      : undefined;
     if (counting !== undefined) await counting;
     const chosen = [...allAttributes(call.services, queue)].filter(
       ([name]) => asked.has('All') || asked.has(name),

@@ -16,13 +16,14 @@ export const purgeQueue = operation<QueueContext>({
   async run(call) {
     const queue = queueOf(call);
     const { broker, clock, config, queues, strict } = call.services;
-    if (!queues.tryPurge(queue.name, clock.now(), config.purgeWaitSeconds * 1000)) {
+    const isRepeat = call.isRepeat === true;
+    if (!queues.tryPurge(queue.name, clock.now(), isRepeat ? 0 : config.purgeWaitSeconds * 1000)) {
       throw new AwsError(
         SQS_ERRORS.purgeQueueInProgress,
         `Only one PurgeQueue operation on ${queue.name} is allowed every ${config.purgeWaitSeconds} seconds.${strict.label(SQS_POINTS['sqs-purged-recently'])}`,
       );
     }
-    notePurge(call.services, queue.name);
+    if (!isRepeat) notePurge(call.services, queue.name);
     await broker.purge(queue.channel, { ready: true, delayed: true, inFlight: true, client: call.senderId });
   },
 });

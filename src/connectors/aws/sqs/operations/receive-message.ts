@@ -170,7 +170,7 @@ async function receive(
           return [];
         });
   if (deliveries.length === 0 && waitMs === 0 && !queue.fifo) {
-    const counting = broker.refresh([queue.channel]);
+    const counting = broker.refresh([queue.channel], { waitsForLeader: true });
     if (counting !== undefined) await counting;
     refuseAtInFlightMax(call, queue);
   }

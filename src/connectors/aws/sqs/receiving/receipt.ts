@@ -82,7 +82,9 @@ async function deleteNow(
   if (!queue.fifo) return errors;
   for (const i of refused) {
     const receipt = receipts[i];
-    if (receipt !== undefined && (receipt.expired || kept?.includes(i) === true)) {
+    // The first attempt of a repeated request may have deleted the message in time.
+    const isLate = receipt?.expired === true && call.isRepeat !== true;
+    if (receipt !== undefined && (isLate || kept?.includes(i) === true)) {
       errors[i] = invalidValue(receipt.text, 'ReceiptHandle', 'The receipt handle has expired.');
     }
   }

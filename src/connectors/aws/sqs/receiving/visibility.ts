@@ -59,6 +59,8 @@ export async function changeAll(
       settlement: settlementOf(queue, seconds),
       durable: seconds === 0 && mayLeavePartition(call.services, queue, tokens),
     });
+    // The first attempt may have ended these leases.
+    if (seconds === 0 && call.isRepeat === true) continue;
     for (const at of refused) {
       const receipt = receipts[at];
       const index = indexes[at];

@@ -26,7 +26,10 @@ export const describeLogDirs: Handler<'DescribeLogDirs'> = {
     let errorCode: number = ErrorCode.NONE;
     const sizes = await mapPartitions(topics, async ({ name }, partitionIndex) => {
       try {
-        const { bytes } = await client.broker.batches.describe({ channel: channelOf(name, partitionIndex) });
+        const channel = channelOf(name, partitionIndex);
+        const { bytes } = await call.shared.leaderWaits.read(channel, () =>
+          client.broker.batches.describe({ channel }),
+        );
         return [{ partitionIndex, partitionSize: bytes }];
       } catch (caught) {
         const isDeleted = failureOf(caught, call).errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;

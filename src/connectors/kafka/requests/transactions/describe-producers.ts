@@ -31,7 +31,9 @@ async function describe(
   try {
     const channel = partitionLog(requireTopic(call, topic), partitionIndex);
     spend(budget, 0);
-    const { producers } = await call.client.broker.batches.describe({ channel });
+    const { producers } = await call.shared.leaderWaits.read(channel, () =>
+      call.client.broker.batches.describe({ channel }),
+    );
     spend(budget, producers.length);
     const activeProducers = producers.map(({ id, epoch, lastSequence, lastAt, transactionStart }) => ({
       producerId: id,

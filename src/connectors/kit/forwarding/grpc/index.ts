@@ -19,7 +19,8 @@ export class RoutedCalls {
   }
 
   /** Returns the handlers to give to the transports instead of the service's own. */
-  wrap({ definition, handlers, targets, waiting, emptyAnswers, open }: RoutedService): ServiceHandlers {
+  wrap(service: RoutedService): ServiceHandlers {
+    const { definition, handlers, targets, waiting, repeatable, emptyAnswers, open } = service;
     if (!this.#options.context.placement.isPartitioned) return handlers;
     return Object.fromEntries(
       Object.entries(handlers).map(([name, handler]) => {
@@ -30,6 +31,7 @@ export class RoutedCalls {
           handler,
           targetOf: targets[name],
           waits: waiting?.has(name) === true,
+          isRepeatable: repeatable?.has(name) === true,
           emptyAnswer: emptyAnswers?.[name],
         };
         this.#methods.set(method.path, routed);

@@ -1,4 +1,4 @@
-import { BrokerError } from '../../../../core/errors.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../../../core/errors.js';
 import {
   ON_CONTROLLER,
   type NodeStream,
@@ -22,6 +22,7 @@ import {
 import { ServedStream, ServedUnary, type ServedParts } from './served-calls.js';
 
 const CALLER_GONE = 'The node that forwarded the call has disconnected';
+const STOPPING = 'The server is shutting down';
 
 export interface LeaderServerOptions {
   readonly routing: RoutingOptions;
@@ -39,6 +40,7 @@ export class LeaderServer implements ForwardedHandlers {
   readonly #streams = new Map<RecordStream, ServedStream | undefined>();
   readonly #unaries = new Set<ServedUnary>();
   #isDraining = false;
+  #isStopped = false;
 
   constructor(options: LeaderServerOptions) {
     this.#options = options;
@@ -61,7 +63,8 @@ export class LeaderServer implements ForwardedHandlers {
 
   stop(): void {
     this.drain();
-    for (const call of this.#unaries) call.cut(this.#unavailable('The server is shutting down'));
+    this.#isStopped = true;
+    for (const call of this.#unaries) call.cut(this.#unavailable(STOPPING));
     for (const records of this.#streams.keys()) records.abort();
   }
 
@@ -91,12 +94,13 @@ export class LeaderServer implements ForwardedHandlers {
     }
     await this.#options.placement.current();
     if (signal.aborted) throw new BrokerError('unavailable', CALLER_GONE);
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       const giveUp = (): void => call.cut(this.#unavailable(CALLER_GONE));
       const call = new ServedUnary(parts, (answer) => {
         this.#unaries.delete(call);
         signal.removeEventListener('abort', giveUp);
-        resolve(answer);
+        if (this.#isStopped) reject(new BrokerError('unavailable', STOPPING, OUTCOME_UNKNOWN));
+        else resolve(answer);
       });
       this.#unaries.add(call);
       signal.addEventListener('abort', giveUp);

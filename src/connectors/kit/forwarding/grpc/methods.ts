@@ -42,6 +42,8 @@ export interface RoutedService {
   readonly targets: Readonly<Record<string, TargetOf>>;
   /** Unary methods that are long polls. A draining node does not wait for the leader's answer to them. */
   readonly waiting?: ReadonlySet<string>;
+  /** Unary methods that may run twice, so that they are repeated if their leader fails. Calls to the controller never are. */
+  readonly repeatable?: ReadonlySet<string>;
   /** By method name: the answer to a long poll that a drain ends. Without one, the call fails. */
   readonly emptyAnswers?: Readonly<Record<string, unknown>>;
   /** Methods that are answered locally even while the cluster is unavailable. */
@@ -52,6 +54,7 @@ export interface RoutedMethod extends MethodDefinition {
   readonly handler: AnyHandler;
   readonly targetOf: TargetOf | undefined;
   readonly waits: boolean;
+  readonly isRepeatable: boolean;
   readonly emptyAnswer: unknown;
 }
 

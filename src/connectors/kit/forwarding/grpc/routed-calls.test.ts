@@ -75,7 +75,7 @@ class ClientCall extends EventEmitter {
 type Served = Unary & Bidi & { readonly node: string; readonly heard: string[] };
 
 /** The nodes `near` and `far`; `far` leads the routing target. Handlers only record their calls and those calls' events. */
-async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}) {
+async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}, repeatable: string[] = []) {
   const placements = new FakePlacements('far');
   const served: Served[] = [];
   const state = { exists: true };
@@ -102,6 +102,7 @@ async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}) {
       handlers: { ask: handler, follow: handler, talk: handler },
       targets: { ask: targetOf, follow: targetOf, talk: targetOf },
       waiting: new Set(['ask']),
+      repeatable: new Set(repeatable),
       emptyAnswers,
     });
     await routed.start();
@@ -136,6 +137,19 @@ describe('a unary call', () => {
     await turns();
     expect([client.written, client.outcome]).toEqual([['answer'], 'ok']);
     expect((await call('ask', { request: 'nowhere' })).server.node).toBe('near');
+  });
+
+  it.each([
+    [['ask'], ['far', 'near'], undefined],
+    [[], ['far'], expect.objectContaining(UNAVAILABLE)],
+  ])('whose leader stops is repeated only if it is in %j', async (repeatable, servers, outcome) => {
+    const { call, nodes, placements, served } = await twoNodes(NO_IDENTITY, {}, repeatable);
+    const { client } = await call('ask');
+    placements.moveTo('near');
+    nodes.far.routed.stop();
+    await turns();
+    expect(served.map(({ node }) => node)).toEqual(servers);
+    expect(client.outcome).toEqual(outcome);
   });
 
   it('is refused with the status of a limit that the other node meets while decoding', async () => {

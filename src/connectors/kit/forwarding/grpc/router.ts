@@ -1,8 +1,9 @@
 import { BrokerError } from '../../../../core/errors.js';
-import type { Placement, RoutingTarget } from '../../../../core/ports/placement.js';
+import { ON_CONTROLLER, type Placement, type RoutingTarget } from '../../../../core/ports/placement.js';
 import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
 import { clientIdOf } from '../../access/identity.js';
 import { Forwarder } from '../forwarder.js';
+import { repeatIfInterrupted } from '../repeat.js';
 import { HeldCall } from './held-call.js';
 import { LeaderServer } from './leader-server.js';
 import type { AnyCall, Bidi, RoutedMethod, RoutingOptions, Subscription, Unary } from './methods.js';
@@ -131,7 +132,8 @@ export class Router {
       [Kind.head, this.#head(pending, target)],
       [Kind.message, method.request.encode(call.request as never)],
     );
-    const send = (): Promise<Uint8Array | undefined> => this.#forwarder.call(target, request, ended.signal);
+    const once = (): Promise<Uint8Array | undefined> => this.#forwarder.call(target, request, ended.signal);
+    const send = method.isRepeatable && target !== ON_CONTROLLER ? () => repeatIfInterrupted(once) : once;
     const answer = await (method.waits ? this.#untilDrain(pending, send) : send());
     if (answer === undefined) return false;
     const [record] = new RecordReader().push(answer);

@@ -5,7 +5,7 @@ import {
   lockLost,
   plainSettlementOf,
   prepareSettlement,
-  throughFailover,
+  underLock,
   type Disposition,
 } from '../../links/settlement.js';
 import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../../messages/dead-letters.js';
@@ -49,11 +49,14 @@ export const updateDisposition: ManagementOperation = {
     }
     // One refusal is the answer for all tokens, so several are settled together or not at all.
     const settlement = tokens.length === 1 ? plainSettlementOf(disposition) : undefined;
-    await throughFailover(peer, endpoint, async () => {
-      if (settlement === undefined) return commitSettlements(endpoint, tokens, disposition);
-      const { refused } = await endpoint.client.broker.settle({ tokens, settlement, durable: true });
+    if (settlement === undefined) await commitSettlements(endpoint, tokens, disposition);
+    else {
+      const { refused } = await underLock(
+        endpoint,
+        endpoint.client.broker.settle({ tokens, settlement, durable: true }),
+      );
       if (refused.length > 0) throw lockLost(endpoint);
-    });
+    }
     countSettled(peer.shared, disposition.outcome, tokens.length);
     return {};
   },

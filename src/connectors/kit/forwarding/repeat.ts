@@ -1,0 +1,15 @@
+import { BrokerError } from '../../../core/errors.js';
+
+/** How many leaders or links may fail during one request. Each attempt waits for a leader by itself. */
+const REPEATS_MAX = 4;
+
+/** Repeats a forwarded request that has lost its leader. Such a request is not numbered, so running it twice must be harmless. */
+export async function repeatIfInterrupted<T>(attempt: (isRepeat: boolean) => Promise<T>): Promise<T> {
+  for (let repeats = 0; ; repeats++) {
+    try {
+      return await attempt(repeats > 0);
+    } catch (caught) {
+      if (BrokerError.from(caught).errorCode !== 'outcome-unknown' || repeats === REPEATS_MAX) throw caught;
+    }
+  }
+}
