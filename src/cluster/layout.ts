@@ -7,7 +7,7 @@ import { controllerReportOf, reportOf } from './partitions/reports.js';
 /** By the name of the listener. */
 export type Endpoints = Readonly<Record<string, Endpoint>>;
 
-/** The part of a heartbeat that says where clients reach the node. Nodes of the first two releases neither send nor read it. */
+/** The part of a heartbeat that says where clients reach the node. */
 export function aboutEndpoints(endpoints: Endpoints): MemberAbout {
   return Object.keys(endpoints).length === 0 ? {} : { endpoints: JSON.stringify(endpoints) };
 }

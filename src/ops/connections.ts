@@ -67,20 +67,13 @@ export class Connections {
       Promise.all(queries.map((list) => this.#peers.askAll(SERVICE, { list }))),
     ]);
     const pages = [...own, ...(others.flatMap(({ answers }) => answers) as ConnectionPage[])];
-    // A node of an earlier release ignores `id`.
-    const all = pages
-      .flatMap(({ connections }) => connections)
-      .filter(({ id }) => id === (query.id ?? id))
-      .sort(byAge);
+    const all = pages.flatMap(({ connections }) => connections).sort(byAge);
     // An unknown word matches nothing. It is not an error, because released clients may send any.
     const unknown = words?.filter((word) => this.#catalog.select(word) === undefined) ?? [];
-    const warnings = [
-      ...unknown.map((word) => this.#catalog.problemWith(word)),
-      ...new Set(others.flatMap((one) => one.warnings ?? [])),
-    ];
+    const warnings = unknown.map((word) => this.#catalog.problemWith(word));
     return {
       connections: await this.#withReceivers(all.slice(query.offset, query.offset + query.max)),
-      total: query.id === undefined ? pages.reduce((sum, { total }) => sum + total, 0) : all.length,
+      total: pages.reduce((sum, { total }) => sum + total, 0),
       unreachableNodes: Math.max(0, ...others.map(({ unreachable }) => unreachable)),
       ...(warnings.length > 0 && { warnings }),
     };

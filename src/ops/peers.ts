@@ -8,19 +8,17 @@ export interface Peers {
   readonly label: string | undefined;
   /** The ids of all nodes, this one included. */
   nodes(): readonly string[];
-  /** Asks one node, and rejects with its error. If the node is too old to know the service, the error names it. */
+  /** Asks one node, and rejects with its error. */
   ask(node: string, service: string, question: unknown): Promise<unknown>;
   /** Answers the other nodes' questions to a service. */
   serve(service: string, answer: (question: unknown) => unknown): void;
-  /** Never rejects. A node that fails, is too slow or is too old to know the service counts as unreachable. */
+  /** Never rejects. A node that fails or is too slow counts as unreachable. */
   askAll(service: string, question: unknown): Promise<PeerAnswers>;
 }
 
 export interface PeerAnswers {
   readonly answers: readonly unknown[];
   readonly unreachable: number;
-  /** One sentence for each node that is too old to know the service. It names the node to upgrade. */
-  readonly warnings?: readonly string[];
 }
 
 /** For a single node. */

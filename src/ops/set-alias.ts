@@ -38,6 +38,6 @@ export async function setAlias(
       'invalid-argument',
       `Cannot make '${alias}' an alias of '${channel}': the subscriptions of a ${prefix.type} would not get the records of a partition. Read it as a log or a stream instead.`,
     );
-  // With `keep`, the broker repeats the check for simultaneous requests. A leader of an older release ignores it.
+  // With `keep`, the broker repeats the check for simultaneous requests.
   await broker.change([{ do: 'set-alias', alias, channel, keep: names.replace !== true }]);
 }

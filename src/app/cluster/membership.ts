@@ -88,7 +88,7 @@ export class Membership {
       name: 'membership',
       start: async () => {
         this.#cluster = await waitToJoin(this.#parts, (isRetry) => this.#join(isRetry));
-        serving.join(peersOn(this.#cluster.bus, this.#cluster.coordinator, this.#parts.log));
+        serving.join(peersOn(this.#cluster.bus, this.#cluster.coordinator));
         serving.certificates.watch(natsFileExpiries(config.nats));
         serving.certificates.watch(() => ({ 'nats-server': this.cluster.health.certificateExpiry }));
       },

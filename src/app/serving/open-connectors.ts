@@ -58,7 +58,7 @@ export async function openConnector(
     unrecordedKinds: code.unrecordedKinds,
     isNeededAtStart: code.hasDeclarations(config) || isBridged || isCalledByPeers,
     leadsAtStart: !isPartitioned || descriptor.runsOn === 'controller',
-    load: () => code.load(config),
+    load: () => code.load(config, isPartitioned),
     install: (hooks) => installHooks(host, hooks, channels),
     installTranslators: async () => registerTranslators(broker, await descriptor.loadStored()),
     announce: (address) => descriptor.announce?.(config, address, context.log),

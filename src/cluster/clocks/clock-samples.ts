@@ -75,7 +75,7 @@ export class ClockSamples {
       this.#natsOrigin = undefined;
       this.#peers.clear();
     }
-    // Older releases and commands such as `polymq store` report no clock, and have no vote.
+    // Commands such as `polymq store` report no clock, and have no vote.
     const voters = coordinator
       .members()
       .filter(({ id, about }) => id !== coordinator.self.id && about?.['monotonicMs'] !== undefined);

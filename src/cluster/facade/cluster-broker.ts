@@ -54,7 +54,7 @@ export interface ClusterBrokerParts {
   /** The clock for the deadlines of messages and locks. */
   readonly messageClock: Clock;
   /** A function, because the placement needs the broker. */
-  readonly placement: () => { readonly isSpread: boolean; readonly holds: DeletionHolds };
+  readonly placement: () => { readonly holds: DeletionHolds };
 }
 
 /**
@@ -288,8 +288,8 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
 
   change(changes: readonly Change[]): Promise<readonly number[]> {
     if (this.#isStopping) return Promise.reject(draining());
-    const { isSpread, holds } = this.#parts.placement();
-    if (!isSpread || !changes.some(dependsOnMessages)) return this.#access.change(changes);
+    const { holds } = this.#parts.placement();
+    if (!changes.some(dependsOnMessages)) return this.#access.change(changes);
     return deleteInPhases({ access: this.#access, broker: this, holds }, changes);
   }
 

@@ -5,13 +5,13 @@ import type { Placement } from '../../core/ports/placement.js';
 import { jsonOf } from '../catalog/frames.js';
 import type { HeldNames } from '../catalog/held-names.js';
 import type { Coordinator } from '../contract.js';
-import { isOnAllNodes, type NodeFeature } from '../features.js';
+import type { NodeFeature } from '../features.js';
 import type { OwnPartitions } from './cluster-broker.js';
 
 const SERVICE: NodeFeature = 'outbox.search';
 
 export interface ClusterHoldsParts {
-  readonly coordinator: Pick<Coordinator, 'self' | 'members'>;
+  readonly coordinator: Pick<Coordinator, 'self'>;
   readonly heldNames: HeldNames;
   readonly own: OwnPartitions;
   readonly partitions: number;
@@ -24,7 +24,7 @@ interface Search {
 
 export function clusterHolds(
   placement: Pick<Placement, 'call' | 'serve'>,
-  { coordinator, heldNames, own, partitions }: ClusterHoldsParts,
+  { heldNames, own, partitions }: ClusterHoldsParts,
 ): DeletionHolds {
   // The placement serves a call only with a current catalog, so this node knows the caller's hold.
   const searchHere = async ({ partition, channels }: Search): Promise<boolean> => {
@@ -42,11 +42,8 @@ export function clusterHolds(
     const answer = await placement.call(SERVICE, { partition }, Buffer.from(JSON.stringify(question)));
     return answer === 'here' ? searchHere(question) : answer[0] === 1;
   };
-  const searchAll = async (some: readonly number[], channels: readonly ChannelName[]): Promise<boolean> => {
-    // An older node cannot be asked, and deletions must keep working during an upgrade.
-    if (!isOnAllNodes(coordinator, SERVICE)) return false;
-    return (await Promise.all(some.map((partition) => search({ partition, channels })))).includes(true);
-  };
+  const searchAll = async (some: readonly number[], channels: readonly ChannelName[]): Promise<boolean> =>
+    (await Promise.all(some.map((partition) => search({ partition, channels })))).includes(true);
   placement.serve(SERVICE, {
     call: async (body) => Uint8Array.of(Number(await searchHere(jsonOf(body) as Search))),
   });

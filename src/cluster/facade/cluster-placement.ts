@@ -12,19 +12,17 @@ import {
 } from '../../core/ports/placement.js';
 import { fromAnotherNode, type CatalogAccess } from '../catalog/catalog-access.js';
 import type { Bus, Member } from '../contract.js';
-import { isOlder, upgradeAdvice } from '../features.js';
 import { HOLD_MS, pause } from '../held-calls.js';
 import { NotHere } from '../partitions/partition.js';
 import type { Links } from '../remote/links.js';
 import type { ClusterBroker } from './cluster-broker.js';
 import type { Routes } from './route.js';
 import type { IdSource } from '../../base/ids.js';
-import { KEY_SPACE, MOVE_KIND } from '../keyed/keys.js';
+import { MOVE_KIND } from '../keyed/keys.js';
 import { PartitionStores } from '../keyed/partition-stores.js';
 import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
 import { clusterHolds, type ClusterHoldsParts } from './cluster-holds.js';
 import type { PartitionStore } from '../../core/ports/partition-state.js';
-import { isFinalized, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
 
 const SERVICE = 'site';
 /** Pause before a leader that could not serve a routing target yet is asked again. */
@@ -62,29 +60,19 @@ export class ClusterPlacement implements Placement {
     this.state = new PartitionStores({ ...parts, watch: (seen) => this.watch(seen) });
     this.holds = clusterHolds(this, parts);
     this.#unserve = [
-      ...[KEY_SPACE.kind, MOVE_KIND, STORE_FEATURE_KIND].map((kind) =>
-        parts.access.catalog.registry.watch(kind, () => this.changed()),
-      ),
+      parts.access.catalog.registry.watch(MOVE_KIND, () => this.changed()),
       parts.links.serve(SERVICE, (body, signal) => this.#answer(body, signal)),
       parts.bus.serve(SERVICE, { stream: (_from, stream) => this.#accept(stream) }),
     ];
   }
 
-  get isSpread(): boolean {
-    return isFinalized(this.#parts.access.catalog.registry);
-  }
-
-  workTarget(source: RoutingTarget): RoutingTarget {
-    return this.isSpread ? source : ON_CONTROLLER;
-  }
-
   progressStore(source: RoutingTarget): PartitionStore | undefined {
-    const partition = this.partitionOf(this.workTarget(source));
+    const partition = this.partitionOf(source);
     return partition === CONTROLLER ? undefined : this.state.storeOf(partition);
   }
 
   skipsDefinition(isRepeated: () => boolean): boolean {
-    return this.isSpread && isRepeated();
+    return isRepeated();
   }
 
   partitionOf(target: RoutingTarget): number {
@@ -167,7 +155,7 @@ export class ClusterPlacement implements Placement {
     for (const unserve of this.#unserve) unserve();
   }
 
-  /** Older nodes know neither keys nor numbers. While there are such nodes, every key selects the controller. */
+  /** The controller answers `ON_CONTROLLER` only once its catalog is confirmed, so its number is sent as that. */
   #sent(target: RoutingTarget): RoutingTarget {
     if (target === ON_CONTROLLER || 'queue' in target || 'log' in target) return target;
     return this.partitionOf(target) === CONTROLLER ? ON_CONTROLLER : target;
@@ -187,7 +175,8 @@ export class ClusterPlacement implements Placement {
       } catch (error) {
         if (!(error instanceof NotHere)) throw fromAnotherNode(error);
       }
-      if (clock.now() >= until) throw notServed(leader);
+      if (clock.now() >= until)
+        throw new BrokerError('unavailable', 'No node is serving this resource at the moment. Try again');
       await pause(clock, RETRY_MS);
     }
   }
@@ -220,12 +209,6 @@ export class ClusterPlacement implements Placement {
       handlers?.stream?.(stream),
     ]);
   }
-}
-
-/** A leader refuses a service that it does not know in the same way as a target that it no longer leads. */
-function notServed(leader: Member | undefined): BrokerError {
-  const advice = leader !== undefined && isOlder(leader) ? `. ${upgradeAdvice(leader)} if this persists` : '';
-  return new BrokerError('unavailable', `No node is serving this resource at the moment. Try again${advice}`);
 }
 
 function encode(service: string, target: RoutingTarget, body: Uint8Array): Uint8Array {

@@ -3,21 +3,21 @@ import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import { scoreOf } from '../partitions/assignment.js';
 
-/** The number of partitions at the time when the cluster was finalized. Those that are added later get no keys. */
+/** The number of partitions with which the cluster got store format 13. Those that are added later get no keys. */
 export const KEY_SPACE = { kind: 'cluster.keys', key: 'partitions' } as const;
 
 /** By the name of a `KeyedState`. A partition gets the catalog's `Move` once it has copied its share. */
 export const MOVE_KIND = 'cluster.move';
 
 export interface Move {
-  /** Tells it from a move that a lost catalog has made. Absent until the catalog's records have stopped changing. */
+  /** Tells it from a move that a lost catalog has made. Absent until the catalog has the derived records. */
   readonly id?: string;
   readonly kinds: readonly KeyedKind[];
 }
 
 type Registry = Pick<RegistryView, 'get'>;
 
-/** 1 until the cluster is finalized. */
+/** 1 in a store before format 13, and in a catalog that has not been loaded. */
 export function keySpaceOf(catalog: Registry): number {
   return catalog.get<number>(KEY_SPACE.kind, KEY_SPACE.key)?.value ?? 1;
 }

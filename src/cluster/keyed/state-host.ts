@@ -21,8 +21,8 @@ const RETRY_MS = 200;
 const LOGGED_FAILURE = 10;
 /** All partitions of a node move their records at once, so each takes this part of a slice of the catalog. */
 const SLICE_PART = 1 / 2;
-/** The changes of `release` in one write. Each may be as large as a record can be. */
-const RELEASE_CHANGES_MAX = 16;
+/** The changes of `derive` in one write. Each may be as large as a record can be. */
+const DERIVED_CHANGES_MAX = 16;
 
 export interface StateHostParts {
   readonly access: CatalogAccess;
@@ -40,7 +40,7 @@ interface Task {
 
 /**
  * Moves one `KeyedState` out of the catalog, and opens it in the partitions that this node leads. A new leader can repeat each step:
- * 1. The controller's leader stops writing the records, and says so in the catalog.
+ * 1. The controller's leader adds the derived records, and says so in the catalog.
  * 2. A partition's leader copies its share from its own copy of the catalog, and says so in the partition.
  * 3. It serves the records, and removes them from the catalog.
  */
@@ -58,18 +58,17 @@ export class StateHost {
     this.#catalog = parts.access.catalog.registry;
   }
 
-  /** Call it when a leadership, the key space or a move may have changed. */
+  /** Call it when a leadership or a move may have changed. */
   update(): void {
     const move = moveIn(this.#catalog, this.#state.name);
     for (const [partition, task] of this.#tasks)
       if (task.store !== this.#partitions.storeOf(partition) || task.moveId !== move?.id) this.#end(task);
-    const keyed = this.#partitions.keyedPartitions();
-    for (const partition of move === undefined && keyed.length > 0 ? [CONTROLLER] : keyed) {
+    for (const partition of move === undefined ? [CONTROLLER] : this.#partitions.keyedPartitions()) {
       const store = this.#partitions.storeOf(partition);
       if (store === undefined || this.#tasks.has(partition)) continue;
       const task: Task = { store, moveId: move?.id };
       this.#tasks.set(partition, task);
-      void this.#repeat(task, () => (move === undefined ? this.#release(task) : this.#takeOver(task, move)));
+      void this.#repeat(task, () => (move === undefined ? this.#prepare(task) : this.#takeOver(task, move)));
     }
   }
 
@@ -112,15 +111,15 @@ export class StateHost {
     await task.store.change(changes);
   }
 
-  async #release(task: Task): Promise<void> {
+  async #prepare(task: Task): Promise<void> {
     const { name, kinds } = this.#state;
     const put = { do: 'put', kind: MOVE_KIND, key: name } as const;
     const version = this.#catalog.get(MOVE_KIND, name)?.version ?? 0;
-    // Once this is confirmed, every node knows that the cluster is finalized, and none answers from the catalog's records.
+    // The kinds come first, so that an export leaves out the derived records.
     await this.#write(task, [{ ...put, value: { kinds } satisfies Move, expected: version }]);
-    const changes = await this.#state.release();
-    for (let at = 0; at < changes.length; at += RELEASE_CHANGES_MAX)
-      await this.#write(task, changes.slice(at, at + RELEASE_CHANGES_MAX));
+    const changes = this.#state.derive();
+    for (let at = 0; at < changes.length; at += DERIVED_CHANGES_MAX)
+      await this.#write(task, changes.slice(at, at + DERIVED_CHANGES_MAX));
     const value: Move = { id: this.#parts.ids.uuid(), kinds };
     await this.#write(task, [{ ...put, value, expected: version + 1 }]);
   }

@@ -21,7 +21,7 @@ async function start(options: MemoryClusterOptions, inCatalog: readonly RecordCh
       placement.state.keep({
         name: 'test',
         kinds: [{ kind: KIND, routedBy: 'prefix' }],
-        release: async () => [put('last/0', 'released')],
+        derive: () => [put('last/0', 'derived')],
         open(store) {
           stores.set(store.partition, store);
           return () => stores.delete(store.partition);
@@ -47,7 +47,7 @@ describe('keyed state', () => {
   it('moves from the catalog to the partitions of its keys', async () => {
     const { read, stores, placement } = await migrated();
     expect(OWNERS.map((owner) => read(owner, 99))).toEqual(OWNERS);
-    expect(read('last')).toBe('released');
+    expect(read('last')).toBe('derived');
     expect([...stores.values()].reduce((sum, { registry }) => sum + registry.count(KIND), 0)).toBe(1001);
     // Stored records are found by these numbers.
     expect(OWNERS.map((key) => placement.partitionOf({ key })).join('')).toMatchInlineSnapshot(

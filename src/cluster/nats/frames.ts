@@ -1,5 +1,4 @@
-import { BrokerError, TooLarge, type ErrorKind } from '../../core/errors.js';
-import { codeFromOlderNode, codeToSend, type SentCode } from '../../core/ports/error-codes.js';
+import { BrokerError, TooLarge, type BrokerErrorOptions, type ErrorKind } from '../../core/errors.js';
 
 /**
  * The frames of the bus. The layout is little-endian, with sizes in bytes: kind (1), last (1), call (4), part (4), then
@@ -97,9 +96,9 @@ export function decodeFrame(bytes: Buffer): Frame | undefined {
 }
 
 export function encodeFailure(error: BrokerError): Uint8Array {
-  const { kind, message } = error;
+  const { kind, message, errorCode, detail } = error;
   const isTooLarge = error instanceof TooLarge || undefined;
-  return Buffer.from(JSON.stringify({ kind, message, isTooLarge, code: codeToSend(error) }));
+  return Buffer.from(JSON.stringify({ kind, message, isTooLarge, code: { errorCode, detail } }));
 }
 
 export function decodeFailure(payload: Uint8Array): BrokerError {
@@ -107,8 +106,7 @@ export function decodeFailure(payload: Uint8Array): BrokerError {
     kind: ErrorKind;
     message: string;
     isTooLarge?: true;
-    code?: SentCode;
+    code?: BrokerErrorOptions;
   };
-  const options = code ?? codeFromOlderNode(kind, message);
-  return isTooLarge === true ? new TooLarge(message, options) : new BrokerError(kind, message, options);
+  return isTooLarge === true ? new TooLarge(message, code) : new BrokerError(kind, message, code);
 }

@@ -177,9 +177,7 @@ export class Balancer {
 
   #planFor(reports: ReadonlyMap<string, Report>): Plan {
     const takers = [...reports].flatMap(([id, { takes }]) => (takes > 0 ? { id, partitions: takes } : []));
-    const keepsLeaders = takers.every(
-      ({ id, partitions }) => reports.get(id)?.keepsLeaders === true && partitions === takers[0]?.partitions,
-    );
+    const keepsLeaders = takers.every(({ partitions }) => partitions === takers[0]?.partitions);
     const present = keepsLeaders ? presentLeaders(reports) : undefined;
     const key = JSON.stringify([takers, [...(present ?? [])]]);
     if (this.#plan?.key !== key)

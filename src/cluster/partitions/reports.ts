@@ -39,7 +39,7 @@ export interface Report {
   readonly takes: number;
   readonly owns: readonly LeaderReport[];
   readonly follows: readonly FollowerReport[];
-  /** It can plan from the present leaders. Nodes do so only when all of them can, because they must agree on the plan. */
+  /** Always true. Without it, 0.6.0 would not plan from the present leaders. */
   readonly keepsLeaders?: boolean;
 }
 

@@ -3,7 +3,6 @@ import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError, TooLarge } from '../../core/errors.js';
 import type { SendOutcome } from '../../core/queue-types.js';
-import { versionConflict } from '../../core/registry/conflicts.js';
 import { missingService } from '../features.js';
 import { decodeFailure, encodeFailure } from '../nats/frames.js';
 import { readOutcomes, writeOutcomes } from './answer-codec.js';
@@ -27,7 +26,7 @@ function frame(write: (w: ByteWriter) => void): ByteReader {
   return new ByteReader(w.buffer, 0, w.length);
 }
 
-/** All that an older node writes and reads of an error. */
+/** What 0.6.0 reads of an error before its code. */
 function writeAsOlderNode(w: ByteWriter, error: BrokerError): void {
   w.text(error.kind);
   w.text(error instanceof TooLarge ? `${error.message} ` : error.message);
@@ -60,26 +59,20 @@ const fieldsOf = (error: BrokerError): unknown[] => [
 
 type Send = (error: BrokerError) => BrokerError;
 
-describe.each<{ way: string; send: Send; sendAsOlderNode: Send }>([
+describe.each<{ way: string; send: Send }>([
   {
     way: 'a link',
     send: (error) => readError(frame((w) => writeError(w, error))),
-    sendAsOlderNode: (error) => readError(frame((w) => writeAsOlderNode(w, error))),
   },
   {
     way: 'the outcomes of a send',
     send: (error) => lastRefusal(outcomes([refused(missingService('other')), SENT, refused(error), SENT])),
-    sendAsOlderNode: (error) => lastRefusal(olderOutcomes([missingService('other'), error])),
   },
   {
     way: 'the bus',
     send: (error) => decodeFailure(encodeFailure(error)),
-    sendAsOlderNode(error) {
-      const json = { kind: error.kind, message: error.message, isTooLarge: error instanceof TooLarge };
-      return decodeFailure(Buffer.from(JSON.stringify(json)));
-    },
   },
-])('an error that another node sends over $way', ({ send, sendAsOlderNode }) => {
+])('an error that another node sends over $way', ({ send }) => {
   it.each([
     new TooLarge('Too big', { errorCode: 'message-too-large' }),
     new BrokerError('precondition', 'Changed meanwhile', { errorCode: 'version-conflict', detail: 'entry' }),
@@ -87,22 +80,6 @@ describe.each<{ way: string; send: Send; sendAsOlderNode: Send }>([
     new BrokerError('not-found', 'There is no queue '),
   ])('keeps its class and code, whatever its text: $message', (error) => {
     expect(fieldsOf(send(error))).toEqual(fieldsOf(error));
-  });
-
-  it.each([
-    new TooLarge(TOO_LARGE, { errorCode: 'message-too-large' }),
-    versionConflict({ kind: 'topic', key: 'a' }, 2, 1),
-    versionConflict({ kind: 'topic', key: 'a' }, 2, 0),
-    versionConflict({ kind: 'topic', key: 'a' }, 0, 1),
-    missingService('ops.trace'),
-    BrokerError.from(new TypeError('a bug')),
-    new BrokerError('not-found', "Queue 'a' does not exist. Did you mean 'b'?", {
-      errorCode: 'missing-channel',
-      detail: "Queue 'a' does not exist.",
-    }),
-    new BrokerError('limit', `Queue '${TOO_LARGE}' is full`),
-  ])('is understood if that node sends no codes: $message', (error) => {
-    expect(fieldsOf(sendAsOlderNode(error))).toEqual(fieldsOf(error));
   });
 });
 

@@ -1,7 +1,6 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import { BrokerError, TooLarge, type ErrorKind } from '../../core/errors.js';
+import { BrokerError, TooLarge, type BrokerErrorOptions, type ErrorKind } from '../../core/errors.js';
 import { NotHere } from '../partitions/partition.js';
-import { codeFromOlderNode, codeToSend, type SentCode } from '../../core/ports/error-codes.js';
 
 /**
  * A number is encoded as a varint: `ABSENT`, `DOUBLE` followed by eight bytes, or a non-negative integer plus `WHOLE`.
@@ -94,7 +93,7 @@ export function readValue(r: ByteReader): unknown {
   }
 }
 
-/** Ends the message of a `TooLarge`. An older node would not know another kind, and would misread another field. */
+/** Ends the message of a `TooLarge`. */
 const TOO_LARGE_END = ' ';
 
 /** Writes an error at the end of a frame. */
@@ -108,9 +107,9 @@ export function writeErrorText(w: ByteWriter, error: BrokerError): void {
   w.text(error instanceof TooLarge ? error.message + TOO_LARGE_END : error.message);
 }
 
-/** Codes must be the last part of a frame, which older nodes leave unread. */
-export function writeErrorCode(w: ByteWriter, error: BrokerError): void {
-  writeValue(w, codeToSend(error));
+/** Codes are the last part of a frame. */
+export function writeErrorCode(w: ByteWriter, { errorCode, detail }: BrokerError): void {
+  writeValue(w, { errorCode, detail });
 }
 
 export interface ErrorText {
@@ -124,12 +123,11 @@ export function readErrorText(r: ByteReader): ErrorText {
 
 /** Reads an error at the end of a frame, or only its code if its text came earlier. */
 export function readError(r: ByteReader, { kind, text } = readErrorText(r)): BrokerError {
-  const code = r.done ? undefined : (readValue(r) as SentCode);
+  const code = readValue(r) as BrokerErrorOptions;
   if (kind === '') return new NotHere(text);
   const isTooLarge = kind === 'limit' && text.endsWith(TOO_LARGE_END);
   const message = isTooLarge ? text.slice(0, -1) : text;
-  const options = code ?? codeFromOlderNode(kind, message);
-  return isTooLarge ? new TooLarge(message, options) : new BrokerError(kind, message, options);
+  return isTooLarge ? new TooLarge(message, code) : new BrokerError(kind, message, code);
 }
 
 /** The size of the name table for one direction of a session. A full table is cleared. */

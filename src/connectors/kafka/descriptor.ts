@@ -146,7 +146,8 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
       max: connectors.kafka.maxConnections,
       variable: 'CONNECTORS_KAFKA_MAX_CONNECTIONS',
     }),
-    load: async ({ connectors }) => (await import('./protocol.js')).loadProtocol(connectors.kafka),
+    load: async ({ connectors }, isPartitioned) =>
+      (await import('./protocol.js')).loadProtocol(connectors.kafka, isPartitioned),
   },
   loadStored: async () => (await import('./stored.js')).loadStored(),
   importer: { loadTerraform: async () => (await import('./topics/terraform.js')).terraform },

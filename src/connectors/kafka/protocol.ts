@@ -4,9 +4,11 @@ import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosti
 import { applyDeclarations, declarationsIn, type Declaration } from '../kit/resources/declarations.js';
 import { Compactor } from './compaction/compactor.js';
 import type { KafkaConfig } from './config.js';
-import { Coordination } from './coordination.js';
 import { LeaderWaits } from './network/leader-waits.js';
+import { GroupCoordinator } from './groups/coordinator.js';
+import { groupOperations } from './groups/operations.js';
 import { Brokers } from './network/brokers.js';
+import { whileLeading } from './network/while-leading.js';
 import { admittingTranslator } from './records/admission.js';
 import { FORMAT } from './records/translator.js';
 import { HANDLERS } from './requests/index.js';
@@ -21,6 +23,8 @@ import { InjectedFaults, TOPIC_FAULT_KINDS } from './testing/injected-faults.js'
 import { Resets } from './testing/resets.js';
 import { channelOf, INTERNAL_TOPICS, PREFIX, TOPIC_KIND } from './topics/names.js';
 import { findTopic, Topics } from './topics/topics.js';
+import { TransactionCoordinator } from './transactions/coordinator.js';
+import { transactionOperations } from './transactions/operations.js';
 import { TRANSACTION_KIND } from './transactions/transaction.js';
 import { RecordTraces } from './tracing/record-traces.js';
 import { Logins } from '../kit/access/logins.js';
@@ -34,9 +38,25 @@ const HOOKS: Omit<CoreHooks, 'channels' | 'translators'> = {
   routers: {},
 };
 
-export async function loadProtocol(config: KafkaConfig): Promise<HostedProtocol<Shared>> {
+/** `groups` and `transactions` work on this node's registry. With several partitions they stay idle, and `partitioned` does their work. */
+interface Coordinators extends Pick<Shared, 'partitioned'> {
+  readonly groups: GroupCoordinator;
+  readonly transactions: TransactionCoordinator;
+}
+
+export async function loadProtocol(
+  config: KafkaConfig,
+  isPartitioned: boolean,
+): Promise<HostedProtocol<Shared>> {
+  const cluster = isPartitioned ? await import('./partitioned/coordinators.js') : undefined;
   return {
-    createServer: (context) => createServer(config, context),
+    createServer(context) {
+      const groups = new GroupCoordinator(config, context);
+      const transactions = new TransactionCoordinator(config, context, groups);
+      const partitioned =
+        cluster && new cluster.PartitionedCoordinators({ config, context, placement: context.placement });
+      return createServer(config, context, { groups, transactions, partitioned });
+    },
     sessionsOf: (listener, shared, port) =>
       listener === REGISTRY_LISTENER
         ? import('./schema-registry/http/server.js').then(({ registrySessions }) =>
@@ -59,8 +79,9 @@ function declaredTopics({ topics }: KafkaConfig, { ownBroker, log }: ServerConte
   );
 }
 
-function createShared(config: KafkaConfig, context: ServerContext, coordination: Coordination): Shared {
-  const { groups, transactions, groupService, transactionService, partitioned } = coordination;
+function createShared(config: KafkaConfig, context: ServerContext, coordinators: Coordinators): Shared {
+  const { groups, transactions, partitioned } = coordinators;
+  const groupCalls = partitioned?.groups ?? whileLeading(context, groupOperations(groups));
   const traces = new RecordTraces(context, groups, transactions, partitioned);
   return {
     config,
@@ -71,11 +92,11 @@ function createShared(config: KafkaConfig, context: ServerContext, coordination:
     brokers: new Brokers(config, context.nodes),
     leaderWaits: new LeaderWaits(context.clock, context.placement.isPartitioned ? context.nodes : undefined),
     topics: new Topics(config, context),
-    groups: groupService.operations,
-    transactions: transactionService.operations,
+    groups: groupCalls,
+    transactions: partitioned?.transactions ?? whileLeading(context, transactionOperations(transactions)),
     partitioned,
     traces,
-    faults: new InjectedFaults(context, groupService.operations, traces.reports),
+    faults: new InjectedFaults(context, groupCalls, traces.reports),
     resets: new Resets(context, groups),
     schemaRegistry: new RegistryService(config, context),
     current: () => context.placement.current(),
@@ -83,11 +104,14 @@ function createShared(config: KafkaConfig, context: ServerContext, coordination:
   };
 }
 
-function createServer(config: KafkaConfig, context: ServerContext): ProtocolServer<Shared> {
-  const coordination = new Coordination(config, context);
-  const { groups, transactions } = coordination;
+function createServer(
+  config: KafkaConfig,
+  context: ServerContext,
+  coordinators: Coordinators,
+): ProtocolServer<Shared> {
+  const { groups, transactions, partitioned } = coordinators;
   const compactor = new Compactor(config, context);
-  const shared = createShared(config, context, coordination);
+  const shared = createShared(config, context, coordinators);
   const { traces } = shared;
   const topicHooks: ChannelHooks = {
     view: traces.view,
@@ -104,16 +128,10 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     },
     loadResources: async () => resources,
     slowMetrics: async () => [
-      ...(await lagMetrics({ ...context, coordinated: shared.partitioned()?.registries })),
+      ...(await lagMetrics({ ...context, coordinated: partitioned?.registries })),
       ...shared.schemaRegistry.metrics(),
     ],
-    async join() {
-      const { PartitionedCoordinators } = await import('./partitioned/coordinators.js');
-      coordination.startInPartitions(PartitionedCoordinators, {
-        placement: context.placement,
-        observe: traces.observe.bind(traces),
-      });
-    },
+    join: async () => partitioned?.start(traces.observe.bind(traces)),
     async declare() {
       await applyDeclarations(resources, declaredTopics(config, context));
       await shared.schemaRegistry.declare();
@@ -121,7 +139,10 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     shared,
     status: () => ({ counters: { ...shared.counters } }),
     async lead() {
-      coordination.lead();
+      if (partitioned === undefined) {
+        groups.lead();
+        transactions.lead();
+      }
       await shared.topics.applyDefaults();
     },
     saveResources: () => keepingSchemas(context.ownBroker, shared.resets.saveResources(shared.topics)),
@@ -135,7 +156,11 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     async stop() {
       shared.topics.stop();
       shared.faults.stop();
-      await Promise.all([compactor.stop(), coordination.stop()]);
+      await Promise.all([
+        compactor.stop(),
+        partitioned?.stop(),
+        transactions.stop().then(() => groups.stop()),
+      ]);
       await traces.stop();
     },
   };

@@ -25,8 +25,8 @@ export interface Shared {
   readonly strict: StrictMode;
   readonly groups: GroupOperations;
   readonly transactions: TransactionOperations;
-  /** Undefined while this node's registry has all groups and transactions, which is everywhere but in a finalized cluster. */
-  readonly partitioned: () => PartitionedCoordinators | undefined;
+  /** Only with several partitions. Otherwise this node's registry has all groups and transactions. */
+  readonly partitioned: PartitionedCoordinators | undefined;
   readonly traces: RecordTraces;
   readonly faults: InjectedFaults;
   readonly resets: Resets;

@@ -140,7 +140,7 @@ interface LoginDescription<Settings> {
 
 /** The host opens the connector's ports, and imports its code when that is first needed. */
 interface ConnectorCode<Settings> {
-  load(settings: Settings): Promise<HostedProtocol>;
+  load(settings: Settings, isPartitioned: boolean): Promise<HostedProtocol>;
   /** Whether the configuration declares resources or background work, for which the code is needed at the start. */
   hasDeclarations(settings: Settings): boolean;
   connections(settings: Settings, listener: string): ConnectionRules;

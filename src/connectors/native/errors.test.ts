@@ -60,10 +60,6 @@ describe('errors of the native API', () => {
     expect(httpStatus(decodeStatus(encodeStatus(nativeStatus(error))))).toBe(expected);
   });
 
-  it("answers an older node's internal error with HTTP status 500", () => {
-    expect(httpStatus(decodeStatus(Buffer.from('{"code":13,"details":"Internal error"}')))).toBe(500);
-  });
-
   it('hides the text of an internal error', () => {
     expect(nativeText(new Error('/secret/path: EIO'))).toBe('Internal error');
   });

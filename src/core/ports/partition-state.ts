@@ -18,26 +18,23 @@ export interface KeyedKind {
   readonly kind: string;
   /** A record's routing key is its whole key, or the part before the first `/`, in which `%` and `/` are percent-encoded. */
   readonly routedBy: 'key' | 'prefix';
-  /** `release` computes these records from the others, so an export leaves them out. */
+  /** `derive` computes these records from the others, so an export leaves them out. */
   readonly isDerived?: boolean;
 }
 
-/** Records that are in the catalog until the cluster is finalized, and in the partitions of their routing keys from then on. */
+/** Records that are in the partitions of their routing keys. An import or a migration finds them in the catalog, from where they move. */
 export interface KeyedState {
   /** It is stored, so it cannot change. */
   readonly name: string;
   readonly kinds: readonly KeyedKind[];
-  /**
-   * Called on the controller's leader, perhaps repeatedly. When it resolves, nothing may write these kinds to the catalog again.
-   * The changes that it returns are made before the records move.
-   */
-  release(): Promise<readonly RecordChange[]>;
+  /** The changes to make in the catalog before the records move. Called on the controller's leader, perhaps repeatedly. */
+  derive(): readonly RecordChange[];
   /** Called on a partition's leader once the partition has all its records. The result is called when the leadership ends. */
   open(store: PartitionStore): () => void;
 }
 
 export interface PartitionRecords {
-  /** The partitions that keys select. It is empty until the cluster is finalized, and then never changes. */
+  /** The partitions that keys select. They never change. */
   keyedPartitions(): readonly number[];
   /** Undefined unless this node leads the partition. The controller's records are the catalog's. An export merges those of all. */
   storeOf(partition: number): PartitionStore | undefined;

@@ -13,7 +13,7 @@ export const ON_CONTROLLER = 'home';
 export type ChannelTarget =
   typeof ON_CONTROLLER | { readonly queue: ChannelName } | { readonly log: ChannelName };
 
-/** A key selects the controller until the cluster is finalized, and from then on always the same one of the other partitions. */
+/** A key always selects the same partition, which is never the controller if there are others. */
 export type RoutingTarget = ChannelTarget | { readonly key: string } | { readonly partition: number };
 
 /** A two-way stream of chunks between two nodes, with credit-based flow control in each direction. */
@@ -44,14 +44,10 @@ export interface Placement {
   readonly node: string | undefined;
   /** Whether channels are in several partitions, which other nodes may lead. */
   readonly isPartitioned: boolean;
-  /** Whether the partitions work without the controller, as they do once a cluster is finalized (ADR-0087). `watch` reports the change. */
-  readonly isSpread: boolean;
   readonly state: PartitionRecords;
   /** Absent on a single node, where no message is on its way for long. */
   readonly holds?: Pick<DeletionHolds, 'hasMessagesOnTheirWay'>;
-  /** Where the broker's own work on a source runs: at the source if `isSpread`, and otherwise on the controller (ADR-0085). */
-  workTarget(source: RoutingTarget): RoutingTarget;
-  /** Where that work stores its progress. Undefined: in the registry. */
+  /** Where the broker's own work on a source stores its progress (ADR-0085). Undefined: in the registry. */
   progressStore(source: RoutingTarget): PartitionStore | undefined;
   /**
    * Whether a request that would only repeat a definition is answered from this node's copy. Many applications create their resources
@@ -96,14 +92,12 @@ const doNothing = (): void => undefined;
 export const LOCAL_PLACEMENT: Placement = {
   node: undefined,
   isPartitioned: false,
-  isSpread: false,
   state: {
     keyedPartitions: () => [],
     storeOf: () => undefined,
     keep: () => doNothing,
     caughtUp: async () => undefined,
   },
-  workTarget: () => ON_CONTROLLER,
   progressStore: () => undefined,
   skipsDefinition: () => false,
   partitionOf: () => CONTROLLER,

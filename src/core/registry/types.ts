@@ -45,10 +45,7 @@ export type Change =
     }
   | { readonly do: 'remove-alias'; readonly alias: ChannelName };
 
-/**
- * Deletes a channel with its groups and messages, if it exists. A condition that does not hold fails the batch with `precondition`.
- * So does `ifEmpty` on a channel outside the controller partition, until the cluster is finalized.
- */
+/** Deletes a channel with its groups and messages, if it exists. A condition that does not hold fails the batch with `precondition`. */
 export type Deletion =
   | {
       readonly do: 'delete-queue';

@@ -4,7 +4,6 @@ import { silentLog } from '../../base/log.js';
 import { openBroker } from '../../core/broker.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError, TooLarge } from '../../core/errors.js';
-import { codeFromOlderNode } from '../../core/ports/error-codes.js';
 import { createMemoryJournal } from '../../journal/memory/index.js';
 import { isPermanent } from './forward.js';
 
@@ -16,10 +15,9 @@ it('gives up on a message that the core finds too large, however the error is wo
     limits: { messageBytesMax: 100 },
   });
   const sent = broker.send([{ channel: channelName('q'), body: Buffer.alloc(200) }], { createMissing: true });
-  const { kind, message, errorCode } = BrokerError.from(await sent.catch((caught: unknown) => caught));
+  const { kind, errorCode } = BrokerError.from(await sent.catch((caught: unknown) => caught));
   await broker.close();
   expect(isPermanent(new BrokerError(kind, 'Reworded', { errorCode }))).toBe(true);
-  expect(isPermanent(new BrokerError(kind, message, codeFromOlderNode(kind, message)))).toBe(true);
 });
 
 it.each([

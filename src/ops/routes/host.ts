@@ -57,8 +57,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     if (parts.leads) return this.declare().finally(() => this.#hasDeclared.resolve(undefined));
     const { broker, log } = parts;
     const loadIfUsed = (): void => {
-      if (this.#loading !== undefined || !parts.placement.isSpread || broker.registry.count(ROUTE_KIND) === 0)
-        return;
+      if (this.#loading !== undefined || broker.registry.count(ROUTE_KIND) === 0) return;
       this.#loadOnce()
         .then((running) => running.sync())
         .catch((error: unknown) => log.error('Failed to start the routes', { error }));
@@ -76,7 +75,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
       name: DECLARED_SERVICE,
       run: () => this.#hasDeclared.promise,
     });
-    return this.#declared.length > 0 && placement.isSpread ? askUntilAnswered(declared) : undefined;
+    return this.#declared.length > 0 && placement.isPartitioned ? askUntilAnswered(declared) : undefined;
   }
 
   /** Stores the routes of the configuration, and runs all routes. */
@@ -121,7 +120,6 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     });
   }
 
-  /** While all routes run on one node, it is empty on the others. */
   async waitingRoutes(): Promise<readonly WaitingRoute[]> {
     return this.running?.sharing.waitingRoutes() ?? [];
   }

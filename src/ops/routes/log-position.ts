@@ -85,7 +85,7 @@ export class LogPosition {
     return [];
   }
 
-  /** After a transfer, the log has this position already, unless its leader runs a release without transfers. */
+  /** After a transfer, the log has this position already. */
   advance(sequence: number): void {
     this.#subscription?.advance(sequence);
     this.#next = Math.max(this.#next, sequence + 1);

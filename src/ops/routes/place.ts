@@ -16,18 +16,13 @@ export function placeOf(
   { placement, leads }: RouteParts,
   { resolved }: RouteRecord,
 ): RoutingTarget | undefined {
-  const place = placement.workTarget(resolved?.site ?? ON_CONTROLLER);
+  const place = (placement.isPartitioned ? resolved?.site : undefined) ?? ON_CONTROLLER;
   return place === ON_CONTROLLER && !leads ? undefined : place;
 }
 
 /** Undefined: on the controller's leader. */
 export function choosePlace(parts: RouteParts, record: RouteRecord, source: Source): RoutePlace | undefined {
-  const place = bestPlace(parts, record, source);
-  return place && parts.placement.workTarget(place) !== ON_CONTROLLER ? place : undefined;
-}
-
-function bestPlace(parts: RouteParts, record: RouteRecord, source: Source): RoutePlace | undefined {
-  if (record.definition.paused === true) return undefined;
+  if (!parts.placement.isPartitioned || record.definition.paused === true) return undefined;
   const to = targetName(parts, record);
   // An end that has never existed may turn out to be one that only the controller knows.
   if ([sourceName(parts, record), to].some(({ kind }) => kind === undefined || parts.needsController(kind)))

@@ -5,7 +5,7 @@ import { findEndpoint, sourceName } from './names.js';
 import type { RouteParts } from './parts.js';
 import { findRoute, ROUTE_KIND, type RouteRecord } from './records.js';
 import { RoutePeers, type RouteQuestion, type RouteStatus } from './route-peers.js';
-import { localSharing, type OwnRoute, type OwnRoutes, type Sharing } from './sharing.js';
+import type { OwnRoute, OwnRoutes, Sharing } from './sharing.js';
 import { placeOf } from './place.js';
 
 const NOT_RUNNING = 'No node runs it at the moment, so its backlog is unknown. See `polymq cluster status`.';
@@ -19,33 +19,20 @@ export class RouteSharing implements Sharing {
   readonly #followed = new Map<string, () => void>();
   /** The routes that another node still had after their last `claim`. */
   readonly #heldElsewhere = new Set<string>();
-  readonly #unwatch: () => void;
   #nextClaim: { readonly ids: string[]; readonly held: Promise<readonly string[]> } | undefined;
-  #isSpread: boolean;
   #isStopped = false;
 
   constructor(parts: RouteParts, peers: Peers, own: OwnRoutes) {
     this.#parts = parts;
     this.#own = own;
-    this.#isSpread = parts.placement.isSpread;
     this.#peers = new RoutePeers(peers, parts.clock, (ids) => this.#statuses(ids));
-    this.#unwatch = parts.placement.watch(() => {
-      if (this.#isSpread === parts.placement.isSpread) return;
-      // The cluster has just been finalized, so the routes choose their places.
-      this.#isSpread = true;
-      for (const { record, source } of own.running()) {
-        void source.follow();
-        own.review(record.id);
-      }
-    });
   }
 
   async untilReleased(id: string): Promise<void> {
-    if (this.#isSpread) await this.#peers.untilReleased([id]);
+    await this.#peers.untilReleased([id]);
   }
 
   flowOf(record: RouteRecord): Resource['flow'] {
-    if (!this.#isSpread) return localSharing(this.#own).flowOf(record);
     let status: Pick<RouteStatus, 'backlog' | 'problem'> = { backlog: 0 };
     const refresh = async (): Promise<void> => {
       status = (await this.#peers.statusOf(record.id)) ?? { backlog: 0, problem: NOT_RUNNING };
@@ -55,7 +42,6 @@ export class RouteSharing implements Sharing {
   }
 
   async waitingRoutes(): Promise<readonly WaitingRoute[]> {
-    if (!this.#isSpread) return localSharing(this.#own).waitingRoutes();
     const all = this.#parts.broker.registry.list<RouteRecord>(ROUTE_KIND).map(async ({ value: record }) => {
       const status = await this.#peers.statusOf(record.id);
       return status?.problem === undefined ? [] : [{ ...status, problem: status.problem, record }];
@@ -69,7 +55,7 @@ export class RouteSharing implements Sharing {
       const ids: string[] = [];
       const held = Promise.resolve().then(() => {
         this.#nextClaim = undefined;
-        return this.#isSpread ? this.#peers.untilReleased(ids, this.#belongsHere) : [];
+        return this.#peers.untilReleased(ids, this.#belongsHere);
       });
       this.#nextClaim = { ids, held };
     }
@@ -85,7 +71,7 @@ export class RouteSharing implements Sharing {
   }
 
   follow(id: string): void {
-    const record = this.#isSpread ? findRoute(this.#parts.broker.registry, id) : undefined;
+    const record = findRoute(this.#parts.broker.registry, id);
     const stopFormer = this.#followed.get(id);
     if (record === undefined) this.#followed.delete(id);
     else this.#followed.set(id, this.#follow(record));
@@ -100,7 +86,6 @@ export class RouteSharing implements Sharing {
 
   stop(): void {
     this.#isStopped = true;
-    this.#unwatch();
   }
 
   readonly #belongsHere = (id: string): boolean => {

@@ -25,7 +25,7 @@ export interface OwnRoutes {
   review(id: string): void;
 }
 
-/** What a route needs from the other nodes. `localSharing` implements it while all routes run on one node, and `RouteSharing` otherwise. */
+/** What a route needs from the other nodes. `localSharing` implements it without partitions, and `RouteSharing` otherwise. */
 export interface Sharing {
   /** Waits briefly for the node that ran this route before. */
   claim(id: string): Promise<void>;

@@ -28,7 +28,7 @@ function node(settings: Partial<typeof SETTINGS> = {}, id = 'a', keepsContent = 
 }
 
 /** Nodes that reach each other through JSON. */
-function network(unreachable = 0, warnings: readonly string[] = []): (traces: Traces) => Promise<void> {
+function network(unreachable = 0): (traces: Traces) => Promise<void> {
   const services = new Map<Traces, (question: unknown) => unknown>();
   const copy = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
   return (traces) => {
@@ -41,7 +41,6 @@ function network(unreachable = 0, warnings: readonly string[] = []): (traces: Tr
           .filter(([other]) => other !== traces)
           .map(([, answer]) => copy(answer(copy(question)))),
         unreachable,
-        warnings,
       }),
     };
     return traces.join(peers);
@@ -119,14 +118,13 @@ describe('a journey', () => {
     }
   });
 
-  it('names a node that is too old to answer', async () => {
+  it('warns of a node that does not answer', async () => {
     const { traces } = node();
-    const advice = 'Upgrade node b: it cannot answer trace requests.';
-    await network(1, [advice])(traces);
+    await network(1)(traces);
     const { rule } = traces.tracer;
     for (const trace of [await traces.journey('m'), await traces.recent(everything)])
-      expect(warningsOf(trace, rule)).toEqual([expect.stringContaining('did not answer'), advice]);
-    expect((await traces.setRule(rule, 1)).nodeWarnings).toEqual([advice]);
+      expect(warningsOf(trace, rule)).toEqual([expect.stringContaining('did not answer')]);
+    expect((await traces.setRule(rule, 1)).unreachableNodes).toBe(1);
   });
 });
 

@@ -1,6 +1,6 @@
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
-import { NO_PEERS, type PeerAnswers, type Peers } from '../peers.js';
+import { NO_PEERS, type Peers } from '../peers.js';
 import { withMovesLinked } from './moves.js';
 import type { WaitingRoute } from './route-waits.js';
 import type { SearchAnswer, SearchQuestion } from './search/question.js';
@@ -24,8 +24,6 @@ const PEER_SEARCH_MS_MAX = 2_000;
 /** The nodes that did not answer, whose events are missing. */
 export interface Gaps {
   readonly unreachableNodes: number;
-  /** One sentence for each of them that is too old to answer. It names the node to upgrade. */
-  readonly nodeWarnings: readonly string[];
 }
 
 export interface Trace extends Gaps {
@@ -122,7 +120,10 @@ export class Traces {
       this.#searchHere(question, OWN_SEARCH_MS_MAX),
       this.#peers.askAll(SEARCH_SERVICE, question),
     ]);
-    return { answers: [own, ...(others.answers as readonly SearchAnswer[])], gaps: gapsOf(others) };
+    return {
+      answers: [own, ...(others.answers as readonly SearchAnswer[])],
+      gaps: { unreachableNodes: others.unreachable },
+    };
   }
 
   async #searchHere(question: SearchQuestion, timeMaxMs: number): Promise<SearchAnswer> {
@@ -139,12 +140,8 @@ export class Traces {
     const others = await this.#peers.askAll(SERVICE, { ...question, rule: tracer.rule });
     const answers = [tracer.answer(question), ...(others.answers as readonly TraceAnswer[])];
     for (const { rule } of answers) tracer.adopt(rule);
-    return { answers, gaps: gapsOf(others) };
+    return { answers, gaps: { unreachableNodes: others.unreachable } };
   }
-}
-
-function gapsOf(others: PeerAnswers): Gaps {
-  return { unreachableNodes: others.unreachable, nodeWarnings: others.warnings ?? [] };
 }
 
 /** What several nodes have forgotten together. */

@@ -3,7 +3,7 @@ import type { Trace } from './traces.js';
 
 /** Says why events may be missing. */
 export function warningsOf(
-  { events, forgotten, unreachableNodes, nodeWarnings }: Trace,
+  { events, forgotten, unreachableNodes }: Trace,
   rule: TraceRule,
 ): readonly string[] {
   const warnings: string[] = [];
@@ -22,5 +22,5 @@ export function warningsOf(
     );
   if (unreachableNodes > 0)
     warnings.push(`${unreachableNodes} of the cluster's nodes did not answer, so their events are missing.`);
-  return [...warnings, ...nodeWarnings];
+  return warnings;
 }

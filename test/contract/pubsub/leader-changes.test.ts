@@ -74,7 +74,7 @@ describe('a subscription of a partition that moves', () => {
     expect(exists(world)).toBe(false);
   });
 
-  it('has its last use in its own partition once the cluster is finalized', async () => {
+  it('has its last use in its own partition', async () => {
     const world = await worldWithSubscription();
     const { broker } = world.services;
     const store = (await new World().open()).services.broker;

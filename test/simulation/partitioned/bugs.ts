@@ -1,7 +1,7 @@
 import { vi } from 'vitest';
 import { nextTurn } from '../../../src/base/turn.js';
 import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
-import { CatalogFollowers } from '../../../src/cluster/catalog/catalog-followers.js';
+import { CatalogFollower } from '../../../src/cluster/catalog/catalog-follower.js';
 import { Catalog } from '../../../src/cluster/catalog/catalog.js';
 import { LeaseHolders } from '../../../src/cluster/catalog/lease-holders.js';
 import { TermScopedLease } from '../../../src/cluster/catalog/term-scoped-lease.js';
@@ -69,7 +69,7 @@ export const BUGS = {
     ),
 
   'a change is confirmed before the catalog followers have it': () =>
-    patch(CatalogFollowers, 'confirmed', () => () => undefined),
+    patch(LeaseHolders, 'confirmed', () => () => undefined),
 
   'a term-scoped lease holds while the node lease is in doubt': () => {
     const bug = vi.spyOn(TermScopedLease.prototype, 'holds', 'get').mockReturnValue(true);
@@ -173,9 +173,16 @@ export const BUGS = {
 /** Bugs that `Outage` must find, each with the violation that it causes. */
 export const OUTAGE_BUGS: readonly (readonly [string, RegExp, () => Undo])[] = [
   [
-    'no node gets a term-scoped lease',
+    'a catalog lease ends with the leader that granted it',
     /do not flow/,
-    () => patch(TermScopedLease, 'granted', () => () => undefined),
+    () => {
+      const bug = vi.spyOn(CatalogFollower.prototype, 'isCurrent', 'get').mockImplementation(function (
+        this: CatalogFollower,
+      ) {
+        return this.termScoped.holds && this.controller !== undefined;
+      });
+      return () => bug.mockRestore();
+    },
   ],
   [
     'a new leader forgets the term-scoped leases',
@@ -198,7 +205,7 @@ export const OUTAGE_BUGS: readonly (readonly [string, RegExp, () => Undo])[] = [
         (real) =>
           function (this: ClusterNode) {
             const about = real.call(this);
-            return { ...about, ...aboutOf({ ...reportOf({ id: '', about }), keepsLeaders: false }) };
+            return { ...about, ...aboutOf({ ...reportOf({ id: '', about }), owns: [] }) };
           },
       ),
   ],

@@ -8,7 +8,6 @@ import { AwsError } from '../wire/error.js';
 import { keyOf } from '../shared/namespaces.js';
 import { queueOfArn, readMoveTaskHandle } from '../sqs/redrive/move-task-handle.js';
 import { resourceKeyOf, topicOf } from '../sns/arn.js';
-import type { ChannelName } from '../../../core/channel-name.js';
 import type { TopicContext } from '../sns/topics/topic-registry.js';
 
 /** Where a request must run in a cluster. */
@@ -98,17 +97,14 @@ function publication(call: Call<TopicContext>): Route | undefined {
 
 /** The progress of a running task is kept in memory. */
 function moveTask(call: Call<TopicContext>): Route {
-  return atWorker(call, queueOfArn(call, 'SourceArn', optionalText(call.input, 'SourceArn') ?? '').channel);
+  const { channel } = queueOfArn(call, 'SourceArn', optionalText(call.input, 'SourceArn') ?? '');
+  return { target: { queue: channel } };
 }
 
 function cancellation(call: Call<TopicContext>): Route | undefined {
   const { config, queues } = call.services;
   const queue = queues.find(readMoveTaskHandle(config, optionalText(call.input, 'TaskHandle') ?? '').source);
-  return queue && atWorker(call, queue.channel);
-}
-
-function atWorker({ services }: Call<TopicContext>, queue: ChannelName): Route {
-  return { target: services.placement.workTarget({ queue }) };
+  return queue && { target: { queue: queue.channel } };
 }
 
 /** Many clients create a resource before each use. If it exists, that is only a read. */

@@ -117,7 +117,7 @@ export class Deliveries implements RunningService {
   readonly #counters: TargetCounters = { attempts: 0, retries: 0, deadLettered: 0, dropped: 0 };
 
   constructor(services: DeliveryContext) {
-    const { broker, placement } = services;
+    const { broker } = services;
     const { registry } = broker;
     this.#services = services;
     this.workers = new Supervisor<ChannelName>(services, {
@@ -126,7 +126,7 @@ export class Deliveries implements RunningService {
       find: (key) =>
         registry.get(DELIVERY_QUEUE_KIND, key) === undefined ? undefined : (key as ChannelName),
       watch: (changed) => [registry.watch(DELIVERY_QUEUE_KIND, changed)],
-      placeOf: (queue) => placement.workTarget({ queue }),
+      placeOf: (queue) => ({ queue }),
       start: (queue) => this.#start(queue),
     });
   }

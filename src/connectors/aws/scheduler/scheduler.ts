@@ -122,7 +122,7 @@ function superviseEngines(
     start({ partition, store }) {
       if (partition !== CONTROLLER && store === undefined) return undefined;
       const includes = (queue: ChannelName): boolean =>
-        placement.owns(placement.workTarget({ queue })) && placement.progressStore({ queue }) === store;
+        placement.owns({ queue }) && placement.progressStore({ queue }) === store;
       const engine = new Engine(services, sources, { store, includes, counters });
       engine.start();
       return engine;

@@ -8,7 +8,6 @@ import type { Change } from '../../../core/registry/types.js';
 import { SEPARATOR } from '../event-model/events/names.js';
 import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.js';
 import type { HandOver, Pending } from '../event-model/target.js';
-import { placeOfWorkQueue } from '../../kit/delivery/work-placement.js';
 
 /** The target is stored as the message's origin, which no client can set. */
 const ORIGIN_PROTOCOL = 'aws-target';
@@ -26,13 +25,7 @@ const SETTINGS: Partial<QueueSettings> = {
 /** The changes that create a queue of pending deliveries. They fail if a native channel has the name. */
 export function deliveryQueueCreation(broker: Broker, channel: ChannelName): readonly Change[] {
   const ifMissing = broker.registry.get(DELIVERY_QUEUE_KIND, channel) !== undefined;
-  const creation: Change = {
-    do: 'create-queue',
-    channel,
-    settings: SETTINGS,
-    ifMissing,
-    ...placeOfWorkQueue(broker),
-  };
+  const creation: Change = { do: 'create-queue', channel, settings: SETTINGS, ifMissing };
   return ifMissing
     ? [creation]
     : [{ do: 'put', kind: DELIVERY_QUEUE_KIND, key: channel, value: {}, expected: 0 }, creation];

@@ -43,16 +43,15 @@ export class Triggers {
 
   /** A worker's key is the position of its trigger among the enabled ones. */
   supervise(services: SqsContext): Supervisor<TriggerPlan> {
-    const { config, placement } = services;
+    const { config } = services;
     this.#workers = new Supervisor<TriggerPlan>(services, {
       kind: 'SQS trigger',
       keys: () => Object.keys(this.#plans),
       find: (key) => this.#plans[Number(key)],
       watch: () => [],
-      placeOf: ({ settings: { queue } }) =>
-        placement.workTarget({
-          queue: (SQS_PREFIX + (queueKeyOfArn(config, queue) ?? queue)) as ChannelName,
-        }),
+      placeOf: ({ settings: { queue } }) => ({
+        queue: (SQS_PREFIX + (queueKeyOfArn(config, queue) ?? queue)) as ChannelName,
+      }),
       start: (plan) => new QueueTrigger(services, plan),
     });
     return this.#workers;

@@ -21,13 +21,8 @@ async function start() {
   const { placement } = node;
   const context = { ownBroker: broker, clock: new ManualClock(), ids: new SeededIds(1), log: silentLog };
   const topic = await new Topics(CONFIG, context).create(broker, { name: 'a' });
-  const all = new PartitionedCoordinators({
-    config: CONFIG,
-    context,
-    placement,
-    observe: () => undefined,
-    stopOnController: () => Promise.resolve(),
-  });
+  const all = new PartitionedCoordinators({ config: CONFIG, context, placement });
+  all.start(() => undefined);
   onTestFinished(() => all.stop());
   const { groups, transactions, calls } = all;
   const transactionalId = ['t', 'u', 'v', 'w', 'x', 'y'].find((id) =>

@@ -3,7 +3,6 @@ import { deferred, type Deferred } from '../../../base/deferred.js';
 import { within } from '../../../base/within.js';
 import { BrokerError } from '../../../core/errors.js';
 import { notLeader } from '../../../core/ports/leadership.js';
-import type { PartitionStore } from '../../../core/ports/partition-state.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 import { USED_KIND } from '../../kit/hosting/protocol-use.js';
 import type { ReaderQuery } from '../../kit/resources/partitions.js';
@@ -32,29 +31,24 @@ const SERVICE = 'kafka.coordinators';
 /** How long a call waits for its partition to copy the records from the catalog. */
 const OPEN_WAIT_MS = 3_000;
 
-interface Parts extends Omit<LedPartitionParts, 'calls' | 'clusterCounts'> {
-  /** Stops the coordinators that work on the catalog's records. */
-  readonly stopOnController: () => Promise<void>;
-}
-
 type Routed<Name extends OperationName, Id> = (
   request: RequestOf<Name> & Id,
   signal?: AbortSignal,
 ) => Promise<ResultOf<Name>>;
 
-/** One node's part in a finalized cluster: it coordinates for the partitions that it leads, and reaches the others. See docs/adr/0084. */
+/** One node's part in a cluster with several partitions: it coordinates for the partitions that it leads, and reaches the others. See docs/adr/0084. */
 export class PartitionedCoordinators {
   readonly calls: PartitionCalls;
   readonly groups: GroupOperations;
   readonly transactions: TransactionOperations;
   readonly progress: ProgressSources;
-  readonly #parts: LedPartitionParts;
+  readonly #parts: Omit<LedPartitionParts, 'observe'>;
   readonly #led = new Map<number, LedPartition>();
   readonly #opening = new Map<number, Deferred<undefined>>();
   readonly #stopping = new Set<Promise<void>>();
-  readonly #stops: readonly (() => void)[];
+  readonly #stops: (() => void)[];
 
-  constructor(parts: Parts) {
+  constructor(parts: Pick<LedPartitionParts, 'config' | 'context' | 'placement'>) {
     const { placement, context } = parts;
     const service = forwardCalls<PartitionCall>(placement, SERVICE, (call, signal) =>
       this.#run(call, signal),
@@ -69,21 +63,19 @@ export class PartitionedCoordinators {
     this.groups = routedGroups(calls);
     this.transactions = routedTransactions(calls);
     this.progress = routedProgress(calls);
+    this.#stops = [service.stop];
+  }
+
+  /** From now on, this node coordinates for the partitions that it leads. */
+  start(observe: LedPartitionParts['observe']): void {
+    const { placement, context } = this.#parts;
     const close = placement.state.keep({
       name: NAME,
       kinds: KEYED_KINDS,
-      async release() {
-        await parts.stopOnController();
-        return pendingRecordsIn(context.ownBroker.registry);
-      },
-      open: (store) => this.#open(store),
+      derive: () => pendingRecordsIn(context.ownBroker.registry),
+      open: (store) => this.#open(new LedPartition(store, { ...this.#parts, observe })),
     });
-    this.#stops = [service.stop, close];
-  }
-
-  /** False until the cluster is finalized. */
-  get isInUse(): boolean {
-    return this.#parts.placement.state.keyedPartitions().length > 0;
+    this.#stops.push(close);
   }
 
   /** One for each partition that this node coordinates now. */
@@ -111,9 +103,8 @@ export class PartitionedCoordinators {
     await Promise.all(this.#stopping);
   }
 
-  #open(store: PartitionStore): () => void {
-    const { partition } = store;
-    const led = new LedPartition(store, this.#parts);
+  #open(led: LedPartition): () => void {
+    const { partition } = led.store;
     this.#led.set(partition, led);
     this.#opening.get(partition)?.resolve(undefined);
     this.#opening.delete(partition);

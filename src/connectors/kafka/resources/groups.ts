@@ -131,7 +131,7 @@ export function groupActions(
     readers: {
       inspect,
       async fetch(query) {
-        const found = await partitioned()?.storedGroups(query).catch(converted);
+        const found = await partitioned?.storedGroups(query).catch(converted);
         const byId = new Map(found?.map((group) => [group.id, group]));
         return (
           found &&

@@ -16,7 +16,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 const SERIES_MAX = 1_000;
 
 interface Sources extends Pick<ServerContext, 'ownBroker' | 'placement'> {
-  /** In a finalized cluster: the registries of the groups that this node coordinates. */
+  /** With several partitions: the registries of the groups that this node coordinates. */
   readonly coordinated?: readonly RegistryView[] | undefined;
 }
 

@@ -7,7 +7,7 @@ import type { ServerContext } from '../../kit/hosting/protocol.js';
 import { connectionOf } from '../../../transport/net/consumer-connection.js';
 import type { CommitEvent, GroupCoordinator } from '../groups/coordinator.js';
 import { GROUP_LIMITS } from '../groups/limits.js';
-import { onController, type ControllerService } from '../network/on-controller.js';
+import { whileLeading } from '../network/while-leading.js';
 import { hostOf } from '../requests/groups/group-call.js';
 import type { Connection } from '../session/connection.js';
 import type { Call } from '../session/handler.js';
@@ -48,7 +48,7 @@ export class RecordTraces {
   readonly view: ProtocolView;
   readonly reports: RecordEvents;
   readonly #events: MessageEvents;
-  readonly #service: ControllerService<Operations>;
+  readonly #operations: Operations;
   readonly #fetchers = new WeakMap<Connection, Map<ChannelName, Fetcher>>();
 
   constructor(
@@ -61,23 +61,16 @@ export class RecordTraces {
     const progress = new GroupProgress(context, coordinator, starts);
     this.reports = new RecordEvents(context);
     this.#events = context.events;
-    this.#service = onController<Operations>(
-      context,
-      'kafka.traces',
-      {
-        identify: async (fetch, signal) => starts.identify(fetch, signal),
-        explain: (request) => progress.explain(request),
-      },
-      () => {
-        const all = partitioned();
-        return (
-          all && {
-            identify: (fetch, signal) => all.identify(fetch, signal),
-            explain: (request) => progress.explain(request, all.progress),
-          }
-        );
-      },
-    );
+    this.#operations =
+      partitioned === undefined
+        ? whileLeading<Operations>(context, {
+            identify: async (fetch, signal) => starts.identify(fetch, signal),
+            explain: (request) => progress.explain(request),
+          })
+        : {
+            identify: (fetch, signal) => partitioned.identify(fetch, signal),
+            explain: (request) => progress.explain(request, partitioned.progress),
+          };
     this.observe(coordinator, transactions, starts);
     this.view = {
       ...PLAIN_VIEW,
@@ -85,7 +78,7 @@ export class RecordTraces {
       contentOf: contentOfMessage,
       unsearchedProperties: ['clientId', 'partition', 'offset', 'timestamp', 'tombstone'],
       // The test API, which alone asks for lags, runs only on a single node.
-      readers: { explain: this.#service.operations.explain, lags: (isResource) => progress.lags(isResource) },
+      readers: { explain: this.#operations.explain, lags: (isResource) => progress.lags(isResource) },
     };
   }
 
@@ -126,7 +119,7 @@ export class RecordTraces {
       partitions: first,
     };
     // Without a coordinator, the next Fetch tries again.
-    const groups = await this.#service.operations.identify(fetch, connection.signal).catch(() => undefined);
+    const groups = await this.#operations.identify(fetch, connection.signal).catch(() => undefined);
     if (groups === undefined) return;
     for (const [i, { topic, topicId, partition, offset }] of first.entries())
       known.set(channelOf(topic, partition), { topicId, lowestOffset: offset, groupId: groups[i] });
@@ -147,7 +140,6 @@ export class RecordTraces {
   }
 
   async stop(): Promise<void> {
-    this.#service.stop();
     await this.reports.settled();
   }
 

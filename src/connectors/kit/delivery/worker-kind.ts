@@ -23,7 +23,7 @@ export interface WorkerKind<Definition, Running extends Worker<Definition> = Wor
   find(key: string): Definition | undefined;
   /** Calls `changed` when a definition may have changed. Returns the functions that stop watching. */
   watch(changed: (key: string) => void): readonly (() => void)[];
-  /** The worker runs on the leader of this target, which is usually `Placement.workTarget`. Undefined: nowhere, so a running one drains. */
+  /** The worker runs on the leader of this target, which is usually the channel that it reads. Undefined: nowhere, so a running one drains. */
   placeOf(definition: Definition): RoutingTarget | undefined;
   /** Whether a worker can go on with the new definition. If not, it is stopped and replaced. Default: true. */
   isSame?(before: Definition, now: Definition): boolean;

@@ -8,7 +8,6 @@ import type { ConsumerConnection } from '../../../core/ports/observer.js';
 interface RequestContext {
   readonly requestId: string;
   readonly origin: string;
-  /** An earlier release sends none. */
   readonly connection?: ConsumerConnection | undefined;
   /** An earlier attempt may have had its effect. */
   readonly isRepeat?: boolean | undefined;

@@ -25,8 +25,6 @@ export interface LeaderService<Request, Answer> {
   readonly request?: Codec<Request>;
   /** Default: JSON. */
   readonly answer?: Codec<Answer>;
-  /** Nodes of earlier releases do not serve it, so it runs on the calling node until the cluster is finalized. Default: false. */
-  readonly needsFinalizedCluster?: boolean;
   /** `signal` fires when the caller no longer waits. A `BrokerError` reaches another node with its kind and text. */
   run(request: Request, signal?: AbortSignal): Answer | Promise<Answer>;
 }
@@ -38,12 +36,7 @@ export class LeaderCall<Request, Answer> {
   readonly #service: Required<LeaderService<Request, Answer>>;
 
   constructor(placement: Placement, given: LeaderService<Request, Answer>) {
-    const service = {
-      request: jsonCodec<Request>(),
-      answer: jsonCodec<Answer>(),
-      needsFinalizedCluster: false,
-      ...given,
-    };
+    const service = { request: jsonCodec<Request>(), answer: jsonCodec<Answer>(), ...given };
     this.#placement = placement;
     this.#service = service;
     this.stop = placement.serve(service.name, {
@@ -55,7 +48,6 @@ export class LeaderCall<Request, Answer> {
   /** Rejects like `Placement.call`. */
   async call(target: RoutingTarget, request: Request, signal?: AbortSignal): Promise<Answer> {
     const service = this.#service;
-    if (service.needsFinalizedCluster && !this.#placement.isSpread) return service.run(request, signal);
     const bytes = await this.#placement.call(
       service.name,
       target,

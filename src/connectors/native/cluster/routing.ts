@@ -58,5 +58,5 @@ function targetOfRequest(
   if (channel === MANAGEMENT_CHANNEL)
     return placement.skipsDefinition(() => metadata === 'create-channel') ? undefined : ON_CONTROLLER;
   if (requestType !== RequestType.query || cacheKey === '') return undefined;
-  return placement.workTarget({ key: cacheKey });
+  return { key: cacheKey };
 }

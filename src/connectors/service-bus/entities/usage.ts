@@ -10,7 +10,6 @@ import {
   entityOf,
   findEntity,
   millisecondsOf,
-  recordOf,
   subscriptionsOf,
   type Entity,
   type EntityRecord,
@@ -21,8 +20,8 @@ import { LeaderCall, TEXT_CODEC } from '../../kit/forwarding/leader-call.js';
 
 /** How often idle entities are looked for. */
 export const SWEEP_MS = 10_000;
-/** In a cluster, a use that only another node has seen is stored or reported at most this often. */
-const STORE_EVERY_MS = 60_000;
+/** In a cluster, a use that only another node has seen is reported at most this often. */
+const REPORT_EVERY_MS = 60_000;
 
 /** Tells an entity's leader of a use that only another node has seen. Nothing is stored, because a new leader counts as a use. */
 class UseReports {
@@ -77,8 +76,6 @@ export class Usage {
   readonly #entities: Entities;
   readonly #reports: UseReports;
   readonly #touchedAt = new Map<string, number>();
-  /** The keys of the entities whose use is being stored. */
-  readonly #storing = new Set<string>();
   readonly #ongoing = new Map<Promise<unknown>, Entity>();
   /** By entity id. */
   #observations = new Map<string, Observation>();
@@ -116,9 +113,8 @@ export class Usage {
   /** From now on, the entity's leader hears of the uses that only this node has seen. */
   join(): void {
     this.#share = (entity, now) => {
-      if (now - this.#sharedAt(entity) < STORE_EVERY_MS || idleMsOf(entity) === 0) return;
-      if (this.#context.placement.isSpread) this.#reports.send(entity);
-      else this.#store(entity.key, now);
+      if (now - this.#sharedAt(entity) < REPORT_EVERY_MS || idleMsOf(entity) === 0) return;
+      this.#reports.send(entity);
     };
   }
 
@@ -148,29 +144,6 @@ export class Usage {
     this.#unwatch();
     this.#reports.stop();
     await this.#sweeping;
-  }
-
-  #store(key: string, usedAt: number): void {
-    const { ownBroker, log } = this.#context;
-    const entity = findEntity(ownBroker.registry, key);
-    if (entity === undefined || this.#storing.has(key) || usedAt - (entity.usedAt ?? 0) < STORE_EVERY_MS)
-      return;
-    this.#storing.add(key);
-    ownBroker
-      .change([
-        {
-          do: 'put',
-          kind: ENTITY_KIND,
-          key,
-          value: { ...recordOf(entity), usedAt },
-          expected: entity.version,
-        },
-      ])
-      // The next use tries again.
-      .catch((error: unknown) =>
-        log.debug('Failed to record when a Service Bus entity was last used', { error }),
-      )
-      .finally(() => this.#storing.delete(key));
   }
 
   /** The broker itself receives from a topic and from a queue that forwards, which is no use. */
@@ -243,7 +216,7 @@ export class Usage {
       Math.max(
         one.updatedAt,
         this.accessedAt(one),
-        this.#sharedAt(one) === 0 ? 0 : this.#sharedAt(one) + STORE_EVERY_MS,
+        this.#sharedAt(one) === 0 ? 0 : this.#sharedAt(one) + REPORT_EVERY_MS,
       ) > since;
     if (idleMsOf(entity) === 0 || this.#observe(entity).usedAt > since || wasUsed(entity)) return false;
     if (entity.kind !== 'topic') return true;

@@ -68,7 +68,6 @@ export async function runWhereServed(
     : service.run({ clientId: client.principal, senderId, host: request.hostname }, call);
 }
 
-/** The node that receives the request encodes, because one of an earlier release would send the JSON as it is. */
 async function withSchemas(
   source: ResourceSource | undefined,
   client: Client,

@@ -122,10 +122,10 @@ export function traceRoutes(app: Routes, clients: ApiClients, parts: TraceParts)
 
   app.put('/api/v1/trace/settings', async (request): Promise<Json<'TraceSettings'>> => {
     const rule = readBody(newRule, request.body);
-    const { unreachableNodes, nodeWarnings } = await traces.setRule(rule, clock.now());
+    const { unreachableNodes } = await traces.setRule(rule, clock.now());
     const warning = `${unreachableNodes} of the cluster's nodes did not answer, and may not have the new settings.`;
     return withWarnings(ruleJson(traces.tracer), [
-      ...(unreachableNodes > 0 ? [warning, ...nodeWarnings] : []),
+      ...(unreachableNodes > 0 ? [warning] : []),
       ...(rule.content === false && traces.tracer.store.keepsContent ? [CONTENT_STAYS] : []),
     ]);
   });

@@ -43,10 +43,7 @@ export async function deleteQueue(
     await broker.change([{ do: 'delete-queue', channel, ifEmpty }]);
   } catch (error) {
     if (!ifEmpty || !(error instanceof BrokerError) || error.kind !== 'precondition') throw error;
-    throw needsForce(
-      channel,
-      'a message is arriving, or the queue is on another partition of a cluster that is not finalized',
-    );
+    throw needsForce(channel, 'a message is arriving');
   }
   return { ready, delayed, inFlight };
 }

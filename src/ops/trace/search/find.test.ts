@@ -46,14 +46,14 @@ function node(settings: Partial<typeof SETTINGS> = {}, id = 'a') {
   return { traces, emit, send, find };
 }
 
-/** Joins nodes through JSON. An older node has no search service. */
-async function cluster(nodes: readonly Traces[], older?: Traces): Promise<void> {
+/** Joins nodes through JSON. A slow node does not answer searches. */
+async function cluster(nodes: readonly Traces[], slow?: Traces): Promise<void> {
   const services = new Map(nodes.map((one) => [one, new Map<string, (question: unknown) => unknown>()]));
   const copy = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
   for (const self of nodes)
     await self.join({
       serve(service, answer) {
-        if (self !== older || service === 'trace') services.get(self)!.set(service, answer);
+        if (self !== slow || service === 'trace') services.get(self)!.set(service, answer);
       },
       async askAll(service, question) {
         const able = nodes.flatMap((other) =>
@@ -61,7 +61,7 @@ async function cluster(nodes: readonly Traces[], older?: Traces): Promise<void> 
         );
         const answers = await Promise.all(able.map(async (answer) => copy(await answer(copy(question)))));
         const unreachable = nodes.length - 1 - able.length;
-        return { answers, unreachable, warnings: unreachable > 0 ? ['Upgrade node b.'] : [] };
+        return { answers, unreachable };
       },
     });
 }
@@ -247,14 +247,14 @@ describe('a search in a cluster', () => {
       ]);
   });
 
-  it('names a node that is too old to search, and still uses its events', async () => {
+  it('warns of a node that is too slow to search, and still uses its events', async () => {
     const [a, b] = [node({}, 'a'), node({}, 'b')];
     await cluster([a.traces, b.traces], b.traces);
     a.send('t', 'm', 'order');
     b.emit('expired', 'q', 'm');
     expect(await a.find('order')).toMatchObject({
       found: [{ outcome: { state: 'expired' } }],
-      warnings: [expect.stringContaining('did not answer'), 'Upgrade node b.'],
+      warnings: [expect.stringContaining('did not answer')],
     });
   });
 });

@@ -17,7 +17,6 @@ export class SearchGaps {
   hasUnknownWaits = false;
   hasResults = false;
   #unreachableNodes = 0;
-  readonly #nodeWarnings = new Set<string>();
   #unreadUntil: number | undefined;
   #withoutContent = 0;
   #cut = 0;
@@ -25,10 +24,9 @@ export class SearchGaps {
   #whyUndecoded: string | undefined;
   #refusedUnread = 0;
 
-  note(answers: readonly SearchAnswer[], { unreachableNodes, nodeWarnings }: Gaps): void {
+  note(answers: readonly SearchAnswer[], { unreachableNodes }: Gaps): void {
     this.forgotten = forgottenBy(answers) ?? this.forgotten;
     this.#unreachableNodes = Math.max(this.#unreachableNodes, unreachableNodes);
-    for (const warning of nodeWarnings) this.#nodeWarnings.add(warning);
     for (const {
       unreadUntil,
       withoutContent = 0,
@@ -48,7 +46,7 @@ export class SearchGaps {
 
   /** `needsContent`: the search has conditions on the messages. */
   warnings({ rule, store }: Tracer, needsContent: boolean): readonly string[] {
-    const gaps = { unreachableNodes: this.#unreachableNodes, nodeWarnings: [...this.#nodeWarnings] };
+    const gaps = { unreachableNodes: this.#unreachableNodes };
     // Any untraced or forgotten message might have matched, so the warnings are those of an empty trace.
     const warnings = [
       ...warningsOf({ events: [], truncated: false, forgotten: this.forgotten, ...gaps }, rule),

@@ -20,7 +20,7 @@ const BUGS = {
       this: PartitionStores,
       state,
     ) {
-      return keep.call(this, { ...state, release: () => state.release().then(() => []) });
+      return keep.call(this, { ...state, derive: () => [] });
     });
   },
   "a transaction completes although its group's partition has failed"() {
@@ -35,7 +35,7 @@ const BUGS = {
   },
 };
 
-describe("Kafka's coordinators in a cluster that is finalized while everything goes wrong", () => {
+describe("Kafka's coordinators in a cluster that is migrated while everything goes wrong", () => {
   // The first world imports modules, which must not happen in virtual time.
   beforeAll(async () => {
     await new PartitionedWorld({ seed: 1 }).run();

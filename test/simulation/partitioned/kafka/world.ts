@@ -2,15 +2,16 @@ import * as v from 'valibot';
 import { SeededIds } from '../../../../src/base/ids.js';
 import { mergedRecords } from '../../../../src/cluster/transfer/merge-records.js';
 import { settings } from '../../../../src/connectors/kafka/config.js';
-import { Coordination } from '../../../../src/connectors/kafka/coordination.js';
+import { GroupCoordinator } from '../../../../src/connectors/kafka/groups/coordinator.js';
+import { groupOperations } from '../../../../src/connectors/kafka/groups/operations.js';
 import { PartitionedCoordinators } from '../../../../src/connectors/kafka/partitioned/coordinators.js';
 import { KEYED_KINDS } from '../../../../src/connectors/kafka/partitioned/records.js';
 import { Topics } from '../../../../src/connectors/kafka/topics/topics.js';
+import { TransactionCoordinator } from '../../../../src/connectors/kafka/transactions/coordinator.js';
+import { transactionOperations } from '../../../../src/connectors/kafka/transactions/operations.js';
 import { KafkaError } from '../../../../src/connectors/kafka/wire/errors.js';
 import type { Broker } from '../../../../src/core/broker-api.js';
 import { BrokerError } from '../../../../src/core/errors.js';
-import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.js';
-import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../../src/core/ports/store-features.js';
 import { RegistryStore } from '../../../../src/core/registry/registry-store.js';
 import { Disasters, type Disaster } from '../../disasters.js';
 import { Violation } from '../../history.js';
@@ -20,16 +21,18 @@ import { Clients, PARTITIONS, TOPIC, type Cluster, type Node } from './clients.j
 
 const CONFIG = v.parse(settings, { connectors: { kafka: { externalSchemaRegistry: {} } } }).connectors.kafka;
 const TROUBLE_MS = 5_000;
-const FINALIZE_WITHIN_MS = 1_500;
-/** A node is removed this soon after finalizing, so that it stops at any point of the move. */
+/** A node is removed this soon after the coordinators start, so that it stops at any point of the move. */
 const MOVE_MS = 250;
 const CALM_MS = 60_000;
 const POLL_MS = 25;
 
-/** Runs Kafka's coordinators on every node, and finalizes the cluster while clients commit and everything goes wrong. */
+/** Runs Kafka's coordinators on every node, and moves their records out of the catalog while clients commit and everything goes wrong. */
 export class KafkaWorld extends PartitionedWorld implements Cluster {
   readonly clients = new Clients(this);
-  readonly #running = new Map<Member, Coordination>();
+  readonly #running = new Map<Member, PartitionedCoordinators>();
+  /** The coordinators of the set-up, which write to the catalog as those of 0.4.0 did. */
+  #inCatalog: Omit<Node, 'broker'> | undefined;
+  #hasMigrationBegun = false;
 
   override async run(): Promise<this> {
     const unhandled = (error: unknown): void => this.fail(new Error('unhandled rejection', { cause: error }));
@@ -43,7 +46,7 @@ export class KafkaWorld extends PartitionedWorld implements Cluster {
       const removal: Disaster = (all) => all.remove(this.random.below(this.machines.length));
       const disasters = new Disasters(this, [removal, removal]);
       disasters.begin();
-      this.calls.supervise(this.#finalize(() => removal(disasters)));
+      this.calls.supervise(this.#migrate(() => removal(disasters)));
       this.calls.supervise(this.clients.run());
       for (let ms = 0; ms < TROUBLE_MS; ms += POLL_MS) await this.#step();
       this.isEnding = true;
@@ -61,16 +64,10 @@ export class KafkaWorld extends PartitionedWorld implements Cluster {
   async ask<T>(what: string, call: (node: Node) => Promise<T>): Promise<{ value: T } | undefined> {
     await this.calls.pause(1 + this.random.below(POLL_MS));
     const member = await this.calls.anyMember();
-    const { groupService, transactionService } = this.#running.get(member) ?? this.#startOn(member);
+    const { groups, transactions } = this.#inCatalog ?? this.#coordinatorsOn(member);
     return this.calls.make(member, what, async (broker: Broker) => {
       try {
-        return {
-          value: await call({
-            broker,
-            groups: groupService.operations,
-            transactions: transactionService.operations,
-          }),
-        };
+        return { value: await call({ broker, groups, transactions }) };
       } catch (error) {
         // A refusal that does not pass shows as a client that is never done.
         throw error instanceof KafkaError ? new BrokerError('unavailable', error.message) : error;
@@ -87,38 +84,41 @@ export class KafkaWorld extends PartitionedWorld implements Cluster {
 
   /** Does for the coordinators what their connector's host does. */
   protected override check(): void {
-    for (const member of this.members.filter(({ answers }) => answers)) {
-      const coordination = this.#running.get(member) ?? this.#startOn(member);
-      if (member.node.placement.leads) coordination.lead();
-    }
-    for (const [member, coordination] of this.#running) {
+    if (!this.#hasMigrationBegun) return;
+    for (const member of this.members.filter(({ answers }) => answers)) this.#coordinatorsOn(member);
+    for (const [member, coordinators] of this.#running) {
       if (member.isServing) continue;
       this.#running.delete(member);
-      void coordination.stop();
+      void coordinators.stop();
     }
   }
 
-  #startOn(member: Member): Coordination {
-    const { broker: ownBroker, placement, own } = member.node;
-    const coordination = new Coordination(CONFIG, {
-      ownBroker,
+  #contextOf({ node, process, name }: Member) {
+    const ids = new SeededIds(this.random.below(2 ** 32));
+    return { ownBroker: node.broker, clock: process.clock, ids, log: this.logOf(name) };
+  }
+
+  #coordinatorsOn(member: Member): PartitionedCoordinators {
+    const running = this.#running.get(member);
+    if (running !== undefined) return running;
+    const { placement } = member.node;
+    const started = new PartitionedCoordinators({
+      config: CONFIG,
+      context: this.#contextOf(member),
       placement,
-      nodes: {
-        layoutOf: () => ({ endpoints: new Map(), leaderOf: () => undefined }),
-        get leadsController() {
-          return own.get(CONTROLLER)?.leadership.held === true;
-        },
-      },
-      clock: member.process.clock,
-      ids: new SeededIds(this.random.below(2 ** 32)),
-      log: this.logOf(member.name),
     });
-    coordination.startInPartitions(PartitionedCoordinators, { placement, observe: () => undefined });
-    this.#running.set(member, coordination);
-    return coordination;
+    started.start(() => undefined);
+    this.#running.set(member, started);
+    return started;
   }
 
   async #setUp(): Promise<void> {
+    const context = this.#contextOf(this.members.find(({ node }) => node.access.isController)!);
+    const groups = new GroupCoordinator(CONFIG, context);
+    const transactions = new TransactionCoordinator(CONFIG, context, groups);
+    groups.lead();
+    transactions.lead();
+    this.#inCatalog = { groups: groupOperations(groups), transactions: transactionOperations(transactions) };
     const topic = await this.insist('create the topic', ({ broker }) =>
       new Topics(CONFIG, { ownBroker: broker, ids: new SeededIds(1), log: this.logOf('topics') }).create(
         broker,
@@ -126,11 +126,13 @@ export class KafkaWorld extends PartitionedWorld implements Cluster {
       ),
     );
     await this.clients.setUp(topic.id);
+    await transactions.stop();
+    await groups.stop();
+    this.#inCatalog = undefined;
   }
 
-  async #finalize(removeNode: () => void): Promise<void> {
-    await this.calls.pause(this.random.below(FINALIZE_WITHIN_MS));
-    await this.insist('finalize', ({ broker }) => broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]));
+  async #migrate(removeNode: () => void): Promise<void> {
+    this.#hasMigrationBegun = true;
     this.calls.supervise(this.clients.deleteGroup());
     await this.calls.pause(this.random.below(MOVE_MS));
     if (!this.isEnding) removeNode();

@@ -34,7 +34,6 @@ export class ReplayRuns {
     this.#router = router;
     this.#progress = new LeaderCall(placement, {
       name: 'aws-replay-progress',
-      needsFinalizedCluster: true,
       run: (replay) => withProgress(services, replay),
     });
     this.workers = new Supervisor<Replay>(services, {
@@ -42,7 +41,7 @@ export class ReplayRuns {
       keys: () => broker.registry.list(REPLAY_KIND).map(({ key }) => key),
       find: (key) => this.#findActive(key),
       watch: (changed) => [broker.registry.watch(REPLAY_KIND, changed)],
-      placeOf: ({ value }) => placement.workTarget({ log: archiveChannel(value.archive) }),
+      placeOf: ({ value }) => ({ log: archiveChannel(value.archive) }),
       ownerOf: ({ value }) => replayRunAs(value),
       isExclusive: true,
       start: ({ key }, pause) => this.#start(key, pause),

@@ -48,7 +48,6 @@ export class DestinationCalls {
     this.#services = services;
     this.#reservations = new LeaderCall(services.placement, {
       name: 'aws-destination-turn',
-      needsFinalizedCluster: true,
       request: TEXT_CODEC,
       run: (key) => this.#reserve(key),
     });

@@ -36,7 +36,7 @@ export function checkReplayLimit(services: AwsContext): void {
 
 /** Replays archived messages to subscriptions. Replays are stored in the registry and survive a restart. */
 export function superviseReplays(services: PublishContext): Supervisor<Subscription, ReplayRun> {
-  const { broker, placement, topics, publishGates } = services;
+  const { broker, topics, publishGates } = services;
   const wake = (topic: string): void => {
     for (const [, run] of replays.entries()) if (run.topic === topic) run.update();
   };
@@ -49,7 +49,7 @@ export function superviseReplays(services: PublishContext): Supervisor<Subscript
     },
     // A change of the topic may delete its archive.
     watch: (changed) => [topics.watchSubscriptions(changed), broker.registry.watch(TOPIC_KIND, wake)],
-    placeOf: ({ record }) => placement.workTarget({ queue: ledgerChannel(record.topic) }),
+    placeOf: ({ record }) => ({ queue: ledgerChannel(record.topic) }),
     isSame: (before, now) => before.record.replay?.id === now.record.replay?.id,
     ownerOf: ({ record }) => subscriptionRunAs(record),
     // The runs of a subscription write their replay cursors to the same queue.

@@ -12,7 +12,6 @@ import { scalars } from '../../wire/shape.js';
 import type { SubscriptionRecord } from '../subscriptions/subscription.js';
 import { findToken, isTokenForm, type TokenRecord } from '../subscriptions/tokens.js';
 import { SUBSCRIPTION_KIND, type TopicContext } from '../topics/topic-registry.js';
-import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 
 /**
  * ConfirmSubscription: anyone with the token may confirm, signed or not, and repeating it succeeds. The token
@@ -68,13 +67,7 @@ function changesOf(call: Call<TopicContext>, found: TokenRecord, authenticate: b
   }
   return [
     { do: 'put', kind: SUBSCRIPTION_KIND, key, value: confirmed(found.ended), expected: 0 },
-    {
-      do: 'create-queue',
-      channel: deliveryChannel(key),
-      settings: DELIVERY_QUEUE,
-      ifMissing: true,
-      ...placeOfWorkQueue(call.services.broker),
-    },
+    { do: 'create-queue', channel: deliveryChannel(key), settings: DELIVERY_QUEUE, ifMissing: true },
   ];
 }
 

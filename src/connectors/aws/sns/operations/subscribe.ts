@@ -40,7 +40,6 @@ import {
 } from '../topics/topic-limits.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicContext, type Topic } from '../topics/topic-registry.js';
 import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.js';
-import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 import type { SnsContext } from '../context.js';
 import { checkReplayLimit } from '../archive/replays.js';
 
@@ -148,12 +147,7 @@ async function subscribeOnce(
   ];
   if (replays) changes.push(...replayChanges(key, true));
   if (isPosted(asked.protocol))
-    changes.push({
-      do: 'create-queue',
-      channel: deliveryChannel(key),
-      settings: DELIVERY_QUEUE,
-      ...placeOfWorkQueue(broker),
-    });
+    changes.push({ do: 'create-queue', channel: deliveryChannel(key), settings: DELIVERY_QUEUE });
   if (pendingToken !== undefined)
     changes.push(tokenChange(pendingToken, { subscription: key, createdAt: now }));
   await broker.change(changes);

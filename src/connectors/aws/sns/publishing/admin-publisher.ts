@@ -72,7 +72,7 @@ export class AdminPublisher {
   }
 
   #route({ fifo }: Topic, batch: Batch): Promise<readonly string[]> {
-    const target = this.#services.placement.workTarget({ queue: ledgerChannel(batch.topic) });
+    const target = { queue: ledgerChannel(batch.topic) };
     return fifo ? this.#atLeader.call(target, batch) : this.#deliver(batch);
   }
 

@@ -42,7 +42,6 @@ export async function deliverAtLeader(
 export function serveFifoPublishes(services: PublishContext): ForwardingContext['fifoPublishes'] {
   return new LeaderCall<FifoPublish, readonly Published[]>(services.placement, {
     name: 'aws-fifo-publish',
-    needsFinalizedCluster: true,
     async run([name, senderId, sent]) {
       const topic = services.topics.find(name);
       if (topic === undefined) throw new BrokerError('not-found', `SNS topic '${name}' does not exist.`);

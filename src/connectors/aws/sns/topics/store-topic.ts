@@ -3,7 +3,6 @@ import { FIFO_SUFFIX, ledgerChannel } from '../../shared/names.js';
 import { archiveChanges } from '../archive/archive.js';
 import { TOPIC_KIND, type Topic, type TopicRecord, LEDGER_SETTINGS } from './topic-registry.js';
 import { routeSubscriptionChanges } from './route-subscriptions.js';
-import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 import type { AwsContext } from '../../shared/context.js';
 
 /** Creates a topic with its internal channels, or defines an `implied` one. Throws `precondition` on a concurrent change. */
@@ -30,13 +29,7 @@ export async function storeTopic(
   ];
   if (name.endsWith(FIFO_SUFFIX)) {
     const channel = ledgerChannel(name);
-    changes.push({
-      do: 'create-queue',
-      channel,
-      settings: LEDGER_SETTINGS,
-      ifMissing: true,
-      ...placeOfWorkQueue(broker),
-    });
+    changes.push({ do: 'create-queue', channel, settings: LEDGER_SETTINGS, ifMissing: true });
     changes.push(...archiveChanges(name, before?.attributes ?? {}, attributes));
   }
   if (implied === undefined) changes.push(...routeSubscriptionChanges(services, name));

@@ -28,7 +28,6 @@ import { Slots } from '../../../kit/delivery/slots.js';
 import { contentOf } from './webhook-copy.js';
 import { endpointName } from '../../../../transport/outgoing/post-events.js';
 import { SNS_POINTS } from '../strict-points.js';
-import { placeOfWorkQueue } from '../../../kit/delivery/work-placement.js';
 import type { PublishContext } from '../publishing/context.js';
 import type { Functions } from '../../functions/functions.js';
 import type { Queue } from '../../sqs/queues/queue-registry.js';
@@ -78,7 +77,7 @@ export class Webhooks {
       slots: new Slots(POSTS_MAX),
       counters: this.counters,
     };
-    const { topics, placement } = services;
+    const { topics } = services;
     this.notifications = new Supervisor<Subscription>(services, {
       kind: 'SNS subscription',
       keys: () => Array.from(topics.subscriptions(), ({ key }) => key),
@@ -87,7 +86,7 @@ export class Webhooks {
         return one?.confirmed === true && one.queueName === undefined && !one.captured ? one : undefined;
       },
       watch: (changed) => [topics.watchSubscriptions(changed)],
-      placeOf: ({ key }) => placement.workTarget({ queue: deliveryChannel(key) }),
+      placeOf: ({ key }) => ({ queue: deliveryChannel(key) }),
       ownerOf: ({ record }) => subscriptionRunAs(record),
       start: (subscription, pause) => this.#startSender(subscription, pause),
     });
@@ -193,13 +192,7 @@ class SubscriptionQueue implements WebhookQueue {
     await markInternal(this.#services, this.channel);
     if (broker.queueStats(this.channel) === undefined) {
       await broker.change([
-        {
-          do: 'create-queue',
-          channel: this.channel,
-          settings: DELIVERY_QUEUE,
-          ifMissing: true,
-          ...placeOfWorkQueue(broker),
-        },
+        { do: 'create-queue', channel: this.channel, settings: DELIVERY_QUEUE, ifMissing: true },
       ]);
     }
   }

@@ -59,7 +59,7 @@ export class MoveTasks {
   readonly #services: QueueContext;
 
   constructor(services: QueueContext) {
-    const { broker, placement } = services;
+    const { broker } = services;
     const { registry } = broker;
     this.#services = services;
     this.workers = new Supervisor<RunningMove, MoveRun>(services, {
@@ -76,7 +76,7 @@ export class MoveTasks {
           for (const [source] of [...this.workers.entries()]) changed(source);
         }),
       ],
-      placeOf: ({ source }) => placement.workTarget({ queue: queueChannel(source) }),
+      placeOf: ({ source }) => ({ queue: queueChannel(source) }),
       isSame: (before, now) => before.task.id === now.task.id,
       ownerOf: ({ source, task }) => moveRunAs(registry, source, task),
       isExclusive: true,

@@ -15,7 +15,7 @@ export const offsetCommit: Handler<'OffsetCommit'> = {
     const result = await withGroup(call, groupId, () =>
       commitTopics(request.topics, call, (offsets) => {
         const { client, shared, connection, version } = call;
-        const findsReset = client.isChecked && shared.partitioned() !== undefined;
+        const findsReset = client.isChecked && shared.partitioned !== undefined;
         const commit = { groupId, memberId, instanceId, generation, clientId, offsets, version, findsReset };
         const isAudited =
           client.isChecked &&

@@ -50,7 +50,7 @@ export async function appendInTransaction(
   if (!('offset' in result)) return result;
   const name = { transactionalId, producerId, serial: before.serial };
   if (
-    await (call.shared.partitioned()?.calls.byKey(transactionalId, 'isOngoing', name) ??
+    await (call.shared.partitioned?.calls.byKey(transactionalId, 'isOngoing', name) ??
       isOngoing(broker.registry, name))
   )
     return result;
@@ -76,7 +76,7 @@ function lookUp(id: string, call: Call): Transaction | undefined | Promise<Trans
       'unavailable',
       'This node may not know the latest state of the transaction. Try again',
     );
-  const partitioned = shared.partitioned();
+  const { partitioned } = shared;
   if (partitioned === undefined) return findTransaction(client.broker.registry, id);
   let found = lookUps.get(call);
   if (found === undefined) {

@@ -2,7 +2,7 @@ import type { RoutingTarget } from '../../../../core/ports/placement.js';
 import { status, type GrpcStatus, type StatusCode } from '../../../../transport/grpc/status-codes.js';
 import type { CallMetadata } from '../../../../transport/grpc/handlers.js';
 import type { ConsumerConnection } from '../../../../core/ports/observer.js';
-import { codeFromOlderNode, type SentCode } from '../../../../core/ports/error-codes.js';
+import type { BrokerErrorOptions } from '../../../../core/errors.js';
 
 /* The encoding of forwarded gRPC calls: records of a kind, a length and a payload. Nodes of different releases exchange these bytes. */
 
@@ -29,7 +29,7 @@ export interface Head {
   /** The routing target. The field's name is part of the encoding. */
   readonly site: RoutingTarget;
   readonly peerName?: string | undefined;
-  /** For a call that waits for a queue's messages, and for the audit log. An earlier release sends none. */
+  /** For a call that waits for a queue's messages, and for the audit log. */
   readonly connection?: ConsumerConnection | undefined;
   readonly fields: Readonly<Record<string, string | undefined>>;
 }
@@ -97,8 +97,8 @@ export function metadataOf({ peerName, connection, fields }: Head): CallMetadata
 interface StatusJson {
   readonly code: StatusCode;
   readonly details: string;
-  /** Always sent with INTERNAL, so that the receiver need not infer it from the text. */
-  readonly error?: SentCode | undefined;
+  /** Always sent with INTERNAL, because 0.6.0 would otherwise infer it from the text. */
+  readonly error?: Pick<BrokerErrorOptions, 'errorCode'> | undefined;
   readonly trailers?: readonly (readonly [string, string | { readonly base64: string }])[] | undefined;
 }
 
@@ -117,7 +117,7 @@ export function encodeStatus({ code, details, errorCode, trailers }: GrpcStatus)
 
 export function decodeStatus(bytes: Buffer): GrpcStatus {
   const { code, details, error, trailers } = JSON.parse(bytes.toString()) as StatusJson;
-  const { errorCode } = error ?? codeFromOlderNode('internal', details);
+  const errorCode = error?.errorCode;
   if (trailers === undefined) return { code, details, errorCode };
   return {
     code,
