@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 /** The commit of the current release. Change it when a new release is made. */
 export const RELEASE = '5f5888db42fc3fc28680aaab81afb3bf8e0fd191';
-/** 0.4.0, whose clusters need `polymq cluster finalize`, and whose `polymq secure` kept no key of its authority. */
+/** 0.4.0, whose clusters need a migration, and whose `polymq secure` kept no key of its authority. */
 export const RELEASE_BEFORE_FINALIZE = '28700c20a351a65fc195a4366fab18abdc702f3e';
 /** Tests use this release to show what happens when a node lacks a feature. */
 export const RELEASE_BEFORE_KAFKA = '95c202c632fb83eceec8244493fc5222cb5f69ab';

@@ -52,7 +52,7 @@ export const HEAVY = files([
   'system/clients/recovery/*',
   'system/clients/service-bus/*',
   'system/clients/stomp/clients',
-  'system/cluster/{amqp-transfer,cut-off,eventbridge,kafka-transfer,memory-at-rest}',
+  'system/cluster/{amqp-transfer,cut-off,eventbridge,kafka-transfer,memory-at-rest,older-releases}',
   'system/deploy/{image-build,migration-pages,nats-settings,secured}',
   'system/examples/examples',
   'system/kits/{dotnet,kits,spring-boot}',

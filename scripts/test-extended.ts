@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { RELEASE_BEFORE_FINALIZE } from './build-release.js';
 import { root } from './compile.js';
 import { formatCounts, parseCounts, report, sum, type Counts } from './counts.js';
 import { buildForTests, runVitest } from './vitest.js';
@@ -84,8 +83,6 @@ function refuse(usage: string): never {
 
 const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts>>> = {
   upgrade: (args) => runScript('test-upgrade.ts', args),
-  finalize: (args) =>
-    runScript('test-upgrade.ts', ['--from', RELEASE_BEFORE_FINALIZE, '--partitions', '4', ...args]),
   programs: (args) => runScript('test.ts', ['extended', ...args]),
   seeds: (args) => runScaled(false, args),
   cluster: (args) => runScript('test-cluster.ts', ['--short', ...args]),
@@ -117,7 +114,7 @@ async function inTurn(...names: readonly string[]): Promise<void> {
 }
 
 // The upgrades come first, so that a run that is stopped has their result.
-await inTurn('upgrade', 'finalize', 'programs', 'seeds');
+await inTurn('upgrade', 'programs', 'seeds');
 // These parts often wait, or use only one core.
 await Promise.all([
   inTurn('cluster', 'examples'),

@@ -17,20 +17,26 @@ export async function refuseOlderNodes(records: Records, { nats }: Config, clock
     (member) => !before.some(({ revision }) => revision === member.revision),
   );
   if (running.length === 0) return;
-  const unsupported = running.filter(isUnsupported);
-  const problem =
-    unsupported.length > 0
-      ? `a release before 0.6.0 runs on node ${unsupported.map(describeNode).join(', ')}. Upgrade every node to 0.6.0 and run`
-      : `its earlier upgrade was not finalized, or it has one partition. Keep NATS_PARTITIONS as it is on node ${running.map(describeNode).join(', ')}, and run`;
+  const problem = explain(running, (await records.cluster.read())?.partitions);
   throw new BrokerError(
     'precondition',
-    `Cannot join the cluster ${nats.name}: ${problem} \`polymq cluster finalize\` first. Or stop all nodes, and then start this version. Nothing was changed`,
+    `Cannot join the cluster ${nats.name}: ${problem}. Or stop all nodes, and then start this version. Nothing was changed`,
   );
 }
 
 async function incompatibleMembers(records: Records, partitions: number): Promise<readonly StoredMember[]> {
   const older = (await records.members()).filter((member) => !announces(member, NUMBERED_CALLS));
   if (older.length === 0) return [];
-  const needsMigration = partitions > 1 && (await records.cluster.read())?.keySpace === undefined;
+  const cluster = await records.cluster.read();
+  const needsMigration = partitions > 1 && cluster?.keySpace === undefined && cluster?.isNew !== true;
   return needsMigration ? older : older.filter(isUnsupported);
+}
+
+function explain(running: readonly StoredMember[], partitions: number | undefined): string {
+  const unsupported = running.filter(isUnsupported).map(describeNode).join(', ');
+  if (unsupported !== '')
+    return `it has nodes of a release before 0.6.0 (${unsupported}). Upgrade every node to 0.6.0 and run \`polymq cluster finalize\` first`;
+  return partitions === 1
+    ? 'its nodes run with one partition. Set NATS_PARTITIONS=1'
+    : 'its earlier upgrade was not finalized. Run `polymq cluster finalize` on a node of 0.6.0 first';
 }

@@ -47,19 +47,6 @@ class Group {
   }
 }
 
-/** The number of nodes that coordinate the idle groups. */
-export async function countCoordinators(deployment: Deployment): Promise<number> {
-  const coordinators = new Set<unknown>();
-  await runWorker(deployment, kafka, async ({ client, answered }) => {
-    coordinators.clear();
-    for (let i = 0; i < IDLE_GROUPS; i++) {
-      coordinators.add(await client.cluster.findNode(TOPIC, { group: `idle-${i}` }));
-      answered();
-    }
-  });
-  return coordinators.size;
-}
-
 /** Busy groups read their offset before each commit, and the offsets of idle groups are read after each round. */
 export async function startOffsets(deployment: Deployment, pauseMs: number): Promise<SideLoad> {
   const groups = (name: string, length: number): Group[] =>

@@ -1,4 +1,4 @@
-/* The work that moves from the controller to the partitions when an upgrade is finalized. */
+/* The broker's own work, which moves between the nodes of two releases during an upgrade. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Hook } from '../../interop/aws/sns-rig.js';
 import { arnOf } from '../../rig/clients/aws.js';

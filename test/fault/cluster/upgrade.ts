@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../rig/deployments/cluster.js';
 import { serveCommand, type BrokerNode } from '../../rig/deployments/deployment.js';
 import { LOG_DISTURBANCES } from '../../rig/deployments/disturbances.js';
 import { until } from '../../rig/patience.js';
 import { polymq } from '../ledgers/copies.js';
-import { countCoordinators } from './offsets.js';
 import { playRounds, type Round } from './rounds.js';
 import { routed, startKafkaLedger, startPushes } from './upgrade-loads.js';
 
@@ -16,15 +14,14 @@ const DOWN_MS = 1_000;
 /**
  * Upgrades a cluster one node at a time, under load, from the release whose main file is `release` to this checkout.
  * Then it goes back to the release. With several partitions, it upgrades again, finalizes, and kills a node.
- * A release that has `cluster finalize` starts finalized, with spread AMQP queues, so it must be able to take the killed node's place.
+ * The release must then refuse the store.
  * Throws if a confirmed message or offset is lost.
  */
 export function upgrade(release: string, partitions: number, betweenSendsMs: number): Promise<void> {
-  const startsFinalized = hasFinalize(release);
-  const environment = { ...LOG_DISTURBANCES, ...(startsFinalized && { CONNECTORS_AMQP_SPREAD_VHOSTS: '*' }) };
+  const environment = { ...LOG_DISTURBANCES, CONNECTORS_AMQP_SPREAD_VHOSTS: '*' };
   const cluster = new Cluster({ partitions, program: [release], environment });
   const old = new Set(cluster.nodes);
-  if (startsFinalized && partitions > 1) cluster.disturbances.watch(cluster.nodes);
+  if (partitions > 1) cluster.disturbances.watch(cluster.nodes);
 
   const round = (name: string, stop: () => Promise<void>): Round => ({
     name,
@@ -65,9 +62,7 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
     round('upgrade the last node', async () => {
       const last = [...old][0]!;
       const upgraded = cluster.nodes.find((node) => node !== last)!;
-      const answer = startsFinalized ? /was already finalized/ : /runs an older version of Polymq/;
-      for (const node of partitions > 1 ? [last, upgraded] : [])
-        assert.match(await finalize(cluster, node), answer);
+      if (partitions > 1) assert.match(await finalize(cluster, upgraded), /runs an older version of Polymq/);
       await replace(last);
     }),
     round('go back to the release', async () => {
@@ -84,15 +79,12 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
         node.start();
         await cluster.until(`${node.name} to be ready`, () => node.get('/ready'));
       }
-      if (!startsFinalized) cluster.disturbances.watch(cluster.nodes);
       assert.match(await finalize(cluster, await cluster.follower()), /(is|was already) finalized/);
-      await cluster.until("Kafka's groups to spread", async () => (await countCoordinators(cluster)) > 1);
     }),
     round('kill the leader and start the release in its place', async () => {
       const node = await cluster.leader();
       await node.end();
       await cluster.leader();
-      if (startsFinalized) return goBack(node);
       await expectRefusal(node, release);
       await replace(node);
     }),
@@ -105,12 +97,6 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
       log: (line) => console.log(`${partitions} partition(s): ${line}`),
     },
     { protocols: [routed], loads: [startPushes, startKafkaLedger] },
-  );
-}
-
-function hasFinalize(release: string): boolean {
-  return /^ +finalize/m.test(
-    execFileSync(process.execPath, [release, 'cluster', '--help'], { encoding: 'utf8' }),
   );
 }
 
@@ -127,7 +113,7 @@ async function expectRefusal(node: BrokerNode, release: string): Promise<void> {
   node.command = serveCommand([release]);
   node.start();
   await until('the release to refuse the store', () =>
-    node.output.some((line) => /(format|version) 13/.test(line)),
+    node.output.some((line) => /(format|version) 14/.test(line)),
   );
   assert.equal(await node.get('/ready'), undefined);
   await node.end();

@@ -4,7 +4,6 @@ import { PartitionReplica, type Service } from '../../../src/cluster/partitions/
 import { OFFSETS_KIND } from '../../../src/connectors/kafka/groups/offsets.js';
 import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../src/core/ports/store-features.js';
 import { cli, KafkaAdminApi } from '../../interop/kafka/admin-support.js';
 import {
   batchOf,
@@ -57,8 +56,8 @@ function keepLeaderless(partition: number): void {
   onTestFinished(() => spy.mockRestore());
 }
 
-/** Returns a function that sends a heartbeat of the group's only member, and gives its error code. */
-async function join(wire: KafkaWireClient, groupId: string): Promise<() => Promise<number>> {
+/** Returns the group's only member. */
+async function join(wire: KafkaWireClient, groupId: string) {
   const protocols = [{ name: 'any', metadata: Buffer.alloc(0) }];
   const { memberId, generationId } = await wire.call('JoinGroup', 3, {
     groupId,
@@ -69,7 +68,7 @@ async function join(wire: KafkaWireClient, groupId: string): Promise<() => Promi
   });
   const member = { groupId, memberId, generationId };
   expect(await wire.call('SyncGroup', 2, member)).toMatchObject({ errorCode: 0 });
-  return async () => (await wire.call('Heartbeat', 2, member)).errorCode;
+  return member;
 }
 
 describe.skipIf(natsMissing !== undefined)("Kafka's coordinators in a cluster's partitions", () => {
@@ -80,16 +79,23 @@ describe.skipIf(natsMissing !== undefined)("Kafka's coordinators in a cluster's 
   });
   afterAll(() => nats.stop());
 
-  async function start({ isFinalized = true, maxGroups = 10_000 } = {}) {
-    const cluster = { url: nats.url, name: `coordinators${clusters++}` };
-    if (!isFinalized) await (await startKafkaNode({ ...cluster, partitions: 1 })).stop();
+  const newCluster = () => ({ url: nats.url, name: `coordinators${clusters++}` });
+
+  /** A node with one partition, which keeps Kafka's records where a migration finds them. */
+  async function startUnmigrated() {
+    const cluster = newCluster();
+    const node = await startKafkaNode({ ...cluster, partitions: 1 });
+    return { cluster, node, wire: await wireOf(node) };
+  }
+
+  async function start({ cluster = newCluster(), hasTopic = false, maxGroups = 10_000 } = {}) {
     const first = await startKafkaNode(cluster, { maxGroups });
     const second = await startKafkaNode(cluster, { maxGroups });
     await balanced([first, second]);
     const api = new KafkaAdminApi(first);
     const wire = await wireOf(first);
     const areServed = async (): Promise<boolean> => (await wire.call('ListGroups', 4, {})).errorCode === 0;
-    if (isFinalized) await api.topic('orders', 3);
+    if (!hasTopic) await api.topic('orders', 3);
     await expect.poll(areServed, PATIENTLY).toBe(true);
     return { first, second, nodes: [first, second], api, wire };
   }
@@ -152,39 +158,42 @@ describe.skipIf(natsMissing !== undefined)("Kafka's coordinators in a cluster's 
     expect(await traceOf('orders-0@0')).toMatch(/delivered .*group reader/);
   });
 
-  it('take over all offsets, members and open transactions when the cluster is finalized, and when a node stops', async () => {
-    const { first, second, wire } = await start({ isFinalized: false });
-    const writer = await fillStore(wire);
-    const state = await stateOf(wire);
-    const heartbeats = [];
-    for (const id of IDS) heartbeats.push(await join(wire, id));
-    expect(inCatalog(first)).toBe(2 * IDS.length + 2);
+  it('take over all offsets, members and open transactions in a migration, and when a node stops', async () => {
+    const old = await startUnmigrated();
+    const writer = await fillStore(old.wire);
+    const state = await stateOf(old.wire);
+    const members = [];
+    for (const id of IDS) members.push(await join(old.wire, id));
+    expect(inCatalog(old.node)).toBe(2 * IDS.length + 2);
+    await old.node.stop(0);
 
-    await second.broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
+    const { first, second, wire } = await start({ cluster: old.cluster, hasTopic: true });
     await expect.poll(() => inCatalog(first), PATIENTLY).toBe(0);
     expect(await stateOf(wire)).toEqual(state);
     await second.stop();
     await balanced([first]);
-    for (const heartbeat of heartbeats) expect(await heartbeat()).toBe(0);
+    for (const member of members)
+      expect(await wire.call('Heartbeat', 2, member)).toMatchObject({ errorCode: 0 });
     await expectToCarryOn(wire, writer);
   });
 
   it(
-    'keep a great many offsets through finalizing, while a client commits',
+    'keep a great many offsets through a migration, while a client commits',
     { timeout: 600_000 },
     async () => {
-      const { first, second, nodes, api, wire } = await start({ isFinalized: false });
+      const old = await startUnmigrated();
       const partitions = new Array<number>(100);
       const groups = Array.from({ length: SCALE >= 1 ? 1_500 : 30 }, (_, i) => `group-${i}`);
-      await api.topic('orders', partitions.length);
-      for (const [i, id] of groups.entries()) await commit(wire, id, 'orders', partitions.fill(i));
-      const finalized = second.broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]);
-      for (let offset = 1; inCatalog(first) > 0; offset++) {
+      await new KafkaAdminApi(old.node).topic('orders', partitions.length);
+      for (const [i, id] of groups.entries()) await commit(old.wire, id, 'orders', partitions.fill(i));
+      await old.node.stop(0);
+      const first = await startKafkaNode(old.cluster);
+      const wire = await wireOf(first);
+      for (let offset = 1; offset === 1 || inCatalog(first) > 0; offset++) {
         await vi.waitFor(() => commit(wire, 'busy', 'orders', [offset]), PATIENTLY);
         await expect.poll(() => offsetOf(wire, 'busy'), PATIENTLY).toBe(offset);
       }
-      await finalized;
-      expect(storedOffsets(nodes)).toBe(groups.length * partitions.length + 1);
+      expect(storedOffsets([first])).toBe(groups.length * partitions.length + 1);
       for (const [i, id] of groups.entries()) expect(await offsetOf(wire, id)).toBe(i);
     },
   );

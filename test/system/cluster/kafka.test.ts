@@ -1,10 +1,7 @@
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { builtRelease, RELEASE_BEFORE_KAFKA } from '../../../scripts/build-release.js';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { deferred } from '../../../src/base/deferred.js';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import {
   autoCreate,
@@ -24,7 +21,6 @@ import { balanced } from '../../support/cluster/test-cluster.js';
 
 const PATIENTLY = { timeout: 60_000 };
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
-const release = builtRelease(RELEASE_BEFORE_KAFKA);
 
 const portOf = (node: RunningBroker): number => node.address('kafka').port;
 const ascending = (ports: readonly number[]): number[] => ports.toSorted((a, b) => a - b);
@@ -220,35 +216,6 @@ describe.skipIf(natsMissing !== undefined)('Kafka in a cluster', () => {
     caughtUp.resolve(undefined);
     expect(await produced).toMatchObject({ errorCode: 0, baseOffset: 0 });
   });
-
-  it.skipIf(release === undefined)(
-    'refuses the first topic, with the name of a node that runs a release without Kafka',
-    async () => {
-      const cluster = { ...newCluster(), partitions: 4 };
-      const main = join(release!, 'dist/app/main.js');
-      const old = await spawnBroker({ folder: '', environment: environmentOf(cluster), main });
-      onTestFinished(async () => {
-        await old.kill();
-      });
-      const node = await startKafkaNode(cluster);
-      const wire = await wireOf(node);
-      const status = await fetch(`http://127.0.0.1:${old.port('api')}/api/v1/cluster`);
-      const { node: id } = (await status.json()) as { node: string };
-      expect(await createTopic(wire)).toMatchObject({
-        errorCode: ErrorCode.POLICY_VIOLATION,
-        errorMessage: expect.stringMatching(
-          `Node ${id} on .+ runs an older version of Polymq. Upgrade that node`,
-        ),
-      });
-      expect(await toldBy(wire)).toMatchObject({
-        ports: [portOf(node)],
-        coordinators: Array(3).fill(portOf(node)),
-      });
-
-      await old.kill('SIGTERM');
-      await expect.poll(async () => (await createTopic(wire)).errorCode, PATIENTLY).toBe(0);
-    },
-  );
 });
 
 function environmentOf({

@@ -1,14 +1,8 @@
 import { startBroker } from '../../conformance/support/brokers.js';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Inventory } from '../../../src/app/cluster/inventory/inventory.js';
 import type { RunningBroker } from '../../../src/app/start.js';
 import { deferred } from '../../../src/base/deferred.js';
 import { channelName } from '../../../src/core/channel-name.js';
-import {
-  featuresInUse,
-  INDEPENDENT_PARTITIONS,
-  useStoreFeature,
-} from '../../../src/core/ports/store-features.js';
 import { Forwarder } from '../../../src/ops/routes/forward.js';
 import { RoutePeers } from '../../../src/ops/routes/route-peers.js';
 import { urlOf } from '../../support/broker/server.js';
@@ -70,8 +64,6 @@ describe.skipIf(natsMissing !== undefined)('routes in a cluster', () => {
       NATS_LEASE_MS: '10000',
       TRACE_ENABLE: 'true',
     };
-    // It starts as an upgraded cluster does.
-    vi.spyOn(Inventory.prototype, 'isNew').mockResolvedValue(false);
     const first = await startBroker(environment);
     const second = await startBroker(environment);
     await balanced([first, second]);
@@ -112,9 +104,6 @@ describe.skipIf(natsMissing !== undefined)('routes in a cluster', () => {
       await expectAll();
     };
 
-    expect(featuresInUse(broker.registry)).not.toContain(INDEPENDENT_PARTITIONS);
-    expect(await routesOn(second)).toEqual([]);
-    await during(() => broker.change([useStoreFeature(INDEPENDENT_PARTITIONS)]));
     await expectAtSources([first, second]);
     const nodes = [first, second];
     await during(async () => {

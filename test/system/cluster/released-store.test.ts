@@ -1,6 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
 import { SystemClock, type Clock } from '../../../src/base/clock.js';
+import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.js';
+import { featuresInUse, formatFor } from '../../../src/core/ports/store-features.js';
+import { ROUTE_KIND, type RouteRecord } from '../../../src/ops/routes/records.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { readGolden, unpackFolder } from '../../upgrade/archive.js';
@@ -46,6 +49,15 @@ describe.skipIf(natsMissing !== undefined).each(STORES)(
         await start();
       },
     );
+
+    it('have the format of 0.6.0, with their records and routes in the partitions', () => {
+      const { registry } = node.broker;
+      expect(formatFor(featuresInUse(registry))).toBe(13);
+      expect(KEYED_KINDS.filter(({ kind }) => registry.count(kind) > 0)).toEqual([]);
+      for (const { value } of registry.list<RouteRecord>(ROUTE_KIND))
+        if (value.definition.from === 'sqs.routed')
+          expect(value.resolved?.site).toEqual({ queue: 'sqs.routed' });
+    });
 
     it("keep the released fields and metrics of a cluster's node", async () => {
       // A node reports its clock's offset only if it uses the machine's clock, and only after some heartbeats.

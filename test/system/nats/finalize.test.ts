@@ -2,43 +2,57 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openRecords } from '../../../src/app/cluster/inventory/records.js';
-import type { ConfigOverrides } from '../../../src/app/index.js';
+import type { RunningBroker } from '../../../src/app/index.js';
 import { SystemClock } from '../../../src/base/clock.js';
+import { withFeatures } from '../../../src/cluster/features.js';
 import { keySpaceOf } from '../../../src/cluster/keyed/keys.js';
 import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.js';
+import { partitionCountIn } from '../../../src/cluster/catalog/records.js';
 import { runCli } from '../../support/broker/cli.js';
 import { runWithSettings } from '../../support/broker/store-command.js';
-import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { isFinalized } from '../../../src/core/ports/store-features.js';
+import { featuresInUse, formatFor, NUMBERED_CALLS } from '../../../src/core/ports/store-features.js';
 
 const PATIENT = { timeout: 60_000 };
 const BUCKET = 'polymq-cluster';
 const CONTROLLER_STREAMS = ['polymq-journal-0', 'polymq-checkpoint-0'];
+const FEATURES_0_6 = String(withFeatures({})['features']).replace(NUMBERED_CALLS, '');
+const FEATURES_0_5 = FEATURES_0_6.replace('lease.witness', '');
+
+const formatOf = ({ broker }: RunningBroker): number => formatFor(featuresInUse(broker.registry));
 
 async function setUp() {
   const nats = await startNats();
   const nc = await connect({ servers: nats.url });
   onTestFinished(() => nc.close().then(() => nats.stop()));
-  const start = (partitions = 2, connectors: ConfigOverrides['connectors'] = {}) =>
-    startNatsNode({ url: nats.url, partitions }, { config: { connectors } });
+  const log = warningLog();
+  const start = (partitions = 2) => startNatsNode({ url: nats.url, partitions }, { log });
   return {
     start,
+    migrations: () => log.lines.filter((line) => line.includes('0.4.0 and earlier can no longer')).length,
+    /** The subjects of every stream. */
+    contents: async () => {
+      const { streams } = await jetstreamManager(nc);
+      const read = async (name: string) =>
+        Object.keys((await streams.info(name, { subjects_filter: '>' })).state.subjects ?? {}).sort();
+      return Promise.all((await streams.names().next()).map(read));
+    },
+    /** The last heartbeat of a killed node of 0.1.0. */
+    leaveHeartbeat: () => nc.request(`$KV.${BUCKET}.members.killed`, JSON.stringify({ term: 1, about: {} })),
     records: await openRecords(nc, BUCKET),
     /** Starts a node and stops it again. */
-    startsFinalized: async (partitions = 2) => {
+    formatAtStart: async (partitions = 2) => {
       const node = await start(partitions);
-      const found = isFinalized(node.broker.registry);
+      const found = formatOf(node);
       await node.stop(0);
       return found;
     },
-    /** A member that announces no features. */
-    joinAsOlder: async () => {
+    joinAsOlder: async (features: string) => {
       const member = await openNatsCoordinator({
         nc,
         id: 'older',
-        about: () => ({ host: 'old-host', role: 'gateway' }),
+        about: () => ({ host: 'old-host', role: 'gateway', features }),
         bucket: BUCKET,
         replicas: 1,
         clock: new SystemClock(),
@@ -56,51 +70,72 @@ async function setUp() {
   };
 }
 
-describe.skipIf(natsMissing !== undefined)("a cluster's first format", { timeout: 120_000 }, () => {
-  it('is finalized on each of the nodes that start a new cluster together', async () => {
-    const { start } = await setUp();
-    const check = async () => isFinalized((await start()).broker.registry);
-    expect(await Promise.all([check(), check(), check()])).toEqual([true, true, true]);
+describe.skipIf(natsMissing !== undefined)("a cluster's format", { timeout: 120_000 }, () => {
+  it('is the newest on each of the nodes that start a new cluster together', async () => {
+    const { start, migrations } = await setUp();
+    const check = async () => formatOf(await start());
+    expect(await Promise.all([check(), check(), check()])).toEqual([14, 14, 14]);
+    expect(migrations()).toBe(0);
   });
 
-  it('is finalized if the first leader ended before it had chosen', async () => {
-    const { startsFinalized, records } = await setUp();
-    await startsFinalized(1);
+  it.each([
+    [14, 'alone'],
+    [13, 'beside 0.6.0'],
+  ])('is %i if the first leader ended before it had chosen, and the next starts %s', async (format, how) => {
+    const { formatAtStart, records, joinAsOlder } = await setUp();
+    await formatAtStart(1);
     await records.cluster.update((known) => ({ ...known!, isNew: true }));
-    expect(await startsFinalized()).toBe(true);
+    if (how !== 'alone') await joinAsOlder(FEATURES_0_6);
+    expect(await formatAtStart()).toBe(format);
   });
 
-  it('is not finalized with one partition, after raising that number, or after a loss', async () => {
-    const { startsFinalized, lose } = await setUp();
-    expect([await startsFinalized(1), await startsFinalized(2)]).toEqual([false, false]);
+  it("is migrated once to that of 0.6.0, in spite of a killed node's heartbeat, and a loss does not raise it", async () => {
+    const { start, formatAtStart, leaveHeartbeat, migrations, lose } = await setUp();
+    expect(await formatAtStart(1)).toBe(0);
+    await leaveHeartbeat();
+    const nodes = await Promise.all([start(), start()]);
+    expect(nodes.map(formatOf)).toEqual([13, 13]);
+    // A standby that still has one partition must not take over, although no channel is outside the controller.
+    expect(partitionCountIn(nodes[0].broker.registry)).toBe(2);
+    await Promise.all(nodes.map((node) => node.stop(0)));
     await lose(CONTROLLER_STREAMS);
-    expect(await startsFinalized()).toBe(false);
+    expect([await formatAtStart(), migrations()]).toEqual([13, 1]);
   });
 
-  it('is not finalized beside an older node, nor when the empty cluster starts again without it', async () => {
-    const { startsFinalized, joinAsOlder } = await setUp();
-    const older = await joinAsOlder();
-    expect(await startsFinalized()).toBe(false);
-    await older.close();
-    expect(await startsFinalized()).toBe(false);
-  });
-
-  it('stays finalized after a loss of the controller, also with the bucket', async () => {
-    const { start, startsFinalized, lose } = await setUp();
-    await startsFinalized();
+  it('stays after a loss of the controller, also with the bucket', async () => {
+    const { start, formatAtStart, lose } = await setUp();
+    await formatAtStart();
     await lose([...CONTROLLER_STREAMS, `KV_${BUCKET}`]);
-    expect(await startsFinalized()).toBe(true);
+    expect(await formatAtStart()).toBe(14);
     await lose(CONTROLLER_STREAMS);
-    const { registry } = (await start(3)).broker;
-    expect([isFinalized(registry), keySpaceOf(registry)]).toEqual([true, 2]);
+    const node = await start(3);
+    expect([formatOf(node), keySpaceOf(node.broker.registry)]).toEqual([14, 2]);
   });
+});
+
+describe.skipIf(natsMissing !== undefined)('a node that starts', { timeout: 120_000 }, () => {
+  it.each([
+    ['0.5.0', 1, FEATURES_0_5, 'a release before 0.6.0 (older on old-host). Upgrade every node to 0.6.0'],
+    ['0.6.0', 2, FEATURES_0_6, 'Set NATS_PARTITIONS=1. Or stop all nodes'],
+  ])(
+    'beside %s with NATS_PARTITIONS=%i refuses a cluster of one partition, and writes nothing',
+    async (_release, partitions, features, advice) => {
+      const { start, formatAtStart, joinAsOlder, contents } = await setUp();
+      await formatAtStart(1);
+      await joinAsOlder(features);
+      const before = await contents();
+      await expect(start(partitions)).rejects.toThrow(advice);
+      expect(await contents()).toEqual(before);
+    },
+  );
 });
 
 describe.skipIf(natsMissing !== undefined)('polymq cluster finalize', { timeout: 120_000 }, () => {
   it('waits for the last older node, and is named by the status until it has run', async () => {
-    const { start, joinAsOlder, records } = await setUp();
-    const older = await joinAsOlder();
+    const { start, formatAtStart, joinAsOlder, records } = await setUp();
+    await formatAtStart(1);
     const leader = await start();
+    const older = await joinAsOlder(FEATURES_0_6);
     const follower = await start();
     const run = (...args: string[]) => runCli(follower, ['cluster', ...args]);
     const status = async () => JSON.parse((await run('status', '--json')).out);
@@ -117,36 +152,20 @@ describe.skipIf(natsMissing !== undefined)('polymq cluster finalize', { timeout:
       .toMatchObject({ pendingUpgrade: { command: 'polymq cluster finalize', olderNodes: [] } });
     expect(JSON.stringify((await status()).health)).not.toContain('finalize');
     await expect.poll(async () => (await run('finalize')).out, PATIENT).toContain('is finalized. Earlier');
-    expect([leader, follower].map(({ broker }) => isFinalized(broker.registry))).toEqual([true, true]);
+    expect([leader, follower].map(formatOf)).toEqual([14, 14]);
     expect(await status()).not.toHaveProperty('pendingUpgrade');
     expect(await run('finalize', '--json')).toMatchObject({
       code: 0,
       out: '{"outcome":"already-finalized"}\n',
     });
-    await expect.poll(() => records.cluster.read(), PATIENT).toMatchObject({ keySpace: 2 });
-  });
-
-  it('says that forwarded connections stay on the controller, and the status counts them', async () => {
-    const { start, joinAsOlder } = await setUp();
-    const older = await joinAsOlder();
-    const connectors = { amqp: { enable: true, port: 0 } };
-    const leader = await start(2, connectors);
-    const follower = await start(2, connectors);
-    const client = await RawAmqp.open(follower.address('amqp').port);
-    onTestFinished(() => void client.socket.destroy());
-    await older.close();
-    const run = async (command: string) => (await runCli(leader, ['cluster', command])).out;
-    await expect.poll(() => run('finalize'), PATIENT).toContain('until their clients reconnect');
     await expect
-      .poll(() => run('status'), PATIENT)
-      .toMatch(/forwarded to the controller's leader.*: \w+ \(1\)/);
-    await client.close();
-    await expect.poll(() => run('status'), PATIENT).not.toContain('forwarded');
+      .poll(() => records.cluster.read(), PATIENT)
+      .toMatchObject({ keySpace: 2, numbersCalls: true });
   });
 
   it('changes nothing in a cluster with one partition', async () => {
     const node = await (await setUp()).start(1);
     expect((await runCli(node, ['cluster', 'finalize'])).out).toContain('nothing to finalize');
-    expect(isFinalized(node.broker.registry)).toBe(false);
+    expect(formatOf(node)).toBe(0);
   });
 });

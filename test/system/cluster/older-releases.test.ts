@@ -1,0 +1,93 @@
+// Real nodes of earlier releases: this version refuses to run beside them, and migrates their data once they have stopped.
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import {
+  builtRelease,
+  RELEASE,
+  RELEASE_BEFORE_FINALIZE,
+  RELEASE_BEFORE_KAFKA,
+} from '../../../scripts/build-release.js';
+import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.js';
+import { wireOf } from '../../interop/kafka/kafka-server.js';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
+import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import { startKafkaNode } from '../../support/cluster/nats-node.js';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { balanced } from '../../support/cluster/test-cluster.js';
+import { expectToCarryOn, fillStore, stateOf } from '../../support/kafka/stored-state.js';
+
+const PATIENTLY = { timeout: 60_000, interval: 200 };
+const LEASE_MS = 5_000;
+const isReleaseMissing = [RELEASE, RELEASE_BEFORE_FINALIZE, RELEASE_BEFORE_KAFKA].some(
+  (commit) => builtRelease(commit) === undefined,
+);
+
+async function setUp(partitions = 4) {
+  const nats = await startNats();
+  onTestFinished(() => nats.stop());
+  const environment = {
+    STORE_ENGINE: 'nats',
+    NATS_URL: nats.url,
+    NATS_REPLICAS: '1',
+    NATS_PARTITIONS: String(partitions),
+    NATS_LEASE_MS: String(LEASE_MS),
+  };
+  return {
+    start: () => startKafkaNode({ url: nats.url, partitions, leaseMs: LEASE_MS }),
+    startRelease: async (commit: string) => {
+      const main = join(builtRelease(commit)!, 'dist/app/main.js');
+      const node = await spawnBroker({ folder: '', environment, main, nodeFlags: UNOPTIMIZED });
+      onTestFinished(async () => void (await node.kill()));
+      return node;
+    },
+  };
+}
+
+async function wireTo(node: BrokerProcess): Promise<KafkaWireClient> {
+  const wire = await KafkaWireClient.connect(node.port('kafka'));
+  onTestFinished(() => wire.close());
+  return wire;
+}
+
+describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', { timeout: 300_000 }, () => {
+  it('refuses 0.1.0 with one partition, and leaves its store as it is', async () => {
+    const { start, startRelease } = await setUp(1);
+    const old = await startRelease(RELEASE_BEFORE_KAFKA);
+    await expect(start()).rejects.toThrow('a release before 0.6.0');
+    await old.kill('SIGTERM');
+    await (await start()).stop();
+    await startRelease(RELEASE_BEFORE_KAFKA);
+  });
+
+  it('refuses 0.4.0, migrates once that is killed, and leaves the way back to 0.6.0 open', async () => {
+    const { start, startRelease } = await setUp();
+    const old = await startRelease(RELEASE_BEFORE_FINALIZE);
+    const writer = await fillStore(await wireTo(old));
+    await expect(start()).rejects.toThrow('Upgrade every node to 0.6.0');
+    const state = await stateOf(await wireTo(old));
+    await old.kill();
+
+    const nodes = await Promise.all([start(), start(), start()]);
+    await balanced(nodes);
+    const { registry } = nodes[0].broker;
+    await expect
+      .poll(() => KEYED_KINDS.filter(({ kind }) => registry.count(kind) > 0), PATIENTLY)
+      .toEqual([]);
+    expect(await stateOf(await wireOf(nodes[0]))).toEqual(state);
+    await Promise.all(nodes.map((node) => node.stop(0)));
+
+    await expect(startRelease(RELEASE_BEFORE_FINALIZE)).rejects.toThrow(/(format|version) 13/);
+    const wire = await wireTo(await startRelease(RELEASE));
+    await vi.waitFor(async () => expect(await stateOf(wire)).toEqual(state), PATIENTLY);
+    await expectToCarryOn(wire, writer);
+  });
+
+  it('refuses 0.6.0 until its upgrade is finalized', async () => {
+    const { start, startRelease } = await setUp();
+    await (await startRelease(RELEASE_BEFORE_FINALIZE)).kill('SIGTERM');
+    const previous = await startRelease(RELEASE);
+    await expect(start()).rejects.toThrow('its earlier upgrade was not finalized');
+    await fetch(`http://127.0.0.1:${previous.port('api')}/api/v1/cluster/finalize`, { method: 'POST' });
+    await start();
+  });
+});
