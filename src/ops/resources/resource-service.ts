@@ -18,12 +18,9 @@ type Request = ResourceRequest | PublishCall | MigrationCall;
 
 type Call = [Caller, Request];
 
-const SERVICES = {
-  plain: 'admin.resources',
-  /** Takes a publish with properties or attribute types, which an older leader would drop without a word. */
-  typedPublish: 'admin.typed-publish',
-  migration: 'admin.migration',
-} as const;
+const SERVICE = 'admin.resources';
+/** 0.6.0 calls the same service by these names too. */
+const ALIASES = ['admin.typed-publish', 'admin.migration'];
 const READS: ReadonlySet<Request['do']> = new Set(['kinds', 'list', 'get', 'history', 'topology']);
 /** How long a read waits for the controller's leader. */
 const READ_WAIT_MS = 3_000;
@@ -49,7 +46,8 @@ const ANSWER_CODEC: Codec<unknown> = {
  */
 export class ResourceService {
   readonly #parts: ResourceServiceParts;
-  readonly #calls: Readonly<Record<keyof typeof SERVICES, LeaderCall<Call, unknown>>>;
+  readonly #call: LeaderCall<Call, unknown>;
+  readonly #aliases: readonly LeaderCall<Call, unknown>[];
 
   constructor(parts: ResourceServiceParts) {
     this.#parts = parts;
@@ -60,20 +58,16 @@ export class ResourceService {
         answer: ANSWER_CODEC,
         run: (call) => this.#runHere(...call),
       });
-    const { plain, typedPublish, migration } = SERVICES;
-    this.#calls = { plain: serve(plain), typedPublish: serve(typedPublish), migration: serve(migration) };
+    this.#call = serve(SERVICE);
+    this.#aliases = ALIASES.map(serve);
   }
 
   stop(): void {
-    for (const call of Object.values(this.#calls)) call.stop();
+    for (const call of [this.#call, ...this.#aliases]) call.stop();
   }
 
   async run(caller: Caller, request: Request): Promise<unknown> {
-    const isTyped =
-      request.do === 'publish' &&
-      (request.message.properties ?? request.message.attributeTypes) !== undefined;
-    const untyped = request.do === 'migrate' ? 'migration' : 'plain';
-    const answer = this.#calls[isTyped ? 'typedPublish' : untyped].call(ON_CONTROLLER, [caller, request]);
+    const answer = this.#call.call(ON_CONTROLLER, [caller, request]);
     const { placement, clock } = this.#parts;
     if (!READS.has(request.do) || placement.isHere(ON_CONTROLLER)) return answer;
     // Without the controller's leader, this node still knows all but AMQP's transient resources.

@@ -2,7 +2,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openRecords } from '../../../src/app/cluster/inventory/records.js';
-import type { RunningBroker } from '../../../src/app/index.js';
+import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { withFeatures } from '../../../src/cluster/features.js';
 import { keySpaceOf } from '../../../src/cluster/keyed/keys.js';
@@ -10,6 +10,7 @@ import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.js';
 import { partitionCountIn } from '../../../src/cluster/catalog/records.js';
 import { runCli } from '../../support/broker/cli.js';
 import { runWithSettings } from '../../support/broker/store-command.js';
+import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { featuresInUse, formatFor, NUMBERED_CALLS } from '../../../src/core/ports/store-features.js';
@@ -27,7 +28,8 @@ async function setUp() {
   const nc = await connect({ servers: nats.url });
   onTestFinished(() => nc.close().then(() => nats.stop()));
   const log = warningLog();
-  const start = (partitions = 2) => startNatsNode({ url: nats.url, partitions }, { log });
+  const start = (partitions = 2, connectors: ConfigOverrides['connectors'] = {}) =>
+    startNatsNode({ url: nats.url, partitions }, { log, config: { connectors } });
   return {
     start,
     migrations: () => log.lines.filter((line) => line.includes('0.4.0 and earlier can no longer')).length,
@@ -169,3 +171,20 @@ describe.skipIf(natsMissing !== undefined)('polymq cluster finalize', { timeout:
     expect(formatOf(node)).toBe(0);
   });
 });
+
+it.skipIf(natsMissing !== undefined)(
+  'the status counts the AMQP connections that the MQTT bridge keeps on the controller',
+  async () => {
+    const { start } = await setUp();
+    const on = { enable: true, port: 0 };
+    const connectors = { amqp: on, mqtt: { ...on, tlsPort: 0, wsPort: 0, exchange: 'amq.topic' } };
+    const leader = await start(2, connectors);
+    const follower = await start(2, connectors);
+    const client = await RawAmqp.open(follower.address('amqp').port);
+    onTestFinished(() => void client.socket.destroy());
+    const status = async () => (await runCli(leader, ['cluster', 'status'])).out;
+    await expect.poll(status, PATIENT).toMatch(/forwarded to the controller's leader.*: \w+ \(1\)/);
+    await client.close();
+    await expect.poll(status, PATIENT).not.toContain('forwarded');
+  },
+);
