@@ -24,6 +24,7 @@ export interface SettleOutcome {
 interface AckRequest {
   readonly ackIds: AckIdList;
   readonly room?: number;
+  /** For a call in a cluster: the client's node keeps nothing that it could repeat if this leader crashed after its answer. */
   readonly isDurable?: boolean;
 }
 
@@ -93,22 +94,22 @@ async function acknowledgeNow(
 export async function modifyAckDeadlines(
   services: GcpServices,
   subscription: LiveSubscription,
-  request: { readonly ackIds: AckIdList; readonly seconds: number; readonly room?: number },
+  request: AckRequest & { readonly seconds: number },
 ): Promise<SettleOutcome> {
-  const { ackIds, seconds } = request;
+  const { ackIds, seconds, isDurable: durable = false } = request;
   checkAckDeadline(seconds);
   subscription.used(services.clock.now());
   const settlement: Settlement =
     seconds === 0 ? { kind: 'nack', to: 'origin' } : { kind: 'extend', leaseMs: seconds * 1000 };
   if (!subscription.exactlyOnce) {
     const tokens = leaseTokens(subscription, subscription.channel(), ackIds);
-    await settle(services, subscription, { tokens, settlement });
+    await settle(services, subscription, { tokens, settlement, durable });
     return UNREPORTED;
   }
   const sorted = sortIds(services, subscription, ackIds, () => false);
   const settled = within(sorted, request.room);
   const tokens = settled.flatMap((i) => sorted.tokens[i] ?? []);
-  const { refused } = await settle(services, subscription, { tokens, settlement });
+  const { refused } = await settle(services, subscription, { tokens, settlement, durable });
   return outcomeOf(services, ackIds, sorted, { settled, refused });
 }
 

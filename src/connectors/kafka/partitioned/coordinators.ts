@@ -1,9 +1,10 @@
 import { realTime } from '../../../base/clock.js';
 import { deferred, type Deferred } from '../../../base/deferred.js';
 import { within } from '../../../base/within.js';
-import { BrokerError } from '../../../core/errors.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.js';
 import { notLeader } from '../../../core/ports/leadership.js';
 import type { RegistryView } from '../../../core/registry/types.js';
+import { repeatIfInterrupted } from '../../kit/forwarding/repeat.js';
 import { USED_KIND } from '../../kit/hosting/protocol-use.js';
 import type { ReaderQuery } from '../../kit/resources/partitions.js';
 import type { GroupOperations } from '../groups/operations.js';
@@ -124,7 +125,7 @@ export class PartitionedCoordinators {
       );
     // Many answers and refusals come from memory alone, so nothing else would notice that another leader has taken over meanwhile.
     return operations[name](request as never, signal).finally(() => {
-      if (!store.isHeld) throw notLeader();
+      if (!store.isHeld) throw new BrokerError('unavailable', notLeader().message, OUTCOME_UNKNOWN);
     });
   }
 
@@ -166,11 +167,12 @@ function routedGroups(calls: PartitionCalls): GroupOperations {
   };
 }
 
+/** Clients may repeat each of these, but kafkajs passes a coordinator's failure on to the application. */
 function routedTransactions(calls: PartitionCalls): TransactionOperations {
   const byId =
     <Name extends OperationName>(name: Name): Routed<Name, { readonly transactionalId: string }> =>
-    (request) =>
-      calls.byKey(request.transactionalId, name, request);
+    (request, signal) =>
+      repeatIfInterrupted(() => calls.byKey(request.transactionalId, name, request, signal));
   return {
     init: byId('init'),
     addPartitions: byId('addPartitions'),

@@ -27,7 +27,10 @@ export interface TransactionOperations {
   readonly addGroup: (request: TransactionalProducer & { readonly groupId: string }) => Promise<void>;
   /** The offsets take effect when the transaction commits. */
   readonly addOffsets: (request: TransactionalProducer & Membership & GroupCommit) => Promise<void>;
-  readonly end: (request: TransactionalProducer & { readonly commits: boolean }) => Promise<void>;
+  readonly end: (
+    request: TransactionalProducer & { readonly commits: boolean },
+    signal?: AbortSignal,
+  ) => Promise<void>;
   /** Returns whether the batch had missed its transaction, and has been aborted. The id saves a search for its coordinator. */
   readonly abortIfLate: (request: OpenRecords & { readonly transactionalId?: string }) => Promise<boolean>;
 }

@@ -44,6 +44,8 @@ export async function changeAll(
 ): Promise<readonly (AwsError | undefined)[]> {
   const errors: (AwsError | undefined)[] = changes.map(() => undefined);
   if (queue.fifo) call.services.attempts.spend(changes.map(({ receipt }) => receipt.token));
+  // The client's node then keeps nothing that it could repeat if this leader crashed after its answer.
+  const runsAtLeader = queue.fifo && call.services.placement.isPartitioned;
   // One settle call for each timeout: usually a single one.
   const bySeconds = new Map<number, number[]>();
   for (const [i, { seconds }] of changes.entries()) {
@@ -57,7 +59,7 @@ export async function changeAll(
     const { refused } = await call.services.broker.settle({
       tokens,
       settlement: settlementOf(queue, seconds),
-      durable: seconds === 0 && mayLeavePartition(call.services, queue, tokens),
+      durable: runsAtLeader || (seconds === 0 && mayLeavePartition(call.services, queue, tokens)),
     });
     // The first attempt may have ended these leases.
     if (seconds === 0 && call.isRepeat === true) continue;

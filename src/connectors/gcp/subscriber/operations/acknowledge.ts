@@ -12,7 +12,6 @@ export async function acknowledge(
   const live = services.subscriptions.require(subscription);
   requireAckIds(ackIds);
   checkAckRequestStrictly(services.strict, subscription, ackIds);
-  // The client's node keeps nothing that it could repeat if this leader crashed after its answer.
   const isDurable = services.placement.isPartitioned;
   const outcome = await acknowledgeIds(services, live, { ackIds, room: namedMax(ackIds), isDurable });
   if (outcome.invalid.length + outcome.unordered.length > 0) throw ackFailure(ackIds, outcome);

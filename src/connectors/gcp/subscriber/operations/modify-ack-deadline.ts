@@ -12,7 +12,13 @@ export async function modifyAckDeadline(
   const live = services.subscriptions.require(subscription);
   requireAckIds(ackIds);
   checkAckRequestStrictly(services.strict, subscription, ackIds);
-  const outcome = await modifyAckDeadlines(services, live, { ackIds, seconds, room: namedMax(ackIds) });
+  const isDurable = services.placement.isPartitioned;
+  const outcome = await modifyAckDeadlines(services, live, {
+    ackIds,
+    seconds,
+    room: namedMax(ackIds),
+    isDurable,
+  });
   if (outcome.invalid.length > 0) throw ackFailure(ackIds, outcome);
   return create(EmptySchema);
 }

@@ -6,7 +6,11 @@ export const endTxn: Handler<'EndTxn'> = {
   versions: [0, 3],
   handle: async ({ transactionalId, producerId, producerEpoch, committed: commits }, call) => ({
     errorCode: await withTransactionalId(call, transactionalId, () =>
-      call.shared.transactions.end({ transactionalId, producerId, producerEpoch, commits }),
+      // A request that waited for a leader until its client had gone on elsewhere would end that client's next transaction.
+      call.shared.transactions.end(
+        { transactionalId, producerId, producerEpoch, commits },
+        call.connection.signal,
+      ),
     ),
   }),
 };
