@@ -1,0 +1,36 @@
+import { pubSub, subscriptionOf } from '../../rig/clients/pubsub.js';
+import { casesOf, extending, purging, receiving, sending, settling, SHORT_LEASE_MS } from '../trial.js';
+
+const on = casesOf(pubSub);
+const FAR_FUTURE = { seconds: 2 ** 33 };
+
+export const PUBSUB_CASES = [
+  on('Publish', sending(2)),
+  on('Pull', receiving, { isSlow: true, queue: { leaseMs: SHORT_LEASE_MS } }),
+  on('Acknowledge', settling('ack', 2)),
+  on('ModifyAckDeadline', extending),
+  on('ModifyAckDeadline', settling('release'), { how: 'to 0' }),
+  on(
+    'Seek',
+    purging(({ client, name }) =>
+      client.subscriber.seek({ subscription: subscriptionOf(name), time: FAR_FUTURE }, { retry: null }),
+    ),
+  ),
+  on(
+    'StreamingPull',
+    async (trial) => {
+      const open = () => trial.client.consume(trial.name, { leaseMs: SHORT_LEASE_MS });
+      let stream = await open();
+      // Google ends streams with UNAVAILABLE too, and every library opens them again without telling the application.
+      const poll = () =>
+        stream.take(1, 250).catch(async (error: unknown) => {
+          if (!pubSub.isRetryable(error)) throw error;
+          stream = await open();
+          return [];
+        });
+      (await trial.consumer()).take = poll;
+      return async () => trial.settle('ack', await trial.hold());
+    },
+    { isSlow: true },
+  ),
+];

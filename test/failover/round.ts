@@ -1,0 +1,84 @@
+/* Takes cases through one fault, side by side. */
+import { setMaxListeners } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Cluster } from '../rig/deployments/cluster.js';
+import { FAULTS } from './faults.js';
+import { LEASE_MS, Trial, type Case } from './trial.js';
+
+/** How long the calls have to reach the frozen leader, and those that need none to be answered. */
+const FROZEN_MS = { min: 700, max: 2_500 };
+const STEP_MS_MAX = 90_000;
+/** More would keep this process too busy for the SDKs' short time limits. */
+const PREPARED_AT_ONCE = 12;
+
+let trials = 0;
+
+async function prepare(cluster: Cluster, one: Case, signal: AbortSignal) {
+  const node = cluster.nodes[0]!;
+  const name = `trial-${++trials}`;
+  const client = await one.protocol.connect(node, signal);
+  await client.create(name, { leaseMs: LEASE_MS, ...one.queue });
+  const trial = new Trial(one, { name, client, node, signal });
+  return { trial, call: await one.prepare(trial) };
+}
+
+/** Returns the first error of each case that has failed. */
+export async function runRound(
+  cluster: Cluster,
+  fault: keyof typeof FAULTS,
+  cases: readonly Case[],
+): Promise<ReadonlyMap<Case, Error>> {
+  const over = new AbortController();
+  const { signal } = over;
+  setMaxListeners(0, signal);
+  const errors = new Map<Case, Error>();
+  const step = async (one: Case, name: string, work: () => Promise<unknown>): Promise<void> => {
+    if (errors.has(one)) return;
+    const late = sleep(STEP_MS_MAX, undefined, { signal }).then(() => Promise.reject(new Error('No answer')));
+    await Promise.race([work(), late]).catch((cause: unknown) =>
+      errors.set(one, new Error(`${name} failed: ${String(cause)}`, { cause })),
+    );
+  };
+  try {
+    const prepared = new Map<Case, Awaited<ReturnType<typeof prepare>>>();
+    const left = cases.values();
+    const prepareRest = async (): Promise<void> => {
+      for (const one of left)
+        await step(one, 'The preparation', async () =>
+          prepared.set(one, await prepare(cluster, one, signal)),
+        );
+    };
+    await Promise.all(Array.from({ length: PREPARED_AT_ONCE }, prepareRest));
+
+    const leader = await cluster.leader();
+    leader.signal('SIGSTOP');
+    const answered = new Set<Case>();
+    const calls = cases.map((one) =>
+      step(one, 'The call', () =>
+        prepared
+          .get(one)!
+          .call()
+          .then(() => answered.add(one)),
+      ),
+    );
+    const local = calls.filter((_, i) => cases[i]!.waits === 'never');
+    await Promise.race([Promise.all([...local, sleep(FROZEN_MS.min)]), sleep(FROZEN_MS.max)]);
+    for (const one of cases.filter((each) => !errors.has(each))) {
+      if (one.waits === 'never' && !answered.has(one))
+        errors.set(one, new Error('The call waited for a leader'));
+      if (one.waits === undefined && answered.has(one))
+        errors.set(one, new Error('The call was not in flight at the fault'));
+    }
+    await FAULTS[fault](leader, cluster);
+    await Promise.all(calls);
+
+    await Promise.all(
+      cases.map((one) =>
+        step(one, 'The check of the messages', () => prepared.get(one)!.trial.verify(cluster)),
+      ),
+    );
+    return errors;
+  } finally {
+    over.abort();
+  }
+}
