@@ -89,6 +89,8 @@ export class ClusterNode {
   readonly placement: ClusterPlacement;
   readonly own: OwnPartitions;
   readonly access: CatalogAccess;
+  /** The cluster's clocks, for connectors that call other nodes. */
+  readonly time: Pick<NodeParts, 'clock' | 'monotonicMs'>;
   readonly #memory: MemoryAccount;
   readonly #parts: NodeParts;
   readonly #links: Links;
@@ -107,6 +109,7 @@ export class ClusterNode {
 
   constructor(parts: NodeParts) {
     this.#parts = parts;
+    this.time = { clock: parts.clusterClock, monotonicMs: parts.monotonicMs };
     this.#memory = parts.memory ?? new MemoryAccount(parts.clock);
     const { coordinator, leaseMs, log } = parts;
     const shared = { ...parts, clock: parts.clusterClock };

@@ -32,6 +32,7 @@ function peersOf(membership: Membership, node: ClusterNode): ConnectorPeers {
   const { bus, coordinator } = membership.cluster;
   return {
     self: coordinator.self.id,
+    ...node.time,
     holds: node.placement.holds,
     members: () => [...new Set([coordinator.self, ...coordinator.members()].map(({ id }) => id))],
     watchMembers: (seen) => coordinator.watchMembers(seen),

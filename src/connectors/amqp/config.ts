@@ -155,7 +155,7 @@ export const amqpConfigSchema = v.object({
   spreadVhosts: commaListSetting(
     v.string(),
     '',
-    'Comma-separated virtual hosts whose new queues are spread over the partitions of a finalized [cluster](cluster.md). `*` means all, and `-NAME` leaves one out. There, a transaction is refused if it acknowledges messages of several partitions.',
+    'Comma-separated virtual hosts whose new queues are spread over the partitions of a [cluster](cluster.md). `*` means all, and `-NAME` leaves one out. There, a transaction is refused if it acknowledges messages of several partitions.',
   ),
   webSocketEnable: switchSetting('Serve AMQP over WebSocket, for browsers.'),
   webSocketPort: portSetting(15_678, 'Port for AMQP over WebSocket (subprotocol `amqp`).'),

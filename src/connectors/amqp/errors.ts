@@ -44,3 +44,10 @@ export function replyErrorOf(caught: unknown): ReplyError {
 export function isTransient({ code }: ReplyError): boolean {
   return code === REPLY_OF_KIND.unavailable || code === REPLY_OF_KIND.draining;
 }
+
+/** Closes a channel whose deliveries a leader has taken back, so that no acknowledgement is ignored in silence. */
+export function deliveriesLost(cause: BrokerError): ReplyError {
+  const text =
+    "unacknowledged messages were requeued, because this node lost contact with their queue's leader; they will be delivered again";
+  return new ReplyError(406, text, { cause });
+}

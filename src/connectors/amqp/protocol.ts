@@ -12,7 +12,7 @@ const FRAMES_BYTES = 256 * 1024;
 
 export function loadProtocol(config: AmqpConfig, stomp: StompConfig): HostedProtocol<AmqpShared> {
   return {
-    createServer: (context) => new AmqpServer(context, withInitialUser(config), stomp.topicExchange),
+    createServer: (context) => AmqpServer.create(context, withInitialUser(config), stomp.topicExchange),
     async sessionsOf(listener, shared, port): Promise<OpenSession> {
       const { amqp } = shared;
       if (listener.startsWith('stomp'))

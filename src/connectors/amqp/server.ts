@@ -10,7 +10,7 @@ import type { Occupant } from './model/clients.js';
 import { LocalAccess } from './access/local-access.js';
 import { DirectReplies } from './topology/direct-replies.js';
 import type { AmqpConfig } from './config.js';
-import type { AmqpCounters, ConnectionContext } from './connection/context.js';
+import type { AmqpCounters, ConnectionContext, OpenConnection } from './connection/context.js';
 import { PublishScheduler } from './connection/publish-scheduler.js';
 import type { Api } from './management/api.js';
 import { QueueChannelMapping, PREFIX } from './mapping/queue-channel.js';
@@ -24,7 +24,6 @@ import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import type { ApiConnections } from '../../transport/api/listener.js';
 import { createGrants } from '../../core/access/own-authority.js';
 import type { Queue } from './model/types.js';
-import { InternalSubscriptions } from './topology/internal-subscriptions.js';
 import { ImportedUsers } from './access/imported-users.js';
 import type { MigrationSteps } from '../kit/migration.js';
 import { MIGRATION } from './migration/descriptor.js';
@@ -38,12 +37,23 @@ import { deadLetterRouter } from './topology/dead-letter-router.js';
 import { DUE_SCHEME, dueRouter } from './topology/stream-delays.js';
 import { FAULT_ERRORS } from './errors.js';
 import type { ShovelContext } from './shovels/shovel.js';
-import type { Sharing } from './topology/sharing.js';
+import { TRANSIENT } from './topology/sharing.js';
+import { dropTransient } from './topology/transient.js';
+import type { IdleQueues } from './topology/idle-queues.js';
+import { expireIdleQueues, localLifetimes } from './topology/queue-lifetimes.js';
+import type { AmqpCluster, ClusterParts } from './cluster/amqp-cluster.js';
+import type { SubscriberQueue } from './bridge/exchange.js';
 
 /** What the sessions of all AMQP and STOMP listeners share. */
 export interface AmqpShared {
   readonly amqp: ConnectionContext;
   loadManagement(): Promise<ApiConnections>;
+}
+
+/** The parts whose code is loaded only where it is needed. */
+interface OptionalParts {
+  readonly bridgeQueue: SubscriberQueue | undefined;
+  readonly joinCluster: ((parts: ClusterParts) => AmqpCluster) | undefined;
 }
 
 /** AMQP 0-9-1 in RabbitMQ's dialect, over TCP, TLS and WebSocket, with the management API. */
@@ -64,33 +74,84 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   };
   readonly #working = new Set<Promise<void>>();
   readonly #delays: DelayQueues;
+  /** Only with several partitions. */
+  readonly #cluster: AmqpCluster | undefined;
+  readonly #bridgeQueue: SubscriberQueue | undefined;
+  #idleQueues: IdleQueues | undefined;
   #migration: Promise<MigrationSteps> | undefined;
   #connectionIds = 0;
   /** That of STOMP's `/topic/` destinations. */
   readonly #topicExchange: string;
 
-  constructor(context: ServerContext, config: AmqpConfig, topicExchange: string) {
+  static async create(
+    context: ServerContext,
+    config: AmqpConfig,
+    topicExchange: string,
+  ): Promise<AmqpServer> {
+    const { bridge, nodes } = context;
+    const peers = nodes?.peers;
+    const code = peers && (await import('./cluster/amqp-cluster.js'));
+    return new AmqpServer(context, config, topicExchange, {
+      bridgeQueue:
+        bridge?.plan && new (await import('./bridge/exchange.js')).SubscriberQueue(bridge, bridge.plan),
+      joinCluster: peers && code && ((parts) => new code.AmqpCluster(parts, peers)),
+    });
+  }
+
+  constructor(context: ServerContext, config: AmqpConfig, topicExchange: string, optional: OptionalParts) {
+    const { ownBroker: broker, identity, clients } = context;
     this.#topicExchange = topicExchange;
     this.#context = context;
+    this.#bridgeQueue = optional.bridgeQueue;
     const mapping = new QueueChannelMapping({
       defaultVhost: config.defaultVhost,
       strict: config.strictNames,
       onRelaxed: (problem) => context.relaxed.warn('CONNECTORS_AMQP_STRICT_NAMES', false, problem),
     });
-    const { ownBroker: broker, clock, ids, version, tls, identity, clients } = context;
-    const supervise = (work: Promise<void>): void => this.#supervise(work);
-    this.#local = new LocalAccess(broker, config.users);
+    const basics = this.#basicServices(config);
+    const parts: ClusterParts = {
+      ...basics,
+      mapping,
+      bridgeQueue: optional.bridgeQueue,
+      quorumDeliveryLimit: config.quorumDeliveryLimit,
+      quorumOrdering: rulesOf(config).quorumOrdering,
+      awaitedBindings: (vhost, exchange) => awaitedBindings(this.#shared, vhost, exchange),
+      shovelStatuses: () => this.#shared.shovels.statuses(),
+    };
+    const cluster = optional.joinCluster?.(parts);
+    const topology = cluster?.topology ?? new Topology(parts);
+    const local = new LocalAccess(broker, config.users);
     const { guestLoopbackOnly } = config;
-    const importedUsers = new ImportedUsers({
-      local: this.#local,
-      identity,
-      clients,
-      broker,
-      guestLoopbackOnly,
-    });
-    const limits = new Limits(broker, () => this.#occupants());
-    const topology = new Topology(broker, mapping, clock, supervise);
+    const importedUsers = new ImportedUsers({ local, identity, clients, broker, guestLoopbackOnly });
+    this.#cluster = cluster;
+    this.#local = local;
+    this.#delays = new DelayQueues(
+      { ...basics, topology },
+      cluster && (({ name }, isDeleted) => cluster.tellController(['delays', [name, isDeleted]])),
+    );
     const services: ShovelContext = {
+      ...basics,
+      topology,
+      access: new ConnectorAccess({ local, importedUsers, identity, clients, mapping, cluster }),
+      importedUsers,
+      delays: this.#delays,
+      lifetimes: cluster?.deletions ?? localLifetimes(broker, topology),
+      replies: cluster?.replies ?? new DirectReplies(),
+      remoteUses: cluster?.uses,
+      reports: cluster?.reports,
+      openSender: cluster?.openSender,
+    };
+    const shovels = new RunningShovels(services, cluster?.shovels);
+    this.#shared = { ...services, shovels, remoteStats: cluster?.stats };
+    this.hooks = amqpHooks(topology);
+    this.shared = { amqp: this.#shared, loadManagement: () => this.#loadManagement() };
+  }
+
+  /** The services that do not depend on the topology. */
+  #basicServices(config: AmqpConfig) {
+    const context = this.#context;
+    const { ownBroker: broker, clock, ids, version, tls, clients } = context;
+    return {
       broker,
       grants: createGrants(broker),
       clients,
@@ -106,30 +167,13 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       browserOrigins: context.browserOrigins,
       config,
       log: context.log.child({ connector: 'amqp' }),
-      topology,
-      access: new ConnectorAccess({
-        local: this.#local,
-        importedUsers,
-        identity,
-        clients,
-        mapping,
-        topology,
-      }),
-      importedUsers,
-      limits,
-      replies: new DirectReplies(topology),
+      limits: new Limits(broker, () => this.#occupants()),
       publishScheduler: new PublishScheduler(),
       counters: this.#counters,
-      connections: new Map(),
+      connections: new Map<number, OpenConnection>(),
       nextConnectionId: () => ++this.#connectionIds,
-      supervise,
-    };
-    this.#shared = { ...services, shovels: new RunningShovels(services) };
-    topology.delays = this.#delays = new DelayQueues(services);
-    topology.internalSubscriptions = new InternalSubscriptions(broker, topology, ids);
-    topology.awaitedBindings = (vhost, exchange) => awaitedBindings(services, vhost, exchange);
-    this.hooks = amqpHooks(topology);
-    this.shared = { amqp: this.#shared, loadManagement: () => this.#loadManagement() };
+      supervise: (work: Promise<void>) => this.#supervise(work),
+    } satisfies Partial<ConnectionContext>;
   }
 
   async #loadApi(): Promise<Api> {
@@ -152,16 +196,15 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     return (this.#management = managementConnections(api, host, consolePort));
   }
 
-  get #sharing(): Sharing {
-    return this.#shared.topology.sharing;
-  }
-
   servesHere(): boolean {
-    return this.#sharing.servesHere;
+    return this.#cluster?.servesHere ?? true;
   }
 
   async declare(): Promise<void> {
-    await this.#sharing.takeOver();
+    const { ownBroker: broker } = this.#context;
+    if (this.#cluster !== undefined) await this.#cluster.takeOver(this.#shared);
+    // Only a store from a cluster's backup or export has them.
+    else if (broker.registry.hasKinds(TRANSIENT)) await dropTransient(broker);
     const { exchanges, queues, bindings, definitionsFile, inlineDefinitions, initialVhost } =
       this.#shared.config;
     if (initialVhost !== '') await this.#shared.topology.vhosts.create(initialVhost);
@@ -175,47 +218,38 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async restore(): Promise<void> {
-    const { topology, limits, config, log } = this.#shared;
+    const { topology, limits, log } = this.#shared;
     await this.#joinBridge();
-    await this.#joinCluster();
     this.#local.start(log);
     limits.start();
-    topology.quorumOrdering = rulesOf(config).quorumOrdering;
-    topology.start(config.quorumDeliveryLimit, log);
-    await this.#sharing.restore();
-  }
-
-  async #joinCluster(): Promise<void> {
-    const { placement, nodes } = this.#context;
-    const peers = nodes?.peers;
-    if (peers === undefined) return;
-    const { ClusterSharing } = await import('./cluster/cluster-sharing.js');
-    const parts = { context: this.#shared, placement, peers };
-    this.#shared.topology.share(new ClusterSharing(parts, () => this.#loadApi()));
+    topology.start();
+    // The dead-letter router is not installed yet, so messages that expired while the broker was down stay in their queues until then.
+    if (this.#cluster === undefined) await topology.completeStrategies();
   }
 
   async #joinBridge(): Promise<void> {
     const { bridge } = this.#context;
-    if (bridge?.plan === undefined) return;
+    if (bridge?.plan === undefined || this.#bridgeQueue === undefined) return;
     const { ExchangeEndpoint } = await import('./bridge/exchange.js');
     const hasStoredSubscribers = await bridge.plan.loadStoredSubscribers(this.#shared.broker.registry);
     bridge.hasSubscribers ??= hasStoredSubscribers;
-    bridge.exchange = this.#shared.topology.bridgeQueue = new ExchangeEndpoint(
-      this.#shared,
-      bridge,
-      bridge.plan,
-    );
+    bridge.exchange = new ExchangeEndpoint(this.#shared, this.#bridgeQueue);
   }
 
   async start(): Promise<void> {
-    await this.#sharing.start();
+    if (this.#cluster === undefined) await this.#shared.topology.completeStreams();
+    else this.#cluster.start(this.#shared, this.#delays, () => this.#loadApi());
   }
 
   async lead(): Promise<void> {
-    await this.#sharing.prepareToLead();
+    const { topology, shovels } = this.#shared;
+    if (this.#cluster !== undefined)
+      await Promise.all([topology.completeStrategies(), topology.completeStreams()]);
     await this.#delays.start();
-    await this.#sharing.lead();
-    this.#shared.shovels.start();
+    this.#idleQueues ??= expireIdleQueues(this.#shared);
+    await this.#cluster?.lead();
+    shovels.start();
+    shovels.reviewAll();
   }
 
   async drain(graceMs: number, closed: Promise<unknown>): Promise<void> {
@@ -227,11 +261,12 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async stop(): Promise<void> {
-    this.#sharing.stop();
+    this.#cluster?.stop();
     this.#management?.stop();
     this.#stopSampling?.();
     await Promise.all([this.#shared.shovels.stop(), this.#delays.stop()]);
     await Promise.all(this.#working);
+    this.#idleQueues?.stop();
     this.#shared.topology.stop();
     this.#local.stop();
     this.#shared.limits.stop();
@@ -241,7 +276,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     const { runningResources } = await import('./declared/topology.js');
     const { readAddress } = await import('./declared/addresses.js');
     return {
-      ...runningResources(this.#shared),
+      ...runningResources(this.#shared, () => this.servesHere()),
       migration: { product: MIGRATION.product, load: () => (this.#migration ??= this.#loadMigration()) },
       readAddress: (text) => readAddress(this.#shared.config, this.#topicExchange, text),
     };
@@ -307,7 +342,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   *#occupants(): Iterable<Occupant> {
-    yield* this.#sharing.reports.occupants();
+    yield* this.#cluster?.reports.occupants() ?? [];
     for (const connection of this.#shared.connections.values()) {
       const session = connection.info()?.session;
       if (session === undefined) continue;

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { MessageSelector, ResourceAlarm } from '../../core/queue-types.js';
 import type { ClusterLayout, Endpoint } from '../../core/ports/cluster-layout.js';
 import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
+import type { Clock } from '../../base/clock.js';
 
 export type { ClusterLayout, Endpoint };
 
@@ -18,6 +19,9 @@ export interface ClusterNodes {
 export interface ConnectorPeers {
   /** This node's id. */
   readonly self: string;
+  /** The clock of node leases and of calls between nodes. */
+  readonly clock: Clock;
+  readonly monotonicMs: () => number;
   readonly holds: DeletionHolds;
   /** The ids of the cluster's members, this node included. */
   members(): readonly string[];

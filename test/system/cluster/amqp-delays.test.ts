@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { deferred } from '../../../src/base/deferred.js';
@@ -6,7 +7,7 @@ import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { Reports } from '../../../src/connectors/amqp/cluster/reports.js';
 import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.js';
 import { channelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../../src/core/errors.js';
 import { LocalBroker } from '../../../src/core/local-broker.js';
 import { LinkClient } from '../../support/clients/amqp10-links.js';
 import { RawStomp } from '../../support/clients/raw-stomp.js';
@@ -25,7 +26,8 @@ import {
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { balanced } from '../../support/cluster/test-cluster.js';
 
-const LINK_LOST = new BrokerError('unavailable', 'The link to another node was lost');
+const LINK_LOST = new BrokerError('unavailable', 'The link to another node was lost', OUTCOME_UNKNOWN);
+const LEASE_LOST = new BrokerError('lease-lost', 'The leader has given up on this node');
 const channelOf = (queue: string) => channelName(`amqp.default.${queue}`);
 const countOf = async ({ channel }: AmqpClient, queue: string) =>
   (await channel.checkQueue(queue)).messageCount;
@@ -202,16 +204,59 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node whose cluster is late
         tx.channel.sendToQueue(queue, Buffer.from('result'));
         failSends(queue);
       } else {
-        // The first call only checks that the delivery is still held.
-        vi.spyOn(ClusterBroker.prototype, 'settle')
-          .mockResolvedValueOnce({ refused: [] })
-          .mockRejectedValueOnce(LINK_LOST);
+        vi.spyOn(ClusterBroker.prototype, 'settle').mockRejectedValueOnce(LINK_LOST);
       }
       await expect(tx.commit()).rejects.toThrow(/406.*outcome of the transaction is unknown/);
       await expect.poll(() => got).toEqual(['work']);
       expect(client.closed).toBeUndefined();
     },
   );
+
+  it.each([LEASE_LOST, new BrokerError('unavailable', 'No leader')])(
+    'says that a commit was rolled back after $kind',
+    async (error) => {
+      const queue = await queueIn(1);
+      const tx = await transactional(await clientOf(gateway));
+      tx.channel.sendToQueue(queue, Buffer.from('m'));
+      failSends(queue, error);
+      await expect(tx.commit()).rejects.toThrow(/406.*rolled back/);
+    },
+  );
+
+  it('closes only the channel whose acknowledgement meets a lost lease', async () => {
+    const client = await clientOf(gateway);
+    const other = await client.connection.createChannel();
+    const channels = [client.channel, other];
+    for (const [i, channel] of channels.entries()) {
+      const queue = await queueIn(i + 1);
+      await publish(admin, '', queue, 'm');
+      await channel.get(queue);
+    }
+    vi.spyOn(ClusterBroker.prototype, 'settle').mockRejectedValueOnce(LEASE_LOST);
+    const failed = once(client.channel, 'error');
+    for (const channel of channels) channel.ackAll();
+    expect(String(await failed)).toMatch(/406.*messages were requeued/);
+    await other.close();
+  });
+
+  it('closes a channel although an acknowledgement waits for a leader', async () => {
+    const queue = await queueIn(1);
+    const { channel, connection } = await clientOf(gateway);
+    await publish(admin, '', queue, 'm');
+    await channel.get(queue);
+    const settled = deferred<{ refused: number[] }>();
+    onTestFinished(() => settled.resolve({ refused: [] }));
+    vi.spyOn(ClusterBroker.prototype, 'settle').mockReturnValueOnce(settled.promise);
+    channel.ackAll();
+    await channel.prefetch(1);
+    await (await connection.createChannel()).close();
+    const closed = vi.fn();
+    void channel.close().then(closed);
+    await vi.waitFor(() => {
+      clock.advance(500);
+      expect(closed).toHaveBeenCalled();
+    }, PATIENTLY);
+  });
 
   it('closes the connection of a commit that its stopping node interrupts', async () => {
     const queue = await queueIn(1);

@@ -200,42 +200,46 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     expect((await connections).body).toHaveLength(2);
   });
 
-  it('shares transient definitions from finalizing until the whole cluster restarts', async () => {
-    await (await nodes.start({ NATS_PARTITIONS: '1' })).kill('SIGTERM');
-    const [a, b, c] = await nodes.startThree({ NATS_LEASE_MS: '4000' });
-    const early = await clientOf(b);
-    await early.channel.assertExchange('numbers', 'fanout', { durable: false });
-    await early.channel.assertQueue('durable');
-    await early.channel.assertQueue('early', { exclusive: true });
-    await early.channel.bindQueue('early', 'numbers', '');
-    expect((await statusOf(b, '?channel=amqp.default.durable')).channel.partition).toBe(0);
-    await early.channel.assertQueue('in-memory', { durable: false });
-    const message = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"body":"m"}' };
-    const exchange = `http://127.0.0.1:${b.port('api')}/api/v1/resources/amqp-exchange/%252F%2Famq%252Efanout`;
-    expect(await (await fetch(`${exchange}/publish`, message)).text()).not.toContain('"error"');
-    const received = await collect(early, 'early');
-    const finish = keepPublishing(early, 'numbers');
+  it('keeps what the clients of a crashed node declare again, until the whole cluster restarts', async () => {
+    const [a, b, c] = await nodes.startThree();
+    const temporary = { durable: false, autoDelete: true };
+    const first = await clientOf(b);
+    const exchanges = ['outer', 'inner', 'numbers'];
+    for (const exchange of [...exchanges, 'forgotten'])
+      await first.channel.assertExchange(exchange, 'fanout', temporary);
+    for (const queue of ['shared', 'forgotten']) {
+      await first.channel.assertQueue(queue, temporary);
+      await collect(first, queue);
+    }
+    const bind = async ({ channel }: AmqpClient) => {
+      await channel.assertQueue('own', { exclusive: true });
+      await channel.bindExchange('inner', 'outer', '');
+      await channel.bindQueue('own', 'inner', '');
+      await channel.bindQueue('shared', 'numbers', '');
+    };
+    await bind(first);
+    await first.channel.bindQueue('own', 'forgotten', '');
+    await first.channel.assertQueue('durable');
+    await b.kill();
 
-    await fetch(`http://127.0.0.1:${c.port('api')}/api/v1/cluster/finalize`, { method: 'POST' });
-
-    const transient = await nodes.queueAt(c, early, { durable: false });
-    const sent = await finish();
-    await publish(await clientOf(c), 'numbers', '', 'late');
-    await expect.poll(() => received, PATIENTLY).toEqual([...sent, 'late']);
-
-    const later = await clientOf(c);
-    await a.kill('SIGTERM');
-    await expect.poll(() => hasQueue(c, 'early'), PATIENTLY).toBe(false);
-    await publish(later, '', 'in-memory', 'm');
-    expect((await later.channel.checkQueue('in-memory')).messageCount).toBe(1);
+    const second = await clientOf(c);
+    for (const exchange of exchanges) await second.channel.assertExchange(exchange, 'fanout', temporary);
+    await second.channel.assertQueue('shared', temporary);
+    await bind(second);
+    await publish(second, 'outer', '', 'm');
+    expect((await second.channel.checkQueue('own')).messageCount).toBe(1);
+    expect(await hasQueue(a, 'forgotten')).toBe(false);
+    expect((await manage(a, 'exchanges/%2F/forgotten')).status).toBe(404);
 
     await nodes.killAll();
     const restarted = await nodes.start();
-    expect(await Promise.all(['durable', 'early', transient].map((one) => hasQueue(restarted, one)))).toEqual(
-      [true, false, false],
-    );
+    expect(await Promise.all(['durable', 'own', 'shared'].map((one) => hasQueue(restarted, one)))).toEqual([
+      true,
+      false,
+      false,
+    ]);
     expect((await manage(restarted, 'exchanges/%2F/numbers')).status).toBe(404);
-    expect(await statusOf(restarted, `?channel=amqp.default.${transient}`)).toMatchObject({
+    expect(await statusOf(restarted, '?channel=amqp.default.shared')).toMatchObject({
       error: 'not-found',
     });
   });

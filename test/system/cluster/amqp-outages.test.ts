@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, v
 import { silentLog, type Log } from '../../../src/base/log.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { ConnectorAccess } from '../../../src/connectors/amqp/access/connector-access.js';
-import { ClusterSharing } from '../../../src/connectors/amqp/cluster/cluster-sharing.js';
+import { ClusterPlacement } from '../../../src/cluster/facade/cluster-placement.js';
 import { InProcessClient } from '../../../src/connectors/amqp/management/in-process-client.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { LinkClient } from '../../support/clients/amqp10-links.js';
@@ -56,7 +56,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node that is cut off', () 
 
     it('finds a queue of which the node learns while it catches up', async () => {
       const client = await connect();
-      vi.spyOn(ClusterSharing.prototype, 'catchUp').mockImplementationOnce(async () => {
+      vi.spyOn(ClusterPlacement.prototype, 'current').mockImplementationOnce(async () => {
         await admin.channel.assertQueue(name);
       });
       await use(client, `/queues/${name}`);
@@ -64,7 +64,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node that is cut off', () 
 
     it('is told to reconnect if the node cannot catch up', async () => {
       const client = await connect();
-      vi.spyOn(ClusterSharing.prototype, 'catchUp').mockRejectedValueOnce(NOT_NOW);
+      vi.spyOn(ClusterPlacement.prototype, 'current').mockRejectedValueOnce(NOT_NOW);
       await expect(use(client, '/queues/missing')).rejects.toThrow(/^connection amqp:connection:forced/);
     });
   });
@@ -82,6 +82,27 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node that is cut off', () 
     await manage(node, 'queues/%2F/managed', 'PUT', {});
     (call.mock.contexts[0] as InProcessClient).onFailure(NOT_NOW);
     expect(errors).toEqual([]);
+  });
+
+  it('tells the consumers of each protocol that their leases are lost', async () => {
+    await admin.channel.assertQueue('lost');
+    const consume = vi.spyOn(ClusterBroker.prototype, 'consume');
+    const { channel } = await clientOf(node);
+    await channel.consume('lost', () => undefined);
+    const stomp = await RawStomp.open(node.port('stomp'));
+    onTestFinished(() => void stomp.socket.destroy());
+    await stomp.call('CONNECT', ['accept-version:1.2']);
+    await stomp.call('SUBSCRIBE', ['id:1', 'destination:/amq/queue/lost']);
+    const client = await LinkClient.connect(node.port('amqp'));
+    onTestFinished(() => client.wire.destroy());
+    const link = await client.receiver('/queues/lost');
+    const failed = once(channel, 'error');
+    const ended = once(stomp.socket, 'close');
+    for (const [request] of consume.mock.calls) request.onCancel(new BrokerError('lease-lost', 'Lost'));
+    expect(String(await failed)).toMatch(/406.*messages were requeued/);
+    expect((await stomp.next()).command).toBe('ERROR');
+    await ended;
+    expect((await link.end()).message).toMatch(/^link .*messages were requeued/);
   });
 
   it("does not cancel a subscription that loses its queue's leader while the node stops", async () => {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
-import { ClusterSharing } from '../../../src/connectors/amqp/cluster/cluster-sharing.js';
+import { ClusterPlacement } from '../../../src/cluster/facade/cluster-placement.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import { startNatsNode } from '../../support/cluster/nats-node.js';
@@ -25,7 +25,7 @@ describe.skipIf(natsMissing !== undefined)('a node whose catalog is behind', { t
 
   it("does not ask for an AMQP 0-9-1 client's password", async () => {
     const raw = await RawAmqp.dial((await start()).address('amqp').port);
-    vi.spyOn(ClusterSharing.prototype, 'catchUp').mockRejectedValue(NOT_NOW);
+    vi.spyOn(ClusterPlacement.prototype, 'current').mockRejectedValue(NOT_NOW);
     raw.write(Buffer.from('AMQP\x00\x00\x09\x01', 'latin1'));
     expect(await raw.answer()).toBe('EOF');
   });

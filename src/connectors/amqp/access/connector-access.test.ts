@@ -40,7 +40,6 @@ async function access(identity: Identity, rules?: ConstructorParameters<typeof A
       ids: new SystemIds(),
     }),
     mapping,
-    topology: { sharing: { login: (check) => check() } },
   });
 }
 

@@ -9,7 +9,6 @@ import type { Identity } from '../model/clients.js';
 import type { LocalAccess } from './local-access.js';
 import { checkLogin, isListed } from './login.js';
 import { isImported, type ImportedUsers } from './imported-users.js';
-import type { Sharing } from '../topology/sharing.js';
 
 const ACCESS_OF = { configure: 'manage', write: 'write', read: 'read' } as const;
 
@@ -20,8 +19,11 @@ export interface ConnectorAccessOptions {
   readonly identity: TokenIdentity;
   readonly clients: Clients;
   readonly mapping: QueueChannelMapping;
-  readonly topology: { readonly sharing: Pick<Sharing, 'login'> };
+  /** Runs the check of a login against the current users and limits of all nodes. */
+  readonly cluster?: { login(check: () => LoginResult): LoginResult } | undefined;
 }
+
+export type LoginResult = Identity | undefined | Promise<Identity | undefined>;
 
 /**
  * Authenticates by token when the broker requires one (the token is the PLAIN password), and
@@ -49,8 +51,10 @@ export class ConnectorAccess implements AccessPolicy {
     return this.#options.clients.hasRules;
   }
 
-  login(credentials: Credentials, origin?: Origin): Identity | undefined | Promise<Identity | undefined> {
-    return this.#options.topology.sharing.login(() => checkLogin(this.#options, credentials, origin));
+  login(credentials: Credentials, origin?: Origin): LoginResult {
+    const { cluster } = this.#options;
+    const check = (): LoginResult => checkLogin(this.#options, credentials, origin);
+    return cluster === undefined ? check() : cluster.login(check);
   }
 
   async refresh(current: Identity, secret: string): Promise<boolean> {

@@ -135,7 +135,7 @@ class RabbitMqDialect implements Dialect {
       if (receiverSettleMode === 'second' && senderSettleMode !== 'settled')
         throw new AmqpError(CONDITIONS.notImplemented, 'rcv-settle-mode second not supported');
       // The management node waits at each request, so that its two links are always attached in order.
-      const behind = address === MANAGEMENT_ADDRESS ? undefined : this.#context.topology.sharing.catchUp();
+      const behind = address === MANAGEMENT_ADDRESS ? undefined : this.#context.placement.current();
       if (behind !== undefined) await behind;
       if (link.isEnded) return;
       if (address === MANAGEMENT_ADDRESS) attachManagement(connection, link, this.#nodes);

@@ -23,29 +23,23 @@ const NO_COPIES: BridgedCopies = { messages: [], appends: [], isBlocked: false }
 /** What a content header frame has besides its property list. */
 const HEADER_FRAME_BYTES = 20;
 
-/** The exchange's side of the bridge to MQTT's topics. */
-export class ExchangeEndpoint implements BridgedExchange, BridgeQueue {
+/** The queue through which the exchange reaches MQTT's subscribers. */
+export class SubscriberQueue implements BridgeQueue {
   readonly vhost: string;
   readonly queue: Queue;
+  readonly exchange: string;
   onSubscribing: BridgeQueue['onSubscribing'];
-  readonly #context: ConnectionContext;
   readonly #bridge: TopicBridge;
-  readonly #name: string;
 
-  constructor(context: ConnectionContext, bridge: TopicBridge, { vhost, exchange, inbox }: BridgePlan) {
-    this.#context = context;
+  constructor(bridge: TopicBridge, { vhost, exchange, inbox }: BridgePlan) {
     this.#bridge = bridge;
-    this.#name = exchange;
+    this.exchange = exchange;
     this.vhost = vhost;
     this.queue = internalQueue(inbox, inbox);
   }
 
-  get hasUsers(): boolean {
-    return this.#context.access.enforced;
-  }
-
   takes(exchange: Exchange, routingKey: string): boolean {
-    if (exchange.name !== this.#name || unfitness(exchange) !== undefined) return false;
+    if (exchange.name !== this.exchange || unfitness(exchange) !== undefined) return false;
     return this.#bridge.hasSubscribers?.(topicOf(routingKey)) === true;
   }
 
@@ -55,8 +49,31 @@ export class ExchangeEndpoint implements BridgedExchange, BridgeQueue {
 
   bindings(coming: Iterable<string>): ReturnType<BridgeQueue['bindings']> {
     return [...new Set([...(this.#bridge.filters?.() ?? []), ...coming])]
-      .map((filter) => ({ exchange: this.#name, key: routingKeyOf(filter).replaceAll('+', '*') }))
+      .map((filter) => ({ exchange: this.exchange, key: routingKeyOf(filter).replaceAll('+', '*') }))
       .filter(({ key }) => Buffer.byteLength(key) <= SHORT_STRING_BYTES_MAX);
+  }
+}
+
+/** The exchange's side of the bridge to MQTT's topics. */
+export class ExchangeEndpoint implements BridgedExchange {
+  readonly vhost: string;
+  readonly #context: ConnectionContext;
+  readonly #subscribers: SubscriberQueue;
+  readonly #name: string;
+
+  constructor(context: ConnectionContext, subscribers: SubscriberQueue) {
+    this.#context = context;
+    this.#subscribers = subscribers;
+    this.#name = subscribers.exchange;
+    this.vhost = subscribers.vhost;
+  }
+
+  get hasUsers(): boolean {
+    return this.#context.access.enforced;
+  }
+
+  get onSubscribing(): BridgeQueue['onSubscribing'] {
+    return this.#subscribers.onSubscribing;
   }
 
   subscribersChanged(): void {
@@ -82,7 +99,9 @@ export class ExchangeEndpoint implements BridgedExchange, BridgeQueue {
     const body = message.body ?? NO_BODY;
     const expirationMs = send.expirationMs && Math.min(send.expirationMs, DURATION_MS_MAX);
     const properties = propertiesOf(message, expirationMs, this.#context.clock.now());
-    const queues = vhost.route(exchange, [key], () => properties).filter((one) => one !== this.queue);
+    const queues = vhost
+      .route(exchange, [key], () => properties)
+      .filter((one) => one !== this.#subscribers.queue);
     if (queues.length === 0) return NO_COPIES;
     const bytes = encodeProperties(properties);
     this.#requireFitting(key, bytes, body);

@@ -71,8 +71,10 @@ export class Acknowledgements {
   ): number {
     if (receiveCount === RABBITMQ_4_DEFAULTS.quorumDeliveryLimit + 2) this.#onDefaultLimitPassed(queue);
     const tag = ++this.#lastTag;
-    const publishesBefore = this.#channel.host.translatedPublishes;
-    this.#unacked.add(tag, { channel, sequence, attempt, receiveCount, queue, consumer, publishesBefore });
+    const owner = this.#channel;
+    const publishesBefore = owner.host.translatedPublishes;
+    const unacked = { channel, sequence, attempt, receiveCount, queue, consumer, owner, publishesBefore };
+    this.#unacked.add(tag, unacked);
     if (consumer !== undefined) {
       consumer.unacked++;
       this.#ofConsumers++;

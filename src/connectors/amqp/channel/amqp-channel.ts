@@ -7,7 +7,7 @@ import { withEncodedValue } from '../mapping/value-bodies.js';
 import type { Queue } from '../model/types.js';
 import type { MethodArgs, MethodName } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
-import { replyErrorOf } from '../errors.js';
+import { deliveriesLost, replyErrorOf } from '../errors.js';
 import { type AckedChannel, Acknowledgements } from './acknowledgements.js';
 import type { DeliveredContent, ReplyConsumer } from '../topology/direct-replies.js';
 import { Confirms } from './confirms.js';
@@ -20,6 +20,7 @@ import { rulesOf } from '../rabbitmq-versions.js';
 import type { Transaction } from './transaction.js';
 import { countsOf, MessageCounts } from '../model/message-counts.js';
 import type { Content } from '../wire/frame-writer.js';
+import { queueLock } from '../topology/lock-names.js';
 
 /** The state of one AMQP channel. The operations in `operations/` work on it. */
 export class AmqpChannel implements AckedChannel {
@@ -116,7 +117,7 @@ export class AmqpChannel implements AckedChannel {
     consumer.stopWatchingAccess = access.whileReadable(identity, vhost.name, options.queue.name, () =>
       this.#onAccessLost(consumer),
     );
-    this.host.sharing.noteConsumer(vhost, options.queue);
+    this.host.remoteUses?.noteConsumer(vhost, options.queue);
     return consumer;
   }
 
@@ -169,7 +170,8 @@ export class AmqpChannel implements AckedChannel {
   }
 
   onCancel(consumer: Consumer, reason: BrokerError): void {
-    if (consumer.trial !== undefined) consumer.trial.refusal = reason;
+    if (reason.kind === 'lease-lost') this.fail(deliveriesLost(reason));
+    else if (consumer.trial !== undefined) consumer.trial.refusal = reason;
     // A consumer that has started gets this refusal from a queue on another node, or after a pause.
     else if (reason.kind === 'forbidden')
       this.fail(inExclusiveUse(consumer.options.queue, this.host.vhost.name));
@@ -305,7 +307,9 @@ export class AmqpChannel implements AckedChannel {
       this.host.writer.method(this.number, 'basic.cancel', { consumerTag: tag, nowait: true });
       this.host.flushSoon();
     };
-    const deleting = this.host.sharing.beforeCancelNotice(this.host.vhost, queue);
+    // The deletion must be complete, so that the client can declare the queue again on any node.
+    const { placement, topology, vhost } = this.host;
+    const deleting = placement.isPartitioned ? topology.settles(queueLock(vhost, queue.name)) : undefined;
     if (deleting === undefined) setImmediate(notify);
     else void deleting.then(() => setImmediate(notify));
   }
@@ -316,7 +320,7 @@ export class AmqpChannel implements AckedChannel {
    */
   end(): readonly Queue[] {
     this.closed = true;
-    this.host.sharing.reports.sendSoon();
+    this.host.reports?.sendSoon();
     this.acknowledgements.stop();
     this.dropReplyConsumer();
     // Pending confirms are dropped, because the channel is gone.

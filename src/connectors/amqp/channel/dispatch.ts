@@ -6,7 +6,15 @@ import { cleanName, namedQueue } from './checks.js';
 import { AMQP_RIGHTS } from './rights.js';
 
 /** The methods that do no harm when they are repeated after an attempt whose outcome is unknown. */
-const REPEATABLE = /^(?:queue\.|exchange\.|basic\.(?:get|consume)$)/;
+const REPEATABLE = /^(?:queue\.|exchange\.|basic\.get$)/;
+
+/** The methods that read definitions, besides a publish. A node that was frozen or cut off must neither route nor check rights before it has caught up. */
+const READS_DEFINITIONS = /^(?:queue\.|exchange\.|basic\.(?:get|consume)$|tx\.commit$)/;
+
+/** Resolves when this node has the definitions that a method needs. Undefined if it has them now. */
+export function catchUpFor({ host }: AmqpChannel, name: MethodName): Promise<void> | undefined {
+  return name === 'basic.publish' || READS_DEFINITIONS.test(name) ? host.placement.current() : undefined;
+}
 
 /** Each operation behind the check that it declares. */
 const CHECKED = new Map(
@@ -16,13 +24,13 @@ const CHECKED = new Map(
     const { needs } = AMQP_RIGHTS[name as keyof typeof AMQP_RIGHTS];
     if (typeof needs !== 'function' && !REPEATABLE.test(name)) return [name, operation];
     const run: typeof operation.run = (channel, args) => {
-      const { access, sharing } = channel.host;
+      const { access, topology } = channel.host;
       if (typeof needs === 'function' && (access.asksAlways || access.enforced)) needs(channel, args);
       const running = operation.run(channel, args);
       if (running === undefined || !REPEATABLE.test(name)) return running;
-      return sharing.repeatAfterFailover(running, async () =>
-        channel.closed ? undefined : runSettled(operation, channel, { name, args } as Method),
-      );
+      const again = async (): Promise<void> =>
+        channel.closed ? undefined : runSettled(operation, channel, { name, args } as Method);
+      return topology.sharing.repeat((isRepeated) => (isRepeated ? again() : running));
     };
     return [name, { ...operation, run }];
   }),
@@ -51,7 +59,7 @@ export function runSettled(
   channel: AmqpChannel,
   method: Method,
 ): Promise<void> | undefined {
-  const { broker, sharing, topology, vhost } = channel.host;
+  const { broker, remoteUses, topology, vhost } = channel.host;
   const queue = operation.readsQueue === true ? namedQueue(channel, method.args) : undefined;
   let lock = queue === undefined ? undefined : queueLock(vhost, queue);
   if (method.name === 'exchange.declare') lock = exchangeLock(vhost, cleanName(method.args.exchange));
@@ -64,7 +72,7 @@ export function runSettled(
     if (change !== undefined) return after(change, deadLettersArrived);
     const target = queue === undefined || deadLettersArrived ? undefined : vhost.queues.get(queue);
     if (target !== undefined) {
-      const counting = method.name === 'queue.declare' ? sharing.beforeDeclare(vhost, target) : undefined;
+      const counting = method.name === 'queue.declare' ? remoteUses?.beforeDeclare(vhost, target) : undefined;
       const deadLetters = counting ?? broker.pendingDeadLetters(target.channel);
       if (deadLetters !== undefined) return after(deadLetters, true);
     }

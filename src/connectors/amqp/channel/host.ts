@@ -23,7 +23,9 @@ import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { Retry } from '../mapping/delayed-retry.js';
 import type { Clients } from '../../kit/access/clients.js';
 import type { Traffic } from '../model/message-counts.js';
-import type { Sharing } from '../topology/sharing.js';
+import type { Queue } from '../model/types.js';
+import type { QueueLifetimes } from '../topology/queue-lifetimes.js';
+import type { NodeReports, OpenSender, RemoteUses } from './cluster-ports.js';
 
 /** The capabilities that a client announced. */
 export interface ClientCapabilities {
@@ -34,6 +36,14 @@ export interface ClientCapabilities {
 
 /** A session can always settle what it holds. To send or take messages, it needs a grant from `access/grants.ts`. */
 export type SessionBroker = BrokerView & Pick<Broker, 'settle'>;
+
+/** The queues in which the messages of delayed exchanges wait if they have no queue yet. */
+export interface Delays {
+  /** The virtual host's queue. Undefined while it is missing; such messages are then unroutable. */
+  queuesOf(vhost: Vhost): readonly [Queue] | undefined;
+  /** The metadata by which a waiting message's later events are linked to its publish. */
+  metadataFor(publication: number): string;
+}
 
 /** What every session uses of the connector. */
 export interface SessionServices {
@@ -49,13 +59,17 @@ export interface SessionServices {
   readonly replies: DirectReplies;
   readonly access: AccessPolicy;
   readonly limits: Limits;
+  readonly delays: Delays;
+  readonly lifetimes: QueueLifetimes;
+  readonly remoteUses: RemoteUses | undefined;
+  readonly reports: NodeReports | undefined;
+  readonly openSender: OpenSender | undefined;
 }
 
 /** What a channel needs of its connection. */
 export interface ChannelHost extends SessionServices {
   /** Defined only for the session of a shovel. */
   readonly isMoving?: (() => boolean) | undefined;
-  readonly sharing: Sharing;
   /** Absent without the test API, and for clients inside the broker. */
   readonly faults?: Faults | undefined;
   /** Absent for the management API and the configuration, whose stored declarations must never be refused. */
@@ -90,8 +104,8 @@ export interface ChannelHost extends SessionServices {
   requeuedBy(consumer: Consumer): void;
   /** Passes the pending settlements to the broker now. */
   flushSettlements(): void;
-  /** Resolves when the flushed settlements that could be overtaken have taken effect. */
-  settlementsDone(): Promise<unknown> | undefined;
+  /** Resolves when the flushed settlements that could be overtaken have taken effect, as far as `where` selects them. */
+  settlementsDone(where: (token: SettledToken) => boolean): Promise<unknown> | undefined;
   /** The body bytes in this connection's open transactions. */
   readonly heldBytes: HeldBytes;
   /**
@@ -111,6 +125,8 @@ export interface ChannelHost extends SessionServices {
 export type SettleHow = 'ack' | 'requeue' | 'return' | 'return-uncounted' | 'reject';
 
 export interface SettledToken extends LeaseToken {
+  /** The channel that has passed the delivery to its client, if one has. */
+  readonly owner?: Pick<AmqpChannel, 'fail'>;
   /** The connection's `translatedPublishes` at the time of the delivery. */
   readonly publishesBefore?: number | undefined;
 }

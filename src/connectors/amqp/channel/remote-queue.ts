@@ -3,6 +3,22 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { Queue } from '../model/types.js';
 import type { ChannelHost } from './host.js';
 import type { ReadGrant } from '../../../core/access/grants.js';
+import { within } from '../../../base/within.js';
+
+/** How long the end of a consumer, a channel or a connection waits for leaders. A stopping node waits longer, because its work ends with it. */
+const CLEAN_UP_MS = { running: 1_000, stopping: 3_000 } as const;
+
+/**
+ * Waits for a clean-up that the client's next request could overtake through another node. The answer needs no leader, so without one the
+ * clean-up goes on in the background.
+ */
+export function awaitCleanUp(
+  host: ChannelHost,
+  work: Promise<unknown> | undefined,
+): Promise<unknown> | undefined {
+  if (work === undefined || !host.placement.isPartitioned) return work;
+  return within(host.clock, CLEAN_UP_MS[host.hasEndedDeliveries === true ? 'stopping' : 'running'], work);
+}
 
 /*
  * Whether another node leads the queue's partition. Its stats and refusals must then be

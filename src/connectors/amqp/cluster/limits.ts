@@ -5,8 +5,8 @@ export const CLUSTER_LIMITS = {
   optionalAnswerMs: 400,
   /** The same for an answer that is large, or that waits for the store. */
   slowAnswerMs: 10_000,
-  /** How long a client's request is repeated while a partition has no leader or a node does not answer. */
-  failoverMs: 30_000,
+  /** How long an interrupted request is repeated. */
+  repeatMs: 30_000,
   retryMs: 100,
   /** A node that has been silent for this long loses its exclusive queues. It must outlast a move to another NATS server. */
   silenceMs: 8_000,

@@ -1,56 +1,40 @@
 import { BrokerError } from '../../../core/errors.js';
-import { ON_CONTROLLER, type NodeStream } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
+import { LeaderPermits } from '../../kit/delivery/leader-permits.js';
 import { NameLocks, type Names, type Locks } from '../topology/name-locks.js';
-import { type Nodes, decodeJson, encodeJson } from './nodes.js';
+import { decodeJson, encodeJson } from './nodes.js';
 
-const SERVICE = 'amqp.locks';
-const GRANTED = Uint8Array.of(1);
-
-/** Every change holds this lock, so whoever takes it exclusively has the topology to itself. */
-export const WHOLE_TOPOLOGY = '*';
-
-/**
- * The topology's locks for the whole cluster, which the controller's leader grants. Another node holds them for as long as its stream is
- * open, so they end when it fails. A change is confirmed once every node has it, so the next holder sees it.
- */
+/** The topology's locks, which the controller's leader grants. A change is confirmed once every node has it, so the next holder sees it. */
 export class ClusterLocks implements Locks {
-  readonly #nodes: Nodes;
-  readonly #granted = new NameLocks();
+  readonly close: () => void;
+  readonly #placement: Placement;
+  readonly #permits: LeaderPermits;
 
-  constructor(nodes: Nodes) {
-    this.#nodes = nodes;
-    nodes.onStop(nodes.placement.serve(SERVICE, { stream: (stream) => this.#serve(stream) }));
+  constructor(placement: Placement) {
+    const locks = new NameLocks();
+    this.#placement = placement;
+    this.#permits = new LeaderPermits(placement, {
+      name: 'amqp.locks',
+      target: ON_CONTROLLER,
+      hasRequest: true,
+      take: (_signal, request) =>
+        new Promise((grant) => {
+          void locks.run(decodeJson(request) as Names, () => new Promise<void>((release) => grant(release)));
+        }),
+    });
+    this.close = this.#permits.close;
   }
 
   async run<T>({ exclusive, shared = [] }: Names, change: () => Promise<T>): Promise<T> {
-    const { placement } = this.#nodes;
-    const names = { exclusive: [...exclusive], shared: [...shared, WHOLE_TOPOLOGY] };
-    const stream = placement.owns(ON_CONTROLLER) ? 'here' : await placement.open(SERVICE, ON_CONTROLLER);
-    if (stream === 'here') return this.#granted.run(names, change);
+    const names = encodeJson({ exclusive: [...exclusive], shared: [...shared] });
+    const release = await this.#permits.take(new AbortController().signal, names);
+    if (release === undefined)
+      throw new BrokerError('unavailable', "The controller's leader has changed. Try again");
     try {
-      const answer = await stream
-        .write(encodeJson(names))
-        .then(() => stream.read())
-        .catch(() => undefined);
-      if (answer === undefined)
-        throw new BrokerError('unavailable', "The controller's leader has changed. Try again");
-      await placement.current();
+      await this.#placement.current();
       return await change();
     } finally {
-      stream.abort();
-    }
-  }
-
-  async #serve(stream: NodeStream): Promise<void> {
-    try {
-      const names = await stream.read();
-      if (names === undefined) return;
-      await this.#granted.run(decodeJson(names) as Names, async () => {
-        await stream.write(GRANTED);
-        await stream.read();
-      });
-    } catch {
-      // The holder has released the locks, or has failed.
+      release();
     }
   }
 }

@@ -1,12 +1,14 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { DeletionHold } from '../../../core/ports/deletion-holds.js';
-import { queueLock } from '../topology/lock-names.js';
+import { exchangeLock, queueLock } from '../topology/lock-names.js';
 import type { QueueDeletion } from '../topology/topology.js';
-import type { Queue } from '../model/types.js';
+import { consumerCount, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
-import type { Nodes } from './nodes.js';
-import { unanswered, type QueueUses } from './queue-uses.js';
-import type { DeletionConditions } from '../topology/sharing.js';
+import { unanswered, type QueueParts, type QueueUses } from './queue-uses.js';
+import type { DeletionConditions, QueueLifetimes } from '../topology/queue-lifetimes.js';
+import { lastUseOf } from '../topology/idle-queues.js';
+import { changeInParts, CONSUMED, inParts, REDECLARED, type NodeRecord } from '../topology/transient.js';
+import { isDurable } from '../topology/channel-settings.js';
 
 type Where = QueueDeletion['where'];
 
@@ -18,40 +20,82 @@ interface Conditional extends Omit<QueueDeletion, 'prepare'> {
 }
 
 /** Deletes queues under a condition that the clients of other nodes could make false. See docs/adr/0092. */
-export class QueueDeletions {
-  readonly #nodes: Nodes;
+export class QueueDeletions implements QueueLifetimes {
+  readonly #parts: QueueParts;
   readonly #uses: QueueUses;
 
-  constructor(nodes: Nodes, uses: QueueUses) {
-    this.#nodes = nodes;
+  constructor(parts: QueueParts, uses: QueueUses) {
+    this.#parts = parts;
     this.#uses = uses;
   }
 
-  /** A client's deletion with `if-unused` or `if-empty`. It rejects like `Topology.deleteQueue`. */
-  deleteIf(vhost: Vhost, queue: Queue, { ifUnused, ...conditions }: DeletionConditions): Promise<void> {
+  async lastUse(queue: Queue): Promise<number> {
+    const { broker, topology } = this.#parts;
+    const vhost = topology.vhosts.of(queue);
+    const isComplete = vhost !== undefined && (await this.#uses.recount(vhost, [queue]));
+    return isComplete && consumerCount(queue) === 0 ? lastUseOf(broker, queue) : Infinity;
+  }
+
+  delete(vhost: Vhost, queue: Queue, { ifUnused, ...conditions }: DeletionConditions): Promise<void> {
+    const { broker, topology } = this.#parts;
+    if (!ifUnused && conditions.ifEmpty !== true) return topology.deleteQueue(vhost, queue, conditions);
     return this.#delete(vhost, [queue.name], {
       ...conditions,
       where: (found) => found === queue,
       needsHold: () => ifUnused,
       refresh: async () => {
-        await this.#nodes.context.broker.refresh([queue.channel]);
+        await broker.refresh([queue.channel]);
         if (ifUnused && !(await this.#uses.recount(vhost, [queue]))) throw unanswered();
       },
     });
   }
 
-  /** Deletes queues that a client has left. After a failure the client goes on, and the deletion is repeated. */
+  /** After a failure the client goes on, and the deletion is repeated. */
   async deleteUnused(vhost: Vhost, names: readonly string[], where: Where): Promise<void> {
-    const attempt = (): Promise<void> => this.deleteWhere(vhost, names, where);
-    await attempt().catch(() => this.#nodes.inBackground(attempt));
+    const attempt = (): Promise<void> => this.#deleteWhere(vhost, names, where);
+    await attempt().catch(() => void this.#parts.retries.inBackground(attempt));
+  }
+
+  /** Deletes what the clients of unlisted nodes have left behind. Only the controller's leader calls it. */
+  async sweep(): Promise<void> {
+    const { nodes, broker, topology } = this.#parts;
+    const { listed } = nodes;
+    // A node that is unlisted meanwhile gets a sweep of its own, which needs its records.
+    const isGone = (node: string): boolean => !listed.includes(node) && !nodes.listed.includes(node);
+    const isRedeclared = (lock: string): boolean => this.#uses.redeclaredWithout(lock).some(isGone);
+    for (const vhost of topology.vhosts.all) {
+      const isAffected = (queue: Queue): boolean => this.#uses.nodesOf(vhost, queue).some(isGone);
+      const isUnused = (queue: Queue): boolean =>
+        consumerCount(queue) === 0 &&
+        !topology.hasRoute(queue) &&
+        !isRedeclared(queueLock(vhost, queue.name));
+      const where: Where = (queue) =>
+        isAffected(queue) && (queue.exclusiveTo !== undefined || isUnused(queue));
+      const affected = [...vhost.queues.values()].filter((queue) => !isDurable(queue) && isAffected(queue));
+      for (const names of inParts(affected.map(({ name }) => name)))
+        await this.#deleteWhere(vhost, names, where, (name) => isRedeclared(exchangeLock(vhost, name)));
+    }
+    const stale = [CONSUMED, REDECLARED]
+      .flatMap((kind) => broker.registry.list<NodeRecord>(kind))
+      .filter(({ value }) => isGone(value.node));
+    await changeInParts(
+      broker,
+      stale.map(({ kind, key }) => ({ do: 'remove', kind, key })),
+    );
   }
 
   /** Rejects if a queue was kept only because a node, which may have consumers, did not answer. */
-  async deleteWhere(vhost: Vhost, names: readonly string[], where: Where): Promise<void> {
+  async #deleteWhere(
+    vhost: Vhost,
+    names: readonly string[],
+    where: Where,
+    keepsExchange?: (name: string) => boolean,
+  ): Promise<void> {
     const isOpenToAll = (queue: Queue): boolean => queue.autoDelete && queue.exclusiveTo === undefined;
     const doubtful = new Set<Queue>();
     await this.#delete(vhost, names, {
       where: (queue) => where(queue) && !doubtful.has(queue),
+      keepsExchange,
       needsHold: isOpenToAll,
       refresh: async () => {
         const open = names.flatMap((name) => vhost.queues.get(name) ?? []).filter(isOpenToAll);
@@ -62,7 +106,6 @@ export class QueueDeletions {
     if ([...doubtful].some(where)) throw unanswered();
   }
 
-  /** See `Sharing.expire`. */
   expire(vhost: Vhost, queue: Queue): Promise<void> {
     const idleSince = queue.usedAt;
     let lastUse = idleSince;
@@ -70,7 +113,7 @@ export class QueueDeletions {
       where: (found) => found === queue && Math.max(lastUse, queue.usedAt) <= idleSince,
       needsHold: () => true,
       refresh: async () => {
-        lastUse = await this.#uses.lastUse(vhost, queue);
+        lastUse = await this.lastUse(queue);
       },
     });
   }
@@ -81,7 +124,7 @@ export class QueueDeletions {
     names: readonly string[],
     { refresh, needsHold, ...deletion }: Conditional,
   ): Promise<void> {
-    const { context, peers } = this.#nodes;
+    const { nodes, topology } = this.#parts;
     const holds: DeletionHold[] = [];
     const spared = new Set<Queue>();
     const where: Where = (queue) => !spared.has(queue) && deletion.where(queue);
@@ -92,14 +135,14 @@ export class QueueDeletions {
       const held = queues
         .filter((one) => where(one) && needsHold(one))
         .map(({ name }) => queueLock(vhost, name));
-      if (held.length === 0 || this.#nodes.listed === undefined) return [];
+      if (held.length === 0) return [];
       deletion.check?.();
-      holds.push(await peers.holds.take(held));
+      holds.push(await nodes.peers.holds.take(held));
       await refresh();
       return holds.map(({ end }) => end);
     };
     try {
-      await context.topology.deleteQueues(vhost, names, { ...deletion, where, prepare });
+      await topology.deleteQueues(vhost, names, { ...deletion, where, prepare });
     } catch (caught) {
       if (!(caught instanceof BrokerError) || caught.errorCode !== 'version-conflict') throw caught;
       throw new BrokerError('unavailable', 'The check before deleting the queue took too long. Try again', {

@@ -1,19 +1,15 @@
 import { LinkedMap } from '../../../base/linked-map.js';
 import type { DeliveredContent, ReplyConsumer } from '../topology/direct-replies.js';
-import { isReplyName, REPLY_QUEUE } from '../topology/direct-replies.js';
+import { DirectReplies, isReplyName, REPLY_QUEUE } from '../topology/direct-replies.js';
 import { AMQP_LIMITS } from '../config.js';
 import { resourceKey } from '../topology/records.js';
 import type { Vhost } from '../topology/vhost.js';
 import { CLUSTER_LIMITS } from './limits.js';
-import type { Nodes, Call } from './nodes.js';
-import type { RemoteRequesters } from '../topology/sharing.js';
+import type { Nodes } from './nodes.js';
+import type { Reply } from './calls.js';
+import type { SessionServices } from '../channel/host.js';
 
-interface Reply {
-  readonly vhost: string;
-  readonly name: string;
-  /** The route, properties, body and any sections, in base64. Absent if the sender only asks whether the requester is there. */
-  readonly parts?: readonly string[];
-}
+type Parts = Pick<SessionServices, 'clock' | 'events' | 'topology'>;
 
 interface Outgoing {
   readonly replies: Reply[];
@@ -21,33 +17,38 @@ interface Outgoing {
 }
 
 /** Carries direct replies to the requester's node, whose id ends the reply's name. As on one node, they arrive in order and at most once. */
-export class RemoteReplies implements RemoteRequesters {
-  readonly suffix: string;
+export class RemoteReplies extends DirectReplies {
   readonly #nodes: Nodes;
-  /** The answer lists the requesters that are gone. */
-  readonly #deliver: Call<readonly Reply[], readonly string[]>;
+  readonly #parts: Parts;
   /** The replies that wait, for each node that has a call under way. */
   readonly #outgoing = new Map<string, Outgoing>();
   readonly #absent = new LinkedMap<string, true>();
 
-  constructor(nodes: Nodes) {
+  constructor(nodes: Nodes, parts: Parts) {
+    super();
     this.#nodes = nodes;
-    this.suffix = `.${nodes.self}`;
-    this.#deliver = nodes.define(
-      'replies',
-      (replies: readonly Reply[]) => replies.filter((one) => !this.#take(one)).map(keyOf),
-      CLUSTER_LIMITS.slowAnswerMs,
-    );
+    this.#parts = parts;
   }
 
-  find(vhost: Vhost, name: string): ReplyConsumer | undefined {
+  override nameOf(secret: Uint8Array): string {
+    return `${super.nameOf(secret)}.${this.#nodes.self}`;
+  }
+
+  /** Delivers another node's replies, and returns the requesters that are gone. */
+  answer(replies: readonly Reply[]): readonly string[] {
+    return replies.filter((one) => !this.#take(one)).map(keyOf);
+  }
+
+  /** A requester on another node counts as present until that node has said otherwise. */
+  override find(vhost: Vhost, name: string): ReplyConsumer | undefined {
     const node = this.#nodeOf(name);
+    if (node === undefined) return super.find(vhost, name);
     const place = { vhost: vhost.name, name };
-    if (node === undefined || this.#absent.get(keyOf(place)) === true) return undefined;
+    if (this.#absent.get(keyOf(place)) === true) return undefined;
     return { name, vhost, tag: '', deliver: (content) => this.#send(node, place, content) };
   }
 
-  verify(vhost: Vhost, name: string): Promise<void> | undefined {
+  override verify(vhost: Vhost, name: string): Promise<void> | undefined {
     const node = this.#nodeOf(name);
     return node === undefined ? undefined : this.#call(node, [{ vhost: vhost.name, name }]);
   }
@@ -55,7 +56,7 @@ export class RemoteReplies implements RemoteRequesters {
   #nodeOf(name: string): string | undefined {
     if (!isReplyName(name)) return undefined;
     const node = name.slice(name.lastIndexOf('.') + 1);
-    return node !== this.#nodes.self && this.#nodes.listed?.includes(node) === true ? node : undefined;
+    return node !== this.#nodes.self && this.#nodes.listed.includes(node) ? node : undefined;
   }
 
   #send(node: string, place: Reply, { route, properties, body, sections }: DeliveredContent): boolean {
@@ -80,7 +81,7 @@ export class RemoteReplies implements RemoteRequesters {
   }
 
   async #call(node: string, replies: readonly Reply[]): Promise<void> {
-    const absent = await this.#deliver.one(node, replies).catch(() => undefined);
+    const absent = await this.#nodes.ask(node, 'replies', replies).catch(() => undefined);
     if (absent === undefined)
       for (const reply of replies)
         this.#drop(reply, 'inactive-subscriber', 'is on a node that does not answer');
@@ -90,9 +91,8 @@ export class RemoteReplies implements RemoteRequesters {
 
   /** Returns whether the requester is there. */
   #take(reply: Reply): boolean {
-    const { replies, topology } = this.#nodes.context;
-    const vhost = topology.vhosts.known(reply.vhost);
-    const requester = vhost && replies.find(vhost, reply.name);
+    const vhost = this.#parts.topology.vhosts.known(reply.vhost);
+    const requester = vhost && super.find(vhost, reply.name);
     const [route, properties, body, sections] = reply.parts?.map((text) => Buffer.from(text, 'base64')) ?? [];
     if (requester === undefined) this.#drop(reply, 'inactive-subscriber', 'has left');
     else if (route && properties && body && !requester.deliver({ route, properties, body, sections }))
@@ -101,7 +101,7 @@ export class RemoteReplies implements RemoteRequesters {
   }
 
   #drop({ vhost, parts }: Reply, reason: 'inactive-subscriber' | 'slow-subscriber', why: string): void {
-    const { clock, events, topology } = this.#nodes.context;
+    const { clock, events, topology } = this.#parts;
     if (parts === undefined) return;
     events.drop(reason, () => ({
       at: clock.now(),

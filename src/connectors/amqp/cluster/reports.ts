@@ -2,43 +2,34 @@ import type { ResourceAlarm } from '../../../core/queue-types.js';
 import type { Occupant } from '../model/clients.js';
 import type { ShovelStatus } from '../model/shovels.js';
 import { resourceKey } from '../topology/records.js';
-import { CLUSTER_LIMITS } from './limits.js';
-import type { Nodes, Call } from './nodes.js';
-import type { ShovelAction, NodeReports } from '../topology/sharing.js';
+import type { NodeReports } from '../channel/cluster-ports.js';
+import type { ConnectionContext } from '../connection/context.js';
+import type { ShovelAction } from '../shovels/running.js';
+import type { Report } from './calls.js';
+import type { Nodes } from './nodes.js';
 
-interface Report {
-  /** Empty unless a virtual host or a user has a limit. */
-  readonly occupants: readonly Occupant[];
-  readonly shovels: Readonly<Record<string, ShovelStatus>>;
-  readonly alarms: readonly ResourceAlarm[];
+export interface ReportsParts extends Pick<ConnectionContext, 'connections' | 'limits'> {
+  readonly shovelStatuses: () => Report['shovels'];
 }
-
-type ShovelRequest = readonly [action: ShovelAction, key: string];
 
 const EMPTY = JSON.stringify({ occupants: [], shovels: {}, alarms: [] });
 
+/** What nodes tell each other unasked: the connections that count against limits, alarms, and the status of shovels. */
 export class Reports implements NodeReports {
   readonly #nodes: Nodes;
-  readonly #tell: Call<Report, null>;
-  readonly #askToTell: Call<null, unknown>;
-  readonly #afterShovel: Call<ShovelRequest, Report>;
+  readonly #parts: ReportsParts;
   readonly #received = new Map<string, Report>();
   /** The report that each node has, as JSON. */
   readonly #sent = new Map<string, string>();
   #isDue = false;
 
-  constructor(nodes: Nodes) {
+  constructor(nodes: Nodes, parts: ReportsParts) {
     this.#nodes = nodes;
-    this.#tell = nodes.define('report', (report: Report, from) => {
-      this.#received.set(from, report);
-      return null;
-    });
-    this.#askToTell = nodes.define('send-report', (_: null, from) => this.#sendTo(from, this.#own()));
-    const act = async ([action, key]: ShovelRequest): Promise<Report> => {
-      await nodes.context.shovels[action](key);
-      return this.#own();
-    };
-    this.#afterShovel = nodes.define('shovel', act, CLUSTER_LIMITS.slowAnswerMs);
+    this.#parts = parts;
+  }
+
+  take(node: string, report: Report): void {
+    this.#received.set(node, report);
   }
 
   /** The clients of a failed node reconnect at once, so its connections stop counting when it leaves the cluster. */
@@ -62,40 +53,40 @@ export class Reports implements NodeReports {
     );
   }
 
-  refresh(): Promise<unknown> | undefined {
-    return this.#nodes.isShared ? this.#askToTell.all(null, () => true) : undefined;
+  refresh(): Promise<unknown> {
+    return this.#nodes.askAll('send-report', null, () => true);
   }
 
-  async afterShovel(...action: ShovelRequest): Promise<void> {
-    for (const [node, report] of (await this.#afterShovel.all(action)).answers)
-      this.#received.set(node, report);
+  async afterShovel(action: ShovelAction, key: string): Promise<void> {
+    const { answers } = await this.#nodes.askAll('shovel', [action, key]);
+    for (const [node, report] of answers) this.take(node, report);
   }
 
   sendSoon(): void {
-    if (this.#isDue || this.#nodes.context.limits.isEmpty) return;
+    if (this.#isDue || this.#parts.limits.isEmpty) return;
     this.#isDue = true;
     setImmediate(() => this.send());
   }
 
   send(): void {
-    const { listed = [], self } = this.#nodes;
+    const { listed, self } = this.#nodes;
     this.#isDue = false;
     for (const known of [this.#received, this.#sent])
       for (const node of known.keys()) if (!listed.includes(node)) known.delete(node);
-    const report = this.#own();
+    const report = this.own();
     const text = JSON.stringify(report);
     for (const node of listed)
-      if (node !== self && (this.#sent.get(node) ?? EMPTY) !== text) void this.#sendTo(node, report);
+      if (node !== self && (this.#sent.get(node) ?? EMPTY) !== text) void this.sendTo(node, report);
   }
 
-  async #sendTo(node: string, report: Report): Promise<void> {
+  async sendTo(node: string, report: Report): Promise<void> {
     this.#sent.set(node, JSON.stringify(report));
-    const answer = await this.#tell.one(node, report).catch(() => undefined);
+    const answer = await this.#nodes.ask(node, 'report', report).catch(() => undefined);
     if (answer === undefined) this.#sent.set(node, '');
   }
 
-  #own(): Report {
-    const { connections, limits, shovels } = this.#nodes.context;
+  own(): Report {
+    const { connections, limits, shovelStatuses } = this.#parts;
     const sums = new Map<string, Occupant>();
     for (const connection of limits.isEmpty ? [] : connections.values()) {
       const session = connection.info()?.session;
@@ -111,7 +102,7 @@ export class Reports implements NodeReports {
     }
     return {
       occupants: [...sums.values()],
-      shovels: shovels.statuses(),
+      shovels: shovelStatuses(),
       alarms: this.#nodes.peers.resourceAlarms(),
     };
   }

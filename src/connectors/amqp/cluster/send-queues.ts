@@ -4,13 +4,13 @@ import type { PublishGrant } from '../../../core/access/grants.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
 import type { SendOptions, SendOutcome } from '../../../core/queue-types.js';
 import { AMQP_LIMITS } from '../config.js';
-import type { SendingClient, PartitionedSender } from '../topology/sharing.js';
+import type { SendingClient, PartitionedSender } from '../channel/cluster-ports.js';
 import { withoutDeletedStreams } from '../tracing/dropped-copies.js';
 import { CLUSTER_LIMITS } from './limits.js';
-import { type Nodes, isFailover } from './nodes.js';
+import { isInterrupted, type Retries } from './retries.js';
 
 /** What one call stores in one partition. */
 class Batch {
@@ -33,21 +33,23 @@ class Batch {
 }
 
 /**
- * Stores the publishes of one connection in several partitions. Each partition has one call under way, which is repeated until a leader
- * has stored it. So a failover neither loses nor reorders publishes, and does not hold up those for other partitions.
+ * Stores the publishes of one connection in several partitions. Each partition has one call under way, so a call that has to be repeated
+ * is not overtaken: one that finds no room, or whose outcome the cluster does not know. The other partitions are not held up.
  */
 export class SendQueues implements PartitionedSender {
   pendingBytes = 0;
-  readonly #nodes: Nodes;
+  readonly #placement: Placement;
+  readonly #retries: Retries;
   readonly #host: SendingClient;
   readonly #grant: PublishGrant;
   /** The batches that wait, for each partition that has a call under way. */
   readonly #waiting = new Map<number, Batch[]>();
   readonly #blocked = new Set<Batch>();
-  #givesUpAt = Infinity;
+  #hasClientLeft = false;
 
-  constructor(nodes: Nodes, host: SendingClient, grant: PublishGrant) {
-    this.#nodes = nodes;
+  constructor(placement: Placement, retries: Retries, host: SendingClient, grant: PublishGrant) {
+    this.#placement = placement;
+    this.#retries = retries;
     this.#host = host;
     this.#grant = grant;
   }
@@ -57,11 +59,11 @@ export class SendQueues implements PartitionedSender {
   }
 
   stop(): void {
-    this.#givesUpAt = performance.now() + CLUSTER_LIMITS.failoverMs;
+    this.#hasClientLeft = true;
   }
 
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
-    const { placement } = this.#nodes;
+    const placement = this.#placement;
     // The controller never moves away from a serving node, so calls to it may overlap, as on a single node.
     const isDirect =
       this.#waiting.size === 0 &&
@@ -78,7 +80,7 @@ export class SendQueues implements PartitionedSender {
     messages: readonly OutgoingMessage[],
     { append = [], ...options }: SendOptions,
   ): Promise<readonly SendOutcome[]> {
-    const { placement } = this.#nodes;
+    const placement = this.#placement;
     const idle: number[] = [];
     const batches = new Set<Batch>();
     const batchFor = (partition: number, { body, origin, copyOf }: OutgoingMessage): Batch => {
@@ -140,7 +142,7 @@ export class SendQueues implements PartitionedSender {
           if (!outcomes.every(({ ok }) => ok)) await this.#awaitDeletions(messages, outcomes);
           return outcomes;
         } catch (caught) {
-          await this.#beforeRetry(batch, BrokerError.from(caught), append.length > 0);
+          await this.#beforeRetry(batch, BrokerError.from(caught), append);
         }
       }
     } finally {
@@ -154,16 +156,20 @@ export class SendQueues implements PartitionedSender {
   }
 
   /** Throws the error if the call must not be repeated. */
-  async #beforeRetry(batch: Batch, error: BrokerError, hasEvents: boolean): Promise<void> {
-    const isTransient = error.kind === 'unavailable' || (error.kind === 'not-found' && hasEvents);
-    const lacksRoom = error.kind === 'unavailable' && !isFailover(error);
-    if (!isTransient || this.#nodes.isStopped || this.#givesUpAt < (lacksRoom ? Infinity : performance.now()))
-      throw error;
+  async #beforeRetry(batch: Batch, error: BrokerError, events: readonly OutgoingMessage[]): Promise<void> {
+    const isGone = ({ channel }: OutgoingMessage): boolean =>
+      this.#host.broker.logStats(channel) === undefined;
+    const lacksStream = error.kind === 'not-found' && events.length > 0;
+    if (lacksStream && (await this.#hearsSoon(() => events.some(isGone)))) return;
+    const isTransient = error.kind === 'unavailable' || lacksStream;
+    const isAbandoned = this.#hasClientLeft && error.errorCode !== 'outcome-unknown';
+    if (!isTransient || isAbandoned || this.#retries.isStopped) throw error;
+    const lacksRoom = error.kind === 'unavailable' && !isInterrupted(error);
     if (lacksRoom && !this.#blocked.has(batch)) {
       this.#host.memory?.charge('unsettled', batch.bytes);
       if (this.#blocked.add(batch).size === 1) this.#host.onBlocked?.(error.message);
     }
-    await this.#nodes.pause(CLUSTER_LIMITS.retryMs);
+    await this.#retries.pause(CLUSTER_LIMITS.retryMs);
   }
 
   /** A copy for a deleted queue is no failure of its publish, but this node must have heard of the deletion to know that. */
@@ -176,8 +182,13 @@ export class SendQueues implements PartitionedSender {
     );
     const isKnown = ({ channel }: OutgoingMessage): boolean =>
       this.#host.broker.queueStats(channel) !== undefined;
+    await this.#hearsSoon(() => !missed.some(isKnown));
+  }
+
+  /** A partition may apply a deletion before this node hears of it. */
+  async #hearsSoon(hasHeard: () => boolean): Promise<boolean> {
     const { deletionLagMs, retryMs } = CLUSTER_LIMITS;
-    for (let ms = 0; ms < deletionLagMs && missed.some(isKnown); ms += retryMs)
-      await this.#nodes.pause(retryMs);
+    for (let ms = 0; ms < deletionLagMs && !hasHeard(); ms += retryMs) await this.#retries.pause(retryMs);
+    return hasHeard();
   }
 }

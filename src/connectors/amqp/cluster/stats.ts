@@ -1,49 +1,38 @@
-import type { Api } from '../management/api.js';
 import type { ClientFacts, ListedClient, Wants, Suffice } from '../model/clients.js';
 import { countsOf } from '../model/message-counts.js';
 import { resourceKey } from '../topology/records.js';
 import type { Topology } from '../topology/topology.js';
-import { ReplyError } from '../wire/reply.js';
-import { CLUSTER_LIMITS } from './limits.js';
-import type { Nodes, Call } from './nodes.js';
+import type { SessionServices } from '../channel/host.js';
+import { recount } from '../channel/remote-queue.js';
+import type { RemoteStats } from '../shovels/running.js';
+import type { Counters, NodeStats } from './calls.js';
+import type { Nodes } from './nodes.js';
 
-/** The counters of one virtual host, exchange or queue. */
-type Counters = Record<string, number>;
-
-interface NodeStats {
-  /** By the names of `countersIn`, without what other nodes have contributed. */
-  readonly counters: Readonly<Record<string, Counters>>;
-  readonly clients: readonly ClientFacts[];
-}
-
-interface Question {
-  readonly query: string;
-  readonly wants: Wants;
-}
+type Parts = Pick<SessionServices, 'broker' | 'topology'>;
 
 /** Gives the management API the clients and the counters of the other nodes. */
-export class ClusterStats {
+export class ClusterStats implements RemoteStats {
   readonly #nodes: Nodes;
-  readonly #stats: Call<Question, NodeStats>;
-  readonly #close: Call<readonly [id: number, reason: string], null>;
+  readonly #parts: Parts;
   /** What each node has contributed to this node's counters. */
   readonly #merged = new WeakMap<Counters, Map<string, Counters>>();
 
-  constructor(nodes: Nodes, loadApi: () => Promise<Api>) {
+  constructor(nodes: Nodes, parts: Parts) {
     this.#nodes = nodes;
-    const answer = async ({ query, wants }: Question): Promise<NodeStats> => ({
-      clients: (await loadApi()).ownClients(new URLSearchParams(query), wants),
-      counters: this.#ownCounters(),
-    });
-    this.#stats = nodes.define('figures', answer, CLUSTER_LIMITS.slowAnswerMs);
-    this.#close = nodes.define('close', ([id, reason]: readonly [number, string]) => {
-      nodes.context.connections.get(id)?.closeConnection(new ReplyError(320, reason), undefined);
-      return null;
-    });
+    this.#parts = parts;
+  }
+
+  refresh(): Promise<unknown> {
+    const { broker, topology } = this.#parts;
+    const channels = topology.vhosts.all.flatMap(({ queues }) =>
+      Array.from(queues.values(), (one) => one.channel),
+    );
+    return Promise.all([this.clients(new URLSearchParams(), {}), recount(broker, channels)]);
   }
 
   async clients(query: URLSearchParams, wants: Wants, suffice?: Suffice): Promise<readonly ListedClient[]> {
-    const { answers } = await this.#stats.all(
+    const { answers } = await this.#nodes.askAll(
+      'figures',
       { query: query.toString(), wants },
       suffice && ((some) => suffice(some.flatMap((one) => one.clients))),
     );
@@ -51,7 +40,7 @@ export class ClusterStats {
       this.#merge(node, stats.counters);
       return stats.clients.map((facts) => ({
         ...facts,
-        close: (reason: string) => this.#close.one(node, [facts.id, reason]),
+        close: (reason: string) => this.#nodes.ask(node, 'close', [facts.id, reason]),
       }));
     });
     this.#noteClients(clients);
@@ -59,7 +48,7 @@ export class ClusterStats {
   }
 
   #noteClients(clients: readonly ClientFacts[]): void {
-    const { topology } = this.#nodes.context;
+    const { topology } = this.#parts;
     for (const vhost of topology.vhosts.all) {
       vhost.elsewhere = { connections: 0, channels: 0 };
       for (const queue of vhost.queues.values()) queue.consumersElsewhere = 0;
@@ -74,9 +63,9 @@ export class ClusterStats {
     }
   }
 
-  #ownCounters(): NodeStats['counters'] {
+  ownCounters(): NodeStats['counters'] {
     const all: Record<string, Counters> = {};
-    for (const [name, totals] of countersIn(this.#nodes.context.topology, {})) {
+    for (const [name, totals] of countersIn(this.#parts.topology, {})) {
       const others = [...(this.#merged.get(totals)?.values() ?? [])];
       // Every node counts each deleted queue itself.
       const own = Object.entries(totals)
@@ -89,7 +78,7 @@ export class ClusterStats {
   }
 
   #merge(node: string, reported: NodeStats['counters']): void {
-    for (const [name, totals] of countersIn(this.#nodes.context.topology, reported)) {
+    for (const [name, totals] of countersIn(this.#parts.topology, reported)) {
       const counts = reported[name];
       if (counts === undefined) continue;
       const byNode = this.#merged.get(totals) ?? new Map<string, Counters>();

@@ -4,12 +4,10 @@ import { Firehose } from '../management/firehose.js';
 import { VHOST_KIND } from '../topology/records.js';
 import type { Vhost } from '../topology/vhost.js';
 import { ReplyError } from '../wire/reply.js';
-import type { Nodes } from './nodes.js';
 import { TRANSIENT_VHOSTS, type TransientVhost } from '../topology/transient.js';
 
-/** Follows the virtual hosts that other nodes open, trace and delete. */
-export function followSharedVhosts(nodes: Nodes): void {
-  const { context } = nodes;
+/** Follows the virtual hosts that other nodes open, trace and delete. Returns the function that stops that. */
+export function followSharedVhosts(context: ConnectionContext): () => void {
   const { topology, broker } = context;
   const take = ({ name, tracedBy }: TransientVhost): void => {
     const isNew = topology.vhosts.known(name) === undefined;
@@ -25,12 +23,10 @@ export function followSharedVhosts(nodes: Nodes): void {
     queueMicrotask(() => forgetIfUnrecorded(context, vhost));
   };
   for (const { value } of broker.registry.list<TransientVhost>(TRANSIENT_VHOSTS)) take(value);
-  nodes.onStop(
-    broker.registry.watch(TRANSIENT_VHOSTS, (key, entry) => {
-      if (entry === undefined) onRemoved(key);
-      else take(entry.value as TransientVhost);
-    }),
-  );
+  return broker.registry.watch(TRANSIENT_VHOSTS, (key, entry) => {
+    if (entry === undefined) onRemoved(key);
+    else take(entry.value as TransientVhost);
+  });
 }
 
 /** Forgets a virtual host that is empty and has no record, as a node that started now would not know it. */

@@ -1,7 +1,7 @@
 import type { Slice } from '../../../base/slices.js';
 import { AmqpChannel } from '../channel/amqp-channel.js';
 import { type Command, CommandQueue } from '../channel/command-queue.js';
-import { isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
+import { catchUpFor, isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
 import type { ChannelHost } from '../channel/host.js';
 import { deleteUnused } from '../channel/consuming/auto-delete.js';
 import { replyErrorOf } from '../errors.js';
@@ -11,6 +11,7 @@ import { ReplyError } from '../wire/reply.js';
 import type { Publisher } from '../publishing/publisher.js';
 import { reportRefusedPublish, type RefusalHost } from '../tracing/refused-publishes.js';
 import { describeTooLarge } from '../publishing/too-large.js';
+import { awaitCleanUp } from '../channel/remote-queue.js';
 
 export interface ChannelsHost extends ChannelHost, RefusalHost {
   readonly publisher: Publisher;
@@ -79,8 +80,8 @@ export class Channels {
     const open = this.#open.get(number);
     if (method.name === 'channel.open') {
       if (open !== undefined) throw new ReplyError(504, "second 'channel.open' seen");
-      const { identity, limits, sharing } = this.#host;
-      const counted = limits.limitsChannels(identity.user) ? sharing.reports.refresh() : undefined;
+      const { identity, limits, reports } = this.#host;
+      const counted = limits.limitsChannels(identity.user) ? reports?.refresh() : undefined;
       if (counted === undefined) this.open(number);
       else this.#openAfter(number, counted);
     } else if (open === undefined) {
@@ -114,11 +115,14 @@ export class Channels {
     });
     this.#host.flushSettlements();
     await Promise.all([
-      deleteUnused(this.#host, left, this.#host.connectionId),
+      awaitCleanUp(this.#host, deleteUnused(this.#host, left, this.#host.connectionId)),
       ...all.flatMap(({ channel }) => channel.publishesDone() ?? []),
       ...this.#slow.values(),
     ]);
-    await this.#host.settlementsDone();
+    await awaitCleanUp(
+      this.#host,
+      this.#host.settlementsDone(() => true),
+    );
   }
 
   /** Resolves when no command is running any more, and the publishes up to then have their outcomes. */
@@ -198,7 +202,7 @@ export class Channels {
   #admit(number: number): void {
     this.#host.vhost.churn.channels++;
     this.#host.traffic.channels++;
-    this.#host.sharing.reports.sendSoon();
+    this.#host.reports?.sendSoon();
     this.#host.writer.method(number, 'channel.open-ok', { reserved1: Buffer.alloc(0) });
   }
 
@@ -252,7 +256,7 @@ export class Channels {
 
   #run(open: OpenChannel, command: Command): Promise<void> | undefined {
     const { channel } = open;
-    const behind = nameOf(command) === 'channel.close' ? undefined : this.#host.sharing.catchUp();
+    const behind = catchUpFor(channel, nameOf(command));
     if (behind !== undefined)
       return behind.then(() => (channel.closed ? undefined : this.#run(open, command)));
     switch (command.kind) {
@@ -274,10 +278,8 @@ export class Channels {
     channel: AmqpChannel,
     { publish, properties, body }: Command & { kind: 'publish' },
   ): Promise<void> | undefined {
-    const { publisher, sharing, vhost } = this.#host;
-    const asking = publish.args.mandatory
-      ? sharing.replies.verify(vhost, publish.args.routingKey)
-      : undefined;
+    const { publisher, replies, vhost } = this.#host;
+    const asking = publish.args.mandatory ? replies.verify(vhost, publish.args.routingKey) : undefined;
     if (asking === undefined) publisher.publish(channel, publish, properties, body);
     return asking?.then(() => publisher.publish(channel, publish, properties, body));
   }
@@ -303,8 +305,9 @@ export class Channels {
     queue.clear();
     const left = channel.end();
     this.#host.flushSettlements();
-    await Promise.all([deleteUnused(this.#host, left), channel.publishesDone()]);
-    await this.#host.settlementsDone();
+    await Promise.all([awaitCleanUp(this.#host, deleteUnused(this.#host, left)), channel.publishesDone()]);
+    const settled = this.#host.settlementsDone(({ owner = channel }) => owner === channel);
+    await awaitCleanUp(this.#host, settled);
     this.#host.writer.method(channel.number, 'channel.close-ok', {});
     this.#host.flushSoon();
   }

@@ -349,7 +349,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     }
     this.#phase = 'handshake';
     // A client whose connection ends before it has sent its password cannot take that for a refusal.
-    const behind = this.context.topology.sharing.catchUp();
+    const behind = this.context.placement.current();
     if (behind === undefined) this.#handshake.begin();
     else this.context.supervise(this.#beginAfter(behind));
     return rest;

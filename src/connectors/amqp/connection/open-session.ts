@@ -103,7 +103,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     this.strict = context.strict;
     this.vhost.churn.connections++;
     this.traffic.connections++;
-    this.sharing.reports.sendSoon();
+    this.reports?.sendSoon();
     this.quota = context.clients.quotas?.of(session.identity.user);
     this.capabilities = session.capabilities;
     this.clientProperties = session.clientProperties;
@@ -188,8 +188,8 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     for (const consumer of consumers) consumer.channel.refillCredit(consumer);
   }
 
-  settlementsDone(): Promise<unknown> | undefined {
-    return this.#settlements.done;
+  settlementsDone(where: (token: SettledToken) => boolean): Promise<unknown> | undefined {
+    return this.#settlements.done(where);
   }
 
   async commit(commit: Commit): Promise<boolean> {
@@ -283,7 +283,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     this.#leaveTimer?.cancel();
     this.publisher.batches.flush();
     this.publisher.batches.stop();
-    this.sharing.reports.sendSoon();
+    this.reports?.sendSoon();
     const { counters } = this.#line.context;
     counters.settled_deliveries_total += this.#settlements.settled;
     counters.published_messages_total += this.publisher.published;

@@ -1,5 +1,4 @@
 import type { SessionServices } from '../channel/host.js';
-import type { Sharing } from '../topology/sharing.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Traffic } from '../model/message-counts.js';
 import type { Identity } from '../model/clients.js';
@@ -18,7 +17,11 @@ export abstract class SessionBase implements SessionServices {
   readonly replies: SessionServices['replies'];
   readonly access: SessionServices['access'];
   readonly limits: SessionServices['limits'];
-  readonly sharing: Sharing;
+  readonly delays: SessionServices['delays'];
+  readonly lifetimes: SessionServices['lifetimes'];
+  readonly remoteUses: SessionServices['remoteUses'];
+  readonly reports: SessionServices['reports'];
+  readonly openSender: SessionServices['openSender'];
   readonly vhost: Vhost;
   readonly identity: Identity;
   readonly traffic: Traffic;
@@ -36,7 +39,11 @@ export abstract class SessionBase implements SessionServices {
     this.replies = services.replies;
     this.access = services.access;
     this.limits = services.limits;
-    this.sharing = services.topology.sharing;
+    this.delays = services.delays;
+    this.lifetimes = services.lifetimes;
+    this.remoteUses = services.remoteUses;
+    this.reports = services.reports;
+    this.openSender = services.openSender;
     this.vhost = vhost;
     this.identity = identity;
     this.traffic = services.topology.traffic[isAmqp10 ? 'amqp10' : 'amqp091'];

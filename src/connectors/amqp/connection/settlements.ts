@@ -1,30 +1,39 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Faults } from '../../../core/faults/faults.js';
-import { type SettleHow, settlementOf, type ChannelHost } from '../channel/host.js';
+import { type SettledToken, type SettleHow, settlementOf, type ChannelHost } from '../channel/host.js';
 import type { Retry } from '../mapping/delayed-retry.js';
+import { deliveriesLost } from '../errors.js';
+import type { ChannelName } from '../../../core/channel-name.js';
 
 const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return', 'return-uncounted'];
 
-type Context = Pick<ChannelHost, 'broker' | 'faults' | 'sharing'>;
+type Context = Pick<ChannelHost, 'broker' | 'faults' | 'placement'>;
 
-/** The broker trims a queue to its length limit after each run of its tokens, so several runs could reorder its dead letters. */
-function groupedByQueue(tokens: readonly LeaseToken[]): readonly LeaseToken[] {
-  if (tokens.every(({ channel }) => channel === tokens[0]?.channel)) return tokens;
-  const groups = new Map<string, LeaseToken[]>();
+function groupedBy(
+  tokens: readonly SettledToken[],
+  keyOf: (queue: ChannelName) => unknown,
+): readonly (readonly SettledToken[])[] {
+  if (tokens.every(({ channel }) => channel === tokens[0]?.channel)) return [tokens];
+  const groups = new Map<unknown, SettledToken[]>();
   for (const token of tokens) {
-    const group = groups.get(token.channel);
-    if (group === undefined) groups.set(token.channel, [token]);
+    const key = keyOf(token.channel);
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, [token]);
     else group.push(token);
   }
-  return [...groups.values()].flat();
+  return [...groups.values()];
+}
+
+/** The broker trims a queue to its length limit after each run of its tokens, so several runs could reorder its dead letters. */
+function groupedByQueue(tokens: readonly SettledToken[]): readonly SettledToken[] {
+  return groupedBy(tokens, (queue) => queue).flat();
 }
 
 /** Collects the settlements of one tick, so that each kind takes one call to the broker. */
 export class Settlements {
   readonly #context: Context;
   readonly #onFailure: (caught: unknown) => void;
-  readonly #tokens: Record<SettleHow, LeaseToken[]> = {
+  readonly #tokens: Record<SettleHow, SettledToken[]> = {
     ack: [],
     reject: [],
     requeue: [],
@@ -32,10 +41,10 @@ export class Settlements {
     'return-uncounted': [],
   };
   /** Requeues of quorum queues, grouped by their delay, their place and whether they count. */
-  #retries: Map<string, { readonly retry: Retry; readonly tokens: LeaseToken[] }> | undefined;
+  #retries: Map<string, { readonly retry: Retry; readonly tokens: SettledToken[] }> | undefined;
   #count = 0;
   /** Those that a request through another node could overtake, and deliveries that never reached the client. */
-  readonly #unanswered = new Set<Promise<unknown>>();
+  readonly #unanswered = new Map<Promise<unknown>, readonly SettledToken[]>();
   #flushesSoon = false;
   /** Counted since the connection opened. */
   settled = 0;
@@ -45,7 +54,7 @@ export class Settlements {
     this.#onFailure = onFailure;
   }
 
-  add(token: LeaseToken, how: SettleHow | Retry): void {
+  add(token: SettledToken, how: SettleHow | Retry): void {
     this.#count++;
     if (typeof how === 'string') {
       this.#tokens[how].push(token);
@@ -59,7 +68,7 @@ export class Settlements {
   }
 
   /** If one of the publishes is discarded, the message is requeued instead, because that publish may have been its only copy. */
-  addAfter(publishes: Promise<boolean>, token: LeaseToken, how: SettleHow | Retry): void {
+  addAfter(publishes: Promise<boolean>, token: SettledToken, how: SettleHow | Retry): void {
     void publishes.then((areStored) => {
       this.add(token, areStored ? how : 'return-uncounted');
       this.#flushSoon();
@@ -75,8 +84,9 @@ export class Settlements {
     });
   }
 
-  get done(): Promise<unknown> | undefined {
-    return this.#unanswered.size === 0 ? undefined : Promise.all(this.#unanswered);
+  done(where: (token: SettledToken) => boolean): Promise<unknown> | undefined {
+    const answers = [...this.#unanswered].flatMap(([answer, tokens]) => (tokens.some(where) ? answer : []));
+    return answers.length === 0 ? undefined : Promise.all(answers);
   }
 
   flush(): void {
@@ -97,7 +107,7 @@ export class Settlements {
     for (const { retry, tokens } of retries.values()) this.#settle(tokens, retry);
   }
 
-  #acknowledgeWith({ calls }: Faults, tokens: readonly LeaseToken[]): void {
+  #acknowledgeWith({ calls }: Faults, tokens: readonly SettledToken[]): void {
     const acknowledge = async (): Promise<void> => this.#settle(tokens, 'ack');
     calls.acknowledge(tokens, acknowledge, { isUnanswered: true }).catch((fault: unknown) => {
       this.#onFailure(fault);
@@ -106,17 +116,22 @@ export class Settlements {
     });
   }
 
-  #settle(tokens: readonly LeaseToken[], how: SettleHow | Retry): void {
-    const { broker, sharing } = this.#context;
-    // The outcomes are ignored: a refused token means that the message was purged or its queue was
-    // deleted.
-    const answered = broker.settle({ tokens, settlement: settlementOf(how) }).catch((caught: unknown) => {
-      // In a cluster, the leader or this node applies the settlement later.
-      if (BrokerError.from(caught).kind !== 'unavailable' || !sharing.mayFailOver(tokens))
-        this.#onFailure(caught);
-    });
-    if (how !== 'return-uncounted' && sharing.mayBeOvertaken(answered) === undefined) return;
-    this.#unanswered.add(answered);
-    void answered.then(() => this.#unanswered.delete(answered));
+  /** Each partition gets a call of its own, so that its trouble affects only the channels that hold its messages. */
+  #settle(all: readonly SettledToken[], how: SettleHow | Retry): void {
+    const { broker, placement } = this.#context;
+    const { isPartitioned } = placement;
+    for (const tokens of isPartitioned
+      ? groupedBy(all, (queue) => placement.partitionOf({ queue }))
+      : [all]) {
+      // The outcomes are ignored: a refused token means that the message was purged or its queue was deleted.
+      const answered = broker.settle({ tokens, settlement: settlementOf(how) }).catch((caught: unknown) => {
+        const error = BrokerError.from(caught);
+        if (error.kind !== 'lease-lost') this.#onFailure(caught);
+        else for (const owner of new Set(tokens.map((one) => one.owner))) owner?.fail(deliveriesLost(error));
+      });
+      if (how !== 'return-uncounted' && !isPartitioned) continue;
+      this.#unanswered.set(answered, tokens);
+      void answered.then(() => this.#unanswered.delete(answered));
+    }
   }
 }

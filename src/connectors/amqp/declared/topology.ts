@@ -2,7 +2,6 @@ import * as v from 'valibot';
 import { BrokerError, type ErrorKind } from '../../../core/errors.js';
 import { attributeTags, formatBytes, NO_BODY } from '../../kit/portable/message.js';
 import { applyDeclarations, declarationsIn } from '../../kit/resources/declarations.js';
-import { notRunning } from '../../kit/resources/resource-manager.js';
 import {
   publishEach,
   rejectGroups,
@@ -25,7 +24,6 @@ import { METADATA_HEADER } from '../mapping/foreign-message.js';
 import { tableFromJson, tableToJson } from '../mapping/json-headers.js';
 import { amqpResources, appendToStream, type VhostView } from './resources.js';
 import { withShovels } from '../shovels/resources.js';
-import { withChannelQueues } from './stored.js';
 import { bindingKey, resourceKey } from '../topology/records.js';
 import { type Binding, routingTypeOf, type Exchange, type Queue } from '../model/types.js';
 import type { FieldTable } from '../wire/field-table.js';
@@ -70,21 +68,18 @@ export function declareTopology(context: AdminContext): Promise<void> {
 }
 
 /** The resources of the running connector. AMQP has no method that changes one, so there are no updates. */
-export function runningResources(context: AdminContext): ConnectorResources {
+export function runningResources(
+  context: AdminContext,
+  publishesHere = (): boolean => true,
+): ConnectorResources {
   const known = (): readonly VhostView[] => context.topology.vhosts.all;
-  const guessed = withChannelQueues(context.broker, context.config, known);
   const publish = publisherOf(context);
   const preview = previewerOf(context);
-  const publishesHere = (): boolean => context.topology.sharing.servesHere;
-  const running = withOperations(
-    amqpResources(context.config, () => (context.topology.sharing.hasTopology ? known() : guessed())),
-    brokerErrorOf,
-    {
-      'amqp-exchange': { operations: exchangeOperations(context), publish, preview, publishesHere },
-      'amqp-queue': { operations: queueOperations(context), publish, preview, publishesHere },
-      'amqp-binding': { operations: bindingOperations(context) },
-    },
-  );
+  const running = withOperations(amqpResources(context.config, known), brokerErrorOf, {
+    'amqp-exchange': { operations: exchangeOperations(context), publish, preview, publishesHere },
+    'amqp-queue': { operations: queueOperations(context), publish, preview, publishesHere },
+    'amqp-binding': { operations: bindingOperations(context) },
+  });
   return withShovels(
     withAmqpRouteEndpoints(running, context.topology, async (request) => {
       const { portableWriter } = await import('../portable/write.js');
@@ -237,8 +232,7 @@ async function clientOf(
   name: string,
 ): Promise<InProcessClient> {
   const { topology, access: all } = context;
-  if (!topology.sharing.hasTopology) throw notRunning();
-  const behind = topology.sharing.catchUp();
+  const behind = context.placement.current();
   if (behind !== undefined) await behind;
   const prefix = topology.mapping.ruleChannel(name, '');
   // A request that is going to be refused must not leave a virtual host behind.

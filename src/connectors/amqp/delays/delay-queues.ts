@@ -6,7 +6,7 @@ import { Supervisor, type SupervisorParts } from '../../kit/delivery/supervisor.
 import type { DueContext, routeWhenDue } from './due-messages.js';
 import { PREFIX } from '../mapping/queue-channel.js';
 import { NameLocks } from '../topology/name-locks.js';
-import type { Delays } from '../topology/topology.js';
+import type { Delays } from '../channel/host.js';
 import { internalQueue, isDelayed, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
@@ -21,12 +21,16 @@ interface DelayQueue {
 
 type Parts = DueContext & SupervisorParts & Pick<ConnectionContext, 'ids' | 'supervise'>;
 
+/** Runs `review` on the controller's leader, if that is another node. */
+type ReviewAtLeader = (vhost: Vhost, isDeleted: boolean) => Promise<void>;
+
 /**
  * Keeps one queue for each virtual host with a delayed exchange, in which messages that have no queue yet wait until they are due.
  * No policy applies to it. It outlives the exchanges while it has messages, because a client may declare them again.
  */
 export class DelayQueues implements Delays {
   readonly #context: Parts;
+  readonly #reviewAtLeader: ReviewAtLeader | undefined;
   /** The queues that exist and are needed, by the name of the virtual host. */
   readonly #needed = new Map<string, DelayQueue>();
   readonly #workers: Supervisor<DelayQueue>;
@@ -34,9 +38,11 @@ export class DelayQueues implements Delays {
   /** The numbers of publications start again in each process. */
   #runId: string | undefined;
 
-  constructor(context: Parts) {
+  constructor(context: Parts, reviewAtLeader?: ReviewAtLeader) {
     let code: { readonly routeWhenDue: typeof routeWhenDue } | undefined;
     this.#context = context;
+    this.#reviewAtLeader = reviewAtLeader;
+    context.topology.watch({ onDelaysChanged: (vhost, isDeleted) => this.review(vhost, isDeleted) });
     this.#workers = new Supervisor<DelayQueue>(context, {
       kind: 'AMQP delay queue',
       keys: () => this.#needed.keys(),
@@ -66,7 +72,7 @@ export class DelayQueues implements Delays {
 
   queuesOf(vhost: Vhost): readonly [Queue] | undefined {
     const { broker, supervise } = this.#context;
-    // In a finalized cluster every node fills the queues, and the controller's leader routes their messages.
+    // In a cluster every node fills the queues, and the controller's leader routes their messages.
     const queues = this.#needed.get(vhost.name)?.queues ?? [internalQueue(NAME, this.#channelOf(vhost))];
     if (broker.queueStats(queues[0].channel) !== undefined) return queues;
     supervise(this.review(vhost));
@@ -82,15 +88,17 @@ export class DelayQueues implements Delays {
     return runId === this.#runId ? Number(publication) : undefined;
   }
 
-  review(vhost: Vhost, isDeleted = false): Promise<void> {
-    return this.#locks
-      .run({ exclusive: [vhost.name] }, () => this.#review(vhost, isDeleted))
-      .catch((error: unknown) =>
-        this.#context.log.warn('Failed to create or delete the queue of the delayed AMQP exchanges', {
-          vhost: vhost.name,
-          error,
-        }),
-      );
+  /** Creates or deletes the queue, as the exchanges need it. It does not reject. */
+  async review(vhost: Vhost, isDeleted = false): Promise<void> {
+    const reviewed = this.#workers.isStarted
+      ? this.#locks.run({ exclusive: [vhost.name] }, () => this.#review(vhost, isDeleted))
+      : this.#reviewAtLeader?.(vhost, isDeleted);
+    await reviewed?.catch((error: unknown) =>
+      this.#context.log.warn('Failed to create or delete the queue of the delayed AMQP exchanges', {
+        vhost: vhost.name,
+        error,
+      }),
+    );
   }
 
   #channelOf({ name }: Vhost): ChannelName {
@@ -99,10 +107,7 @@ export class DelayQueues implements Delays {
 
   async #review(vhost: Vhost, isDeleted: boolean): Promise<void> {
     const broker = ownBrokerOf(this.#context);
-    if (!this.#workers.isStarted) {
-      await this.#context.topology.sharing.reviewDelays(vhost, isDeleted);
-      return;
-    }
+    if (!this.#workers.isStarted) return;
     const channel = this.#channelOf(vhost);
     const exists = broker.queueStats(channel) !== undefined;
     const isNeeded = !isDeleted && this.#isNeeded(vhost, channel);

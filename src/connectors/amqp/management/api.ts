@@ -51,9 +51,9 @@ export class Api {
 
   /** Returns the function that stops it. */
   startSampling(): () => void {
-    const { supervise, topology } = this.context;
+    const { supervise, remoteStats } = this.context;
     const list = (): ReturnType<typeof allStats> => allStats(this.context, this.views.connections());
-    return this.#history.start(() => topology.sharing.refreshStats()?.then(list) ?? list(), supervise);
+    return this.#history.start(() => remoteStats?.refresh().then(list) ?? list(), supervise);
   }
 
   /** The open connections of all nodes. In a cluster, this also brings the counters and the numbers of consumers up to date. */
@@ -64,7 +64,7 @@ export class Api {
   ): Promise<readonly ListedClient[]> {
     return [
       ...this.ownClients(query, wants),
-      ...(await this.context.topology.sharing.clients(query, wants, suffice)),
+      ...((await this.context.remoteStats?.clients(query, wants, suffice)) ?? []),
     ];
   }
 
@@ -127,10 +127,9 @@ export class Api {
 
   /** Fetches from other nodes the counts that the answer for a path shows. */
   async recount([first = '', vhostName, queueName]: readonly string[], identity: Identity): Promise<void> {
-    const { broker, topology } = this.context;
-    if (first === 'exchanges' || first === 'vhosts')
-      await topology.sharing.clients(new URLSearchParams(), {});
-    if (first === 'shovels') await topology.sharing.reports.afterShovel('settled', '');
+    const { broker, remoteStats, shovels } = this.context;
+    if (first === 'exchanges' || first === 'vhosts') await remoteStats?.clients(new URLSearchParams(), {});
+    if (first === 'shovels') await shovels.everywhere('settled', '');
     if (!COUNTING.includes(first)) return;
     const channels = this.vhosts(identity)
       .filter(({ name }) => vhostName === undefined || name === vhostName)

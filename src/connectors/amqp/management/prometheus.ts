@@ -4,7 +4,7 @@ import { inSlices } from '../../../base/slices.js';
 import { within } from '../../../base/within.js';
 import type { MetricFamily } from '../../kit/connector.js';
 import { AMQP_LIMITS } from '../config.js';
-import type { ConnectionContext } from '../connection/context.js';
+import type { AdminContext } from '../shovels/running.js';
 import type { MessageCounts, Traffic } from '../model/message-counts.js';
 import { consumerCount, type Queue } from '../model/types.js';
 import { clusterNameOf } from '../topology/cluster-name.js';
@@ -61,7 +61,7 @@ interface QueueRow {
 }
 
 export async function rabbitMqMetrics(
-  context: ConnectionContext,
+  context: AdminContext,
   node: NodeFacts,
 ): Promise<readonly MetricFamily[]> {
   return [
@@ -89,7 +89,7 @@ function queueTypeLabel(type: string): { readonly queue_type: string } {
   return { queue_type: `rabbit_${type}_queue` };
 }
 
-async function nodeMetrics(context: ConnectionContext, node: NodeFacts): Promise<readonly MetricFamily[]> {
+async function nodeMetrics(context: AdminContext, node: NodeFacts): Promise<readonly MetricFamily[]> {
   const { broker, config, placement } = context;
   const usage = await nodeUsage(context, node);
   const identity = {
@@ -114,7 +114,7 @@ async function nodeMetrics(context: ConnectionContext, node: NodeFacts): Promise
   ];
 }
 
-function clientMetrics({ connections, topology }: ConnectionContext): readonly MetricFamily[] {
+function clientMetrics({ connections, topology }: AdminContext): readonly MetricFamily[] {
   const sessions = [...connections.values()].flatMap((connection) => connection.info()?.session ?? []);
   const protocols = Object.entries<Traffic>(topology.traffic);
   const consumers = protocols.map(([protocol, traffic]) => ({
@@ -148,7 +148,7 @@ function clientMetrics({ connections, topology }: ConnectionContext): readonly M
   ];
 }
 
-function messageMetrics({ topology }: ConnectionContext): readonly MetricFamily[] {
+function messageMetrics({ topology }: AdminContext): readonly MetricFamily[] {
   const protocols = Object.entries<Traffic>(topology.traffic);
   const publishing = protocols.map(([protocol, one]) => ({ labels: { protocol }, counts: one.publishing }));
   const receiving = protocols.flatMap(([protocol, one]) =>
@@ -182,7 +182,7 @@ function messageMetrics({ topology }: ConnectionContext): readonly MetricFamily[
   ];
 }
 
-async function queueMetrics(context: ConnectionContext): Promise<readonly MetricFamily[]> {
+async function queueMetrics(context: AdminContext): Promise<readonly MetricFamily[]> {
   const mode = context.config.rabbitmqMetrics;
   const { count, totals, rows } = await readQueues(context);
   const families = [family('queues', 'AMQP queues.', count)];
@@ -202,9 +202,9 @@ async function queueMetrics(context: ConnectionContext): Promise<readonly Metric
 }
 
 /** The totals cover all queues that this node leads. Where there are too many for a row each, those with messages come first. */
-async function readQueues({ broker, clock, placement, topology }: ConnectionContext) {
-  const others = topology.sharing.clients(new URLSearchParams(), {}).catch(() => undefined);
-  await within(clock, OTHER_NODES_MS_MAX, others);
+async function readQueues({ broker, clock, placement, remoteStats, topology }: AdminContext) {
+  const others = remoteStats?.clients(new URLSearchParams(), {}).catch(() => undefined);
+  if (others !== undefined) await within(clock, OTHER_NODES_MS_MAX, others);
   const totals: Record<string, number> = {};
   const filled: QueueRow[] = [];
   const empty: QueueRow[] = [];

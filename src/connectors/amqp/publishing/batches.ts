@@ -2,7 +2,7 @@ import { realTime, type Timer } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError, isOutage } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
+import type { LeaseToken, SendOptions, SendOutcome } from '../../../core/queue-types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { PublishGroup } from '../channel/pending-publishes.js';
 import type { SessionBroker } from '../channel/host.js';
@@ -15,8 +15,9 @@ import { reportRefusedCopy, type RefusalHost } from '../tracing/refused-publishe
 import type { Published } from '../tracing/publish-events.js';
 import type { Content } from '../wire/frame-writer.js';
 import type { PublishRouter } from './router.js';
-import type { SendingClient, Sharing, PartitionedSender } from '../topology/sharing.js';
+import type { SendingClient, OpenSender, PartitionedSender } from '../channel/cluster-ports.js';
 import type { Commit } from '../channel/transaction.js';
+import type { Placement } from '../../../core/ports/placement.js';
 
 export interface BatchesHost extends RefusalHost, SendingClient {
   /** Set for a client without a connection, whose caller reports what is refused. */
@@ -24,7 +25,8 @@ export interface BatchesHost extends RefusalHost, SendingClient {
   /** Only a shovel has it. See `SessionLine`. */
   readonly isMoving?: (() => boolean) | undefined;
   readonly broker: SessionBroker;
-  readonly sharing: Sharing;
+  readonly placement: Placement;
+  readonly openSender: OpenSender | undefined;
   flushSoon(): void;
   onFailure(caught: unknown): void;
 }
@@ -139,8 +141,8 @@ export class Batches {
     copyBytes: number,
   ): void {
     // A batch is confirmed as a whole, and one channel's confirms must not wait for the failover of another's queue.
-    const { sharing, vhost } = this.#host;
-    if (this.#batch.publishes.at(-1)?.channel !== publish.channel && sharing.spreads(vhost.name))
+    const { topology, vhost } = this.#host;
+    if (this.#batch.publishes.at(-1)?.channel !== publish.channel && topology.sharing.spreads(vhost.name))
       this.flush();
     const batch = this.#batch;
     if (publish.batchesLeft++ === 0) {
@@ -169,7 +171,7 @@ export class Batches {
     else this.#send(batch);
   }
 
-  /** Stores a transaction after all earlier publishes. Rejects if a failover has left its outcome unknown. */
+  /** Stores a transaction after all earlier publishes. Rejects if its leader or one of its leases is gone. */
   commit({ messages, events, acks }: Commit): Promise<boolean> {
     this.flush();
     return new Promise((done, fail) => {
@@ -212,19 +214,32 @@ export class Batches {
   }
 
   #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
-    const { sharing } = this.#host;
+    if (commit !== undefined) return this.#storeCommit({ messages, events, acks: commit.acks });
     const direct = this.#router.grant;
-    const grant =
-      commit === undefined ? ((this.#sender ??= sharing.openSender(this.#host, direct)) ?? direct) : direct;
+    const grant = (this.#sender ??= this.#host.openSender?.(this.#host, direct)) ?? direct;
     const isMove = this.#passesAlarm;
-    if (commit === undefined && events.length === 0 && !isMove) return grant.send(messages, EARLY);
+    if (events.length === 0 && !isMove) return grant.send(messages, EARLY);
+    const options = { append: withoutDeletedStreams(this.#host, events), isMove };
+    return grant.send(messages, this.#withQuotas(options));
+  }
+
+  /** A shovel waits for a storage quota. `Publisher` has checked each publish of a client. */
+  #withQuotas(options: SendOptions): SendOptions {
+    return this.#host.isMoving === undefined ? { ...options, quotas: 'pass' } : options;
+  }
+
+  /** On a single node, a lease ends only when its message is removed. As in RabbitMQ, acknowledging that message is no error. */
+  async #storeCommit({ messages, events, acks }: Commit): Promise<readonly SendOutcome[]> {
+    const { broker, placement } = this.#host;
     const append = withoutDeletedStreams(this.#host, events);
-    const options =
-      commit === undefined
-        ? { append, isMove }
-        : { append, allOrNothing: true, acks: commit.acks, needsValidAcks: sharing.commits.needsValidAcks };
-    // A shovel waits for a storage quota. `Publisher` has checked each publish of a client.
-    return grant.send(messages, this.#host.isMoving === undefined ? { ...options, quotas: 'pass' } : options);
+    try {
+      return await this.#router.grant.send(messages, this.#withQuotas({ append, allOrNothing: true, acks }));
+    } catch (caught) {
+      if (placement.isPartitioned || BrokerError.from(caught).kind !== 'lease-lost') throw caught;
+      const held = acks.filter((token) => broker.holds(token));
+      if (held.length === acks.length) throw caught;
+      return this.#storeCommit({ messages, events: append, acks: held });
+    }
   }
 
   /** Writes the acks and nacks of a batch, and goes on with the next held one. */
@@ -304,11 +319,16 @@ export class Batches {
   }
 
   #onRefused(batch: Batch, error: BrokerError): void {
-    const isInDoubt = batch.commit !== undefined && this.#host.sharing.commits.isInDoubt(error);
-    if (error.kind !== 'unavailable' || this.#isStopped || isInDoubt) {
+    // A commit waits for room. It has already waited for a leader, and must not be repeated if its outcome is unknown.
+    const endsCommit =
+      batch.commit !== undefined &&
+      (this.#host.placement.isPartitioned
+        ? error.errorCode !== 'not-admitted'
+        : error.errorCode === 'outcome-unknown');
+    if (error.kind !== 'unavailable' || this.#isStopped || endsCommit) {
       this.#reportRefused([...batch.messages, ...batch.events], error);
-      if (isInDoubt && (error.kind === 'unavailable' || error.kind === 'draining')) batch.commit?.fail(error);
-      else if (error.kind !== 'draining' && error.kind !== 'lease-lost') this.#host.onFailure(error);
+      if (error.kind === 'lease-lost' || (endsCommit && isOutage(error))) batch.commit?.fail(error);
+      else if (error.kind !== 'draining') this.#host.onFailure(error);
       this.#discard(batch);
       return;
     }

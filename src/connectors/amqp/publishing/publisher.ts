@@ -27,12 +27,15 @@ import type { Clock } from '../../../base/clock.js';
 import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Commit, HeldPublish } from '../channel/transaction.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { Delays } from '../channel/host.js';
 
 export interface PublisherHost extends BatchesHost {
   readonly grants: Grants;
   readonly ids: IdSource;
   readonly config: AmqpConfig;
   readonly replies: DirectReplies;
+  readonly delays: Delays;
 }
 
 type Requester = Pick<ReplyConsumer, 'deliver'>;
@@ -198,8 +201,7 @@ export class Publisher {
   /** A message's expiration begins when it is routed. */
   #forDelayQueue(content: Published, delayMs: number): Published {
     const publication = content.observed?.provenance?.publication;
-    const metadata =
-      publication === undefined ? undefined : this.#host.topology.delays?.metadataFor(publication);
+    const metadata = publication === undefined ? undefined : this.#host.delays.metadataFor(publication);
     return { ...content, read: { ...content.read, policy: { delayMs } }, metadata };
   }
 
@@ -331,9 +333,12 @@ export class Publisher {
     const { messages, events, acks } = commit;
     if (messages.length > 0 || events.length > 0) return this.batches.commit(commit);
     if (acks.length === 0) return true;
-    const { broker, sharing } = this.#host;
+    const { broker, placement } = this.#host;
     const { refused } = await broker.settle({ tokens: acks, settlement: { kind: 'ack' }, durable: true });
-    return refused.length === 0 || !sharing.commits.needsValidAcks;
+    // On a single node, such a message was purged. In a cluster, another consumer may have it.
+    if (refused.length > 0 && placement.isPartitioned)
+      throw new BrokerError('lease-lost', 'A lease has ended');
+    return true;
   }
 }
 

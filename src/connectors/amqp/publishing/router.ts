@@ -12,6 +12,7 @@ import { ReplyError } from '../wire/reply.js';
 import type { Grants, PublishGrant } from '../../../core/access/grants.js';
 import { grantPublish } from '../access/grants.js';
 import { PUBLISH_RIGHTS } from '../access/permissions.js';
+import type { Delays } from '../channel/host.js';
 
 /** The cached route of the last publish, because the next one is usually the same. */
 interface LastRoute {
@@ -26,6 +27,7 @@ interface PublishRouterHost {
   readonly grants: Grants;
   readonly vhost: Vhost;
   readonly topology: Topology;
+  readonly delays: Delays;
   readonly identity: Identity;
   readonly access: AccessPolicy;
 }
@@ -128,7 +130,7 @@ export class PublishRouter {
       this.#vhost
         .exchangesVisited(exchange, keysOf(publish, read), () => decodeProperties(read.bytes))
         .some(isDelayed);
-    return waits ? this.#host.topology.delays?.queuesOf(this.#vhost) : undefined;
+    return waits ? this.#host.delays.queuesOf(this.#vhost) : undefined;
   }
 
   #exchange(publish: PublishMethod, keys: readonly string[]): Exchange | undefined {

@@ -4,27 +4,49 @@ import { SHOVEL, SHOVEL_KIND, type ShovelRecord, type ShovelStatus } from '../mo
 import type { runAsUserOf, Shovel, ShovelContext } from './shovel.js';
 import { Supervisor } from '../../kit/delivery/supervisor.js';
 import { USER_KIND } from '../access/local-access.js';
-import type { ShovelAction } from '../topology/sharing.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
+import type { ListedClient, Suffice, Wants } from '../model/clients.js';
 
 type Definition = RegistryEntry<ShovelRecord>;
+
+export type ShovelAction = 'settled' | 'restart';
+
+export interface ClusterShovels {
+  /** The shovel runs on the leader of this target. Undefined: not on this node. */
+  placeOf(record: ShovelRecord): RoutingTarget | undefined;
+  /** The last reported status of a shovel on another node. */
+  statusOf(key: string): ShovelStatus | undefined;
+  /** Has the other nodes wait for a shovel or restart it, and fetches the status of all their shovels. */
+  askOthers(action: ShovelAction, key: string): Promise<void>;
+}
+
+export interface RemoteStats {
+  /** Also adds the other nodes' counters and consumers to this node's. One that does not answer is left out, and soon if the others' clients `suffice`. */
+  clients(query: URLSearchParams, wants: Wants, suffice?: Suffice): Promise<readonly ListedClient[]>;
+  /** Fetches all counters and message counts, for a sample of the management API's history. */
+  refresh(): Promise<unknown>;
+}
 
 /** What the APIs that manage the connector use: the context of its connections, and its shovels. */
 export interface AdminContext extends ShovelContext {
   readonly shovels: RunningShovels;
+  readonly remoteStats: RemoteStats | undefined;
 }
 
 /** Runs the shovels of the registry. Their code is loaded with the first one. */
 export class RunningShovels {
   readonly #context: ShovelContext;
+  readonly #cluster: ClusterShovels | undefined;
   readonly #workers: Supervisor<Definition, Shovel>;
   /** The forwarded messages that the history has already been told of. */
   readonly #sampled = new WeakMap<Shovel, number>();
   #paused: readonly Shovel[] | undefined;
 
-  constructor(context: ShovelContext) {
+  constructor(context: ShovelContext, cluster?: ClusterShovels) {
     const { broker, topology } = context;
     let code: { readonly Shovel: typeof Shovel; readonly runAsUserOf: typeof runAsUserOf } | undefined;
     this.#context = context;
+    this.#cluster = cluster;
     this.#workers = new Supervisor<Definition, Shovel>(context, {
       kind: 'shovel',
       keys: () => broker.registry.list(SHOVEL_KIND).map(({ key }) => key),
@@ -33,7 +55,7 @@ export class RunningShovels {
         broker.registry.watch(SHOVEL_KIND, changed),
         broker.registry.watch(USER_KIND, () => this.reviewAll()),
       ],
-      placeOf: ({ value }) => topology.sharing.placeOfShovel(value),
+      placeOf: ({ value }) => (cluster === undefined ? ON_CONTROLLER : cluster.placeOf(value)),
       isSame: (before, now) => before.version === now.version,
       ownerOf: ({ value }) => code?.runAsUserOf(context, value),
       isExclusive: true,
@@ -77,7 +99,7 @@ export class RunningShovels {
 
   /** Undefined until the shovel has been started. */
   statusOf(key: string): ShovelStatus | undefined {
-    return this.#workers.get(key)?.status() ?? this.#context.topology.sharing.reports.shovelStatus(key);
+    return this.#workers.get(key)?.status() ?? this.#cluster?.statusOf(key);
   }
 
   /** Those that run on this node. */
@@ -87,7 +109,7 @@ export class RunningShovels {
 
   /** Like `settled` or `restart`, on whichever node runs the shovel. */
   async everywhere(action: ShovelAction, key: string): Promise<void> {
-    await Promise.all([this[action](key), this.#context.topology.sharing.reports.afterShovel(action, key)]);
+    await Promise.all([this[action](key), this.#cluster?.askOthers(action, key)]);
   }
 
   /** Resolves when the changes so far, of one shovel or of all, have taken effect. */

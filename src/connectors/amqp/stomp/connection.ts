@@ -156,7 +156,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   #run(frame: Frame): void {
     if (this.#amqp?.session.isLeaving === true && !isUnansweredSend(frame)) return;
     const session = this.#session;
-    const behind = session && this.#context.amqp.topology.sharing.catchUp();
+    const behind = session && this.#context.amqp.placement.current();
     const paced = session && frame.command === 'SEND' ? this.#countSend(frame) : undefined;
     const pause = behind?.then(() => paced) ?? paced;
     if (session === undefined) this.#waitFor('pending-requests', this.#connect(frame), frame);

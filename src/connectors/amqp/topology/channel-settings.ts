@@ -76,7 +76,7 @@ export function creationOf(
     ...settingsOf(vhost, name, of.effective),
     ...(of.type === 'quorum' && { ordering: of.quorumOrdering }),
     // A shared queue keeps its messages while its partition changes leaders, because its clients stay connected.
-    durable: of.sharing.stores(isDurable(queue)),
+    durable: isDurable(queue) || of.sharing.isShared,
     ...(queue.owner !== undefined && { owner: queue.owner }),
   };
   return [

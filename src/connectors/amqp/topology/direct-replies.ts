@@ -1,5 +1,4 @@
 import type { Vhost } from './vhost.js';
-import type { Sharing } from './sharing.js';
 import type { Content } from '../wire/frame-writer.js';
 import type { Delivery } from '../../../core/queue-types.js';
 
@@ -35,15 +34,10 @@ export interface ReplyConsumer {
 /** Consumers of replies, by name. Replies go from channel to channel and are never stored. */
 export class DirectReplies {
   readonly #byName = new Map<string, ReplyConsumer>();
-  readonly #topology: { readonly sharing: Sharing };
-
-  constructor(topology: { readonly sharing: Sharing }) {
-    this.#topology = topology;
-  }
 
   /** A new name; `secret` keeps others from guessing it. */
   nameOf(secret: Uint8Array): string {
-    return `${REPLY_PREFIX}${Buffer.from(secret).toString('base64url')}${this.#topology.sharing.replies.suffix}`;
+    return `${REPLY_PREFIX}${Buffer.from(secret).toString('base64url')}`;
   }
 
   add(consumer: ReplyConsumer): void {
@@ -57,7 +51,12 @@ export class DirectReplies {
   /** The consumer a routing key of the default exchange reaches. */
   find(vhost: Vhost, name: string): ReplyConsumer | undefined {
     if (!name.startsWith(REPLY_PREFIX)) return undefined;
-    const consumer = this.#byName.get(name) ?? this.#topology.sharing.replies.find(vhost, name);
+    const consumer = this.#byName.get(name);
     return consumer?.vhost === vhost ? consumer : undefined;
+  }
+
+  /** Makes the next `find` exact, which it always is on a single node. Never rejects. */
+  verify(_vhost: Vhost, _name: string): Promise<void> | undefined {
+    return undefined;
   }
 }

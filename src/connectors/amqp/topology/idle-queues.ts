@@ -44,8 +44,6 @@ export class IdleQueues {
   /** The id of the timeout for each queue's next check. */
   readonly #checks = new Map<Queue, number>();
   #stopped = false;
-  /** In a cluster, only the controller's leader expires queues. */
-  isActive = true;
 
   constructor(options: IdleQueuesOptions) {
     this.#options = options;
@@ -64,7 +62,7 @@ export class IdleQueues {
     this.remove(queue);
     const field = queue.effective.get('x-expires');
     const expiresMs = field === undefined ? undefined : integerOf(field);
-    if (expiresMs === undefined || !this.isActive) return;
+    if (expiresMs === undefined) return;
     this.touch(queue);
     this.#scheduleCheck(queue, expiresMs, queue.usedAt + expiresMs);
   }

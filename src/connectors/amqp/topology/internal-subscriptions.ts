@@ -50,18 +50,6 @@ export class InternalSubscriptions {
     return this.#broker.change(changes).finally(unwatch);
   }
 
-  /** A virtual host exists as soon as a client names it, so its channels wait for `opening`. After a failure, the routes bind themselves. */
-  attachBuiltIn(vhost: Vhost): void {
-    const plan = (): readonly Change[] =>
-      [...vhost.exchanges.values()].flatMap((exchange) => this.changesFor(vhost, exchange));
-    const opened = (): void => {
-      vhost.opening = undefined;
-      vhost.reportExchanges();
-    };
-    vhost.opening = this.#topology.sharing.announce(vhost, plan)?.then(opened, opened);
-    if (vhost.opening === undefined) opened();
-  }
-
   untilSubscribed(vhost: Vhost, exchange: string, clock: Clock): Promise<void> {
     return untilSubscribed({ broker: this.#broker, clock }, this.#sourceOf(vhost, exchange));
   }

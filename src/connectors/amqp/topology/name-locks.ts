@@ -25,9 +25,12 @@ const NOBODY: readonly Promise<void>[] = [];
 /** Readers-writer locks by name, granted in the order of the requests. */
 export class NameLocks {
   readonly #names = new Map<string, Holders>();
+  readonly #outer: Locks;
 
-  /** A change that has its locks here then takes them there too. */
-  outer = NO_LOCKS;
+  /** A change that has its locks here then takes them in `outer` too. */
+  constructor(outer = NO_LOCKS) {
+    this.#outer = outer;
+  }
 
   /** Runs `change` once all earlier changes with conflicting locks have ended. */
   async run<T>({ exclusive, shared = [] }: Names, change: () => Promise<T>): Promise<T> {
@@ -36,7 +39,7 @@ export class NameLocks {
     const before = [...exclusiveNames].flatMap((name) => this.#all(name));
     for (const name of sharedNames) before.push(...this.#lastExclusive(name));
     const running = Promise.all(before).then(() =>
-      this.outer.run({ exclusive: exclusiveNames, shared: sharedNames }, change),
+      this.#outer.run({ exclusive: exclusiveNames, shared: sharedNames }, change),
     );
     const end = running.then(
       () => undefined,

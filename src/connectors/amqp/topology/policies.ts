@@ -6,7 +6,7 @@ import type { Change, RegistryEntry } from '../../../core/registry/types.js';
 import type { IgnoredSettings } from '../mapping/ignored-settings.js';
 import { updateOf } from './channel-settings.js';
 import { policyLock } from './lock-names.js';
-import { NameLocks } from './name-locks.js';
+import { NameLocks, type Locks } from './name-locks.js';
 import type { Policy, PolicySide } from './policy-set.js';
 import type { PolicyRecord } from './records.js';
 import { OPERATOR_POLICY_KIND, POLICY_KIND, policyOfRecord, policyRecord, resourceKey } from './records.js';
@@ -20,6 +20,7 @@ const KINDS: Readonly<Record<PolicySide, string>> = { user: POLICY_KIND, operato
 
 export interface PoliciesOptions {
   readonly broker: Broker;
+  readonly clusterLocks: Locks;
   /** Returns the named virtual host, and creates it on first use. */
   readonly vhost: (name: string) => Vhost;
   /** Called when a queue's effective arguments have changed. */
@@ -48,12 +49,13 @@ function requireAffordable({ queues, exchanges }: Vhost, { name, pattern }: Poli
  */
 export class Policies {
   readonly #options: PoliciesOptions;
-  readonly locks = new NameLocks();
+  readonly #locks: NameLocks;
   readonly #known = new Map<string, { readonly vhost: string; readonly name: string }>();
   #log = silentLog;
 
   constructor(options: PoliciesOptions) {
     this.#options = options;
+    this.#locks = new NameLocks(options.clusterLocks);
   }
 
   /** Loads the policies and watches the registry. Returns the functions that stop watching. */
@@ -97,7 +99,7 @@ export class Policies {
     record: Change,
     next: { readonly side: PolicySide; readonly name: string; readonly policy: Policy | undefined },
   ): Promise<void> {
-    await this.locks.run({ exclusive: [policyLock(vhost)] }, async () => {
+    await this.#locks.run({ exclusive: [policyLock(vhost)] }, async () => {
       const set = (policy: Policy | undefined): readonly Queue[] =>
         this.#set(vhost, next.side, next.name, policy);
       const changes = set(next.policy).flatMap((queue) => updateOf(this.#options.broker, vhost.name, queue));

@@ -16,14 +16,14 @@ export interface Removal {
 }
 
 /**
- * Computes the cascade for removing `bindings`: the auto-delete exchanges (except `kept`) that lose
+ * Computes the cascade for removing `bindings`: the auto-delete exchanges (unless `isKept`) that lose
  * their last outgoing binding, the bindings to those exchanges, and so on.
  */
 export function removalOf(
   vhost: Vhost,
   bindings: Iterable<Binding>,
   sharing: Sharing,
-  kept?: string,
+  isKept?: (exchange: string) => boolean,
 ): Removal {
   const gone = new Set(bindings);
   const exchanges = new Map<string, Exchange>();
@@ -32,14 +32,14 @@ export function removalOf(
   for (const { source } of gone) {
     sources.add(source);
     const exchange = vhost.exchanges.get(source);
-    if (exchange === undefined || !exchange.autoDelete || source === kept || exchanges.has(source)) continue;
+    if (exchange?.autoDelete !== true || exchanges.has(source) || isKept?.(source) === true) continue;
     if (!isSubset(vhost.bindingsFrom(source), gone)) continue;
     exchanges.set(source, exchange);
     for (const incoming of vhost.bindingsTo({ kind: 'exchange', name: source })) gone.add(incoming);
   }
   const changes: Change[] = [];
   for (const binding of gone) {
-    if (!sharing.stores(binding.durable)) continue;
+    if (!binding.durable && !sharing.isShared) continue;
     changes.push(
       ...recorded(sharing, binding.durable, {
         do: 'remove',

@@ -5,17 +5,22 @@ import { IgnoredSettings } from '../mapping/ignored-settings.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import type { OrderingSettings } from '../../../core/queue-types.js';
 import { hasRoute } from '../../../core/queue-state.js';
-import { isKeptByShovel } from '../model/shovels.js';
 import { creationOf, deletionOf, isDurable, quorumUpdateOf, updateOf } from './channel-settings.js';
-import { IdleQueues } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
 import { followResources, followVhosts } from './followed-records.js';
 import { bindingNames, covers, exchangeLock, queueLock, removalNames, policyLock } from './lock-names.js';
 import { type Names, NameLocks } from './name-locks.js';
 import { Policies } from './policies.js';
 import { type Removal, removalOf } from './removal.js';
-import { bindingChange, EXCHANGE_KIND, exchangeChange, QUEUE_KIND, resourceKey } from './records.js';
-import { recorded, type Sharing } from './sharing.js';
+import {
+  bindingChange,
+  EXCHANGE_KIND,
+  exchangeChange,
+  QUEUE_KIND,
+  queueChange,
+  resourceKey,
+} from './records.js';
+import { recorded, UNSHARED, type Sharing } from './sharing.js';
 import { delayQueueChanges } from './stream-delays.js';
 import {
   type Binding,
@@ -29,18 +34,33 @@ import {
 import type { Vhost } from './vhost.js';
 import { Traffic } from '../model/message-counts.js';
 import { Vhosts } from './vhosts.js';
-import type { InternalSubscriptions } from './internal-subscriptions.js';
+import { InternalSubscriptions } from './internal-subscriptions.js';
 import type { Change } from '../../../core/registry/types.js';
-import { localSharing } from './local-sharing.js';
+import type { IdSource } from '../../../base/ids.js';
+import { consumedRecords } from './transient.js';
 
-/** The queues in which the messages of delayed exchanges wait if they have no queue yet. */
-export interface Delays {
-  /** The virtual host's queue. Undefined while it is missing; such messages are then unroutable. */
-  queuesOf(vhost: Vhost): readonly [Queue] | undefined;
-  /** The metadata by which a waiting message's later events are linked to its publish. */
-  metadataFor(publication: number): string;
-  /** Creates or deletes that queue, as the exchanges need it. It does not reject. */
-  review(vhost: Vhost, isDeleted?: boolean): Promise<void>;
+export interface TopologyParts {
+  readonly broker: Broker;
+  readonly mapping: QueueChannelMapping;
+  readonly clock: Clock;
+  readonly log?: Log;
+  /** Names the internal subscriptions of routes. A copy of the topology has none. */
+  readonly ids?: IdSource;
+  /** The default of quorum queues. */
+  readonly quorumDeliveryLimit?: number;
+  readonly quorumOrdering?: OrderingSettings | undefined;
+  readonly bridgeQueue?: BridgeQueue | undefined;
+  /** The bindings that a new exchange has from its first moment, besides those of routes. */
+  readonly awaitedBindings?: (vhost: Vhost, exchange: ExchangeDefinition) => readonly Binding[];
+}
+
+/** A change is confirmed when the promises of all watchers have resolved. */
+interface TopologyWatcher {
+  /** Any node has created or deleted the queue, or changed its effective arguments. */
+  onQueueChanged?(queue: Queue): void;
+  onBound?(vhost: Vhost, binding: Binding, isRepeated: boolean): Promise<void> | undefined;
+  /** This node has created or deleted a delayed exchange, or deleted the virtual host. */
+  onDelaysChanged?(vhost: Vhost, isDeleted: boolean): Promise<void>;
 }
 
 export interface QueueDeletion {
@@ -48,6 +68,8 @@ export interface QueueDeletion {
   readonly where: (queue: Queue) => boolean;
   readonly check?: (() => void) | undefined;
   readonly ifEmpty?: boolean;
+  /** Selects auto-delete exchanges that stay although they lose their last binding. */
+  readonly keepsExchange?: ((name: string) => boolean) | undefined;
   /** Gets the number of ready and delayed messages that went with the queues. */
   readonly onCounted?: ((count: number) => void) | undefined;
   /** Fetches what `where` and `check` need from other nodes, once the queues are locked. Its changes join the deletion. */
@@ -64,74 +86,55 @@ export class Topology {
   readonly vhosts: Vhosts;
   /** By RabbitMQ's names of the protocols. As there, STOMP counts as AMQP 0-9-1. */
   readonly traffic = { amqp091: new Traffic(), amqp10: new Traffic() };
-  readonly #locks = new NameLocks();
+  readonly policies: Policies;
+  readonly ignored: IgnoredSettings;
+  readonly bridgeQueue: BridgeQueue | undefined;
+  readonly sharing: Sharing;
+  readonly #parts: TopologyParts;
+  readonly #log: Log;
+  readonly #locks: NameLocks;
+  readonly #internalSubscriptions: InternalSubscriptions | undefined;
+  readonly #watchers: TopologyWatcher[] = [];
   readonly #unwatch: (() => void)[] = [];
 
-  readonly #idle: IdleQueues;
-  readonly policies: Policies;
-  ignored = new IgnoredSettings(silentLog);
-  /** Must be set before `start`. */
-  bridgeQueue: BridgeQueue | undefined;
-  quorumOrdering: OrderingSettings | undefined;
-  delays: Delays | undefined;
-  internalSubscriptions: InternalSubscriptions | undefined;
-  /** The bindings that a new exchange has from its first moment, besides those of routes. */
-  awaitedBindings: ((vhost: Vhost, exchange: ExchangeDefinition) => readonly Binding[]) | undefined;
-  /** A binding is confirmed when this has resolved. */
-  onBound: ((vhost: Vhost, binding: Binding) => Promise<void>) | undefined;
-  /** Local until `share` replaces it. */
-  sharing: Sharing;
-  #log: Log = silentLog;
-
-  /** `supervise` tracks background work that no caller awaits. */
-  constructor(
-    broker: Broker,
-    mapping: QueueChannelMapping,
-    clock: Clock,
-    supervise: (work: Promise<void>) => void,
-  ) {
+  constructor(parts: TopologyParts, sharing = UNSHARED) {
+    const { broker, mapping, ids, bridgeQueue, log = silentLog, quorumDeliveryLimit = -1 } = parts;
+    const internalSubscriptions = ids && new InternalSubscriptions(broker, { mapping, sharing }, ids);
+    this.#parts = parts;
     this.#broker = broker;
+    this.#log = log;
+    this.#locks = new NameLocks(sharing.locks);
+    this.#internalSubscriptions = internalSubscriptions;
     this.mapping = mapping;
-    this.sharing = localSharing(broker, this);
-    this.vhosts = new Vhosts(broker, this);
-    this.#idle = new IdleQueues({
-      clock,
-      lastUse: (queue) =>
-        isKeptByShovel(broker.registry, queue.name) ? Infinity : this.sharing.lastUse(queue),
-      onIdle: (queue) => {
-        const vhost = this.vhosts.of(queue);
-        if (vhost !== undefined) supervise(this.sharing.expire(vhost, queue));
-      },
+    this.sharing = sharing;
+    this.bridgeQueue = bridgeQueue;
+    this.ignored = new IgnoredSettings(log);
+    this.vhosts = new Vhosts(broker, {
+      mapping,
+      sharing,
+      bridgeQueue,
+      internalSubscriptions,
+      quorumDeliveryLimit,
     });
     this.policies = new Policies({
       broker,
+      clusterLocks: sharing.locks,
       vhost: (name) => this.vhosts.recorded(name),
-      onChanged: (queue) => this.#idle.add(queue),
+      onChanged: (queue) => this.#reportQueue(queue),
     });
   }
 
-  /** Call it before `start`. No queue then expires until `lead`. */
-  share(sharing: Sharing): void {
-    this.sharing = sharing;
-    this.#locks.outer = this.policies.locks.outer = sharing.locks;
-    this.#idle.isActive = false;
+  watch(watcher: TopologyWatcher): void {
+    this.#watchers.push(watcher);
   }
 
-  lead(): void {
-    this.#idle.isActive = true;
-    for (const { queues } of this.vhosts.all) for (const queue of queues.values()) this.#idle.add(queue);
-  }
-
-  /** Reads the registry and follows it from then on. `quorumDeliveryLimit` is the default of quorum queues; -1 means none. */
-  start(quorumDeliveryLimit = -1, log: Log = silentLog): void {
-    this.#log = log;
-    this.ignored = new IgnoredSettings(log);
-    this.vhosts.quorumDeliveryLimit = quorumDeliveryLimit;
+  /** Reads the registry and follows it from then on. */
+  start(): void {
     const { registry } = this.#broker;
     this.#unwatch.push(...followVhosts(registry, (name) => this.vhosts.recorded(name)));
     this.vhosts.recorded('/');
     this.#unwatch.push(
-      ...this.policies.start(log, this.ignored),
+      ...this.policies.start(this.#log, this.ignored),
       ...followResources(registry, {
         node: this.sharing.node,
         vhost: (name) => this.vhosts.recorded(name),
@@ -162,7 +165,9 @@ export class Topology {
   async completeStrategies(): Promise<void> {
     const updates = this.vhosts.all
       .flatMap(({ name, queues }) =>
-        [...queues.values()].map((queue) => quorumUpdateOf(this.#broker, name, queue, this.quorumOrdering)),
+        [...queues.values()].map((queue) =>
+          quorumUpdateOf(this.#broker, name, queue, this.#parts.quorumOrdering),
+        ),
       )
       .filter((changes) => changes.length > 0);
     await this.#tryChanges(
@@ -179,7 +184,6 @@ export class Topology {
   }
 
   stop(): void {
-    this.#idle.stop();
     for (const unwatch of this.#unwatch.splice(0)) unwatch();
   }
 
@@ -197,18 +201,13 @@ export class Topology {
       for (const { name } of vhost.policies.all(side)) await this.policies.remove(vhost, side, name);
     }
     await this.vhosts.removeRecord(vhost);
-    await this.delays?.review(vhost, true);
+    await this.#reportDelays(vhost, true);
     this.vhosts.forget(vhost);
   }
 
   /** Records a use of the queue, which restarts its `x-expires` idle time. */
   touch(queue: Queue): void {
-    this.#idle.touch(queue);
-  }
-
-  /** Schedules the expiry of a queue again, after one that did not delete it. */
-  watchIdleTime(queue: Queue): void {
-    if (queue.alive) this.#idle.add(queue);
+    queue.usedAt = this.#parts.clock.now();
   }
 
   /** The channel of a queue; 406 when the name cannot be mapped. */
@@ -249,13 +248,18 @@ export class Topology {
   async #makeQueue(vhost: Vhost, definition: QueueDefinition): Promise<Queue> {
     const made = vhost.resolve(definition);
     const { sharing } = this;
+    // A cluster's locks end with the controller's leader, and two connections must never both own an exclusive queue.
+    const record = {
+      ...queueChange(vhost.name, definition, sharing.node),
+      ...(sharing.isShared && { expected: 0 }),
+    };
     await this.#broker.change([
       ...creationOf(this.#broker, vhost.name, definition, {
         ...made,
         sharing,
-        quorumOrdering: this.quorumOrdering,
+        quorumOrdering: this.#parts.quorumOrdering,
       }),
-      ...recorded(sharing, isDurable(definition), sharing.queueChange(vhost, definition)),
+      ...recorded(sharing, isDurable(definition), record),
     ]);
     const queue = this.#putQueue(vhost, definition);
     vhost.churn.queuesCreated++;
@@ -308,7 +312,7 @@ export class Topology {
     await this.#remove(
       vhost,
       own,
-      () => removalOf(vhost, bindings(), this.sharing),
+      () => removalOf(vhost, bindings(), this.sharing, options.keepsExchange),
       async (gone) => {
         const queues = selected();
         if (queues.length === 0) return;
@@ -320,7 +324,11 @@ export class Topology {
             kind: QUEUE_KIND,
             key: resourceKey(vhost.name, queue.name),
           }),
-          ...this.sharing.forget(vhost, queue),
+          ...consumedRecords(this.#broker.registry, vhost.name, queue.name).map(({ kind, key }): Change => ({
+            do: 'remove',
+            kind,
+            key,
+          })),
         ]);
         const results = await this.#broker.change([...changes, ...gone.changes]);
         onCounted?.(
@@ -338,10 +346,10 @@ export class Topology {
     exchange: ExchangeDefinition,
     { isRestored = false } = {},
   ): Promise<void> {
-    const internalSubscriptions = isRestored ? undefined : this.internalSubscriptions;
+    const internalSubscriptions = isRestored ? undefined : this.#internalSubscriptions;
     await this.#locks.run({ exclusive: [exchangeLock(vhost, exchange.name)] }, async () => {
       if (vhost.exchanges.has(exchange.name)) return;
-      const awaited = isRestored ? [] : (this.awaitedBindings?.(vhost, exchange) ?? []);
+      const awaited = isRestored ? [] : (this.#parts.awaitedBindings?.(vhost, exchange) ?? []);
       const record = recorded(this.sharing, exchange.durable, exchangeChange(vhost.name, exchange));
       if (record.length > 0) {
         await this.#broker.change([
@@ -360,7 +368,10 @@ export class Topology {
         exchange: exchange.name,
       });
     });
-    if (isDelayed(exchange)) await this.delays?.review(vhost);
+    if (isDelayed(exchange)) await this.#reportDelays(vhost);
+    // A route may run on another node.
+    if (this.sharing.isShared)
+      await internalSubscriptions?.untilSubscribed(vhost, exchange.name, this.#parts.clock);
   }
 
   /**
@@ -374,7 +385,7 @@ export class Topology {
         vhost,
         [...vhost.bindingsFrom(name), ...vhost.bindingsTo({ kind: 'exchange', name })],
         this.sharing,
-        name,
+        (source) => source === name,
       );
     await this.#remove(vhost, { exclusive: [exchangeLock(vhost, name)] }, removal, async (gone) => {
       if (vhost.exchanges.get(name) !== exchange) return;
@@ -385,7 +396,7 @@ export class Topology {
       gone.apply();
       vhost.removeExchange(name);
     });
-    if (isDelayed(exchange)) await this.delays?.review(vhost);
+    if (isDelayed(exchange)) await this.#reportDelays(vhost);
   }
 
   /**
@@ -398,7 +409,7 @@ export class Topology {
     const create = async (): Promise<void> => {
       const binding = define();
       if (vhost.findBinding(binding) !== undefined) return;
-      if (this.sharing.stores(binding.durable))
+      if (binding.durable || this.sharing.isShared)
         await this.#broker.change(
           recorded(this.sharing, binding.durable, bindingChange(vhost.name, binding)),
         );
@@ -409,8 +420,20 @@ export class Topology {
       vhost.findBinding(wanted) !== undefined &&
       [...names.exclusive, ...(names.shared ?? [])].every((lock) => this.settles(lock) === undefined);
     if (!isSettled) await this.#locks.run(names, create);
-    if (this.onBound !== undefined) await this.onBound(vhost, wanted);
-    else if (!isSettled) await this.sharing.bound(vhost, wanted);
+    await this.reportBinding(vhost, wanted, isSettled);
+  }
+
+  /** Tells the watchers of a binding that a client has asked for, on this node or another. */
+  async reportBinding(vhost: Vhost, binding: Binding, isRepeated = false): Promise<void> {
+    for (const watcher of this.#watchers) await watcher.onBound?.(vhost, binding, isRepeated);
+  }
+
+  async #reportDelays(vhost: Vhost, isDeleted = false): Promise<void> {
+    for (const watcher of this.#watchers) await watcher.onDelaysChanged?.(vhost, isDeleted);
+  }
+
+  #reportQueue(queue: Queue): void {
+    for (const watcher of this.#watchers) watcher.onQueueChanged?.(queue);
   }
 
   /** Removes a binding if it is there, and its source when that was its last one and it is auto-delete. */
@@ -442,7 +465,7 @@ export class Topology {
       const gone = removal();
       if (covers(held, removalNames(vhost, own, gone))) {
         await remove({ ...gone, changes: [...gone.changes, ...prepared] });
-        if (gone.exchanges.some(isDelayed)) await this.delays?.review(vhost);
+        if (gone.exchanges.some(isDelayed)) await this.#reportDelays(vhost);
       } else retry = this.#remove(vhost, own, removal, remove);
     });
     await retry;
@@ -450,8 +473,8 @@ export class Topology {
 
   #removeQueue(vhost: Vhost, name: string): void {
     const queue = vhost.queues.get(name);
-    if (queue !== undefined) this.#idle.remove(queue);
     vhost.removeQueue(name);
+    if (queue !== undefined) this.#reportQueue(queue);
   }
 
   #putQueue(vhost: Vhost, definition: QueueDefinition): Queue {
@@ -459,7 +482,7 @@ export class Topology {
     if (known !== undefined) return known;
     const queue = vhost.putQueue(definition);
     this.ignored.checkQueue(vhost.name, queue);
-    this.#idle.add(queue);
+    this.#reportQueue(queue);
     return queue;
   }
 }

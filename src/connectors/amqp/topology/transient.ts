@@ -1,23 +1,19 @@
 import { percentEncode } from '../../../base/percent.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Change } from '../../../core/registry/types.js';
+import type { Change, RegistryEntry, RegistryView } from '../../../core/registry/types.js';
 import type { Identity } from '../model/clients.js';
-import { isDurable, creationOf } from './channel-settings.js';
+import { creationOf } from './channel-settings.js';
 import {
   BINDING_KIND,
   EXCHANGE_KIND,
   QUEUE_KIND,
   VHOST_KIND,
-  bindingChange,
-  exchangeChange,
-  queueChange,
   resourceKey,
   type QueueRecord,
 } from './records.js';
 import { TRANSIENT, transientKind, MEMBERSHIP, type Sharing } from './sharing.js';
 import type { Vhost } from './vhost.js';
 import type { Broker } from '../../../core/broker-api.js';
-import type { Vhosts } from './vhosts.js';
 
 const RECORDS_PER_CHANGE = 250;
 
@@ -25,8 +21,11 @@ export const TRANSIENT_QUEUES = transientKind(QUEUE_KIND);
 export const TRANSIENT_VHOSTS = transientKind(VHOST_KIND);
 /** Has an entry for each node that has had a consumer on a transient auto-delete queue. Its key is that of the queue, a slash and the node. */
 export const CONSUMED = `${TRANSIENT}consumed`;
+/** Has an entry for an auto-delete queue or exchange that was declared again while a node that used it was silent. */
+export const REDECLARED = `${TRANSIENT}redeclared`;
 
-export interface ConsumedRecord {
+/** The value of both kinds. */
+export interface NodeRecord {
   readonly vhost: string;
   readonly name: string;
   readonly node: string;
@@ -47,30 +46,13 @@ export function consumedKey(vhost: string, name: string, node = ''): string {
   return `${resourceKey(vhost, name)}/${node}`;
 }
 
-export function consumedChange(value: ConsumedRecord): Change {
-  return { do: 'put', kind: CONSUMED, key: consumedKey(value.vhost, value.name, value.node), value };
-}
-
-/** Writes the definitions that only this node knows. The caller must have locked the whole topology. */
-export async function publishTransient(broker: Broker, vhosts: Vhosts, node: string): Promise<void> {
-  const changes = vhosts.all.flatMap((vhost) => {
-    const exchanges = [...vhost.exchanges.values()];
-    const queues = [...vhost.queues.values()];
-    const bindings = exchanges.flatMap(({ name }) => [...vhost.bindingsFrom(name)]);
-    const definitions = [
-      ...exchanges.filter(({ durable }) => !durable).map((one) => exchangeChange(vhost.name, one)),
-      ...queues.filter((one) => !isDurable(one)).map((one) => queueChange(vhost.name, one, node)),
-      ...bindings.filter(({ durable }) => !durable).map((one) => bindingChange(vhost.name, one)),
-    ];
-    return [
-      vhostChange(vhost),
-      ...definitions.map((change) => ({ ...change, kind: transientKind(change.kind) })),
-      ...queues
-        .filter((one) => !one.durable && one.autoDelete && one.consumers > 0)
-        .map(({ name }) => consumedChange({ vhost: vhost.name, name, node })),
-    ];
-  });
-  await changeInParts(broker, changes);
+/** The records of the nodes that have had a consumer on a transient auto-delete queue. */
+export function consumedRecords(
+  registry: RegistryView,
+  vhost: string,
+  name: string,
+): readonly RegistryEntry<NodeRecord>[] {
+  return [...registry.scan<NodeRecord>(CONSUMED, '', consumedKey(vhost, name))];
 }
 
 /** Deletes all transient definitions, as a restart of a single node does. A later call finishes an interrupted one. */
@@ -82,18 +64,18 @@ export async function dropTransient(broker: Broker): Promise<void> {
     .map(({ value }) => value.channel as ChannelName)
     .filter((channel) => broker.resolve(channel) === channel);
   await changeInParts(broker, [
-    ...[MEMBERSHIP.kind, CONSUMED, transientKind(BINDING_KIND)].flatMap(removals),
+    ...[MEMBERSHIP.kind, CONSUMED, REDECLARED, transientKind(BINDING_KIND)].flatMap(removals),
     ...channels.map((channel): Change => ({ do: 'delete-queue', channel })),
     ...[TRANSIENT_QUEUES, transientKind(EXCHANGE_KIND), TRANSIENT_VHOSTS].flatMap(removals),
   ]);
 }
 
 /**
- * Creates the channels of transient queues that were declared before the cluster was finalized. They were lost with the controller's
- * former leader, but their clients may still be connected.
+ * Creates the channels of transient queues that 0.6.0 declared before it was finalized. They were in the memory of the controller's
+ * former leader, and their clients may still be connected.
  */
-export function restoreChannels(broker: Broker, vhosts: Vhosts, sharing: Sharing): Promise<void> {
-  const changes = vhosts.all.flatMap(({ name, queues }) =>
+export function restoreChannels(broker: Broker, vhosts: readonly Vhost[], sharing: Sharing): Promise<void> {
+  const changes = vhosts.flatMap(({ name, queues }) =>
     [...queues.values()]
       .filter(
         (one) =>

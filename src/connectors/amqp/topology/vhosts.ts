@@ -9,19 +9,20 @@ import type { BridgeQueue, Queue } from '../model/types.js';
 import { Vhost } from './vhost.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { InternalSubscriptions } from './internal-subscriptions.js';
+import type { Change } from '../../../core/registry/types.js';
+import { TRANSIENT_VHOSTS, vhostChange } from './transient.js';
 
-/** Read whenever a virtual host is created. */
 interface VhostParts {
+  /** The default of quorum queues; -1 means none. */
+  readonly quorumDeliveryLimit: number;
+  readonly bridgeQueue: BridgeQueue | undefined;
   readonly mapping: QueueChannelMapping;
   readonly sharing: Sharing;
-  readonly bridgeQueue: BridgeQueue | undefined;
   readonly internalSubscriptions: InternalSubscriptions | undefined;
 }
 
 /** The virtual hosts that this node knows, and their records. */
 export class Vhosts {
-  /** The default of quorum queues; -1 means none. */
-  quorumDeliveryLimit = -1;
   readonly #broker: Broker;
   readonly #parts: VhostParts;
   readonly #byName = new Map<string, Vhost>();
@@ -40,7 +41,7 @@ export class Vhosts {
   recorded(name: string): Vhost {
     let vhost = this.#byName.get(name);
     if (vhost !== undefined) return vhost;
-    this.#byName.set(name, (vhost = new Vhost(name, this.quorumDeliveryLimit)));
+    this.#byName.set(name, (vhost = new Vhost(name, this.#parts.quorumDeliveryLimit)));
     vhost.onChanged = (changed) => {
       for (const seen of this.#watchers) seen(this.#parts.mapping.ruleChannel(name, changed));
     };
@@ -67,8 +68,38 @@ export class Vhosts {
     if (this.#byName.has(name)) return this.recorded(name);
     this.#parts.mapping.noteNew(name);
     const vhost = this.recorded(name);
-    this.#parts.internalSubscriptions?.attachBuiltIn(vhost);
+    // It exists at once, so its channels wait for `opening`. After a failure, the routes bind themselves.
+    const subscriptions = (): readonly Change[] =>
+      [...vhost.exchanges.values()].flatMap(
+        (one) => this.#parts.internalSubscriptions?.changesFor(vhost, one) ?? [],
+      );
+    const opened = (): void => {
+      vhost.opening = undefined;
+      vhost.reportExchanges();
+    };
+    vhost.opening = this.#announce(vhost, subscriptions)?.then(opened, opened);
+    if (vhost.opening === undefined) opened();
     return vhost;
+  }
+
+  /** Makes a virtual host known to all nodes. `plan` gives the changes that belong to a new one. */
+  #announce(vhost: Vhost, plan: () => readonly Change[]): Promise<unknown> | undefined {
+    const { sharing } = this.#parts;
+    if (!sharing.isShared) {
+      const changes = plan();
+      return changes.length === 0 ? undefined : this.#broker.change(changes);
+    }
+    return sharing.repeat(() =>
+      sharing.locks.run({ exclusive: [`v ${vhost.name}`] }, async () => {
+        if (this.#broker.registry.get(TRANSIENT_VHOSTS, percentEncode(vhost.name)) === undefined)
+          await this.#broker.change([vhostChange(vhost), ...plan()]);
+      }),
+    );
+  }
+
+  /** Tells the other nodes whether the firehose is on. */
+  async shareTracing(vhost: Vhost): Promise<void> {
+    if (this.#parts.sharing.isShared) await this.#broker.change([vhostChange(vhost)]);
   }
 
   /** See `Vhost.onChanged`. Returns the function that stops watching. */
@@ -100,7 +131,7 @@ export class Vhosts {
 
   async removeRecord(vhost: Vhost): Promise<void> {
     // The other nodes learn of the deletion from this record, which a virtual host may lack after a restart.
-    await this.#parts.sharing.announce(vhost, () => []);
+    await this.#announce(vhost, () => []);
     const removal = { do: 'remove', kind: VHOST_KIND, key: percentEncode(vhost.name) } as const;
     await this.#broker.change([removal, ...recorded(this.#parts.sharing, false, removal)]);
   }

@@ -1,6 +1,6 @@
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { DeliveredContent } from '../topology/direct-replies.js';
-import { isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
+import { catchUpFor, isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
 import type { SettleHow } from '../channel/host.js';
 import type { Unacked } from '../channel/unacked.js';
 import type { OpenSession } from '../connection/open-session.js';
@@ -98,7 +98,7 @@ export class TranslatedChannel {
     const { model } = this;
     this.#owner.session.translatedPublishes++;
     const behind =
-      model.transaction === undefined ? (this.#delayed ?? model.host.sharing.catchUp()) : undefined;
+      model.transaction === undefined ? (this.#delayed ?? model.host.placement.current()) : undefined;
     if (behind === undefined) {
       this.#publishNow(target, properties, body, done);
       return;
@@ -185,7 +185,7 @@ export class TranslatedChannel {
     const operation = operationOf(method);
     if (operation === undefined) throw new ReplyError(503, 'unimplemented method');
     try {
-      const behind = session.sharing.catchUp();
+      const behind = catchUpFor(this.model, method.name);
       if (behind !== undefined) await behind;
       if (isInOrder(operation, this.model, method)) {
         session.endOfTick();

@@ -145,7 +145,7 @@ export class HostedConnector implements Connector {
   async #create(): Promise<Loaded> {
     const protocol = await this.#parts.load();
     this.#requireRunning();
-    const server = protocol.createServer({ ...this.#context, ports: this.#ports });
+    const server = await protocol.createServer({ ...this.#context, ports: this.#ports });
     try {
       await server.restore?.();
       this.#parts.install(server.hooks);

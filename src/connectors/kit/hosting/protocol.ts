@@ -17,7 +17,7 @@ import type { LoginDeadline } from './login-deadline.js';
  * so that a session has no way to the unchecked broker.
  */
 export interface HostedProtocol<Shared = unknown> {
-  createServer(context: ServerContext): ProtocolServer<Shared>;
+  createServer(context: ServerContext): ProtocolServer<Shared> | Promise<ProtocolServer<Shared>>;
   /** Called at the first connection to each listener, so it may import code that only this listener needs. */
   sessionsOf(listener: string, shared: Shared, port: PortContext): OpenSession | Promise<OpenSession>;
 }

@@ -1,5 +1,5 @@
 // A node imports these when it first needs them, which must not take real time.
-import '../../../../src/connectors/amqp/cluster/cluster-sharing.js';
+import '../../../../src/connectors/amqp/cluster/amqp-cluster.js';
 import '../../../../src/connectors/amqp/delays/due-messages.js';
 import '../../../../src/connectors/amqp/management/api.js';
 import '../../../../src/connectors/amqp/protocol.js';
@@ -11,7 +11,6 @@ import { AmqpServer } from '../../../../src/connectors/amqp/server.js';
 import type { AdminContext } from '../../../../src/connectors/amqp/shovels/running.js';
 import type { Broker } from '../../../../src/core/broker-api.js';
 import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.js';
-import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../../src/core/ports/store-features.js';
 import type { Change } from '../../../../src/core/registry/types.js';
 import { SimulatedBucket } from '../../../support/simulated/bucket.js';
 import { TIMES } from '../../base-process.js';
@@ -45,8 +44,8 @@ interface AmqpWorldOptions extends BaseWorldOptions {
 export class AmqpWorld extends PartitionedWorld {
   readonly weather = WEATHERS[this.seed % WEATHERS.length] as Weather;
   readonly isPlanned = this.weather === 'planned';
-  /** Whether the definitions are made before the cluster is finalized, so that their queues are in the controller partition. */
-  readonly isUpgraded = this.seed % 11 === 6;
+  /** The other seeds run as during an upgrade, when calls are not numbered. */
+  override readonly startsFinalized = this.seed % 7 !== 6;
   override readonly witness = new SimulatedBucket(this.time);
   readonly messages = new Ledger(this);
   readonly clients = new Clients(this);
@@ -267,15 +266,10 @@ export class AmqpWorld extends PartitionedWorld {
     await this.#until(() =>
       this.members.filter(({ answers }) => answers).length < 3 ? 'a node does not start' : undefined,
     );
-    const finalize = async (): Promise<void> => {
-      await this.#complete('finalizing', () => this.change(useStoreFeature(INDEPENDENT_PARTITIONS)));
-      await this.#until(() => this.unhealthy());
-    };
-    if (!this.isUpgraded) await finalize();
+    await this.#until(() => this.unhealthy());
     await this.#complete('the set-up', () =>
       Promise.all(this.#workloads.map((one) => this.clients.insist((connection) => one.setUp(connection)))),
     );
-    if (this.isUpgraded) await finalize();
     for (const workload of this.#workloads) workload.start();
     await this.passMs(200);
   }

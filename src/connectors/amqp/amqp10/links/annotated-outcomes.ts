@@ -32,7 +32,7 @@ export function settleAnnotated(
     how === 'reject' ? undefined : annotatedRetry(connection, unacked, how === 'requeue', annotations);
   const change = { annotations, isUnfailedReturn: how === 'return' && retry === undefined };
   const settle = (settlement: SettleHow | Retry): void => {
-    connection.session.settle(token, settlement);
+    connection.session.settle(unacked, settlement);
     connection.session.flushSettlements();
   };
   const settlePlainly = (error: unknown): void => {

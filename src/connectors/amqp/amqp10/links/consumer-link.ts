@@ -15,7 +15,7 @@ import { readyCount } from '../../channel/checks.js';
 import type { Consumer } from '../../channel/consuming/consumer.js';
 import { REPLY_QUEUE } from '../../topology/direct-replies.js';
 import type { SettleHow } from '../../channel/host.js';
-import { isRemote, recount } from '../../channel/remote-queue.js';
+import { recount } from '../../channel/remote-queue.js';
 import { AMQP_LIMITS } from '../../config.js';
 import type { Queue } from '../../model/types.js';
 import type { ChannelDelivery, TranslatedChannel } from '../../translated/channel.js';
@@ -105,7 +105,7 @@ class ConsumerLink {
     if (priority !== undefined) table.set('x-priority', { tag: 'l', value: BigInt(priority) });
     this.#queue = queue;
     if (isStream || isPrivate) this.#matches = matches;
-    else if (matches !== undefined) this.#select(queue, encodeSelector(queue.name, applied));
+    else if (matches !== undefined) this.#select(encodeSelector(queue.name, applied));
     this.#presenter = new Presenter(
       queue.type,
       (name) => this.#connection.session.vhost.queues.get(name)?.type,
@@ -120,17 +120,12 @@ class ConsumerLink {
   }
 
   /** The messages that do not match stay in the queue for other consumers. */
-  #select(queue: Queue, selectorSource: string): void {
-    const { session, context } = this.#connection;
-    const selection = session.sharing.select(selectorSource, () =>
-      decodeSelector(selectorSource, context.clock),
-    );
-    if (selection.selector !== undefined && isRemote(session, queue))
-      throw new AmqpError(
-        CONDITIONS.notImplemented,
-        `Queue '${queue.name}' cannot be filtered, because it is an alias of a queue on another node`,
-      );
-    this.#channel.model.selector = selection;
+  #select(selectorSource: string): void {
+    const { clock, placement } = this.#connection.context;
+    // In a cluster, the queue's leader compiles it.
+    this.#channel.model.selector = placement.isPartitioned
+      ? { selectorSource }
+      : { selector: decodeSelector(selectorSource, clock) };
   }
 
   #warnOfIgnored({ name: queue }: Queue, applied: Filters['applied']): void {

@@ -73,7 +73,7 @@ async function answer(
   try {
     if (route === undefined) throw new StatusError(400, `There is no request ${method} ${path}`);
     await annotatedOutcomesApplied(connection);
-    await connection.session.sharing.catchUp();
+    await connection.session.placement.current();
     // An empty name must not stand for the queue of an earlier request.
     channel.model.lastQueue = '';
     result = await route({

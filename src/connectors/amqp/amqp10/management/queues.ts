@@ -36,7 +36,7 @@ export async function getQueue(request: Request): Promise<Answer> {
   const { session } = request.connection;
   const { vhost, broker, replies } = session;
   const name = nameIn(request.segment);
-  await session.sharing.replies.verify(vhost, name);
+  await replies.verify(vhost, name);
   if (replies.find(vhost, name) !== undefined) {
     const shown = {
       name,
@@ -55,7 +55,7 @@ export async function getQueue(request: Request): Promise<Answer> {
   session.endOfTick();
   await broker.pendingDeadLetters(queue.channel);
   await recount(broker, [queue.channel]);
-  await session.sharing.beforeDeclare(vhost, queue);
+  await session.remoteUses?.beforeDeclare(vhost, queue);
   return { status: 200, body: details(request, queue, readyCount(broker, queue)) };
 }
 

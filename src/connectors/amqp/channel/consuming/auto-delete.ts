@@ -1,5 +1,6 @@
 import { type Queue, consumerCount } from '../../model/types.js';
 import type { ChannelHost } from '../host.js';
+import { recount } from '../remote-queue.js';
 
 /** Queues in one deletion, which is one step of the event loop. */
 const PART_QUEUES = 250;
@@ -9,7 +10,7 @@ const PART_QUEUES = 250;
  * tick in which the consumers ended: a client that reconnects must not be able to declare a queue that is deleted afterwards.
  */
 export async function deleteUnused(
-  { sharing, topology, vhost }: Pick<ChannelHost, 'sharing' | 'topology' | 'vhost'>,
+  { broker, lifetimes, topology, vhost }: Pick<ChannelHost, 'broker' | 'lifetimes' | 'topology' | 'vhost'>,
   left: readonly Queue[],
   endedConnection?: number,
 ): Promise<void> {
@@ -25,6 +26,8 @@ export async function deleteUnused(
   const names = [...[...unused].map(({ name }) => name), ...exclusive];
   const deletions: Promise<void>[] = [];
   for (let at = 0; at < names.length; at += PART_QUEUES)
-    deletions.push(sharing.deleteUnused(vhost, names.slice(at, at + PART_QUEUES), where));
-  await Promise.all([...deletions, sharing.afterCancel(left)]);
+    deletions.push(lifetimes.deleteUnused(vhost, names.slice(at, at + PART_QUEUES), where));
+  // A leader that has answered knows that the consumers have ended.
+  const channels = left.map(({ channel }) => channel);
+  await Promise.all([...deletions, left.length > 0 ? recount(broker, channels) : undefined]);
 }

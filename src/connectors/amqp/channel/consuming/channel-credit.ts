@@ -122,7 +122,9 @@ export class ChannelCredit implements ConsumerChannel {
     if (!this.#recalls.has(queue))
       for (const consumer of consumers.values()) if (consumer.options.queue === queue) consumer.park();
     host.flushSettlements();
-    const done = Promise.all([host.settlementsDone(), recount(host.broker, [queue.channel])]);
+    const stored = host.broker.baseOf(queue.channel);
+    const returned = host.settlementsDone(({ channel }) => host.broker.baseOf(channel) === stored);
+    const done = Promise.all([returned, recount(host.broker, [queue.channel])]);
     this.#recalls.set(queue, done);
     done
       .then(() => {
@@ -167,7 +169,7 @@ export class ChannelCredit implements ConsumerChannel {
   /** A queue on another node would lose every race for the shared prefetch, so the others wait while it has its turn. */
   #giveHeadStart(): boolean {
     const { host, consumers } = this.#channel;
-    if (!host.sharing.isShared || consumers.size < 2 || this.#sharedRoom <= 0) return false;
+    if (!host.placement.isPartitioned || consumers.size < 2 || this.#sharedRoom <= 0) return false;
     const [next] = consumers.values();
     if (next === undefined) return false;
     const { queue } = next.options;

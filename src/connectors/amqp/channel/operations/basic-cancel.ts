@@ -1,6 +1,7 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import { deleteUnused } from '../consuming/auto-delete.js';
+import { awaitCleanUp } from '../remote-queue.js';
 
 /**
  * basic.cancel ends a consumer and accepts an unknown tag. An auto-delete queue is deleted with its
@@ -9,8 +10,9 @@ import { deleteUnused } from '../consuming/auto-delete.js';
 export async function basicCancel(channel: AmqpChannel, args: MethodArgs<'basic.cancel'>): Promise<void> {
   const consumer = channel.removeConsumer(args.consumerTag);
   if (channel.replyConsumer?.tag === args.consumerTag) channel.dropReplyConsumer();
-  const deleted = consumer && deleteUnused(channel.host, [consumer.options.queue]);
-  if (channel.host.sharing.mayBeOvertaken(deleted) !== undefined) await deleted;
+  const { host } = channel;
+  const deleted = consumer && awaitCleanUp(host, deleteUnused(host, [consumer.options.queue]));
+  if (host.placement.isPartitioned) await deleted;
   if (!args.nowait) {
     channel.answer('basic.cancel-ok', { consumerTag: args.consumerTag });
   }

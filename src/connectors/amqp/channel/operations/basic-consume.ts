@@ -33,7 +33,7 @@ export function basicConsume(channel: AmqpChannel, args: Args): void | Promise<v
   const options = optionsOf(channel, tag, args);
   const { queue } = options;
   // This node's own partition refuses asynchronously too, while it takes over.
-  if (isRemote(host, queue) || (host.sharing.isShared && queue.type !== 'stream'))
+  if (isRemote(host, queue) || (host.placement.isPartitioned && queue.type !== 'stream'))
     return (queue.type === 'stream' ? readRemote : consumeRemote)(channel, options, args);
   const first = firstSequence(host, options, (time) => options.grant.sequenceAt(queue.channel, time));
   if (typeof first !== 'number')
@@ -88,7 +88,7 @@ async function consumeRemote(channel: AmqpChannel, asked: Asked, { nowait }: Arg
   const { grant, queue, tag } = asked;
   try {
     const consumer = channel.addConsumer({ ...asked, streamSequence: 0 }, {});
-    await grant.refresh([queue.channel]);
+    await grant.refresh([queue.channel], { waitsForLeader: true });
     if (!queue.alive) throw noQueue(channel, queue.name);
     if (consumer.trial?.refusal !== undefined) throw consumer.trial.refusal;
     consumer.trial = undefined;
@@ -103,7 +103,7 @@ async function consumeRemote(channel: AmqpChannel, asked: Asked, { nowait }: Arg
 async function readRemote(channel: AmqpChannel, asked: Asked, args: Args): Promise<void> {
   const { host } = channel;
   const { grant, queue } = asked;
-  await grant.refresh([queue.channel]);
+  await grant.refresh([queue.channel], { waitsForLeader: true });
   const first = await firstSequence(host, asked, (time) => searchSequenceAt(grant, queue.channel, time));
   await beginIfOpen(channel, { ...asked, streamSequence: first }, args);
 }

@@ -32,13 +32,13 @@ export async function exchangeDeclare(
     };
     checkTypeArguments(wanted);
     checkAlternate(channel, wanted);
+    const redeclaring = host.remoteUses?.redeclare(host.vhost, { kind: 'exchange', name });
+    if (redeclaring !== undefined) await redeclaring;
     if (!host.vhost.exchanges.has(name)) {
       if (name.startsWith('amq.'))
         throw new ReplyError(403, `exchange name '${name}' contains reserved prefix 'amq.*'`);
       await host.topology.createExchange(host.vhost, wanted);
       noteChange(host, 'exchange.declare', name);
-      const subscribing = host.sharing.untilRoutesSubscribe(host.vhost, name);
-      if (subscribing !== undefined) await subscribing;
     }
     checkEquivalent(existingExchange(channel, name), wanted, host.vhost.name);
   }

@@ -27,7 +27,7 @@ type Args = MethodArgs<'queue.declare'>;
  */
 export async function queueDeclare(channel: AmqpChannel, args: Args): Promise<void> {
   if (isReplyName(args.queue)) {
-    await channel.host.sharing.replies.verify(channel.host.vhost, args.queue);
+    await channel.host.replies.verify(channel.host.vhost, args.queue);
     declareReplyName(channel, args);
     return;
   }
@@ -73,7 +73,10 @@ async function declare(channel: AmqpChannel, asked: Args): Promise<Queue> {
   const known = vhost.queues.get(name);
   if (known !== undefined) {
     checkEquivalent(channel, known, args);
-    return known;
+    const redeclaring =
+      consumerCount(known) > 0 ? undefined : host.remoteUses?.redeclare(vhost, { kind: 'queue', name });
+    if (redeclaring !== undefined) await redeclaring;
+    if (known.alive) return known;
   }
   if (name.startsWith('amq.') && args.queue !== '') {
     throw new ReplyError(403, `queue name '${name}' contains reserved prefix 'amq.*'`);

@@ -38,7 +38,7 @@ export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.
       const { ifUnused, ifEmpty } = args;
       // The check's count stands for a queue that is an alias, or whose partition does not answer.
       const onCounted = (count: number): void => void (messageCount = Math.max(messageCount, count));
-      await host.sharing.deleteQueue(host.vhost, queue, { ifUnused, ifEmpty, check, onCounted });
+      await host.lifetimes.delete(host.vhost, queue, { ifUnused, ifEmpty, check, onCounted });
       noteChange(host, 'queue.delete', name);
     } catch (caught) {
       // `precondition` means that messages arrived between the check and the deletion.

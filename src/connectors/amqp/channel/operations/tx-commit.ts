@@ -8,6 +8,7 @@ import type { AmqpChannel } from '../amqp-channel.js';
 import type { HeldPublish, HeldSettlement } from '../transaction.js';
 import { isStreamDelivery, isOfDeletedQueue } from '../unacked.js';
 import { transactionOf } from '../checks.js';
+import { commitErrorOf, requireAtomic } from '../partitioned-commit.js';
 
 /**
  * tx.commit stores all publishes and acknowledgements since the last commit atomically, in one
@@ -25,6 +26,7 @@ async function commit(
   settlements: readonly HeldSettlement[],
 ): Promise<void> {
   const { host } = channel;
+  const { isPartitioned } = host.placement;
   const deleting = host.topology.deletionsSettle(host.vhost, queuesOf(held));
   if (deleting !== undefined) await deleting;
   const publishes = held.map((publish) => withCurrentQueues(host.vhost, publish));
@@ -35,11 +37,15 @@ async function commit(
       : [],
   );
   try {
-    const preparing = host.sharing.commits.prepare(acks, publishes);
-    if (preparing !== undefined) await preparing;
+    if (isPartitioned)
+      await requireAtomic(
+        host,
+        acks,
+        publishes.flatMap(({ messages }) => messages),
+      );
   } catch (caught) {
     channel.acknowledgements.restore(settlements);
-    throw host.sharing.commits.errorFor(caught, 'the transaction was rolled back');
+    throw commitErrorOf(caught, false);
   }
   for (const { report } of publishes) report?.();
   const orphans = publishes.flatMap(({ queues, messages }) =>
@@ -55,7 +61,7 @@ async function commit(
     });
   } catch (caught) {
     channel.acknowledgements.restore(settlements);
-    throw host.sharing.commits.errorFor(caught, 'the outcome of the transaction is unknown');
+    throw isPartitioned ? commitErrorOf(caught, true) : caught;
   } finally {
     channel.publishes.end(group);
   }

@@ -8,6 +8,7 @@ import { Topology } from '../../topology/topology.js';
 import { Api } from '../api.js';
 import { createGrants, ownBrokerOf } from '../../../../core/access/own-authority.js';
 import type { OwnBroker } from '../../../../core/own-broker.js';
+import { localLifetimes } from '../../topology/queue-lifetimes.js';
 
 type Watcher = Parameters<RegistryView['watch']>[1];
 
@@ -16,15 +17,13 @@ type Watcher = Parameters<RegistryView['watch']>[1];
  * see each other's results.
  */
 export function dryRunOf({ context, listeners }: Api): Api {
-  const { config } = context;
+  const { clock, config } = context;
   const broker = withoutWrites(ownBrokerOf(context));
   const mapping = new QueueChannelMapping({ defaultVhost: config.defaultVhost, strict: config.strictNames });
-  const clock = { now: () => context.clock.now(), after: () => ({ cancel: () => undefined }) };
-  const topology = new Topology(broker, mapping, clock, () => undefined);
+  const topology = new Topology({ broker, mapping, clock, quorumDeliveryLimit: config.quorumDeliveryLimit });
   const limits = new Limits(broker, () => []);
   const users = new LocalAccess(broker, config.users);
-  topology.start(config.quorumDeliveryLimit);
-  for (const part of [limits, users]) part.start();
+  for (const part of [topology, limits, users]) part.start();
   // Transient queues and exchanges, and their bindings, are not in the registry.
   for (const vhost of context.topology.vhosts.all) {
     const { name, exchanges, queues } = vhost;
@@ -45,6 +44,9 @@ export function dryRunOf({ context, listeners }: Api): Api {
       clients,
       grants: createGrants(broker),
       topology,
+      lifetimes: localLifetimes(broker, topology),
+      remoteUses: undefined,
+      remoteStats: undefined,
       limits,
       log: silentLog,
     },

@@ -71,7 +71,8 @@ export function protocolOf(name: string): string {
 
 /** Fails while a resource alarm would block publishers. */
 function alarms(api: Api): ApiAnswer {
-  const raised = api.context.topology.sharing.reports.alarms().map((resource) => ({
+  const { broker, reports } = api.context;
+  const raised = (reports?.alarms() ?? broker.resourceAlarms()).map((resource) => ({
     node: NODE,
     resource,
   }));

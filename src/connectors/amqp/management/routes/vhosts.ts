@@ -35,7 +35,7 @@ export function vhostRoutes(api: Api): readonly Route[] {
       const { tracing } = read(call.body, { tracing: flagOr(isTracing) });
       const vhost = await keepVhost(api, call, { name, ...aboutOf(api, call.body) });
       vhost.tracer = tracing ? (vhost.tracer ?? new Firehose(api.context, vhost, call.identity)) : undefined;
-      if (tracing !== isTracing) await api.context.topology.sharing.shareTracing(vhost);
+      if (tracing !== isTracing) await api.context.topology.vhosts.shareTracing(vhost);
       return { status: known ? 204 : 201 };
     }),
     adminRoute('DELETE', 'vhosts/:', (call) => removeVhost(api, call)),

@@ -14,16 +14,11 @@ const COUNT_MAX = 1_048_576;
 
 /** What the node uses of its memory, disk and descriptors, with the limits. */
 export async function nodeUsage(
-  {
-    clock,
-    config,
-    connections,
-    topology,
-  }: Pick<ConnectionContext, 'clock' | 'config' | 'connections' | 'topology'>,
+  { broker, clock, config, connections, reports }: ConnectionContext,
   facts: NodeFacts,
 ) {
   const { memory, ports, storeSpace } = facts;
-  const alarms = topology.sharing.reports.alarms();
+  const alarms = reports?.alarms() ?? broker.resourceAlarms();
   const { freeBytes = UNLIMITED, minFreeBytes = 0 } = storeSpace?.() ?? {};
   const files = (await openFiles()) ?? { used: connections.size, limit: COUNT_MAX };
   const residentBytes = process.memoryUsage.rss();

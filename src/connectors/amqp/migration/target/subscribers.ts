@@ -43,7 +43,7 @@ export class Subscribers {
     this.#registry = broker.registry;
     this.#topology = topology;
     this.#clock = realTime(clock);
-    topology.onBound = (vhost, binding) => this.#onBound(vhost, binding);
+    topology.watch({ onBound: (vhost, binding) => this.#onBound(vhost, binding) });
     const { bridgeQueue } = topology;
     if (bridgeQueue !== undefined)
       bridgeQueue.onSubscribing = (filters) => this.#onSubscribing(bridgeQueue.vhost, filters);

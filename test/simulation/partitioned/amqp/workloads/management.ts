@@ -77,8 +77,8 @@ export class Management implements Workload {
       );
       published++;
       for (const asked of world.serving) {
-        const count = await world.on(asked, async ({ topology }) => {
-          await topology.sharing.refreshStats();
+        const count = await world.on(asked, async ({ topology, remoteStats }) => {
+          await remoteStats!.refresh();
           return topology.vhosts.known('/')?.exchanges.get(EXCHANGE)?.counts?.in;
         });
         if (count !== published)
@@ -98,8 +98,8 @@ export class Management implements Workload {
     if ((await clients.inspect(other, 'shared')) === 404)
       violate("a virtual host's queue is unknown on another node");
     const channel = await one.channel();
-    await world.on(host, async ({ topology }) => {
-      const listed = (await topology.sharing.clients(new URLSearchParams(), {})).filter(
+    await world.on(host, async ({ topology, remoteStats }) => {
+      const listed = (await remoteStats!.clients(new URLSearchParams(), {})).filter(
         ({ vhost }) => vhost === TENANT,
       );
       if (listed.length !== 2) violate(`${host.id} lists ${listed.length} of two connections`);

@@ -1,0 +1,62 @@
+// What the AMQP connectors of two nodes ask each other. The previous release makes and answers these calls too, so never change a name or a field.
+import type { ResourceAlarm } from '../../../core/queue-types.js';
+import type { ClientFacts, Occupant, Wants } from '../model/clients.js';
+import type { ShovelStatus } from '../model/shovels.js';
+import type { ShovelAction } from '../shovels/running.js';
+import type { BindingRecord } from '../topology/records.js';
+
+export const SERVICE = 'amqp.nodes';
+
+/** The question and the answer of each call to a node. */
+export interface Calls {
+  /** The answer says whether the node is listed. */
+  ping: [null, boolean];
+  leave: [null, unknown];
+  uses: [UsesQuestion, readonly Use[]];
+  /** The answer lists the requesters that are gone. */
+  replies: [readonly Reply[], readonly string[]];
+  report: [Report, unknown];
+  'send-report': [null, unknown];
+  shovel: [readonly [action: ShovelAction, key: string], Report];
+  figures: [{ readonly query: string; readonly wants: Wants }, NodeStats];
+  close: [readonly [connection: number, reason: string], unknown];
+}
+
+/** Their answers are large, or wait for the store. */
+export const SLOW_CALLS: readonly (keyof Calls)[] = ['replies', 'shovel', 'figures'];
+
+/** What a node tells the controller's leader, which runs the migrations and the delay queues. */
+export type ControllerCall =
+  readonly ['bound', BindingRecord] | readonly ['delays', readonly [vhost: string, isDeleted: boolean]];
+
+export interface UsesQuestion {
+  readonly vhost: string;
+  readonly names: readonly string[];
+  /** The node first finishes its own changes of these queues. Whoever holds their locks must not ask for that. */
+  readonly waits: boolean;
+}
+
+export type Use = readonly [consumers: number, usedAt: number];
+
+export interface Reply {
+  readonly vhost: string;
+  readonly name: string;
+  /** The route, properties, body and any sections, in base64. Absent if the sender only asks whether the requester is there. */
+  readonly parts?: readonly string[];
+}
+
+export interface Report {
+  /** Empty unless a virtual host or a user has a limit. */
+  readonly occupants: readonly Occupant[];
+  readonly shovels: Readonly<Record<string, ShovelStatus>>;
+  readonly alarms: readonly ResourceAlarm[];
+}
+
+/** The counters of one virtual host, exchange or queue. */
+export type Counters = Record<string, number>;
+
+export interface NodeStats {
+  /** By the names of `countersIn`, without what other nodes have contributed. */
+  readonly counters: Readonly<Record<string, Counters>>;
+  readonly clients: readonly ClientFacts[];
+}
