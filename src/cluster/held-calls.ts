@@ -1,27 +1,47 @@
-import type { Clock, Timer } from '../base/clock.js';
+import type { Clock } from '../base/clock.js';
 import { BrokerError } from '../core/errors.js';
 
-/** How long a call waits for a leader or a current catalog before its client is told to retry. */
-export const HOLD_MS = 3_000;
+/** How long a call waits for a leader or a current catalog. It outlasts an election of NATS, and a node that is cut off restarts sooner. */
+const LEADER_WAIT_MS_MIN = 30_000;
+const LEADER_WAIT_LEASES = 15;
+/** The same for a call whose caller can do without it, or tries again by itself. */
+export const BRIEF_WAIT_MS = 3_000;
 /** The most calls that one `HeldCalls` can hold. */
 const HELD_CALLS_MAX = 100_000;
+
+export function leaderWaitMs(leaseMs: number): number {
+  return Math.max(LEADER_WAIT_MS_MIN, LEADER_WAIT_LEASES * leaseMs);
+}
+
+export interface Patience {
+  readonly clock: Clock;
+  /** See `leaderWaitMs`. */
+  readonly waitMs: number;
+}
+
+export interface WaitOptions {
+  /** Replaces the usual time. It may be Infinity. */
+  readonly waitMs?: number | undefined;
+  /** Only for a call whose result may be undefined, which it is if the signal ends the wait. */
+  readonly signal?: AbortSignal | undefined;
+}
 
 interface Held {
   readonly rank: number;
   readonly run: () => void;
   readonly reject: (error: unknown) => void;
-  readonly timer: Timer;
+  readonly end: () => void;
 }
 
 /** Calls that cannot run yet. They are released in order within one tick, so no later call overtakes them. */
 export class HeldCalls {
-  readonly #clock: Clock;
+  readonly #patience: Patience;
   readonly #why: string;
   readonly #held = new Set<Held>();
 
   /** `why` is the error message for calls that time out or exceed the limit. */
-  constructor(clock: Clock, why: string) {
-    this.#clock = clock;
+  constructor(patience: Patience, why: string) {
+    this.#patience = patience;
     this.#why = why;
   }
 
@@ -29,20 +49,27 @@ export class HeldCalls {
     return this.#held.size;
   }
 
-  /** Rejects with `unavailable` when `call` was not made within `HOLD_MS`. Calls of a lower `rank` go in front. */
-  hold<T>(call: () => Promise<T>, rank = 0): Promise<T> {
-    if (this.#held.size >= HELD_CALLS_MAX) return Promise.reject(new BrokerError('unavailable', this.#why));
+  /** Rejects with `unavailable` when `call` was not made in time. Calls of a lower `rank` go in front. */
+  hold<T>(call: () => Promise<T>, options: WaitOptions & { readonly rank?: number } = {}): Promise<T> {
+    const { rank = 0, waitMs = this.#patience.waitMs, signal } = options;
+    if (waitMs <= 0 || (this.#held.size >= HELD_CALLS_MAX && waitMs !== Infinity))
+      return Promise.reject(new BrokerError('unavailable', this.#why));
     return new Promise((resolve, reject) => {
-      const held: Held = {
-        rank,
-        run: () => resolve(call()),
-        reject,
-        timer: this.#clock.after(HOLD_MS, () => {
-          this.#held.delete(held);
-          reject(new BrokerError('unavailable', this.#why));
-        }),
+      const giveUp = (): void => {
+        end();
+        if (signal?.aborted === true) resolve(undefined as T);
+        else reject(new BrokerError('unavailable', this.#why));
       };
+      const timer = waitMs === Infinity ? undefined : this.#patience.clock.after(waitMs, giveUp);
+      const end = (): void => {
+        this.#held.delete(held);
+        timer?.cancel();
+        signal?.removeEventListener('abort', giveUp);
+      };
+      const held: Held = { rank, run: () => resolve(call()), reject, end };
       this.#held.add(held);
+      if (signal?.aborted === true) giveUp();
+      else signal?.addEventListener('abort', giveUp);
     });
   }
 
@@ -62,30 +89,9 @@ export class HeldCalls {
 
   #take(): readonly Held[] {
     const all = [...this.#held].sort((a, b) => a.rank - b.rank);
-    this.#held.clear();
-    for (const { timer } of all) timer.cancel();
+    for (const { end } of all) end();
     return all;
   }
-}
-
-/**
- * Passes a settlement through a gate, and makes it anyway if the wait times out. Its caller may be gone, and a message lease without a
- * deadline would never end. A leader whose node lease is in doubt applies it later. The caller still gets the gate's error.
- */
-export function settleEventually<T>(
-  pass: (call: () => Promise<T>) => Promise<T>,
-  settle: () => Promise<T>,
-): Promise<T> {
-  const state = { hasRun: false };
-  const answer = pass(() => {
-    state.hasRun = true;
-    return settle();
-  });
-  if (state.hasRun) return answer;
-  return answer.catch((error: unknown) => {
-    if (!state.hasRun) settle().catch(() => undefined);
-    throw error;
-  });
 }
 
 export function pause(clock: Clock, ms: number): Promise<void> {

@@ -1,12 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryCluster } from '../../test/support/cluster/memory-cluster.js';
+import { MemoryCluster, WAIT_MS } from '../../test/support/cluster/memory-cluster.js';
 import { passTime } from '../../test/support/harness/finish.js';
 import { runClockFast } from '../../test/support/harness/turns.js';
 import { ManualClock } from '../base/clock.js';
 import { channelName } from '../core/channel-name.js';
 import { CONTROLLER } from '../core/ports/peer-partitions.js';
 import { ON_CONTROLLER } from '../core/ports/placement.js';
-import { HOLD_MS } from './held-calls.js';
 
 const channel = channelName('orders');
 const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
@@ -14,9 +13,9 @@ const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
 describe('a message without a deadline that is settled while NATS elects a leader', () => {
   it.each([
     [{ kind: 'nack', to: 'origin' }, 0, ['a', 'b']],
-    [{ kind: 'nack', to: 'origin' }, 3 * HOLD_MS, ['a', 'b']],
-    [{ kind: 'ack' }, 3 * HOLD_MS, ['b']],
-    [{ kind: 'reject' }, 3 * HOLD_MS, ['b']],
+    [{ kind: 'nack', to: 'origin' }, 3 * WAIT_MS, ['a', 'b']],
+    [{ kind: 'ack' }, 3 * WAIT_MS, ['b']],
+    [{ kind: 'reject' }, 3 * WAIT_MS, ['b']],
   ] as const)(
     'gets %j after %i ms, before the next consumer starts',
     async (settlement, electionMs, expected) => {

@@ -21,7 +21,7 @@ import type { Bus, Coordinator, MemberAbout } from './contract.js';
 import { closedOrCutOff } from './cut-off.js';
 import { ClusterBroker, type OwnPartitions } from './facade/cluster-broker.js';
 import { ClusterPlacement } from './facade/cluster-placement.js';
-import { Routes } from './facade/route.js';
+import { BRIEFLY, Routes } from './facade/route.js';
 import { requireOnAllNodes } from './features.js';
 import { BusLivePeers } from './live-peers.js';
 import { Balancer } from './partitions/balancer.js';
@@ -33,6 +33,8 @@ import type { NodeProblems } from './problems.js';
 import { Links } from './remote/links.js';
 import { servePartitions } from './remote/partition-server.js';
 import { Reclaims } from './facade/reclaims.js';
+import { leaderWaitMs } from './held-calls.js';
+import { NUMBERED_CALLS, STORE_FEATURE_KIND } from '../core/ports/store-features.js';
 
 /** How often, in one node lease, a node checks the assignment of partitions and its catalog lease. */
 const POLLS_PER_LEASE = 20;
@@ -50,6 +52,8 @@ export interface NodeParts {
   /** New channels with these prefixes go to the controller partition. */
   readonly controllerPrefixes: readonly string[];
   readonly leaseMs: number;
+  /** Replaces `leaderWaitMs`. */
+  readonly waitMs?: number;
   /** See `BalancerParts.mayLead`. */
   readonly mayLead?: () => boolean;
   /** For every partition except the controller. */
@@ -93,6 +97,7 @@ export class ClusterNode {
   readonly time: Pick<NodeParts, 'clock' | 'monotonicMs'>;
   readonly #memory: MemoryAccount;
   readonly #parts: NodeParts;
+  readonly #waitMs: number;
   readonly #links: Links;
   readonly #heldNames: HeldNames;
   readonly #routes: Routes;
@@ -112,7 +117,10 @@ export class ClusterNode {
     this.time = { clock: parts.clusterClock, monotonicMs: parts.monotonicMs };
     this.#memory = parts.memory ?? new MemoryAccount(parts.clock);
     const { coordinator, leaseMs, log } = parts;
-    const shared = { ...parts, clock: parts.clusterClock };
+    this.#waitMs = parts.waitMs ?? leaderWaitMs(leaseMs);
+    const numbersCalls = (): boolean =>
+      access.catalog.registry.get(STORE_FEATURE_KIND, NUMBERED_CALLS) !== undefined;
+    const shared = { ...parts, clock: parts.clusterClock, waitMs: this.#waitMs, numbersCalls };
     const links = new Links(shared);
     this.#links = links;
     const own: OwnPartitions = {
@@ -146,10 +154,10 @@ export class ClusterNode {
     const served = (partition: number): OwnPartition | undefined =>
       this.#hasExtensions ? own.get(partition) : undefined;
     this.#unserve = servePartitions({
+      ...shared,
       links,
       partitionOf: served,
       isMember: (node) => coordinator.members().some(({ id }) => id === node),
-      log,
     });
     this.#live = this.#openLive();
     this.broker = new ClusterBroker({
@@ -269,7 +277,7 @@ export class ClusterNode {
   /** Resolves when each partition answers; rejects when one does not within a few seconds. */
   async reachAll(): Promise<void> {
     const all = Array.from({ length: this.#parts.partitions }, (_, partition) => partition);
-    await Promise.all(all.map((partition) => this.#routes.run(partition, () => Promise.resolve())));
+    await Promise.all(all.map((partition) => this.#routes.run(partition, () => Promise.resolve(), BRIEFLY)));
   }
 
   /** This node's report on its partitions, for the other members. */
@@ -357,6 +365,7 @@ export class ClusterNode {
       generation: this.#parts.generationOf?.(opened.number),
       changed,
       askNodes: (signal) => this.#reclaims.askNodes(opened.number, opened.leadership.epoch, signal),
+      waitMs: this.#waitMs,
       clock,
       log,
     });
@@ -394,7 +403,7 @@ export class ClusterNode {
       isBeingDeleted: (name) => this.#heldNames.ended(name) !== undefined,
       routesAgain: () => isOnAllNodes(this.#parts.coordinator, 'outbox.routing'),
       isStale: () => !access.isCurrent,
-      deliver: (target, batch) => this.#routes.run(target, (one) => one.acceptOutboxMessages(batch)),
+      deliver: (target, batch) => this.#routes.run(target, (one) => one.acceptOutboxMessages(batch), BRIEFLY),
       createOnController: async (queues) => {
         await access.change(
           queues.map((channel) => ({ do: 'create-queue', channel, ifMissing: true, at: ON_CONTROLLER })),

@@ -1,5 +1,6 @@
 import type { ChannelName } from './channel-name.js';
 import type { AppendedMessage } from './message.js';
+import type { Numbered } from './ports/call-number.js';
 
 /**
  * A batch log is a log with `LogSettings.batchFormat`. It stores each batch of records as one event and numbers the records with offsets
@@ -51,7 +52,7 @@ export interface BatchHeader {
   readonly clientId: string;
 }
 
-export interface NewBatch extends BatchHeader {
+export interface NewBatch extends BatchHeader, Numbered {
   readonly channel: ChannelName;
   readonly body: Uint8Array;
   /** Of a marker: it is refused with `no-transaction` unless the producer's open transaction starts at this offset, or with -1 unless it has none. */

@@ -23,6 +23,7 @@ import type {
   ResourceAlarm,
 } from './queue-types.js';
 import type {
+  AppendOptions,
   AppendResult,
   LogEvent,
   LogReadRequest,
@@ -101,17 +102,17 @@ export interface Broker {
    * single node. For another node's channel they give exact settings and the last refreshed counts, if any.
    * Without `waitsForLeader`, it gives up on a partition that has no leader sooner than other calls do, as a list must.
    */
-  refresh(channels: readonly ChannelName[], options?: { readonly waitsForLeader: boolean }): Promise<void> | undefined;
+  refresh(
+    channels: readonly ChannelName[],
+    options?: { readonly waitsForLeader: boolean },
+  ): Promise<void> | undefined;
   queueStats(channel: ChannelName, withActivity?: boolean): QueueStats | undefined;
   /** The sorted names of the queues that begin with `prefix`, without message groups. */
   queues(prefix: string): readonly ChannelName[];
 
   // Logs -----------------------------------------------------------------------------------------------------
   /** Atomically appends events to their logs and fan-out targets, and resolves when they are durable. */
-  append(
-    events: readonly OutgoingMessage[],
-    options?: { readonly createMissing?: boolean },
-  ): Promise<readonly AppendResult[]>;
+  append(events: readonly OutgoingMessage[], options?: AppendOptions): Promise<readonly AppendResult[]>;
   subscribe(request: SubscribeRequest): LogSubscription;
   readLog(request: LogReadRequest): Promise<readonly LogEvent[]>;
   /** Sequence of the first event stored at or after `time`; last + 1 when there is none. A promise if the store must be read. */

@@ -29,6 +29,7 @@ import { Changes } from './registry/changes.js';
 import { RegistryStore } from './registry/registry-store.js';
 import type { Change } from './registry/types.js';
 import { GuardedJournal } from './records/guarded-journal.js';
+import { CallOutcomes } from './records/call-outcomes.js';
 
 /** Estimated memory per alias. */
 const ALIAS_BYTES = 300;
@@ -70,6 +71,7 @@ export class BrokerLife {
     const timeouts = new Timeouts();
     const ids = options.ids ?? new SystemIds();
     const journal = new GuardedJournal(options.journal, options.log);
+    const pipeline = new Pipeline(journal, () => this.#afterCommit());
     this.core = {
       clock: options.clock,
       log: options.log,
@@ -79,9 +81,8 @@ export class BrokerLife {
       journal,
       leadership: options.leadership ?? UNCONTESTED,
       peerPartitions: options.peerPartitions,
-      pipeline: new Pipeline(journal, () => {
-        this.#afterCommit();
-      }),
+      pipeline,
+      calls: new CallOutcomes(pipeline),
       queues: new QueueStore(
         new LiveExtents(journal.extentBytes, journal.violated),
         journal.violated,
@@ -181,8 +182,8 @@ export class BrokerLife {
     if (OutboxPort !== undefined && peerPartitions !== undefined)
       this.#outboxPort = new OutboxPort(this.core, peerPartitions, state);
     this.queues.deadLetters.resume();
-    this.queues.recoveredLeases.collect();
-    if (!this.#inheritsLeases) this.queues.recoveredLeases.requeueRest();
+    this.queues.leaseHolders.markInterrupted();
+    if (!this.#inheritsLeases) this.queues.leaseHolders.requeueRest();
     this.#outboxPort?.poll();
     for (const log of this.logs.byId.values()) this.logs.retain(log);
     // Wait a tick: this may dead-letter messages, and routers register only once the broker is open.

@@ -17,7 +17,8 @@ import type { Faults } from './faults/faults.js';
 import type { OwnBroker } from './own-broker.js';
 import type { SubscriberLag } from './log-types.js';
 import type { StorageQuotas } from './storage-quotas/storage-quotas.js';
-import type { InheritedLeases } from './reclaim-types.js';
+import type { NodeLeases } from './reclaim-types.js';
+import type { CallOutcomes } from './records/call-outcomes.js';
 
 export interface BrokerOptions {
   /** Opened but not started. The broker replays, starts and closes it. */
@@ -45,7 +46,7 @@ export interface BrokerOptions {
   readonly catalog?: Pick<OwnBroker, 'change' | 'registry'>;
   /** Whether `close` writes a last checkpoint. Default: true. False when a caught-up follower is waiting. */
   readonly lastCheckpoint?: () => boolean;
-  /** The caller ends `OpenBroker.inheritedLeases`. By default they are requeued when the broker opens. */
+  /** The caller calls `NodeLeases.requeueRest`. By default that happens when the broker opens. */
   readonly inheritsLeases?: boolean;
   /** The broker starts when this resolves. Until then it expires and moves nothing, so the state can be read over many turns. */
   readonly afterReplay?: ((state: ReplayedState) => Promise<void>) | undefined;
@@ -84,7 +85,8 @@ export interface BrokerStats {
 
 /** A broker with its life cycle methods. Connectors see only `OwnBroker`. */
 export interface OpenBroker extends OwnBroker {
-  readonly inheritedLeases: InheritedLeases;
+  readonly nodeLeases: NodeLeases;
+  readonly calls: Pick<CallOutcomes, 'of'>;
   stats(): BrokerStats;
   /** The same value as in the stats, but cheap enough to read on every send. */
   readonly memoryBytes: number;

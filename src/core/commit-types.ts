@@ -3,6 +3,7 @@ import type { ChannelName } from './channel-name.js';
 import type { GroupLock } from './lock-types.js';
 import type { OutgoingMessage } from './message.js';
 import type { DispatchMode, LeaseToken, Receiver, SendResult, SettleReport } from './queue-types.js';
+import type { Numbered } from './ports/call-number.js';
 
 /** The `delayedTo` of a parked message, and of its deliveries: the last millisecond of the year 9999. */
 export const PARKED = 253_402_300_799_999;
@@ -29,7 +30,7 @@ export interface CommittedSettlement {
  * Changes that happen together or not at all, in one journal entry. All but `sends` must concern one partition; in a cluster, sends to
  * other partitions leave through its outbox.
  */
-export interface Commit {
+export interface Commit extends Numbered {
   readonly settlements?: readonly CommittedSettlement[] | undefined;
   readonly sends?: readonly OutgoingMessage[] | undefined;
   /** Delayed messages to delete before they are due. */

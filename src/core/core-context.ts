@@ -15,6 +15,7 @@ import type { FaultHooks } from './queue/fault-hooks.js';
 import type { OnViolation } from './ports/invariants.js';
 import type { ChannelName } from './channel-name.js';
 import type { StorageQuotas } from './storage-quotas/storage-quotas.js';
+import type { CallOutcomes } from './records/call-outcomes.js';
 
 /** What the parts of a partition share. */
 export interface CoreContext {
@@ -30,6 +31,7 @@ export interface CoreContext {
   /** Undefined when this partition holds all channels. */
   readonly peerPartitions?: PeerPartitions | undefined;
   readonly pipeline: Pipeline;
+  readonly calls: CallOutcomes;
   readonly queues: QueueStore;
   readonly scheduler: Scheduler;
   readonly timeouts: Timeouts;

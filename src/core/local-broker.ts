@@ -11,6 +11,7 @@ import type { LiveTraffic } from './live/types.js';
 import type { GroupLocks } from './lock-types.js';
 import type { LogService } from './log/log-service.js';
 import {
+  type AppendOptions,
   type AppendResult,
   type CopiesLeft,
   type FanOutTarget,
@@ -53,7 +54,7 @@ import type { Snapshot } from './recovery/snapshot.js';
 import type { Inspection, InspectRequest } from './waiting-types.js';
 import { inspectGroups } from './queue/inspect/groups.js';
 import { inspect } from './queue/inspect/inspector.js';
-import type { InheritedLeases } from './reclaim-types.js';
+import type { NodeLeases } from './reclaim-types.js';
 import { asInterrupted } from './queue-types.js';
 
 /**
@@ -65,7 +66,8 @@ export class LocalBroker implements OpenBroker {
   readonly live: LiveTraffic;
   readonly batches: BatchLogs;
   readonly groupLocks: GroupLocks;
-  readonly inheritedLeases: InheritedLeases;
+  readonly nodeLeases: NodeLeases;
+  readonly calls: OpenBroker['calls'];
   readonly #life: BrokerLife;
   // Of `#life`, one step nearer: every message passes them.
   readonly #core: CoreContext;
@@ -78,7 +80,8 @@ export class LocalBroker implements OpenBroker {
     this.registry = new OwnedRegistry(life.registry, life.core.leadership);
     this.live = life.live;
     this.batches = life.logs.batches;
-    this.inheritedLeases = life.queues.recoveredLeases;
+    this.nodeLeases = life.queues.leaseHolders;
+    this.calls = life.core.calls;
     this.#life = life;
     this.#core = life.core;
     this.#queues = life.queues;
@@ -199,10 +202,7 @@ export class LocalBroker implements OpenBroker {
     return this.#queues.names(prefix);
   }
 
-  append(
-    events: readonly OutgoingMessage[],
-    options: { readonly createMissing?: boolean } = {},
-  ): Promise<readonly AppendResult[]> {
+  append(events: readonly OutgoingMessage[], options: AppendOptions = {}): Promise<readonly AppendResult[]> {
     if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return (this.#outboxPort ?? this.#logs).append(events, options);
   }

@@ -2,6 +2,7 @@ import type { MessageRef } from './browse-types.js';
 import type { ChannelName } from './channel-name.js';
 import type { StoredMessage } from './message.js';
 import type { ConsumerConnection } from './waiting-types.js';
+import type { Numbered } from './ports/call-number.js';
 
 export interface LogSettings {
   /** Limits on age, number and total size, beyond which the oldest events are dropped; 0 = unlimited. */
@@ -153,4 +154,8 @@ export interface FanOutTarget {
   readonly route?: (message: StoredMessage, sequence: number) => ChannelName | undefined;
   /** Says why `route` filtered a message out. Called only for message events. */
   readonly explain?: ((message: StoredMessage) => string | undefined) | undefined;
+}
+
+export interface AppendOptions extends Numbered {
+  readonly createMissing?: boolean;
 }

@@ -4,6 +4,7 @@ import type { BrokerError } from './errors.js';
 import type { GroupLock } from './lock-types.js';
 import type { OutgoingMessage, StoredMessage } from './message.js';
 import type { ConsumerConnection } from './waiting-types.js';
+import type { Numbered } from './ports/call-number.js';
 
 /** Why a message was dead-lettered. */
 export type DeadLetterReason = 'max-receives' | 'expired' | 'rejected' | 'overflow';
@@ -174,7 +175,7 @@ export interface Ack extends LeaseToken {
 }
 
 /** Background work does not combine `acks`, `needsValidAcks`, `onlyAsLeader` and `transfer` itself, but calls the kit's `move`. */
-export interface SendOptions {
+export interface SendOptions extends Numbered {
   /** Create missing queues with default settings instead of rejecting their messages. */
   readonly createMissing?: boolean;
   /** If one message is rejected, all are, and nothing is stored. */
@@ -399,7 +400,7 @@ interface SettleDetails {
   readonly client?: string | undefined;
 }
 
-export interface SettleRequest {
+export interface SettleRequest extends Numbered {
   readonly report?: SettleReport | undefined;
   readonly tokens: readonly LeaseToken[];
   readonly settlement: Settlement;

@@ -4,15 +4,33 @@ import type { NamedConsumer } from './waiting-types.js';
 
 export type ReclaimedLock = AcquiredLock & NamedConsumer;
 
+export interface ReclaimedLease extends LeaseToken {
+  /** Absent if it has no deadline. */
+  readonly endsAt?: number;
+}
+
+/** The node that a delivery went to. The cluster adds what else it needs to know. */
+export interface LeaseHolder {
+  readonly node: string;
+}
+
 /**
- * The leases without a deadline that a partition's new leader finds in its journal. Their holders may still be connected to other nodes, so
- * they stay in flight until `requeueRest`. Nothing may be dispatched before that, because the journal can lack the last deliveries.
+ * Which node of a cluster holds each lease. A new leader knows no holders, so the leases that it finds in its journal stay in flight until
+ * `requeueRest`. Nothing may be dispatched before that, because the journal can lack the last deliveries.
  */
-export interface InheritedLeases {
-  /** Keeps these leases and locks, and restores the deliveries that the journal lacks. It does nothing after `requeueRest`. */
-  reclaim(tokens: readonly LeaseToken[], locks: readonly ReclaimedLock[]): void;
-  /** Leases the messages that the former leader requeued because it did not get these acknowledgements, and returns their new tokens. */
-  leaseAgain(acknowledged: readonly LeaseToken[]): readonly LeaseToken[];
-  /** Requeues the messages that nobody has reclaimed. */
+export interface NodeLeases {
+  assign(holder: LeaseHolder, deliveries: readonly LeaseToken[]): void;
+  /**
+   * Gives a node its leases back, and returns those that have ended. Until `requeueRest`, it also restores the locks, and the deliveries that the
+   * journal lacks.
+   */
+  reclaim(
+    holder: LeaseHolder,
+    leases: readonly ReclaimedLease[],
+    locks: readonly ReclaimedLock[],
+  ): readonly LeaseToken[];
+  /** A lease is endless if it has neither a deadline nor a lock. */
+  find(test: (holder: LeaseHolder, isEndless: boolean) => boolean): readonly LeaseToken[];
+  /** Requeues the endless leases that nobody has reclaimed. */
   requeueRest(): void;
 }

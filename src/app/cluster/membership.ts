@@ -113,6 +113,7 @@ export class Membership {
       ...streams,
       minFreeBytes,
       placesLeaders: true,
+      isPatient: config.nats.partitions > 1,
       storage: this.cluster.health.storage,
       clock,
       monotonicMs: () => performance.now(),

@@ -9,7 +9,7 @@ import { newFeaturesIn } from '../../core/ports/store-features.js';
 import type { Change } from '../../core/registry/types.js';
 import type { AcquiredLeadership, MemberAbout } from '../contract.js';
 import { requireOnAllNodes } from '../features.js';
-import { HeldCalls } from '../held-calls.js';
+import { HeldCalls, type WaitOptions } from '../held-calls.js';
 import type { Links } from '../remote/links.js';
 import type { Catalog, Replacement } from './catalog.js';
 import { CHANGE_SERVICE, decodeChanges, encodeChanges, jsonOf } from './frames.js';
@@ -17,6 +17,7 @@ import { CatalogLeader } from './catalog-leader.js';
 import { CatalogFollower, type CatalogFollowerParts } from './catalog-follower.js';
 import { ChangeRoute, NO_CONTROLLER } from './change-route.js';
 import { storedFacts } from './stored-catalog.js';
+import { asUnknown } from '../partitions/partition.js';
 
 /** How often the controller's leader rechecks an unconfirmed node lease while calls wait for it. */
 const POLL_MS = 50;
@@ -26,6 +27,7 @@ const COMPARISONS_MAX = 3;
 export interface CatalogAccessParts extends Omit<CatalogFollowerParts, 'granted'> {
   readonly links: Links;
   readonly leaseMs: number;
+  readonly waitMs: number;
   readonly partitions: number;
   readonly controllerPrefixes: readonly string[];
   readonly ids: IdSource;
@@ -62,7 +64,7 @@ export class CatalogAccess {
   constructor(parts: CatalogAccessParts) {
     this.#parts = parts;
     this.catalog = parts.catalog;
-    this.#held = new HeldCalls(parts.clock, NO_CONTROLLER);
+    this.#held = new HeldCalls(parts, NO_CONTROLLER);
     this.#changes = new ChangeRoute({ ...parts, hasLeader: () => this.reachesLeader });
     this.#follower = new CatalogFollower({ ...parts, granted: () => this.releaseIfCurrent() });
     this.#following = this.#follower.run();
@@ -95,9 +97,9 @@ export class CatalogAccess {
   }
 
   /** Runs the call when the catalog is current: immediately, or after the calls that are already waiting. */
-  pass<T>(call: () => Promise<T>): Promise<T> {
+  pass<T>(call: () => Promise<T>, options?: WaitOptions): Promise<T> {
     if (this.#held.size === 0 && this.isCurrent) return call();
-    return this.#isClosed || !this.#holdsCalls ? Promise.reject(closed()) : this.#held.hold(call);
+    return this.#isClosed || !this.#holdsCalls ? Promise.reject(closed()) : this.#held.hold(call, options);
   }
 
   /** Rejects the calls that wait for the catalog, now and from now on. */
@@ -144,11 +146,9 @@ export class CatalogAccess {
       return jsonOf(
         await this.#parts.links.call(controller, CHANGE_SERVICE, encodeChanges(changes)),
       ) as number[];
-    } catch (error) {
-      throw fromAnotherNode(error);
     } finally {
       // The catalog leader does not wait for a follower whose catalog lease has expired.
-      await this.current();
+      await this.current()?.catch((caught: unknown) => Promise.reject(asUnknown(caught)));
     }
   }
 
@@ -212,12 +212,4 @@ export class CatalogAccess {
 
 function closed(): BrokerError {
   return new BrokerError('draining', 'The broker is shutting down');
-}
-
-/** Turns another node's `draining` into `unavailable`, so that the client does not leave this node. */
-export function fromAnotherNode(error: unknown): unknown {
-  const isLeaving = error instanceof BrokerError && error.kind === 'draining';
-  return isLeaving
-    ? new BrokerError('unavailable', 'Leadership is moving to another node. Try again', { cause: error })
-    : error;
 }

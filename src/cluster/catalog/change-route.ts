@@ -1,14 +1,13 @@
-import type { Clock, Timer } from '../../base/clock.js';
+import type { Timer } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
-import { HeldCalls, HOLD_MS } from '../held-calls.js';
+import { HeldCalls, type Patience } from '../held-calls.js';
 import { NotHere } from '../partitions/partition.js';
 
 export const NO_CONTROLLER = 'This node cannot reach the leader of the controller partition. Try again';
 const POLL_MS = 20;
 
-interface ChangeRouteParts {
+interface ChangeRouteParts extends Patience {
   readonly hasLeader: () => boolean;
-  readonly clock: Clock;
   readonly monotonicMs: () => number;
 }
 
@@ -22,13 +21,13 @@ export class ChangeRoute {
 
   constructor(parts: ChangeRouteParts) {
     this.#parts = parts;
-    this.#held = new HeldCalls(parts.clock, NO_CONTROLLER);
+    this.#held = new HeldCalls(parts, NO_CONTROLLER);
   }
 
   run<T>(call: () => Promise<T>): Promise<T> {
-    const { hasLeader, monotonicMs } = this.#parts;
+    const { hasLeader, monotonicMs, waitMs } = this.#parts;
     const rank = ++this.#calls;
-    const until = monotonicMs() + HOLD_MS;
+    const until = monotonicMs() + waitMs;
     const attempt = (): Promise<T> =>
       call().catch((error: unknown) => {
         if (!(error instanceof NotHere)) throw error;
@@ -48,7 +47,7 @@ export class ChangeRoute {
   #hold<T>(attempt: () => Promise<T>, rank: number): Promise<T> {
     if (this.#refusal !== undefined) return Promise.reject(this.#refusal);
     this.#pollLater();
-    return this.#held.hold(attempt, rank);
+    return this.#held.hold(attempt, { rank });
   }
 
   #pollLater(): void {

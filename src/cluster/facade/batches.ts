@@ -4,11 +4,16 @@ import type { OutgoingMessage } from '../../core/message.js';
 import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../../core/queue-types.js';
 import type { Dispatcher, Part, Scope } from './dispatcher.js';
 import { notLeader } from '../../core/ports/leadership.js';
+import { asUnknown, isInDoubt } from '../partitions/partition.js';
+import { BRIEFLY } from './route.js';
 
 export const QUEUES: Scope = { kind: 'queue', creates: false };
 export const LOGS: Scope = { kind: 'log', creates: false };
 export const QUEUES_OR_CREATE: Scope = { kind: 'queue', creates: true };
 export const LOGS_OR_CREATE: Scope = { kind: 'log', creates: true };
+
+export const numbered = (scope: Scope): Scope => ({ ...scope, isNumbered: true });
+export const repeatable = (scope: Scope): Scope => ({ ...scope, isRepeatable: true });
 
 /**
  * Implements `Broker.send` across partitions. If one partition fails while another stores its messages, the failed
@@ -30,7 +35,9 @@ export function send(
     return createMissing ? dispatcher.afterCreating('queue', messages, whole) : whole();
   }
   const scope = createMissing ? QUEUES_OR_CREATE : QUEUES;
-  const parts = dispatcher.parts(scope, messages, (partition, items) => partition.send(items, options));
+  const parts = dispatcher.parts(numbered(scope), messages, (partition, items, call) =>
+    partition.send(items, { ...options, call }),
+  );
   return onlyResultOf(parts) ?? gatherOutcomes(parts);
 }
 
@@ -38,9 +45,8 @@ async function gatherOutcomes(
   parts: readonly Part<OutgoingMessage, readonly SendOutcome[]>[],
 ): Promise<readonly SendOutcome[]> {
   const results = await Promise.allSettled(parts.map(({ result }) => result));
-  const [first] = results;
-  if (first?.status === 'rejected' && results.every(({ status }) => status === 'rejected'))
-    throw first.reason;
+  const errors = results.flatMap((one) => (one.status === 'rejected' ? BrokerError.from(one.reason) : []));
+  if (errors.length === results.length) throw errors.find(isInDoubt) ?? (errors[0] as BrokerError);
   const outcomes = results.map((result, i): readonly SendOutcome[] => {
     if (result.status === 'fulfilled') return result.value;
     const refusal = { ok: false, error: BrokerError.from(result.reason) } as const;
@@ -71,15 +77,20 @@ function sendAtomically(
     together: true,
     ...(apart.size > 0 && { acks: acks.filter((ack) => !apart.has(ack)) }),
   };
-  const sent = dispatcher.one(scope, first.channel, (partition, leader) =>
-    leader !== undefined && options.onlyAsLeader === true
+  const { onlyAsLeader = false } = options;
+  const how = onlyAsLeader ? { ...scope, ...BRIEFLY } : numbered(scope);
+  const sent = dispatcher.one(how, first.channel, (partition, leader, call) =>
+    leader !== undefined && onlyAsLeader
       ? Promise.reject(notLeader())
-      : partition.send(messages, own),
+      : partition.send(messages, { ...own, call }),
   );
   if (others.length === 0) return sent;
   return sent.then(async (outcomes) => {
     const wasRefused = options.allOrNothing === true && outcomes.some(({ ok }) => !ok);
-    if (!wasRefused) await settle(dispatcher, { tokens: others, settlement: { kind: 'ack' }, durable: true });
+    if (!wasRefused)
+      await settle(dispatcher, { tokens: others, settlement: { kind: 'ack' }, durable: true }).catch(
+        (caught: unknown) => Promise.reject(asUnknown(caught)),
+      );
     return outcomes;
   });
 }
@@ -89,8 +100,10 @@ function sendAtomically(
  * settled.
  */
 export function settle(dispatcher: Dispatcher, request: SettleRequest): Promise<SettleResult> {
-  const parts = dispatcher.parts(QUEUES, request.tokens, (partition, tokens) =>
-    partition.settle(tokens === request.tokens ? request : { ...request, tokens }),
+  // Without a number, a repeated settlement is refused, which only the caller of a durable one acts on.
+  const scope = { ...QUEUES, isNumbered: true, isRepeatable: request.durable !== true };
+  const parts = dispatcher.parts(scope, request.tokens, (partition, tokens, call) =>
+    partition.settle({ ...request, tokens, call }),
   );
   return (
     onlyResultOf(parts) ??
@@ -115,7 +128,9 @@ export function append(
   createMissing: boolean,
 ): Promise<readonly AppendResult[]> {
   const scope = createMissing ? LOGS_OR_CREATE : LOGS;
-  const parts = dispatcher.parts(scope, events, (partition, items) => partition.append(items));
+  const parts = dispatcher.parts(numbered(scope), events, (partition, items, call) =>
+    partition.append(items, { call }),
+  );
   return (
     onlyResultOf(parts) ??
     Promise.all(parts.map(({ result }) => result)).then((results) => inBatchOrder(parts, results))

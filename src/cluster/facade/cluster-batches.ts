@@ -1,18 +1,22 @@
 import { setMaxListeners } from 'node:events';
 import type { BatchLogs, BatchWaitRequest } from '../../core/batch-types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
-import { callBatches, routedBatches } from '../partitions/routed-batches.js';
-import { LOGS } from './batches.js';
-import type { Dispatcher } from './dispatcher.js';
+import { callBatches, routedBatches, type BatchMethod } from '../partitions/routed-batches.js';
+import { LOGS, numbered, repeatable } from './batches.js';
+import type { Dispatcher, Scope } from './dispatcher.js';
+
+const SCOPES: Partial<Record<BatchMethod, Scope>> = { append: numbered(LOGS), rewrite: LOGS };
 
 /** Implements `Broker.batches` across partitions. */
 export function clusterBatches(access: CatalogAccess, dispatcher: Dispatcher): BatchLogs {
   return routedBatches(
     (method, request) =>
       access.pass(() =>
-        dispatcher.one(LOGS, request.channel, ({ batches }) => callBatches(batches, method, request)),
+        dispatcher.one(SCOPES[method] ?? repeatable(LOGS), request.channel, ({ batches }, _leader, call) =>
+          callBatches(batches, method, call ? { ...request, call } : request),
+        ),
       ),
-    (request) => access.pass(() => waitInAny(dispatcher, request)),
+    (request) => access.pass(() => waitInAny(dispatcher, request), { signal: request.signal }),
   );
 }
 
@@ -26,8 +30,10 @@ async function waitInAny(dispatcher: Dispatcher, request: BatchWaitRequest): Pro
   setMaxListeners(0, signal);
   request.signal?.addEventListener('abort', abort);
   try {
-    const parts = dispatcher.parts(LOGS, request.positions, ({ batches }, positions) =>
-      batches.wait({ ...request, positions, signal }),
+    const parts = dispatcher.parts(
+      { ...repeatable(LOGS), signal },
+      request.positions,
+      ({ batches }, positions) => batches.wait({ ...request, positions, signal }),
     );
     await Promise.race(parts.map(({ result }) => result));
   } finally {

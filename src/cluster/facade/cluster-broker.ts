@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { BatchLogs } from '../../core/batch-types.js';
 import type { Alias } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { Commit, CommitResult } from '../../core/commit-types.js';
+import type { Commit, CommitResult, ParkedRequest } from '../../core/commit-types.js';
 import { BrokerError } from '../../core/errors.js';
 import type { LiveTraffic } from '../../core/live/types.js';
 import type * as logs from '../../core/log-types.js';
@@ -16,26 +16,43 @@ import type { Change, RegistryView } from '../../core/registry/types.js';
 import type { Catalog } from '../catalog/catalog.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
-import { settleEventually } from '../held-calls.js';
 import type { Extensions } from '../partitions/extensions.js';
 import { LateSubscription } from '../partitions/late-readers.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
 import { routedLocks } from '../partitions/routed-locks.js';
-import { append, LOGS, LOGS_OR_CREATE, QUEUES_OR_CREATE, QUEUES, send, settle } from './batches.js';
+import {
+  append,
+  LOGS,
+  LOGS_OR_CREATE,
+  QUEUES_OR_CREATE,
+  QUEUES,
+  repeatable,
+  send,
+  settle,
+} from './batches.js';
 import { clusterBatches } from './cluster-batches.js';
 import { commitInPartition } from './cluster-commits.js';
 import { Counts } from './counts.js';
 import { Dispatcher, type Scope } from './dispatcher.js';
 import { deleteInPhases, dependsOnMessages } from './phased-deletion.js';
-import type { Call, Routes } from './route.js';
-import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
+import { BRIEFLY, type Call, type Routes } from './route.js';
+import { ChannelCalls, type ChannelCall, type ChannelCallName } from '../../core/channel-calls.js';
 import type { OwnBroker } from '../../core/own-broker.js';
 import { TrackedLocks } from '../partitions/tracked-locks.js';
 import { Holdings } from './holdings.js';
 import { ClusterConsumers } from './cluster-consumers.js';
 import type { Coordinator } from '../contract.js';
-import type { GroupLocks } from '../../core/lock-types.js';
+import type { AcquiredLock, AcquireRequest, GroupLocks } from '../../core/lock-types.js';
 import { asInterrupted } from '../../core/queue-types.js';
+import type { Log } from '../../base/log.js';
+
+/** The scopes of the calls that do not merely read a queue for a client. */
+const SCOPES: Partial<Record<ChannelCallName, Scope>> = {
+  inspect: { ...repeatable(QUEUES), ...BRIEFLY },
+  purge: QUEUES,
+  readLog: repeatable(LOGS),
+  take: QUEUES,
+};
 
 /** The partitions that this node serves. */
 export interface OwnPartitions {
@@ -50,6 +67,9 @@ export interface ClusterBrokerParts {
   readonly extensions: Extensions;
   readonly live: LiveTraffic;
   readonly coordinator: Coordinator;
+  readonly numbersCalls: () => boolean;
+  readonly waitMs: number;
+  readonly log: Log;
   readonly clock: Clock;
   /** The clock for the deadlines of messages and locks. */
   readonly messageClock: Clock;
@@ -84,12 +104,23 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     this.#catalog = parts.access.catalog;
     this.#dispatcher = new Dispatcher(parts);
     this.batches = clusterBatches(parts.access, this.#dispatcher);
-    const locks = routedLocks((queue, call) => this.#at(QUEUES, queue, ({ groupLocks }) => call(groupLocks)));
-    const tracked = new TrackedLocks(locks, parts.messageClock);
+    const locks = routedLocks((queue, call) =>
+      this.#at(repeatable(QUEUES), queue, ({ groupLocks }) => call(groupLocks)),
+    );
+    const tracked = new TrackedLocks(
+      { ...locks, acquire: (request) => this.#acquire(request) },
+      parts.messageClock,
+    );
     // A plain object, because the layers above copy its methods.
     this.groupLocks = routedLocks((_queue, call) => call(tracked));
     const shared = { ...parts, catalog: this.#catalog };
-    this.holdings = new Holdings({ ...shared, node: parts.coordinator.self.id, locks: tracked });
+    this.holdings = new Holdings({
+      ...shared,
+      node: parts.coordinator.self.id,
+      locks: tracked,
+      leads: (partition) => parts.own.get(partition) !== undefined,
+      onLost: (...lost) => this.consumers.cancelIn(...lost),
+    });
     this.consumers = new ClusterConsumers({
       ...shared,
       holdings: this.holdings,
@@ -141,10 +172,9 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     const sent = this.#access.pass(() => send(this.#dispatcher, messages, options));
     const { acks, allOrNothing } = options;
     if (acks === undefined) return sent;
-    return sent.then((outcomes) => {
-      if (allOrNothing !== true || outcomes.every(({ ok }) => ok)) this.holdings.forget(acks);
-      return outcomes;
-    });
+    return this.holdings.ending(sent, (all) =>
+      allOrNothing !== true || all.every(({ ok }) => ok) ? acks : [],
+    );
   }
 
   /** Returns the alarms of the controller partition, because the callers keep their channels there. */
@@ -160,13 +190,34 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     return this.#parts.own.get(CONTROLLER)?.broker.memoryRefusal(messages);
   }
 
-  receive({ createMissing, ...request }: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
-    const scope = createMissing === true ? QUEUES_OR_CREATE : QUEUES;
-    return this.#at(scope, request.channel, async (partition, leader) => {
-      const deliveries = await partition.receive(request);
-      if (request.isIntermediary !== true) this.holdings.received(deliveries, leader !== undefined);
+  async receive({ createMissing, ...request }: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
+    const { channel, signal, lock } = request;
+    const scope = { ...repeatable(createMissing === true ? QUEUES_OR_CREATE : QUEUES), signal };
+    const leftMs = this.#countDown(request.waitMs);
+    const call: Call<readonly queues.Delivery[] | undefined> = async (partition, leader) => {
+      const deliveries = await partition.receive({ ...request, waitMs: leftMs() });
+      if (request.isIntermediary !== true) this.holdings.received(deliveries, leader !== undefined, lock);
       return deliveries;
-    });
+    };
+    return (await this.#at(scope, channel, call)) ?? [];
+  }
+
+  /** A leader that hands over ends the wait for a free group early, so it goes on at the next one. */
+  async #acquire(request: AcquireRequest): Promise<AcquiredLock | undefined> {
+    const { channel, group, signal } = request;
+    const leftMs = this.#countDown(group === undefined ? request.waitMs : 0);
+    for (;;) {
+      const lock = await this.#at({ ...repeatable(QUEUES), signal }, channel, ({ groupLocks }) =>
+        groupLocks.acquire({ ...request, waitMs: leftMs() }),
+      );
+      if (lock !== undefined || leftMs() === 0 || signal?.aborted === true || this.#isStopping) return lock;
+    }
+  }
+
+  #countDown(waitMs: number): () => number {
+    const { messageClock } = this.#parts;
+    const endsAt = messageClock.now() + waitMs;
+    return () => Math.min(waitMs, Math.max(0, endsAt - messageClock.now()));
   }
 
   consume(request: queues.ConsumeRequest): queues.Consumer {
@@ -184,22 +235,29 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
 
   settle(asked: queues.SettleRequest): Promise<queues.SettleResult> {
     const request = this.#isStopping ? asInterrupted(asked) : asked;
-    const answer = settleEventually(
-      (call) => this.#access.pass(call),
-      () => settle(this.#dispatcher, request),
-    );
+    // Its caller may be gone, and a lease without a deadline would never end.
+    const waitMs = request.settlement.kind === 'extend' ? undefined : Infinity;
+    const answer = this.#access.pass(() => settle(this.#dispatcher, request), { waitMs });
     return this.holdings.settling(request, answer);
   }
 
   async commit(commit: Commit): Promise<CommitResult> {
     if (this.#isDraining && (commit.sends?.length ?? 0) > 0) throw draining();
-    const result = await this.#access.pass(() => commitInPartition(this.#dispatcher, this.#catalog, commit));
-    this.holdings.forget(commit.settlements?.map(({ token }) => token) ?? []);
-    return result;
+    const answer = this.#access.pass(() => commitInPartition(this.#dispatcher, this.#catalog, commit));
+    return this.holdings.ending(answer, () => commit.settlements?.map(({ token }) => token) ?? []);
   }
 
-  protected route({ kind, channel, runOn }: ChannelCall): Promise<unknown> {
-    return this.#at(kind === 'queue' ? QUEUES : LOGS, channel, runOn);
+  protected route({ name, args, channel, runOn }: ChannelCall): Promise<unknown> {
+    return this.#at(SCOPES[name] ?? repeatable(QUEUES), channel, async (partition, leader) => {
+      const result = await runOn(partition);
+      if (name === 'receiveParked')
+        this.holdings.received(
+          result as queues.Delivery[],
+          leader !== undefined,
+          (args[0] as ParkedRequest).lock,
+        );
+      return result;
+    });
   }
 
   remembers(channel: ChannelName, dedupId: string): boolean {
@@ -217,8 +275,11 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
       : own.broker.pendingDeadLetters(channel);
   }
 
-  refresh(channels: readonly ChannelName[]): Promise<void> | undefined {
-    return this.#counts.refresh(channels);
+  refresh(
+    channels: readonly ChannelName[],
+    options?: { readonly waitsForLeader: boolean },
+  ): Promise<void> | undefined {
+    return this.#counts.refresh(channels, options?.waitsForLeader);
   }
 
   queueStats(channel: ChannelName, withActivity?: boolean): QueueStats | undefined {
@@ -327,7 +388,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   }
 
   #at<T>(scope: Scope, channel: ChannelName, call: Call<T>): Promise<T> {
-    return this.#access.pass(() => this.#dispatcher.one(scope, channel, call));
+    return this.#access.pass(() => this.#dispatcher.one(scope, channel, call), scope);
   }
 
   /**

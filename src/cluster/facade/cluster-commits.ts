@@ -3,7 +3,7 @@ import { BrokerError } from '../../core/errors.js';
 import { requireFeatureInUse, COMMITS } from '../../core/ports/store-features.js';
 import type { Catalog } from '../catalog/catalog.js';
 import { ownChannelsOf } from '../partitions/routed-locks.js';
-import { QUEUES } from './batches.js';
+import { numbered, QUEUES } from './batches.js';
 import type { Dispatcher } from './dispatcher.js';
 
 /** Implements `Broker.commit` in the partition of its settlements, cancellations and states, or else in that of its first send. */
@@ -27,5 +27,7 @@ export async function commitInPartition(
       'precondition',
       `Cannot change '${first.channel}' and '${apart.channel}' in one commit: they are in different partitions`,
     );
-  return dispatcher.one(QUEUES, first.channel, (partition) => partition.commit(commit));
+  return dispatcher.one(numbered(QUEUES), first.channel, (partition, _leader, call) =>
+    partition.commit({ ...commit, call }),
+  );
 }

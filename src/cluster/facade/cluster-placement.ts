@@ -10,9 +10,9 @@ import {
   type RoutingTarget,
   type TargetHandlers,
 } from '../../core/ports/placement.js';
-import { fromAnotherNode, type CatalogAccess } from '../catalog/catalog-access.js';
+import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { Bus, Member } from '../contract.js';
-import { HOLD_MS, pause } from '../held-calls.js';
+import { pause } from '../held-calls.js';
 import { NotHere } from '../partitions/partition.js';
 import type { Links } from '../remote/links.js';
 import type { ClusterBroker } from './cluster-broker.js';
@@ -37,6 +37,7 @@ export interface ClusterPlacementParts extends ClusterHoldsParts {
   readonly links: Links;
   readonly bus: Bus;
   readonly clock: Clock;
+  readonly waitMs: number;
   readonly ids: IdSource;
   readonly log: Log;
 }
@@ -129,10 +130,14 @@ export class ClusterPlacement implements Placement {
     body: Uint8Array | (() => Uint8Array),
     signal?: AbortSignal,
   ): Promise<Uint8Array | 'here'> {
-    return this.#forward(target, (leader) => {
-      const bytes = encode(service, this.#sent(target), typeof body === 'function' ? body() : body);
-      return this.#parts.links.call(leader, SERVICE, bytes, signal);
-    });
+    return this.#forward(
+      target,
+      (leader) => {
+        const bytes = encode(service, this.#sent(target), typeof body === 'function' ? body() : body);
+        return this.#parts.links.call(leader, SERVICE, bytes, signal);
+      },
+      signal,
+    );
   }
 
   open(service: string, target: RoutingTarget): Promise<NodeStream | 'here'> {
@@ -161,21 +166,27 @@ export class ClusterPlacement implements Placement {
     return this.partitionOf(target) === CONTROLLER ? ON_CONTROLLER : target;
   }
 
-  async #forward<T>(target: RoutingTarget, ask: (leader: Member) => Promise<T>): Promise<T | 'here'> {
-    const { access, routes, clock } = this.#parts;
-    const until = clock.now() + HOLD_MS;
+  async #forward<T>(
+    target: RoutingTarget,
+    ask: (leader: Member) => Promise<T>,
+    signal?: AbortSignal,
+  ): Promise<T | 'here'> {
+    const { access, routes, clock, waitMs } = this.#parts;
+    const until = clock.now() + waitMs;
     for (;;) {
       await this.#awaitCatalog(target);
       if (this.isHere(target)) return 'here';
-      const leader = await routes.run(access.catalog.partitionOf(target), (_, member) =>
-        Promise.resolve(member),
+      const leader = await routes.run(
+        access.catalog.partitionOf(target),
+        (_, member) => Promise.resolve(member),
+        { waitMs: until - clock.now(), signal },
       );
       try {
         if (leader !== undefined) return await ask(leader);
       } catch (error) {
-        if (!(error instanceof NotHere)) throw fromAnotherNode(error);
+        if (!(error instanceof NotHere)) throw error;
       }
-      if (clock.now() >= until)
+      if (clock.now() >= until || signal?.aborted === true)
         throw new BrokerError('unavailable', 'No node is serving this resource at the moment. Try again');
       await pause(clock, RETRY_MS);
     }

@@ -5,7 +5,7 @@ import type { QueueStats } from '../../core/queue-stats-types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import { CHANNEL_KINDS, type ChannelKind } from '../catalog/records.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
-import type { Routes } from './route.js';
+import { BRIEFLY, REPEATABLE, type CallOptions, type Routes } from './route.js';
 
 /** The most message groups of other nodes whose stats are cached. The oldest are evicted first. */
 const GROUPS_MAX = 50_000;
@@ -78,9 +78,10 @@ export class Counts {
   }
 
   /** See `Broker.refresh`. */
-  refresh(names: readonly ChannelName[]): Promise<void> | undefined {
+  refresh(names: readonly ChannelName[], waitsForLeader = false): Promise<void> | undefined {
     const { access } = this.#parts;
     if (access.isCurrent && this.#elsewhere(names).size === 0) return undefined;
+    const options = waitsForLeader ? REPEATABLE : { ...REPEATABLE, ...BRIEFLY };
     return access.pass(async () => {
       const asked = new Set<number>();
       // A partition that was local at first may have moved by the time the answers arrive, so check again.
@@ -88,9 +89,9 @@ export class Counts {
         const left = [...this.#elsewhere(names)].filter(([partition]) => !asked.has(partition));
         if (left.length === 0) return;
         for (const [partition] of left) asked.add(partition);
-        await Promise.all(left.map(([partition, some]) => this.#ask(partition, [...some])));
+        await Promise.all(left.map(([partition, some]) => this.#ask(partition, [...some], options)));
       }
-    });
+    }, options);
   }
 
   /** Returns the resolved names of the channels that this node does not lead, by partition. */
@@ -109,8 +110,8 @@ export class Counts {
     return found;
   }
 
-  async #ask(partition: number, names: readonly ChannelName[]): Promise<void> {
-    const { queues, logs } = await this.#parts.routes.run(partition, (one) => one.stats(names));
+  async #ask(partition: number, names: readonly ChannelName[], options: CallOptions): Promise<void> {
+    const { queues, logs } = await this.#parts.routes.run(partition, (one) => one.stats(names), options);
     const { catalog } = this.#parts.access;
     for (const name of names) if (catalog.queueAt(name)?.partition === partition) this.#groups.delete(name);
     for (const stats of queues) {

@@ -1,14 +1,14 @@
-import type { Clock } from '../../base/clock.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
-import { HeldCalls } from '../held-calls.js';
+import { HeldCalls, type Patience } from '../held-calls.js';
 import type { Partition } from '../partitions/partition.js';
-import type { Call, Routes } from './route.js';
+import type { Call, CallOptions, Routes } from './route.js';
+import type { CallNumber } from '../../core/ports/call-number.js';
 
-/** The kind of channel that a call addresses. */
-export interface Scope {
+/** The kind of channel that a call addresses, and how the call is made. */
+export interface Scope extends CallOptions {
   readonly kind: ChannelKind;
   /** Whether missing channels are created first. */
   readonly creates: boolean;
@@ -32,17 +32,17 @@ type Destination = number | HeldCalls;
 export class Dispatcher {
   readonly #access: CatalogAccess;
   readonly #routes: Routes;
-  readonly #clock: Clock;
+  readonly #patience: Patience;
   readonly #creating = { queue: new Map<ChannelName, HeldCalls>(), log: new Map<ChannelName, HeldCalls>() };
 
-  constructor(parts: { readonly access: CatalogAccess; readonly routes: Routes; readonly clock: Clock }) {
+  constructor(parts: Patience & { readonly access: CatalogAccess; readonly routes: Routes }) {
     this.#access = parts.access;
     this.#routes = parts.routes;
-    this.#clock = parts.clock;
+    this.#patience = parts;
   }
 
   one<T>(scope: Scope, channel: ChannelName, call: Call<T>): Promise<T> {
-    return this.#route(this.#destinationOf(scope, channel), scope.kind, channel, call);
+    return this.#route(this.#destinationOf(scope, channel), scope, channel, call);
   }
 
   /**
@@ -52,10 +52,12 @@ export class Dispatcher {
   parts<Item extends { readonly channel: ChannelName }, Result>(
     scope: Scope,
     batch: readonly Item[],
-    call: (partition: Partition, items: readonly Item[]) => Promise<Result>,
+    call: (partition: Partition, items: readonly Item[], number?: CallNumber) => Promise<Result>,
   ): readonly Part<Item, Result>[] {
     const route = (destination: Destination, items: readonly Item[]): Promise<Result> =>
-      this.#route(destination, scope.kind, items[0]?.channel, (partition) => call(partition, items));
+      this.#route(destination, scope, items[0]?.channel, (partition, _leader, number) =>
+        call(partition, items, number),
+      );
     const only = this.#onlyDestinationOf(scope, batch);
     if (only !== undefined) return [{ items: batch, indexes: [], result: route(only, batch) }];
     const parts = new Map<Destination, { items: Item[]; indexes: number[] }>();
@@ -89,9 +91,9 @@ export class Dispatcher {
       : (this.#access.catalog.find(kind, channel)?.partition ?? CONTROLLER);
   }
 
-  #route<T>(to: Destination, kind: ChannelKind, channel: ChannelName | undefined, call: Call<T>): Promise<T> {
-    if (typeof to === 'number') return this.#routes.run(to, call);
-    return to.hold(() => this.#routes.run(this.partitionOf(kind, channel), call));
+  #route<T>(to: Destination, scope: Scope, channel: ChannelName | undefined, call: Call<T>): Promise<T> {
+    if (typeof to === 'number') return this.#routes.run(to, call, scope);
+    return to.hold(() => this.#routes.run(this.partitionOf(scope.kind, channel), call, scope));
   }
 
   #onlyDestinationOf(
@@ -121,7 +123,10 @@ export class Dispatcher {
   }
 
   #create(kind: ChannelKind, channel: ChannelName): HeldCalls {
-    const waiting = new HeldCalls(this.#clock, `Cannot create channel '${channel}' at the moment. Try again`);
+    const waiting = new HeldCalls(
+      this.#patience,
+      `Cannot create channel '${channel}' at the moment. Try again`,
+    );
     const creating = this.#creating[kind];
     creating.set(channel, waiting);
     this.#access.change([{ do: `create-${kind}`, channel, ifMissing: true }]).then(

@@ -1,9 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryCluster, type MemoryNode } from '../../../test/support/cluster/memory-cluster.js';
+import { MemoryCluster, WAIT_MS, type MemoryNode } from '../../../test/support/cluster/memory-cluster.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { ConsumeRequest, Delivery, QueueSettings } from '../../core/queue-types.js';
-import { withFeatures } from '../features.js';
-import { HOLD_MS } from '../held-calls.js';
 
 const channel = 'jobs' as ChannelName;
 const FAILED = 'failed' as ChannelName;
@@ -177,7 +175,7 @@ describe('after a crash of the leader', () => {
       successor.node.takePartitions();
       expect(await counts()).toEqual({ ready: 0, inFlight: 0, failed: 0 });
     },
-    10 * HOLD_MS,
+    10 * WAIT_MS,
   );
 
   it('keeps what was received through an alias, and from a message group', async () => {
@@ -275,19 +273,4 @@ it('a node forgets its settlements once the leader has stored them', async () =>
   await gateway.broker.settle({ tokens: await get(gateway), settlement: ACK });
   expect(gateway.node.broker.holdings.holdsAny(1)).toBe(true);
   await vi.waitUntil(() => !gateway.node.broker.holdings.holdsAny(1), PATIENTLY);
-});
-
-it('a node sends no claim to a leader of an earlier release, and keeps what that leader granted', async () => {
-  const { leader, other, fill, counts, events } = await start();
-  leader.announce = (about) => ({
-    ...about,
-    features: String(withFeatures(about)['features']).replace('reclaim', ''),
-  });
-  const reclaim = vi.spyOn(leader.node.own.get(1)!, 'reclaim');
-  const held = await leader.broker.send([{ channel, body: Buffer.from('a') }]).then(() => get(other));
-  expect(reclaim.mock.calls.filter(([{ node }]) => node === other.id)).toEqual([]);
-  await fill('b');
-  await events['a hand-over']();
-  expect(await other.broker.settle({ tokens: held, settlement: ACK })).toEqual({ refused: [] });
-  expect(await counts()).toEqual({ ready: 1, inFlight: 0, failed: 0 });
 });

@@ -1,15 +1,21 @@
 import type { Clock, Timer } from '../../base/clock.js';
+import { LinkedMap } from '../../base/linked-map.js';
+import type { Log } from '../../base/log.js';
 import { NumberMap } from '../../base/number-map.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { isOutage } from '../../core/errors.js';
+import { BrokerError, isOutage } from '../../core/errors.js';
+import type { GroupLock } from '../../core/lock-types.js';
 import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../core/queue-types.js';
+import type { ReclaimedLease } from '../../core/reclaim-types.js';
 import type { Catalog } from '../catalog/catalog.js';
-import type { Claim, Partition } from '../partitions/partition.js';
+import type { Claim, ClaimAnswer, Partition } from '../partitions/partition.js';
 import type { TrackedLocks } from '../partitions/tracked-locks.js';
-import type { Routes } from './route.js';
+import { REPEATABLE, type Routes } from './route.js';
 
 /** How long a node waits before it asks a leader to confirm that its settlements are stored, or attaches again after a broken link. */
 const CONFIRM_AFTER_MS = 250;
+/** The most lost leases whose settlements are answered with an error. The oldest are forgotten first. */
+const LOST_LEASES_MAX = 100_000;
 
 export interface HoldingsParts {
   /** This node's id. */
@@ -17,10 +23,16 @@ export interface HoldingsParts {
   readonly catalog: Catalog;
   readonly routes: Routes;
   readonly locks: TrackedLocks;
+  readonly leads: (partition: number) => boolean;
+  /** See `RouteParts`. */
+  readonly numbersCalls: () => boolean;
+  /** A leader has requeued messages of these queues that this node's clients held. */
+  readonly onLost: (partition: number, queues: ReadonlySet<ChannelName>, reason: BrokerError) => void;
   readonly clock: Clock;
+  readonly log: Log;
 }
 
-/** The leases of one queue and its message groups. */
+/** The leases without a deadline of one queue and its message groups. */
 interface HeldQueue {
   readonly name: ChannelName;
   readonly partition: number;
@@ -28,18 +40,20 @@ interface HeldQueue {
   readonly attempts: NumberMap<number>;
 }
 
-/** A settlement that a crash of the leader could still undo. */
+/** A settlement, or a delivery with a deadline, that a crash of the leader could still undo. */
 interface Unconfirmed {
   readonly queue: ChannelName;
-  readonly request: SettleRequest;
+  readonly request?: SettleRequest;
+  readonly leases?: readonly ReclaimedLease[];
+  readonly lock?: GroupLock | undefined;
   /** Whether the present leader has applied it. */
-  readonly isApplied: boolean;
+  isApplied: boolean;
 }
 
 const NOTHING_REFUSED: SettleResult = { refused: [] };
 
 /**
- * What this node's clients hold: their leases without a deadline, their locks, and their settlements until these are stored. The node claims
+ * What this node's clients hold: their leases, their locks, and their settlements until these are stored. The node claims
  * all that each time it attaches to a partition's leader, so its clients do not notice a new leader or a broken link. See docs/adr/0090.
  */
 export class Holdings {
@@ -48,7 +62,12 @@ export class Holdings {
   /** By partition, in the order in which they were made. */
   readonly #unconfirmed = new Map<number, Set<Unconfirmed>>();
   readonly #timers = new Map<number, Timer>();
-  #claims = 0;
+  /** The calls that end leases and have no answer yet. */
+  readonly #ending = new Set<Promise<unknown>>();
+  /** By partition: resolves when the answer to the last claim has been handled. */
+  readonly #claims: Promise<void>[] = [];
+  readonly #lost = new LinkedMap<string, true>();
+  #claimCount = 0;
   #isClosed = false;
 
   constructor(parts: HoldingsParts) {
@@ -64,68 +83,59 @@ export class Holdings {
   }
 
   /** Call before a client gets these deliveries, which are of one queue. */
-  received(deliveries: readonly Delivery[], isRemote: boolean): void {
+  received(deliveries: readonly Delivery[], isRemote: boolean, lock?: GroupLock): void {
     const [first] = deliveries;
-    // Another node's leader removes a message without a lease only when this node has acknowledged it.
-    const isAcknowledged = isRemote && first?.leaseEndsAt === undefined;
-    if (first === undefined || (first.leaseEndsAt !== 0 && !isAcknowledged)) return;
-    const { catalog } = this.#parts;
-    const name = catalog.baseOf(first.channel) ?? first.channel;
-    const partition = catalog.queueAt(name)?.partition;
-    if (partition === undefined) return;
-    if (isAcknowledged) {
-      const tokens = deliveries.map(({ sequence, attempt }) => ({ channel: name, sequence, attempt }));
-      this.#remember(partition, {
-        queue: name,
-        request: { tokens, settlement: { kind: 'ack' } },
-        isApplied: true,
-      });
+    const queue = first && (isRemote || first.leaseEndsAt === 0) ? this.#queueOf(first.channel) : undefined;
+    if (queue === undefined) return;
+    const endsAt = first?.leaseEndsAt;
+    if (endsAt === 0) {
+      this.#queues.set(queue.name, queue);
+      for (const { sequence, attempt } of deliveries) queue.attempts.set(sequence, attempt);
       return;
     }
-    let queue = this.#queues.get(name);
-    if (queue === undefined) this.#queues.set(name, (queue = { name, partition, attempts: new NumberMap() }));
-    for (const { sequence, attempt } of deliveries) queue.attempts.set(sequence, attempt);
+    const tokens = deliveries.map(({ sequence, attempt }) => ({ channel: queue.name, sequence, attempt }));
+    // Another node's leader removes a message without a lease only when this node has acknowledged it.
+    if (endsAt === undefined) this.#remember(queue, { request: { tokens, settlement: { kind: 'ack' } } });
+    else this.#remember(queue, { leases: tokens.map((token) => ({ ...token, endsAt })), lock });
   }
 
   /**
    * Follows a settlement to its end. If no leader answers, this node keeps it for the next one. Its caller then gets the error only if it
    * has asked for a durable settlement, or for more than this node holds.
    */
-  settling(request: SettleRequest, answer: Promise<SettleResult>): Promise<SettleResult> {
-    const { settlement, durable } = request;
-    if (this.#queues.size === 0 || (settlement.kind === 'extend' && !(settlement.leaseMs > 0))) return answer;
-    const claims = this.#claims;
-    return answer.then(
-      (result) => {
-        if (durable === true) this.forget(request.tokens);
-        // If a claim was made meanwhile, a former leader may have given the answer.
-        else this.#settled(request, claims === this.#claims);
-        return result;
-      },
-      (caught: unknown) => {
-        if (!isOutage(caught)) throw caught;
-        const kept = this.#settled(request, false);
-        if (kept < request.tokens.length || durable === true || this.#isClosed) throw caught;
-        return NOTHING_REFUSED;
-      },
-    );
+  async settling(request: SettleRequest, answer: Promise<SettleResult>): Promise<SettleResult> {
+    const { tokens, settlement, durable = false } = request;
+    if (settlement.kind === 'extend' && !(settlement.leaseMs > 0)) return answer;
+    const claims = this.#claimCount;
+    const onAnswer = (result: SettleResult): SettleResult => {
+      const refused = result.refused.length === 0 ? undefined : new Set(result.refused);
+      const applied = refused === undefined ? tokens : tokens.filter((_, i) => !refused.has(i));
+      // A stored extension must still follow the earlier ones that a claim repeats.
+      if (durable && settlement.kind !== 'extend') this.#forget(applied);
+      // If a claim was made meanwhile, a former leader may have given the answer.
+      else this.#settled(request, this.#forget(applied, true), claims === this.#claimCount);
+      return result;
+    };
+    const onFailure = (caught: unknown): SettleResult => {
+      if (!isOutage(caught)) throw caught;
+      const kept = this.#settled(request, this.#forget(tokens), false);
+      if (kept < tokens.length || durable || this.#isClosed) throw caught;
+      return NOTHING_REFUSED;
+    };
+    const result = await this.#whileEnding(answer.then(onAnswer, onFailure));
+    const refused = result.refused.map((i) => tokens[i] as LeaseToken);
+    if (refused.length > 0 && (await this.#wereLost(refused)) && settlement.kind !== 'nack')
+      throw leasesLost();
+    return result;
   }
 
-  /** Stops tracking leases. Returns those that this node held, by queue. */
-  forget(tokens: readonly LeaseToken[]): ReadonlyMap<HeldQueue, readonly LeaseToken[]> {
-    const forgotten = new Map<HeldQueue, LeaseToken[]>();
-    let last: ChannelName | undefined;
-    let queue: HeldQueue | undefined;
-    for (const { channel, sequence, attempt } of tokens) {
-      if (channel !== last) queue = this.#queues.get(this.#parts.catalog.baseOf(channel) ?? channel);
-      last = channel;
-      if (queue?.attempts.get(sequence) !== attempt) continue;
-      queue.attempts.delete(sequence);
-      if (queue.attempts.size === 0) this.#queues.delete(queue.name);
-      if (!forgotten.has(queue)) forgotten.set(queue, []);
-      forgotten.get(queue)?.push({ channel: queue.name, sequence, attempt });
-    }
-    return forgotten;
+  /** Follows a send or a commit, whose answer says which leases it has ended for good. */
+  ending<T>(answer: Promise<T>, endedBy: (result: T) => readonly LeaseToken[]): Promise<T> {
+    const followed = answer.then((result) => {
+      this.#forget(endedBy(result));
+      return result;
+    });
+    return this.#whileEnding(followed);
   }
 
   holdsAny(partition: number): boolean {
@@ -135,16 +145,16 @@ export class Holdings {
 
   /** Resolves when the partition's leader has stored the settlements so far. Never rejects: after a failure it tries again later. */
   async confirm(number: number): Promise<void> {
-    const { routes, node } = this.#parts;
     const call = async (partition: Partition): Promise<void> => {
       const unconfirmed = this.#unconfirmed.get(number);
       const asked = [...(unconfirmed ?? [])];
-      const settled = asked.flatMap(({ request, isApplied }) => (isApplied ? [] : request));
-      await partition.reclaim({ node, held: [], settled, locks: [] });
+      await partition.confirm(asked.flatMap(({ request = [], isApplied }) => (isApplied ? [] : request)));
       for (const one of asked) unconfirmed?.delete(one);
       if (this.#unconfirmed.get(number)?.size === 0) this.#unconfirmed.delete(number);
     };
-    await routes.run(number, call).catch(() => this.#confirmIfHeld(number));
+    await this.#parts.routes.run(number, call, REPEATABLE).catch(() => {
+      if (this.holdsAny(number)) this.#confirmSoon(number);
+    });
   }
 
   close(): void {
@@ -152,24 +162,58 @@ export class Holdings {
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
-  /** Returns how many of its leases this node held. */
-  #settled({ tokens: all, settlement, report }: SettleRequest, isApplied: boolean): number {
+  #queueOf(channel: ChannelName): HeldQueue | undefined {
+    const { catalog } = this.#parts;
+    const name = catalog.baseOf(channel) ?? channel;
+    const partition = catalog.queueAt(name)?.partition;
+    if (partition === undefined) return undefined;
+    return this.#queues.get(name) ?? { name, partition, attempts: new NumberMap() };
+  }
+
+  /** Stops tracking leases. Returns those that this node held, by queue, and `withRemote` also all those of other nodes' queues. */
+  #forget(tokens: readonly LeaseToken[], withRemote = false): ReadonlyMap<HeldQueue, readonly LeaseToken[]> {
+    const forgotten = new Map<HeldQueue, LeaseToken[]>();
+    let last: ChannelName | undefined;
+    let queue: HeldQueue | undefined;
+    for (const { channel, sequence, attempt } of tokens) {
+      if (channel !== last) queue = this.#queueOf(channel);
+      last = channel;
+      if (queue === undefined) continue;
+      if (queue.attempts.get(sequence) === attempt) queue.attempts.delete(sequence);
+      else if (!withRemote || this.#parts.leads(queue.partition)) continue;
+      if (queue.attempts.size === 0) this.#queues.delete(queue.name);
+      if (!forgotten.has(queue)) forgotten.set(queue, []);
+      forgotten.get(queue)?.push({ channel: queue.name, sequence, attempt });
+    }
+    return forgotten;
+  }
+
+  #whileEnding<T>(answer: Promise<T>): Promise<T> {
+    if (this.#queues.size === 0) return answer;
+    const end = (): void => void this.#ending.delete(answer);
+    this.#ending.add(answer);
+    answer.then(end, end);
+    return answer;
+  }
+
+  /** Returns the number of leases. */
+  #settled(
+    { settlement, report }: SettleRequest,
+    leases: ReadonlyMap<HeldQueue, readonly LeaseToken[]>,
+    isApplied: boolean,
+  ): number {
     let count = 0;
-    for (const [{ name, partition }, tokens] of this.forget(all)) {
-      this.#remember(partition, { queue: name, request: { tokens, settlement, report }, isApplied });
+    for (const [queue, tokens] of leases) {
+      this.#remember(queue, { request: { tokens, settlement, report }, isApplied });
       count += tokens.length;
     }
     return count;
   }
 
-  #remember(partition: number, settlement: Unconfirmed): void {
+  #remember({ name, partition }: HeldQueue, step: Partial<Unconfirmed>): void {
     const unconfirmed = this.#unconfirmed.get(partition) ?? new Set();
-    this.#unconfirmed.set(partition, unconfirmed.add(settlement));
+    this.#unconfirmed.set(partition, unconfirmed.add({ queue: name, isApplied: true, ...step }));
     this.#confirmSoon(partition);
-  }
-
-  #confirmIfHeld(partition: number): void {
-    if (this.holdsAny(partition)) this.#confirmSoon(partition);
   }
 
   #confirmSoon(partition: number): void {
@@ -181,11 +225,17 @@ export class Holdings {
     this.#timers.set(partition, timer);
   }
 
-  /** The first call on a connection to a leader. If it fails, the connection has ended, or the next confirmation repeats its settlements. */
+  /** The first call on a connection to a leader. If it fails, the connection has ended. */
   #claimAt(number: number, partition: Partition): void {
-    this.#claims++;
-    partition.reclaim(this.#claimOf(number)).catch(() => undefined);
-    void partition.ended.then(() => this.#confirmIfHeld(number));
+    this.#claimCount++;
+    const claim = this.#claimOf(number);
+    for (const one of this.#unconfirmed.get(number) ?? []) one.isApplied = false;
+    this.#claims[number] = partition.reclaim(claim).then(
+      (answer) => answer && this.#findLost(number, claim, answer),
+      () => undefined,
+    );
+    // Even if this node holds nothing, the leader keeps what was on its way until the next claim.
+    void partition.ended.then(() => this.#confirmSoon(number));
   }
 
   #claimOf(partition: number): Claim {
@@ -194,12 +244,59 @@ export class Holdings {
       if (queue.partition === partition)
         for (const [sequence, attempt] of queue.attempts)
           held.push({ channel: queue.name, sequence, attempt });
-    const settled = Array.from(this.#unconfirmed.get(partition) ?? [], ({ request }) => request);
-    return { node: this.#parts.node, held, settled, locks: this.#locksIn(partition) };
+    const unconfirmed = [...(this.#unconfirmed.get(partition) ?? [])];
+    const locks = this.#locksIn(partition);
+    const ids = new Set(locks.map(({ id }) => id));
+    const leased = unconfirmed.flatMap(({ leases = [], lock }) => (!lock || ids.has(lock.id) ? leases : []));
+    const settled = unconfirmed.flatMap(({ request = [] }) => request);
+    return { node: this.#parts.node, held, leased, settled, locks };
+  }
+
+  /** A lease may have ended by one of this node's own calls whose answer is still due. Only with numbers does that answer say so. */
+  async #findLost(partition: number, { settled }: Claim, { isLate, ended }: ClaimAnswer): Promise<void> {
+    const { numbersCalls, onLost, log } = this.#parts;
+    if (!isLate && (ended.length === 0 || !numbersCalls())) return;
+    if (!isLate) await Promise.allSettled(this.#ending);
+    const lost = isLate ? ended : [...this.#forget(ended).values()].flat();
+    this.#forget(lost);
+    for (const token of lost) this.#lost.set(this.#keyOf(token), true);
+    this.#lost.trim(LOST_LEASES_MAX);
+    const all = isLate ? [...lost, ...settled.flatMap(({ tokens }) => tokens)] : lost;
+    if (all.length === 0) return;
+    const queues = new Set(all.map(({ channel }) => channel));
+    log.warn(
+      "A partition's leader has given up on this node, and requeued its clients' messages; ending their consumers",
+      {
+        partition,
+        queues: queues.size,
+        messages: all.length,
+      },
+    );
+    onLost(partition, queues, leasesLost());
+  }
+
+  /** A token is also refused if its message was purged or its queue deleted, which is no failure. */
+  async #wereLost(refused: readonly LeaseToken[]): Promise<boolean> {
+    await Promise.all(
+      refused.flatMap(({ channel }) => this.#claims[this.#queueOf(channel)?.partition ?? -1] ?? []),
+    );
+    this.#forget(refused);
+    return this.#lost.size > 0 && refused.some((token) => this.#lost.get(this.#keyOf(token)));
+  }
+
+  #keyOf({ channel, sequence, attempt }: LeaseToken): string {
+    return `${sequence} ${attempt} ${this.#parts.catalog.baseOf(channel) ?? channel}`;
   }
 
   #locksIn(partition: number): Claim['locks'] {
     const { locks, catalog } = this.#parts;
     return locks.held().filter(({ queue }) => catalog.queueAt(queue)?.partition === partition);
   }
+}
+
+function leasesLost(): BrokerError {
+  return new BrokerError(
+    'lease-lost',
+    "This node was out of contact with the queue's leader for too long, so its unacknowledged messages were requeued",
+  );
 }

@@ -1,7 +1,9 @@
-import type { Clock } from '../../base/clock.js';
-import type { Coordinator, Member } from '../contract.js';
-import { announces } from '../features.js';
-import { pause } from '../held-calls.js';
+import type { Log } from '../../base/log.js';
+import { within } from '../../base/within.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Coordinator } from '../contract.js';
+import { CONSUMER_RETURN_MS } from '../partitions/partition.js';
+import { pause, type Patience } from '../held-calls.js';
 import type { Links } from '../remote/links.js';
 import { readValue, writeValue } from '../remote/values.js';
 import { ByteReader, ByteWriter } from '../../base/bytes.js';
@@ -12,16 +14,20 @@ import type { Routes } from './route.js';
 const SERVICE = 'reclaim';
 /** How often a node checks whether its consumers have reached the new leader. */
 const POLL_MS = 5;
+/** Pause before a member that could not be reached is asked again. */
+const RETRY_MS = 50;
+/** The part of a call's wait for which a member can hold up a new leader. */
+const CLAIM_WAIT_SHARE = 1 / 3;
 
 type NewLeader = readonly [partition: number, leader: string, epoch: number];
 
-export interface ReclaimsParts {
+export interface ReclaimsParts extends Patience {
   readonly coordinator: Coordinator;
   readonly links: Links;
   readonly routes: Routes;
   readonly holdings: Holdings;
   readonly consumers: ClusterConsumers;
-  readonly clock: Clock;
+  readonly log: Log;
 }
 
 /** Both sides of the call with which a partition's new leader waits for the nodes to reclaim what their clients hold. */
@@ -36,19 +42,38 @@ export class Reclaims {
     });
   }
 
-  /** See `TakeOverParts.askNodes`. A node of an earlier release reclaims nothing. */
-  askNodes(partition: number, epoch: number, signal: AbortSignal): Promise<unknown> {
-    const { coordinator, links } = this.#parts;
-    const call: NewLeader = [partition, coordinator.self.id, epoch];
+  /** See `TakeOverParts.askNodes`. */
+  async askNodes(partition: number, epoch: number, signal: AbortSignal): Promise<void> {
+    const { coordinator, clock, waitMs, log } = this.#parts;
+    const members = new Set(coordinator.members().map(({ id }) => id));
+    const answers = Array.from(members, async (id) => {
+      await this.#ask(id, [partition, coordinator.self.id, epoch], signal);
+      members.delete(id);
+    });
+    await within(clock, waitMs * CLAIM_WAIT_SHARE, Promise.all(answers));
+    if (members.size > 0 && !signal.aborted)
+      log.warn("Gave up on nodes that have not reached a new leader; requeuing their clients' messages", {
+        partition,
+        members: [...members].join(', '),
+      });
+  }
+
+  /** Resolves when the node has answered or is no longer a member. */
+  async #ask(id: string, call: NewLeader, signal: AbortSignal): Promise<unknown> {
+    const { coordinator, links, clock } = this.#parts;
+    if (id === coordinator.self.id) return this.#attach(call, signal);
     const w = new ByteWriter(64);
     writeValue(w, call);
-    const ask = async (member: Member): Promise<unknown> => {
-      if (member.id === coordinator.self.id) return this.#attach(call, signal);
-      return (
-        announces(member, SERVICE) && links.call(member, SERVICE, w.buffer.subarray(0, w.length), signal)
-      );
-    };
-    return Promise.allSettled(coordinator.members().map(ask));
+    while (!signal.aborted && coordinator.members().some((member) => member.id === id)) {
+      try {
+        return await links.call({ id }, SERVICE, w.buffer.subarray(0, w.length), signal);
+      } catch (caught) {
+        // It is starting or stopping, and has no clients.
+        if (BrokerError.from((caught as Error).cause).errorCode === 'missing-service') break;
+        await pause(clock, RETRY_MS);
+      }
+    }
+    return undefined;
   }
 
   /** Resolves when the new leader has this node's claim and its consumers. */
@@ -58,7 +83,8 @@ export class Reclaims {
     if (!holdings.holdsAny(partition) && consumers.in(partition).length === 0) return;
     // The first confirmation attaches this node. The second follows its consumers on the same link.
     await holdings.confirm(partition);
-    while (!signal.aborted && consumers.in(partition).some(({ isAttached }) => !isAttached))
+    const isDue = (): boolean => !signal.aborted && consumers.in(partition).some((one) => !one.isAttached);
+    for (let leftMs = CONSUMER_RETURN_MS; leftMs > 0 && isDue(); leftMs -= POLL_MS)
       await pause(clock, POLL_MS);
     await holdings.confirm(partition);
   }

@@ -21,6 +21,9 @@ it('retries calls in their original order, whatever the order in which the forme
     links: new Links({ bus: new LocalBus(), clock, log: silentLog }),
     translators: new Map(),
     clock,
+    waitMs: 1000,
+    monotonicMs: () => clock.now(),
+    numbersCalls: () => true,
     log: silentLog,
   });
   const refusals = [deferred<undefined>(), deferred<undefined>()];

@@ -1,28 +1,30 @@
-import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, isOutage } from '../../core/errors.js';
 import type { Translators } from '../../core/message-codec.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { fromAnotherNode } from '../catalog/catalog-access.js';
 import type { Coordinator, Member } from '../contract.js';
-import { HeldCalls, pause } from '../held-calls.js';
+import { BRIEF_WAIT_MS, HeldCalls, pause, type Patience, type WaitOptions } from '../held-calls.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
-import { NotHere, type Partition } from '../partitions/partition.js';
+import { asUnknown, isInDoubt, NotHere, type Partition } from '../partitions/partition.js';
 import { blockedOf, reportOf } from '../partitions/reports.js';
 import type { Links } from '../remote/links.js';
 import { attachPartition } from '../remote/remote-partition.js';
+import type { CallNumber } from '../../core/ports/call-number.js';
+import { CallNumbers } from './call-numbers.js';
 
 /** Pause between two attempts to find a partition's leader. */
 const POLL_MS = 20;
 /** How long the last answers of a former leader may take once its successor has been heard from. */
 const LAST_ANSWERS_MS = 250;
 
-export interface RouteParts {
+export interface RouteParts extends Patience {
   readonly own: (partition: number) => OwnPartition | undefined;
   readonly coordinator: Coordinator;
   readonly links: Links;
   readonly translators: Translators;
-  readonly clock: Clock;
+  /** Whether the cluster has the store feature `NUMBERED_CALLS`. */
+  readonly numbersCalls: () => boolean;
+  readonly monotonicMs: () => number;
   readonly log: Log;
 }
 
@@ -35,7 +37,29 @@ interface Connection {
   open: number;
 }
 
-export type Call<T> = (partition: Partition, leader: Member | undefined) => Promise<T>;
+export type Call<T> = (partition: Partition, leader: Member | undefined, call?: CallNumber) => Promise<T>;
+
+/** A call that is neither numbered nor repeatable fails with `outcome-unknown` if its leader or link does. */
+export interface CallOptions extends WaitOptions {
+  /** The call passes its number on to the partition. */
+  readonly isNumbered?: boolean;
+  /** Making it twice does no harm, even without a number. */
+  readonly isRepeatable?: boolean;
+}
+
+export const BRIEFLY: CallOptions = { waitMs: BRIEF_WAIT_MS };
+export const REPEATABLE: CallOptions = { isRepeatable: true };
+
+interface PendingCall<T> {
+  readonly call: Call<T>;
+  readonly options: CallOptions;
+  readonly rank: number;
+  readonly number: CallNumber | undefined;
+  /** Monotonic ms. Set when it first has to wait. */
+  givesUpAt?: number;
+  /** An attempt may have had its effect. */
+  isInDoubt?: true;
+}
 
 /** The routes to all partitions. */
 export class Routes {
@@ -50,13 +74,12 @@ export class Routes {
   }
 
   /**
-   * Makes the call on the partition's leader. Calls keep their order across a change of leader: those that the former
-   * leader refused without effect are repeated on the next. Rejects with `unavailable` if there is no leader for
-   * `HOLD_MS`.
+   * Makes the call on the partition's leader. Calls keep their order across a change of leader or link: those without an answer are
+   * repeated first. Rejects with `unavailable` if no leader answers in time.
    */
-  run<T>(partition: number, call: Call<T>): Promise<T> {
+  run<T>(partition: number, call: Call<T>, options: CallOptions = {}): Promise<T> {
     if (this.#isClosed) return Promise.reject(closed());
-    return this.#routeTo(partition).run(call);
+    return this.#routeTo(partition).run(call, options);
   }
 
   /** Notes a partition's new leader before its heartbeat does. Resolves when no former leader can deliver anything more. */
@@ -84,6 +107,7 @@ class Route {
    * order.
    */
   readonly #held: HeldCalls;
+  readonly #numbers = new CallNumbers();
   #calls = 0;
   #connection: Connection | undefined;
   #former: Connection | undefined;
@@ -97,19 +121,28 @@ class Route {
     this.#onConnect = onConnect;
     this.#number = number;
     this.#parts = parts;
-    this.#held = new HeldCalls(
-      parts.clock,
-      `No node is serving partition ${number} at the moment. Try again`,
-    );
+    this.#held = new HeldCalls(parts, `No node is serving partition ${number} at the moment. Try again`);
   }
 
-  run<T>(call: Call<T>, rank = ++this.#calls): Promise<T> {
+  run<T>(call: Call<T>, options: CallOptions): Promise<T> {
     const connection = this.#connection ?? this.#connectLocally();
-    if (connection === undefined) return this.#hold(call, rank);
-    // The controller does not move while its node is serving, so a local call to it never needs a retry.
-    if (this.#number === CONTROLLER && connection.leader === undefined)
+    // The controller does not move while its node is serving, so a local call to it is never repeated.
+    if (this.#number === CONTROLLER && connection !== undefined && connection.leader === undefined)
       return call(connection.partition, undefined);
-    const answer = call(connection.partition, connection.leader);
+    const isNumbered = options.isNumbered === true && this.#parts.numbersCalls();
+    const number = isNumbered ? this.#numbers.begin() : undefined;
+    const pending: PendingCall<T> = { call, options, rank: ++this.#calls, number };
+    const answer = this.#attempt(pending);
+    if (number === undefined) return answer;
+    const end = (): void => this.#numbers.end(number);
+    answer.then(end, end);
+    return answer;
+  }
+
+  #attempt<T>(pending: PendingCall<T>): Promise<T> {
+    const connection = this.#connection;
+    if (connection === undefined || this.#held.size > 0) return this.#hold(pending);
+    const answer = pending.call(connection.partition, connection.leader, pending.number);
     connection.open++;
     return answer.then(
       (result) => {
@@ -118,9 +151,14 @@ class Route {
       },
       (error: unknown) => {
         connection.open--;
-        if (!(error instanceof NotHere)) throw fromAnotherNode(error);
-        this.#leave(connection);
-        return this.#hold(call, rank);
+        if (error instanceof NotHere) this.#leave(connection);
+        else if (!isInDoubt(error)) throw error;
+        else if (pending.number === undefined && pending.options.isRepeatable !== true)
+          throw asUnknown(error);
+        // This node is stopping, and will not see the next leader.
+        else if (this.#parts.own(this.#number)?.isDraining === true) throw asUnknown(error);
+        else pending.isInDoubt = true;
+        return this.#hold(pending);
       },
     );
   }
@@ -164,21 +202,37 @@ class Route {
     this.#former = connection;
   }
 
-  #hold<T>(call: Call<T>, rank: number): Promise<T> {
-    if (this.#isClosed) return Promise.reject(closed());
-    const answer = this.#held.hold(() => this.run(call, rank), rank);
-    if (!this.#isPolling) void this.#pollForLeader();
-    return answer;
+  async #hold<T>(pending: PendingCall<T>): Promise<T> {
+    const { options, rank } = pending;
+    const now = this.#parts.monotonicMs();
+    pending.givesUpAt ??= now + (options.waitMs ?? this.#parts.waitMs);
+    try {
+      if (this.#isClosed) throw closed();
+      const waitMs = pending.givesUpAt - now;
+      const answer = this.#held.hold(() => this.#attempt(pending), { ...options, rank, waitMs });
+      if (!this.#isPolling) void this.#pollForLeader();
+      return await answer;
+    } catch (caught) {
+      // Only a leader's refusal has a code, and that leader knows what became of the earlier attempts.
+      const isOpen = pending.isInDoubt && isOutage(caught) && (caught as BrokerError).errorCode === undefined;
+      throw isOpen ? asUnknown(caught) : caught;
+    }
   }
 
   /** Polls for the leader for as long as calls are waiting. Never rejects. */
   async #pollForLeader(): Promise<void> {
     this.#isPolling = true;
     while (this.#held.size > 0) {
+      if (this.#connection !== undefined) {
+        // The leader is there, and has failed to write.
+        await pause(this.#parts.clock, POLL_MS);
+        this.#held.release();
+        continue;
+      }
       // Wait for the former leader's answers first, because the calls that it refuses must be repeated before the
       // others.
       if ((this.#former?.open ?? 0) === 0 && this.#connectLocally() === undefined) await this.#attach();
-      if (this.#connection !== undefined) continue;
+      if ((this.#connection as Connection | undefined) !== undefined) continue;
       if (this.#parts.coordinator.members().flatMap(blockedOf).includes(this.#number))
         this.#held.refuse(dataIsLost(this.#number));
       await pause(this.#parts.clock, POLL_MS);
@@ -196,6 +250,7 @@ class Route {
         member: leader,
         partition: this.#number,
         translators,
+        received: this.#former?.leader?.id === leader.id ? this.#former.partition.received : 0,
       });
       if (this.#connection === undefined) this.#use({ partition, leader, open: 0 });
     } catch (error) {

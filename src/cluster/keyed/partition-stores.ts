@@ -2,10 +2,10 @@ import { notLeader } from '../../core/ports/leadership.js';
 import type { KeyedState, PartitionRecords, PartitionStore } from '../../core/ports/partition-state.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { OwnedRegistry } from '../../core/registry/owned-registry.js';
-import { fromAnotherNode } from '../catalog/catalog-access.js';
 import type { Opened } from '../partitions/replica.js';
 import { keySpaceOf } from './keys.js';
 import { StateHost, type StateHostParts } from './state-host.js';
+import { asUnknown, isInDoubt } from '../partitions/partition.js';
 
 interface PartitionStoresParts extends StateHostParts {
   readonly own: { get(partition: number): Opened | undefined };
@@ -64,7 +64,7 @@ export class PartitionStores implements PartitionRecords {
         if (partition === CONTROLLER) return access.change(changes);
         // A partition drains when it is handed over, although its node goes on serving.
         return broker.change(changes).catch((error: unknown) => {
-          throw fromAnotherNode(error);
+          throw isInDoubt(error) ? asUnknown(error) : error;
         });
       },
     };

@@ -4,7 +4,7 @@ import { silentLog } from '../../base/log.js';
 import { nextTurn } from '../../base/turn.js';
 import { channelName } from '../../core/channel-name.js';
 import { Catalog } from '../catalog/catalog.js';
-import { HOLD_MS } from '../held-calls.js';
+import { BRIEF_WAIT_MS } from '../held-calls.js';
 import { AdmissionGate } from './admission-gate.js';
 
 const channels = (names: string[]) => names.map((name) => ({ channel: channelName(name) }));
@@ -25,7 +25,14 @@ function gateHolding(...names: string[]) {
     },
     ended: (name: string) => (held.has(name) ? Promise.resolve() : undefined),
   };
-  const gate = new AdmissionGate({ partition: 0, access, heldNames, reconciler: undefined, clock });
+  const gate = new AdmissionGate({
+    waitMs: BRIEF_WAIT_MS,
+    partition: 0,
+    access,
+    heldNames,
+    reconciler: undefined,
+    clock,
+  });
   const outcomes: string[] = [];
   return {
     clock,
@@ -55,7 +62,7 @@ describe('the admission gate under a deletion hold', () => {
   it('rejects the calls behind one that times out, so that none overtakes its retry', async () => {
     const gate = gateHolding('held');
     gate.send('first', ['held']);
-    gate.clock.advance(HOLD_MS - 1);
+    gate.clock.advance(BRIEF_WAIT_MS - 1);
     gate.send('second', ['held', 'free']);
     gate.send('third', ['free']);
     gate.clock.advance(1);

@@ -1,11 +1,11 @@
-import type { Clock, Timer } from '../../base/clock.js';
+import type { Timer } from '../../base/clock.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Envelope } from '../../core/outbox/outbox-messages.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { HeldNames } from '../catalog/held-names.js';
 import type { ChannelKind } from '../catalog/records.js';
-import { HOLD_MS } from '../held-calls.js';
+import type { Patience } from '../held-calls.js';
 import { knowsTarget } from './outbox-targets.js';
 import type { Reconciler } from './reconciler.js';
 import { NotHere } from './partition.js';
@@ -27,24 +27,26 @@ export interface Need {
   readonly events?: Need['of'] | undefined;
   /** The call delivers outbox messages with these envelopes. */
   readonly outboxTargets?: readonly Envelope[];
+  /** The call runs when it can wait no longer, because it ends leases that might never end otherwise. */
+  readonly mustRun?: boolean;
 }
 
 interface Waiting {
   readonly need: Need;
   readonly run: () => void;
+  readonly giveUp: () => void;
   readonly reject: (error: unknown) => void;
   readonly timer: Timer;
   /** This node's catalog now has everything that the caller's had. */
   isCaughtUp: boolean;
 }
 
-export interface AdmissionGateParts {
+export interface AdmissionGateParts extends Patience {
   readonly partition: number;
   readonly access: Pick<CatalogAccess, 'catalog' | 'caughtUp' | 'isController' | 'isCurrent'>;
   readonly heldNames: Pick<HeldNames, 'ended' | 'isEmpty'>;
   /** Undefined for the controller partition, whose channels always match the catalog. */
   readonly reconciler: Reconciler | undefined;
-  readonly clock: Clock;
 }
 
 /**
@@ -74,10 +76,17 @@ export class AdmissionGate {
   pass<T>(need: Need, call: () => Promise<T>): Promise<T> {
     if (this.isOpen(need)) return call();
     if (this.#isClosed) return Promise.reject(new NotHere());
-    if (this.#waiting.size + this.#aside.size >= WAITING_MAX) return Promise.reject(notNow());
+    if (this.#waiting.size + this.#aside.size >= WAITING_MAX) return giveUp(need, call);
     return new Promise((resolve, reject) => {
-      const timer = this.#parts.clock.after(HOLD_MS, () => this.#timeOut(waiting));
-      const waiting: Waiting = { need, run: () => resolve(call()), reject, timer, isCaughtUp: false };
+      const timer = this.#parts.clock.after(this.#parts.waitMs, () => this.#timeOut(waiting));
+      const waiting: Waiting = {
+        need,
+        run: () => resolve(call()),
+        giveUp: () => resolve(giveUp(need, call)),
+        reject,
+        timer,
+        isCaughtUp: false,
+      };
       this.#waiting.add(waiting);
       if (this.#waiting.size === 1) this.admitWaiting();
     });
@@ -103,8 +112,8 @@ export class AdmissionGate {
       waiting.timer.cancel();
       try {
         // Reject instead of waiting: the calls behind this one may free the space that it needs.
-        if (!isReconciled) throw notNow();
-        waiting.run();
+        if (isReconciled) waiting.run();
+        else waiting.giveUp();
       } catch (error) {
         waiting.reject(error);
       }
@@ -133,7 +142,7 @@ export class AdmissionGate {
       this.#waiting.delete(one);
       this.#aside.delete(one);
       one.timer.cancel();
-      one.reject(notNow());
+      one.giveUp();
     }
     if (isHeld) this.#asideChannels.clear();
     this.admitWaiting();
@@ -237,6 +246,7 @@ function channelsOf({ of, events }: Need): Need['of'] {
   return events === undefined ? of : [...of, ...events];
 }
 
-function notNow(): BrokerError {
-  return new BrokerError('unavailable', "The channel's partition cannot serve it at the moment. Try again");
+async function giveUp<T>({ mustRun }: Need, call: () => Promise<T>): Promise<T> {
+  if (mustRun === true) return call();
+  throw new BrokerError('unavailable', "The channel's partition cannot serve it at the moment. Try again");
 }

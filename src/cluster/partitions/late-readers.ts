@@ -18,7 +18,7 @@ interface LateConsumerParts {
 
 /** A consumer whose queue is not available yet. It accumulates credit and reports errors to `onCancel`. */
 export class LateConsumer implements Consumer {
-  readonly #request: ConsumeRequest;
+  readonly request: ConsumeRequest;
   readonly #parts: LateConsumerParts;
   #credit: number;
   #creditBytes: number | undefined;
@@ -27,7 +27,7 @@ export class LateConsumer implements Consumer {
   #isCancelled = false;
 
   constructor(request: PlacedConsumeRequest, parts: LateConsumerParts) {
-    this.#request = request;
+    this.request = request;
     this.#parts = parts;
     this.#credit = request.credit;
     this.#creditBytes = request.creditBytes;
@@ -69,14 +69,14 @@ export class LateConsumer implements Consumer {
 
   #begin(consume: Consume): void {
     this.#inner = consume({
-      ...this.#request,
+      ...this.request,
       credit: this.#credit,
       ...(this.#creditBytes !== undefined && { creditBytes: this.#creditBytes }),
       onDeliveries: (deliveries) => {
         this.#credit -= deliveries.length;
         if (this.#creditBytes !== undefined)
           for (const { message } of deliveries) this.#creditBytes -= message.body.length;
-        this.#request.onDeliveries(deliveries);
+        this.request.onDeliveries(deliveries);
       },
       onCancel: (reason) => this.#ended(reason),
     });
@@ -89,10 +89,13 @@ export class LateConsumer implements Consumer {
     if (this.#parts.goesOn(reason)) {
       // Defer, or the lookup would find the same source that is shutting down.
       queueMicrotask(() => this.#attach());
-      return;
-    }
+    } else this.fail(reason);
+  }
+
+  fail(reason: BrokerError): void {
+    if (this.#isCancelled) return;
     this.cancel();
-    this.#request.onCancel(reason);
+    this.request.onCancel(reason);
   }
 }
 

@@ -1,4 +1,3 @@
-import type { Clock } from '../../base/clock.js';
 import { deferred, type Deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import type { BatchLogs } from '../../core/batch-types.js';
@@ -17,7 +16,7 @@ import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { HeldNames } from '../catalog/held-names.js';
 import type { ChannelKind } from '../catalog/records.js';
 import type { AcquiredLeadership } from '../contract.js';
-import { settleEventually } from '../held-calls.js';
+import type { Patience } from '../held-calls.js';
 import type { NodeProblems } from '../problems.js';
 import { problemIn } from './unknown-channels.js';
 import { Reconciler, type ReconcilerParts } from './reconciler.js';
@@ -30,7 +29,8 @@ import {
   type ChannelStats,
   type Claim,
   type ConsumerPlace,
-  type Partition,
+  type ClaimAnswer,
+  type LedPartition,
   type PlacedConsumeRequest,
 } from './partition.js';
 import type { Opened } from './replica.js';
@@ -39,8 +39,10 @@ import { ownChannelsOf, routedLocks } from './routed-locks.js';
 import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 import { TakeOver, type TakeOverParts } from './take-over.js';
 import { INTERRUPTED } from '../../core/queue-types.js';
+import type { LeaseHolder, NodeLeases } from '../../core/reclaim-types.js';
+import { once, RESULTS } from './once.js';
 
-export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'> {
+export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'>, Patience {
   readonly access: CatalogAccess;
   readonly heldNames: HeldNames;
   readonly extensions: Extensions;
@@ -48,20 +50,20 @@ export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'> {
   /** Called after each reconciler round, when more channels may be ready to serve. */
   readonly changed: () => void;
   readonly askNodes: TakeOverParts['askNodes'];
-  readonly clock: Clock;
   readonly log: Log;
 }
 
 const EVERYTHING: Need = { kind: 'queue', of: [], all: true };
 
 /** A partition that this node leads, as called by the node's own facade and by other nodes. */
-export class OwnPartition extends ChannelCalls implements Partition, Opened {
+export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
   readonly number: number;
   readonly broker: OpenBroker;
   readonly journal: Journal;
   readonly batches: BatchLogs;
   readonly groupLocks: GroupLocks;
   readonly leadership: AcquiredLeadership;
+  readonly leases: NodeLeases;
   isDraining = false;
   readonly #parts: OwnPartitionParts;
   readonly #reconciler: Reconciler | undefined;
@@ -80,6 +82,7 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     this.broker = broker;
     this.journal = opened.journal;
     this.leadership = opened.leadership;
+    this.leases = broker.nodeLeases;
     this.#parts = parts;
     for (const name of broker.logs('')) this.setFanOut(name);
     const onLogReconciled = (name: ChannelName): void => this.setFanOut(name);
@@ -93,13 +96,15 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
         ? undefined
         : new Reconciler({ ...parts, partition, broker, onLogReconciled, onRoundEnd });
     this.#gate = new AdmissionGate({ ...parts, partition, reconciler: this.#reconciler });
-    this.#takeOver = new TakeOver({ ...parts, leases: broker.inheritedLeases });
+    this.#takeOver = new TakeOver({ ...parts, leases: this.leases });
     this.groupLocks = routedLocks((channel, call) =>
       this.#pass({ kind: 'queue', of: [{ channel }] }, () => call(broker.groupLocks)),
     );
     this.batches = routedBatches(
       (method, request) =>
-        this.#pass({ kind: 'log', of: [request] }, () => callBatches(broker.batches, method, request)),
+        once(this, request.call, RESULTS.value, () =>
+          this.#pass({ kind: 'log', of: [request] }, () => callBatches(broker.batches, method, request)),
+        ),
       (request) => this.#pass({ kind: 'log', of: request.positions }, () => broker.batches.wait(request)),
     );
   }
@@ -168,14 +173,19 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     return this.#takeOver.hold(() => this.#gate.pass(need, call), place);
   }
 
-  async reclaim({ held, settled, locks }: Claim): Promise<void> {
+  async reclaim(claim: Claim, holder: LeaseHolder = { node: claim.node }): Promise<ClaimAnswer> {
+    const { held, leased = [], settled, locks } = claim;
     if (this.#hasEnded) throw new NotHere();
-    this.broker.inheritedLeases.reclaim([...held, ...settled.flatMap(({ tokens }) => tokens)], locks);
-    const acks = settled.filter(({ settlement }) => settlement.kind === 'ack');
-    const tokens = this.broker.inheritedLeases.leaseAgain(acks.flatMap((request) => request.tokens));
-    const late: queues.SettleRequest[] = tokens.length === 0 ? [] : [{ tokens, settlement: { kind: 'ack' } }];
-    await Promise.all([...settled, ...late].map((request) => this.#settleAgain(request)));
-    if (this.#hasEnded as boolean) throw new NotHere();
+    this.leases.reclaim(holder, [...leased, ...settled.flatMap(({ tokens }) => tokens)], locks);
+    const ended = this.leases.reclaim(holder, held, []);
+    // The node's next confirmation repeats them.
+    for (const request of settled) this.#settleAgain(request).catch(() => undefined);
+    return { isLate: !this.isTakingOver, ended };
+  }
+
+  async confirm(settled: readonly queues.SettleRequest[]): Promise<void> {
+    await Promise.all(settled.map((request) => this.#settleAgain(request)));
+    if (this.#hasEnded) throw new NotHere();
     await this.broker.flush();
     if (!this.leadership.held) throw notLeader();
   }
@@ -195,7 +205,9 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     const events = options?.append;
     const all = events !== undefined && events.length > 0;
     const need: Need = { kind: 'queue', of: messages, anywhere: options?.together === true, all, events };
-    return this.#pass(need, () => this.broker.send(messages, options));
+    return once(this, options?.call, RESULTS.send, () =>
+      this.#pass(need, () => this.broker.send(messages, options)),
+    );
   }
 
   receive(request: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
@@ -263,22 +275,25 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
 
   /**
    * Most settlements bypass the admission gate, because a lease token needs no catalog and settling frees
-   * space. A move or reject waits, because the catalog says where the target queue is.
+   * space. A move or reject waits, because the catalog says where the target queue is. All wait while the node lease is in doubt.
    */
   settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
     if (this.#hasEnded) return Promise.reject(new NotHere());
     const { tokens, settlement } = request;
-    if (settlement.kind !== 'move' && settlement.kind !== 'reject') return this.broker.settle(request);
-    const of = settlement.kind === 'move' ? [settlement] : tokens;
-    return settleEventually(
-      (call) => this.#gate.pass({ kind: 'queue', of, anywhere: true }, call),
-      () => (this.#hasEnded ? Promise.reject(new NotHere()) : this.broker.settle(request)),
+    const settle = (): Promise<queues.SettleResult> => this.broker.settle(request);
+    const of = settlement.kind === 'move' ? [settlement] : settlement.kind === 'reject' ? tokens : [];
+    return once(this, request.call, RESULTS.settle, () =>
+      of.length === 0 && this.leadership.held
+        ? settle()
+        : this.#gate.pass({ kind: 'queue', of, anywhere: true, mustRun: true }, settle),
     );
   }
 
   commit(commit: Commit): Promise<CommitResult> {
     const of = [...ownChannelsOf(commit), ...(commit.sends ?? [])];
-    return this.#pass({ kind: 'queue', of, anywhere: true }, () => this.broker.commit(commit));
+    return once(this, commit.call, RESULTS.commit, () =>
+      this.#pass({ kind: 'queue', of, anywhere: true }, () => this.broker.commit(commit)),
+    );
   }
 
   protected route(call: ChannelCall): Promise<unknown> {
@@ -289,8 +304,13 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     );
   }
 
-  append(events: readonly OutgoingMessage[]): Promise<readonly logs.AppendResult[]> {
-    return this.#pass({ kind: 'log', of: events, all: true }, () => this.broker.append(events));
+  append(
+    events: readonly OutgoingMessage[],
+    { call }: logs.AppendOptions = {},
+  ): Promise<readonly logs.AppendResult[]> {
+    return once(this, call, RESULTS.append, () =>
+      this.#pass({ kind: 'log', of: events, all: true }, () => this.broker.append(events, { call })),
+    );
   }
 
   subscribe(request: logs.SubscribeRequest): logs.LogSubscription {

@@ -1,11 +1,12 @@
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
 import type { LogStats } from '../../core/log-types.js';
 import type { QueueStats } from '../../core/queue-stats-types.js';
 import type { ChannelCallName } from '../../core/channel-calls.js';
 import type { Consumer, ConsumeRequest, LeaseToken, SettleRequest } from '../../core/queue-types.js';
-import type { ReclaimedLock } from '../../core/reclaim-types.js';
+import type { LeaseHolder, NodeLeases, ReclaimedLease, ReclaimedLock } from '../../core/reclaim-types.js';
+import { NotLeader } from '../../core/ports/leadership.js';
 
 /** A snapshot of channel stats. Channels that do not exist are omitted. */
 export interface ChannelStats {
@@ -13,17 +14,28 @@ export interface ChannelStats {
   readonly logs: readonly LogStats[];
 }
 
-/** How long a leader waits for a node to reclaim what its clients hold. It is shorter than `HOLD_MS`, so no call fails meanwhile. */
-export const RECLAIM_MS = 2_500;
+/** How long a leader keeps the places of a node's consumers after that node's claim. */
+export const CONSUMER_RETURN_MS = 2_500;
 
-/** What a node's clients hold in one partition. Nodes of other versions read these fields. */
+/** What a node's clients hold in one partition. Nodes of other versions read these fields, and 0.6.0 has only the required ones. */
 export interface Claim {
   readonly node: string;
   /** Leases without a deadline. */
   readonly held: readonly LeaseToken[];
+  /** Leases with a deadline that may be missing from the journal. */
+  readonly leased?: readonly ReclaimedLease[];
   /** Settlements that may be missing from the journal. Repeating them does no harm. */
   readonly settled: readonly SettleRequest[];
   readonly locks: readonly ReclaimedLock[];
+  /** The number of the last batch of deliveries that has arrived from this leader. */
+  readonly received?: number;
+}
+
+export interface ClaimAnswer {
+  /** The leader no longer waited for this node, so it may have delivered the messages of `settled` again. */
+  readonly isLate: boolean;
+  /** The claimed leases that have ended. */
+  readonly ended: readonly LeaseToken[];
 }
 
 /** Lets a consumer keep its place among the others when it attaches again. */
@@ -63,10 +75,12 @@ type Operations =
 export interface Partition extends Pick<Broker, Operations> {
   /** A consumer that is cancelled with `NotHere` still says whether it was active. */
   consume(request: PlacedConsumeRequest): Consumer;
-  /** A node's first call claims all that it holds. Resolves when all settlements so far are stored. */
-  reclaim(claim: Claim): Promise<void>;
-  /** On its leader: the node is stopping, and stores no more messages. */
-  readonly isDraining?: boolean;
+  /** A node's first call claims all that it holds. 0.6.0 gives no answer. */
+  reclaim(claim: Claim, holder?: LeaseHolder): Promise<ClaimAnswer | undefined>;
+  /** Applies these settlements, and resolves when all deliveries and settlements so far are stored. */
+  confirm(settled: readonly SettleRequest[]): Promise<void>;
+  /** On another node: see `Claim.received`. */
+  readonly received?: number;
   /** Ends the session with a leader on another node without waiting for its answers. */
   abandon?(): void;
   /** Stats of the named queues and logs, taken after the partition's pending dead letters have arrived. */
@@ -77,9 +91,29 @@ export interface Partition extends Pick<Broker, Operations> {
   readonly ended: Promise<void>;
 }
 
+/** A partition as its leader serves it to other nodes. */
+export interface LedPartition extends Partition {
+  readonly leases: Pick<NodeLeases, 'assign' | 'find'>;
+  /** The node is stopping, and stores no more messages. */
+  readonly isDraining?: boolean;
+}
+
 /** This node does not serve the partition. The call had no effect and can be retried on the next leader. */
 export class NotHere extends BrokerError {
-  constructor(message = 'This node is not the leader of the partition') {
-    super('unavailable', message);
+  constructor(message = 'This node is not the leader of the partition', options?: ErrorOptions) {
+    super('unavailable', message, options);
   }
+}
+
+/** Whether a call failed because of its leader or the link to it, perhaps after it had its effect. */
+export function isInDoubt(caught: unknown): boolean {
+  if (!(caught instanceof BrokerError)) return false;
+  return caught instanceof NotLeader || caught.kind === 'draining' || caught.errorCode === 'outcome-unknown';
+}
+
+/** It is never `draining`, so that the client does not leave this node because another one stops. */
+export function asUnknown(caught: unknown): BrokerError {
+  const { kind, message } = BrokerError.from(caught);
+  const text = kind === 'draining' ? 'Leadership is moving to another node. Try again' : message;
+  return new BrokerError('unavailable', text, { ...OUTCOME_UNKNOWN, cause: caught });
 }

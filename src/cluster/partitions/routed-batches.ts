@@ -1,10 +1,11 @@
 import type { BatchLogs } from '../../core/batch-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
+import type { Numbered } from '../../core/ports/call-number.js';
 
 /** The methods of `BatchLogs` that concern one log. */
 export type BatchMethod = Exclude<keyof BatchLogs, 'wait'>;
 
-interface OfOneLog {
+interface OfOneLog extends Numbered {
   readonly channel: ChannelName;
 }
 

@@ -1,16 +1,14 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import type { InheritedLeases } from '../../core/reclaim-types.js';
-import { HeldCalls } from '../held-calls.js';
-import { NotHere, RECLAIM_MS, type ConsumerPlace } from './partition.js';
+import type { NodeLeases } from '../../core/reclaim-types.js';
+import { HeldCalls, type Patience } from '../held-calls.js';
+import { NotHere, type ConsumerPlace } from './partition.js';
 
 /** Added to the Unix time at which a standby consumer began, so that it comes after all active ones. */
 const STANDBY_RANK = 2 ** 50;
 
-export interface TakeOverParts {
-  readonly leases: InheritedLeases;
-  /** Resolves when every node has reclaimed what its clients hold, or cannot be asked. The signal fires when it is too late. */
+export interface TakeOverParts extends Patience {
+  readonly leases: NodeLeases;
+  /** Resolves when every node has reclaimed what its clients hold, has left, or has been given up. The signal fires when the leadership ends. */
   readonly askNodes: (signal: AbortSignal) => Promise<unknown>;
-  readonly clock: Clock;
 }
 
 /**
@@ -18,17 +16,15 @@ export interface TakeOverParts {
  * meanwhile, so nothing is dispatched twice or out of order. See docs/adr/0090.
  */
 export class TakeOver {
-  readonly #leases: InheritedLeases;
+  readonly #leases: NodeLeases;
   readonly #held: HeldCalls;
   readonly #over = new AbortController();
-  readonly #timer: Timer;
   #isOver = false;
 
-  constructor({ leases, askNodes, clock }: TakeOverParts) {
+  constructor({ leases, askNodes, ...patience }: TakeOverParts) {
     this.#leases = leases;
-    this.#held = new HeldCalls(clock, "The channel's partition is changing its leader. Try again");
+    this.#held = new HeldCalls(patience, "The channel's partition is changing its leader. Try again");
     const finish = (): void => this.#finish();
-    this.#timer = clock.after(RECLAIM_MS, finish);
     // This node asks itself too, so it must serve the partition first.
     queueMicrotask(() => void askNodes(this.#over.signal).then(finish, finish));
   }
@@ -39,8 +35,8 @@ export class TakeOver {
 
   /** The consumers of the former leader come first: the active ones, and then the others, each in the order in which they began. */
   hold<T>(call: () => Promise<T>, place?: ConsumerPlace): Promise<T> {
-    if (place?.wasActive === undefined) return this.#held.hold(call, Number.MAX_SAFE_INTEGER);
-    return this.#held.hold(call, place.since + (place.wasActive ? 0 : STANDBY_RANK));
+    if (place?.wasActive === undefined) return this.#held.hold(call, { rank: Number.MAX_SAFE_INTEGER });
+    return this.#held.hold(call, { rank: place.since + (place.wasActive ? 0 : STANDBY_RANK) });
   }
 
   /** The leadership has ended. What was not reclaimed stays in flight for the next leader. */
@@ -58,7 +54,6 @@ export class TakeOver {
 
   #stop(): void {
     this.#isOver = true;
-    this.#timer.cancel();
     this.#over.abort();
   }
 }

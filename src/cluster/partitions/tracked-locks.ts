@@ -45,8 +45,7 @@ export class TrackedLocks implements GroupLocks {
 
   /** A lock whose release fails ends by its time, or with its leader. */
   release(lock: GroupLock): Promise<void> {
-    this.forget(lock);
-    return this.#locks.release(lock);
+    return this.#locks.release(lock).finally(() => this.forget(lock));
   }
 
   stateOf(lock: GroupLock): Promise<Uint8Array | undefined> {

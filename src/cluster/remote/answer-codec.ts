@@ -85,7 +85,7 @@ class RemoteSendResult implements SendResult {
   }
 }
 
-export function readOutcomes(r: ByteReader, { names }: Reading): SendOutcome[] {
+export function readOutcomes(r: ByteReader, { names }: Pick<Reading, 'names'>): SendOutcome[] {
   const outcomes: (RemoteSendResult | ErrorText)[] = [];
   for (let left = r.varint(); left > 0; left--) {
     const flags = r.u8();

@@ -2,7 +2,7 @@ import type { ByteReader, ByteWriter } from '../../base/bytes.js';
 import { deferred, type Deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import { NumberMap } from '../../base/number-map.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
 import type { Translators } from '../../core/message-codec.js';
 import type { DispatchMode, LeaseToken, Settlement } from '../../core/queue-types.js';
 import type { Member } from '../contract.js';
@@ -11,8 +11,9 @@ import { readDeliveries, type Reading, type RemoteDelivery } from './answer-code
 import type { SessionListener } from './link.js';
 import type { Links } from './links.js';
 import { Ask, SessionWriter, PARTITION_SERVICE, Tell, UNANSWERED } from './protocol.js';
-import { ACK, REQUEUE_UNCOUNTED, writeSettle } from './request-codec.js';
+import { ACK, REQUEUE_UNCOUNTED, writeCallNumber, writeSettle } from './request-codec.js';
 import { NamesIn, readError, type NamesOut } from './values.js';
+import type { CallNumber } from '../../core/ports/call-number.js';
 
 export type AnswerReader<T> = (r: ByteReader, reading: Reading) => T;
 
@@ -33,6 +34,8 @@ export interface AttachParts {
   readonly member: Member;
   readonly partition: number;
   readonly translators: Translators;
+  /** `Claim.received` of the last attachment, if that was to the same node. */
+  readonly received?: number | undefined;
 }
 
 /**
@@ -42,7 +45,7 @@ export interface AttachParts {
 export class Attachment implements SessionListener, Reading {
   readonly names = new NamesIn();
   readonly translators: Translators;
-  readonly member: Member;
+  received: number;
   readonly out: SessionWriter;
   readonly consumers = new Map<number, ConsumerListener>();
   readonly attached = deferred<undefined>();
@@ -52,9 +55,9 @@ export class Attachment implements SessionListener, Reading {
   #lastId = UNANSWERED;
   #isEnded = false;
 
-  constructor({ links, member, partition, translators }: AttachParts) {
+  constructor({ links, member, partition, translators, received = 0 }: AttachParts) {
     this.translators = translators;
-    this.member = member;
+    this.received = received;
     this.#log = links.log;
     this.out = new SessionWriter(links.open(member, PARTITION_SERVICE, (w) => w.varint(partition), this));
   }
@@ -73,11 +76,21 @@ export class Attachment implements SessionListener, Reading {
   }
 
   /** Sends a call. `read` runs as soon as the answer arrives, before any later message of the session is read. */
-  call<T>(kind: number, write: (w: ByteWriter, names: NamesOut) => void, read: AnswerReader<T>): Promise<T> {
+  call<T>(
+    kind: number,
+    write: (w: ByteWriter, names: NamesOut) => void,
+    read: AnswerReader<T>,
+    number?: CallNumber,
+  ): Promise<T> {
     if (this.#isEnded) return Promise.reject(new NotHere());
     const id = ++this.#lastId;
     try {
-      write(this.out.begin(kind, id), this.out.names);
+      const w = this.out.begin(number === undefined ? kind : Ask.numbered, id);
+      if (number !== undefined) {
+        writeCallNumber(w, this.out.names, number);
+        w.u8(kind);
+      }
+      write(w, this.out.names);
       this.out.end();
     } catch (caught) {
       return Promise.reject(BrokerError.from(caught));
@@ -85,6 +98,13 @@ export class Attachment implements SessionListener, Reading {
     const done = deferred<unknown>();
     this.#calls.set(id, { read, done });
     return done.promise as Promise<T>;
+  }
+
+  readDeliveries(r: ByteReader): RemoteDelivery[] {
+    const deliveries = readDeliveries(r, this);
+    // 0.6.0 does not number its batches.
+    if (!r.done) this.received = r.varint();
+    return deliveries;
   }
 
   /** Sends a message that gets no answer. Does nothing if the session has ended. */
@@ -133,7 +153,7 @@ export class Attachment implements SessionListener, Reading {
         this.#answer(id, kind, r);
         return;
       case Tell.deliveries: {
-        const deliveries = readDeliveries(r, this);
+        const deliveries = this.readDeliveries(r);
         const consumer = this.consumers.get(id);
         if (consumer === undefined) this.requeue(deliveries);
         else consumer.deliver(deliveries);
@@ -163,7 +183,7 @@ export class Attachment implements SessionListener, Reading {
     this.attached.reject(new NotHere(error?.message));
     this.#fail(
       UNANSWERED,
-      new BrokerError('unavailable', error?.message ?? 'The other node closed the session'),
+      new BrokerError('unavailable', error?.message ?? 'The other node closed the session', OUTCOME_UNKNOWN),
     );
     this.#end();
   }

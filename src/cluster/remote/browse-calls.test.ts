@@ -1,24 +1,11 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.js';
 import { message, named } from '../../../test/support/core/peer-brokers.js';
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
-import { writePeeked } from './answer-codec.js';
-import { Attachment } from './attachment.js';
-import { CALLS } from './calls.js';
-import { ask } from './remote-call.js';
-import { Ask } from './protocol.js';
-import { NamesOut, readValue } from './values.js';
 
-it.each([
-  ['as calls of their own when the leader announces them', true],
-  ['inside a peek when the leader announces nothing', false],
-])('browses and takes messages of another node %s', async (_title, isAnnounced) => {
+it('browses and takes messages of another node', async () => {
   const cluster = new MemoryCluster({ partitions: 2 });
   onTestFinished(() => cluster.stop());
-  const leader = await cluster.join();
-  if (!isAnnounced) leader.announce = (about) => about;
-  const calls = vi.spyOn(Attachment.prototype, 'call');
-  onTestFinished(() => calls.mockRestore());
+  await cluster.join();
   const { broker } = await cluster.join('gateway');
   const names = ['q0', 'q1', 'q2', 'q3', 'q4'].map(named);
   const channel = named('from');
@@ -37,10 +24,6 @@ it.each([
   expect(await broker.take({ channel, orders, reason: '', client: '' })).toEqual(
     names.map(() => ({ status: 'taken' })),
   );
-  const kinds = calls.mock.calls
-    .map(([kind]) => kind)
-    .filter((kind) => kind === Ask.peek || kind === Ask.browse || kind === Ask.take);
-  expect(kinds).toEqual(isAnnounced ? [Ask.browse, Ask.take] : [Ask.peek, Ask.peek]);
   for (const name of names) {
     const found = (await broker.peek(name, 10)).map(({ message: { id, body, tags } }) => ({
       id,
@@ -50,24 +33,6 @@ it.each([
     expect(found).toEqual([replacement]);
   }
   expect(await broker.peek(channel, 10)).toEqual([]);
-});
-
-it('names the leader to upgrade when it answers the hidden call as a plain peek', async () => {
-  const call = (_kind: number, write: (w: ByteWriter) => void, read: (r: ByteReader) => unknown) => {
-    const [request, answer] = [new ByteWriter(), new ByteWriter()];
-    write(request);
-    expect((readValue(new ByteReader(request.buffer)) as unknown[]).slice(0, 2)).toEqual(['q', 0]);
-    writePeeked(answer, [], new NamesOut());
-    return Promise.resolve(read(new ByteReader(answer.buffer)));
-  };
-  const request = { channel: named('q'), orders: [], reason: '', client: '' };
-  await expect(
-    ask(
-      { call, member: { id: 'n1', about: { host: 'db-2' } } } as unknown as Attachment,
-      CALLS.take,
-      request,
-    ),
-  ).rejects.toThrow('Node n1 on db-2 runs an older version');
 });
 
 it('inspects a queue on another node, with the connections and prefetch of its remote receivers', async () => {
@@ -96,15 +61,4 @@ it('inspects a queue on another node, with the connections and prefetch of its r
       { kind: 'poller', connection, unacknowledged: 1 },
     ],
   });
-});
-
-it('does not ask a leader that announces nothing to inspect a queue, and names it', async () => {
-  const cluster = new MemoryCluster({ partitions: 2 });
-  onTestFinished(() => cluster.stop());
-  (await cluster.join()).announce = (about) => about;
-  const { broker } = await cluster.join('gateway');
-  const channel = named('q');
-  await broker.change([{ do: 'create-queue', channel }]);
-  await expect(broker.inspect({ channel })).rejects.toThrow('runs an older version');
-  expect(await broker.peek(channel, 1)).toEqual([]);
 });

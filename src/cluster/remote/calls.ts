@@ -2,13 +2,11 @@ import type { BatchWaitRequest } from '../../core/batch-types.js';
 import type { BrowseRequest, TakeRequest } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { ParkedRequest } from '../../core/commit-types.js';
-import { BrokerError } from '../../core/errors.js';
 import type { LogReadRequest } from '../../core/log-types.js';
-import { COMMITS } from '../../core/ports/store-features.js';
 import type { PeekOptions, PurgeScope } from '../../core/queue-types.js';
 import type { InspectRequest } from '../../core/waiting-types.js';
 import { callBatches, type BatchMethod } from '../partitions/routed-batches.js';
-import { readDeliveries, readEvents, readPeeked, writeEvents, writePeeked } from './answer-codec.js';
+import { readEvents, readPeeked, writeEvents, writePeeked } from './answer-codec.js';
 import { plainReplacement, readPage, replacementOf, writePage } from './browse-codec.js';
 import { PARTITION_LIMITS } from './limits.js';
 import { Ask } from './protocol.js';
@@ -16,6 +14,7 @@ import type { RemoteCall } from './remote-call.js';
 import { leaseMsOf, plainLock } from './request-codec.js';
 import type { AcquireRequest, GroupListRequest, GroupLock } from '../../core/lock-types.js';
 import type { Claim } from '../partitions/partition.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
 
 /** The payload of `Ask.groupLocks`. */
 export type LockCall =
@@ -68,7 +67,6 @@ export const CALLS = {
   }),
   browse: row({
     kind: Ask.browse,
-    feature: 'browse',
     toPlain: (request: BrowseRequest) => ({ ...request, maxBytes: bounded(request.maxBytes) }),
     run: ({ partition }, request) => partition.browse(request),
     write: writePage,
@@ -76,7 +74,6 @@ export const CALLS = {
   }),
   take: row({
     kind: Ask.take,
-    feature: 'take',
     toPlain: ({ orders, ...request }: TakeRequest) => ({
       ...request,
       orders: orders.map((one) => ({
@@ -95,11 +92,9 @@ export const CALLS = {
   }),
   inspect: row({
     kind: Ask.inspect,
-    feature: 'inspect',
     toPlain: (request: InspectRequest) => request,
     run: ({ partition }, request) => partition.inspect(request),
   }),
-  // Every node knows this call, or no batch log could have been created.
   batches: row({
     kind: Ask.batches,
     toPlain: (call: BatchCall) => call,
@@ -108,7 +103,6 @@ export const CALLS = {
   }),
   groupLocks: row({
     kind: Ask.groupLocks,
-    feature: COMMITS,
     toPlain: (call: LockCall) => call,
     run({ locks }, call, signalOf): Promise<unknown> {
       if (call[0] === 'acquire') return locks.acquire({ ...call[1], signal: signalOf() });
@@ -118,13 +112,11 @@ export const CALLS = {
   }),
   reclaim: row({
     kind: Ask.reclaim,
-    feature: 'reclaim',
     toPlain: (claim: Claim) => claim,
     run: (leader, claim) => leader.reclaim(claim),
   }),
   receiveParked: row({
     kind: Ask.receiveParked,
-    feature: COMMITS,
     toPlain(request: ParkedRequest): ParkedRequest {
       const { channel, sequences, consumer, connection, isIntermediary } = request;
       const dispatchMode = { kind: 'lease', leaseMs: leaseMsOf(request.dispatchMode) } as const;
@@ -132,13 +124,17 @@ export const CALLS = {
       return { channel, sequences, dispatchMode, lock, consumer, connection, isIntermediary };
     },
     run: ({ partition }, request) => partition.receiveParked(request),
-    write: (w, deliveries, names, leader) => leader.writeReceived(w, deliveries, names),
+    write: (w, deliveries, _names, leader) => leader.writeReceived(w, deliveries),
     read(r, attachment, [{ channel, sequences, dispatchMode }]) {
-      const deliveries = readDeliveries(r, attachment);
+      const deliveries = attachment.readDeliveries(r);
       // Deliveries that can no longer be acknowledged are parked again by the next leader.
       if (deliveries.length < sequences.length || (dispatchMode.kind === 'auto' && attachment.isEnded))
         return Promise.reject(
-          new BrokerError('unavailable', `The leader of queue '${channel}' has changed. Try again`),
+          new BrokerError(
+            'unavailable',
+            `The leader of queue '${channel}' has changed. Try again`,
+            OUTCOME_UNKNOWN,
+          ),
         );
       attachment.ackIfAuto(deliveries, dispatchMode);
       return deliveries;

@@ -36,8 +36,6 @@ export const PARTITION_LIMITS = {
    * How often the leader checks whether a `single` consumer has become active, because the core has no event for it.
    */
   activePollMs: 200,
-  /** How many message leases without a deadline are tracked before the leader checks which of them still exist. */
-  leasesUncheckedMax: 16_384,
   /** How many closed subscriptions are kept, so that their durable position can still be advanced. */
   closedSubscriptionsMax: 1_024,
 } as const;

@@ -1,7 +1,7 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { Log } from '../../base/log.js';
 import { NumberMap } from '../../base/number-map.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
 import type { BusStream } from '../contract.js';
 import { NotHere } from '../partitions/partition.js';
 import type { LinkLimits } from './limits.js';
@@ -194,8 +194,11 @@ export class Link {
     else if (cause !== undefined)
       this.#parts.log.error('Internal error on the link to another node', { error: formatStack(cause) });
     this.#parts.gone();
-    const broken = new BrokerError('unavailable', 'The link to another node was lost', { cause });
-    const unseen = new NotHere('Cannot reach the other node');
+    const broken = new BrokerError('unavailable', 'The link to another node was lost', {
+      ...OUTCOME_UNKNOWN,
+      cause,
+    });
+    const unseen = new NotHere('Cannot reach the other node', { cause });
     const sessions = [...this.#sessions];
     this.#sessions.clear();
     for (const [id, listener] of sessions) listener.closed(id > this.#seenUpTo ? unseen : broken);

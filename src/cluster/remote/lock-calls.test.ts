@@ -44,21 +44,20 @@ describe('a group lock in a cluster', () => {
     expect(String(await broker.groupLocks.stateOf(next))).toBe('state');
   });
 
-  it('outlasts its leader, whose waiting calls end', async () => {
+  it('outlasts its leader, and so does a wait for a free group', async () => {
     const { cluster, controller, leader, gateway, lock } = await lockedThroughGateway();
     const { broker } = gateway;
-    const waits = Promise.all([broker.groupLocks.acquire(NEXT), receive(broker, lock, NEXT.waitMs)]);
+    const next = broker.groupLocks.acquire(NEXT);
+    const waits = receive(broker, lock, NEXT.waitMs);
     await cluster.arrived();
     controller.node.takePartitions();
     await leader.stop();
-    expect(await waits).toEqual([undefined, []]);
+    expect(await waits).toEqual([]);
     await broker.groupLocks.renew(lock, NEXT.lockMs);
     expect(await controller.broker.groupLocks.acquire({ ...NEXT, group: lock.group })).toBeUndefined();
     expect(await receive(broker, lock)).toEqual([]);
     await broker.groupLocks.release(lock);
-    expect(await receive(broker, (await broker.groupLocks.acquire(NEXT))!)).toMatchObject([
-      { attempt: 2, receiveCount: 1 },
-    ]);
+    expect(await receive(broker, (await next)!)).toMatchObject([{ attempt: 2, receiveCount: 1 }]);
   });
 
   it('refuses a commit that settles in two partitions', async () => {

@@ -1,12 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { attachedPair, quiet } from '../../../test/support/cluster/linked-nodes.js';
 import { deferred } from '../../base/deferred.js';
-import { silentLog } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { BrokerError } from '../../core/errors.js';
 import type { ConsumeRequest, Delivery, DispatchMode } from '../../core/queue-types.js';
 import { NotHere, type Partition } from '../partitions/partition.js';
-import { EndlessLeases } from './endless-leases.js';
 import { PARTITION_LIMITS, type LinkLimits } from './limits.js';
 
 const channel = 'q' as ChannelName;
@@ -317,24 +315,5 @@ describe('a link that breaks', () => {
     disk.resolve(undefined);
     await quiet();
     expect(stats()).toMatchObject({ ready: 0, inFlight: 0, acknowledged: 1 });
-  });
-});
-
-describe('message leases without a deadline', () => {
-  it('are no longer tracked once settled elsewhere, and stay tracked while they are held', async () => {
-    const { local, fill } = await start();
-    const leases = new EndlessLeases(local, silentLog);
-    await fill(['kept']);
-    leases.track(await take(local, 1, endless));
-    for (let round = 0; round < 8; round++) {
-      await fill(Array.from({ length: 5_000 }, () => ''));
-      const tokens = await take(local, 5_000, endless);
-      leases.track(tokens);
-      await quiet();
-      await local.settle({ tokens, settlement: { kind: 'ack' } });
-      expect(leases.size).toBeLessThan(PARTITION_LIMITS.leasesUncheckedMax);
-    }
-    await leases.requeueAll();
-    expect(counted(await take(local, 9))).toEqual(['kept1']);
   });
 });

@@ -1,5 +1,5 @@
 import type { Log } from '../../base/log.js';
-import { NotHere, type Partition } from '../partitions/partition.js';
+import { NotHere, type LedPartition } from '../partitions/partition.js';
 import type { Links } from './links.js';
 import { PARTITION_SERVICE } from './protocol.js';
 import { ServedPartition } from './served-partition.js';
@@ -10,14 +10,16 @@ import { ServedPartition } from './served-partition.js';
  */
 export function servePartitions(parts: {
   links: Links;
-  partitionOf: (partition: number) => Partition | undefined;
+  partitionOf: (partition: number) => LedPartition | undefined;
   isMember: (node: string) => boolean;
+  waitMs: number;
   log: Log;
 }): () => void {
-  const { links, isMember, log } = parts;
-  const attached = new Map<Partition, Set<ServedPartition>>();
+  const { links } = parts;
+  const sent = { batches: 0 };
+  const attached = new Map<LedPartition, Set<ServedPartition>>();
   /** Waits once for each partition to end. A wait for each attachment would leak, because the promise outlives them. */
-  const watch = (partition: Partition): Set<ServedPartition> => {
+  const watch = (partition: LedPartition): Set<ServedPartition> => {
     const sessions = new Set<ServedPartition>();
     attached.set(partition, sessions);
     void partition.ended.then(() => {
@@ -30,7 +32,7 @@ export function servePartitions(parts: {
     const partition = parts.partitionOf(r.varint());
     if (partition === undefined) throw new NotHere();
     const attachments = attached.get(partition) ?? watch(partition);
-    return new ServedPartition({ partition, session, clock: links.clock, log, attachments, isMember });
+    return new ServedPartition({ ...parts, partition, session, clock: links.clock, attachments, sent });
   });
   return () => {
     unserve();

@@ -30,16 +30,17 @@ export const Ask = {
   cancel: 15,
   advance: 16,
   unsubscribe: 17,
-  // Calls that were added later. Send them only to a node that announces them (see ../features.ts).
+  // More calls. A node closes the link at a kind that it does not know, so a new one needs a feature (see ../features.ts).
   browse: 18,
   take: 19,
   inspect: 20,
   batches: 21,
-  // These belong to the store feature `COMMITS`.
   commit: 22,
   receiveParked: 23,
   groupLocks: 24,
   reclaim: 25,
+  /** With the store feature `NUMBERED_CALLS`: a `CallNumber`, followed by the kind and the payload of a call. */
+  numbered: 26,
 } as const;
 
 /** Whether a message of this kind is answered. */

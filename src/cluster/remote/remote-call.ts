@@ -1,8 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import { BrokerError } from '../../core/errors.js';
-import { announces, upgradeAdvice } from '../features.js';
 import type { Attachment } from './attachment.js';
-import { callInPeek } from './browse-in-peek.js';
 import { Ask } from './protocol.js';
 import type { ServedPartition } from './served-partition.js';
 import { readValue, writeValue, type NamesOut } from './values.js';
@@ -14,8 +11,6 @@ export interface RemoteCall<
   Result = unknown,
 > {
   readonly kind: number;
-  /** What the leader must announce. A node closes the whole link when it gets a call kind that it does not know. */
-  readonly feature?: Parameters<typeof announces>[1];
   toPlain(...args: Args): Plain;
   /** `signalOf` gives the signal that fires when the caller cancels a wait. */
   run(leader: ServedPartition, request: Plain, signalOf: () => AbortSignal): Promise<Result>;
@@ -28,14 +23,10 @@ export async function ask<Args extends readonly unknown[], Plain, Result>(
   call: RemoteCall<Args, Plain, Result>,
   ...args: Args
 ): Promise<Result> {
-  const { kind, feature } = call;
   const request = call.toPlain(...args);
   const read = (r: ByteReader): Result | Promise<never> =>
     call.read === undefined ? (readValue(r) as Result) : call.read(r, attachment, args);
-  if (feature === undefined || announces(attachment.member, feature))
-    return await attachment.call(kind, (w) => writeValue(w, request), read);
-  if (feature === 'browse' || feature === 'take') return callInPeek(attachment, feature, request, read);
-  throw new BrokerError('precondition', upgradeAdvice(attachment.member));
+  return await attachment.call(call.kind, (w) => writeValue(w, request), read);
 }
 
 /** Starts a call that waits. An abort resolves it at once, so that the caller does not wait for an unresponsive leader. */

@@ -4,9 +4,8 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type { Commit, CommitResult } from '../../core/commit-types.js';
 import { BrokerError } from '../../core/errors.js';
 import type { GroupLocks, AcquiredLock } from '../../core/lock-types.js';
-import type { AppendResult, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
+import type { AppendOptions, AppendResult, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
-import { COMMITS } from '../../core/ports/store-features.js';
 import type {
   Consumer,
   Delivery,
@@ -17,11 +16,11 @@ import type {
   SettleRequest,
   SettleResult,
 } from '../../core/queue-types.js';
-import { announces, upgradeAdvice } from '../features.js';
 import {
   NotHere,
   type ChannelStats,
   type Claim,
+  type ClaimAnswer,
   type Partition,
   type PlacedConsumeRequest,
 } from '../partitions/partition.js';
@@ -38,6 +37,7 @@ import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 import { CALLS, type LockCall } from './calls.js';
 import { ask, untilAborted, type RemoteCall } from './remote-call.js';
 import { routedBatches } from '../partitions/routed-batches.js';
+import type { CallNumber } from '../../core/ports/call-number.js';
 
 /**
  * Returns a proxy for a partition that `member` leads. It works until that leadership or the link ends. Rejects with
@@ -84,7 +84,7 @@ class RemotePartition extends ChannelCalls implements Partition {
         options.transfer,
       );
     };
-    return this.#store(Ask.send, write, readOutcomes);
+    return this.#store(Ask.send, write, readOutcomes, options.call);
   }
 
   receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
@@ -98,13 +98,25 @@ class RemotePartition extends ChannelCalls implements Partition {
   }
 
   settle(request: SettleRequest): Promise<SettleResult> {
-    return this.#attachment.call(Ask.settle, (w, names) => writeSettle(w, names, request), readSettled);
+    return this.#attachment.call(
+      Ask.settle,
+      (w, names) => writeSettle(w, names, request),
+      readSettled,
+      request.call,
+    );
   }
 
-  /** A leader of an earlier release has requeued what this node held, unless that leader granted it. */
-  async reclaim(claim: Claim): Promise<void> {
-    if (announces(this.#attachment.member, 'reclaim')) await ask(this.#attachment, CALLS.reclaim, claim);
-    else await Promise.all(claim.settled.map((request) => this.settle(request)));
+  get received(): number {
+    return this.#attachment.received;
+  }
+
+  reclaim(claim: Claim): Promise<ClaimAnswer | undefined> {
+    return ask(this.#attachment, CALLS.reclaim, { ...claim, received: this.received });
+  }
+
+  /** The leader takes every claim after the first as a confirmation. */
+  async confirm(settled: readonly SettleRequest[]): Promise<void> {
+    await ask(this.#attachment, CALLS.reclaim, { node: '', held: [], settled, locks: [] });
   }
 
   abandon(): void {
@@ -115,9 +127,7 @@ class RemotePartition extends ChannelCalls implements Partition {
 
   async commit(commit: Commit): Promise<CommitResult> {
     const write = (w: ByteWriter, names: NamesOut): void => writeCommit(w, names, commit);
-    const { member } = this.#attachment;
-    if (!announces(member, COMMITS)) throw new BrokerError('precondition', upgradeAdvice(member));
-    const sent = await this.#store(Ask.commit, write, readOutcomes);
+    const sent = await this.#store(Ask.commit, write, readOutcomes, commit.call);
     return { sent: sent as SendResult[] };
   }
 
@@ -126,16 +136,13 @@ class RemotePartition extends ChannelCalls implements Partition {
     return ask(this.#attachment, call, ...args);
   }
 
-  append(
-    events: readonly OutgoingMessage[],
-    options?: { readonly createMissing?: boolean },
-  ): Promise<readonly AppendResult[]> {
+  append(events: readonly OutgoingMessage[], options?: AppendOptions): Promise<readonly AppendResult[]> {
     const write = (w: ByteWriter, names: NamesOut): void => {
       writeMessages(w, names, events);
       w.u8(options?.createMissing === true ? 1 : 0);
       writeProvenance(w, events);
     };
-    return this.#store(Ask.append, write, readAppended);
+    return this.#store(Ask.append, write, readAppended, options?.call);
   }
 
   subscribe(request: SubscribeRequest): LogSubscription {
@@ -158,9 +165,11 @@ class RemotePartition extends ChannelCalls implements Partition {
     kind: number,
     write: (w: ByteWriter, names: NamesOut) => void,
     read: AnswerReader<T>,
+    number?: CallNumber,
   ): Promise<T> {
     const attachment = this.#attachment;
-    if (attachment.isEnded || !attachment.out.session.isFull) return attachment.call(kind, write, read);
+    if (attachment.isEnded || !attachment.out.session.isFull)
+      return attachment.call(kind, write, read, number);
     return Promise.reject(
       new BrokerError(
         'unavailable',

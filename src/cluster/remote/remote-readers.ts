@@ -3,7 +3,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
 import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../core/queue-types.js';
 import { beginsActive, NotHere, type PlacedConsumeRequest } from '../partitions/partition.js';
-import { readDeliveries, readEvents, type RemoteDelivery } from './answer-codec.js';
+import { readEvents, type RemoteDelivery } from './answer-codec.js';
 import type { Attachment, ConsumerListener } from './attachment.js';
 import { Ask } from './protocol.js';
 import { leaseMsOf, writeReceive } from './request-codec.js';
@@ -19,7 +19,7 @@ export function receive(attachment: Attachment, request: ReceiveRequest): Promis
     (w, names) => writeReceive(w, names, request),
     (r) => {
       isAnswered = true;
-      const deliveries = readDeliveries(r, attachment);
+      const deliveries = attachment.readDeliveries(r);
       // Drop deliveries that the caller no longer wants or that can no longer be acknowledged. They will be delivered
       // again.
       if (signal?.aborted === true || (dispatchMode.kind === 'auto' && attachment.isEnded)) {

@@ -15,8 +15,19 @@ import { readMessages, writeMessages } from './outgoing-codec.js';
 import type { NamesIn, NamesOut } from './values.js';
 import { readNumber, readOptionalNumber, readValue, writeNumber, writeValue } from './values.js';
 import type { ConsumerConnection } from '../../core/ports/observer.js';
+import type { CallNumber } from '../../core/ports/call-number.js';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
+
+export function writeCallNumber(w: ByteWriter, names: NamesOut, call: CallNumber): void {
+  names.write(w, call.session);
+  w.varint(call.number);
+  w.varint(call.floor);
+}
+
+export function readCallNumber(r: ByteReader, names: NamesIn): CallNumber {
+  return { session: names.read(r), number: r.varint(), floor: r.varint() };
+}
 
 function writeTokens(w: ByteWriter, names: NamesOut, tokens: readonly LeaseToken[]): void {
   w.varint(tokens.length);

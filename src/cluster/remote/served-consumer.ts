@@ -4,18 +4,17 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type { BrokerError } from '../../core/errors.js';
 import type { Consumer, Delivery, LeaseToken, Receiver } from '../../core/queue-types.js';
 import { beginsActive, NotHere, type ConsumerPlace, type Partition } from '../partitions/partition.js';
-import { viewOf, writeDeliveries } from './answer-codec.js';
-import type { EndlessLeases } from './endless-leases.js';
+import { viewOf } from './answer-codec.js';
 import { PARTITION_LIMITS } from './limits.js';
 import { forCaller } from './link.js';
 import { Tell, type SessionWriter } from './protocol.js';
 import { writeError } from './values.js';
+import type { ByteWriter } from '../../base/bytes.js';
 
 /** The part of a `ConsumeRequest` that is sent to the partition's leader. */
 export interface RemoteConsumeRequest extends Receiver {
   readonly channel: ChannelName;
-  /** Absent from a node of an earlier release. */
-  readonly profile?: { readonly prefetch: number };
+  readonly profile: { readonly prefetch: number };
   readonly leaseMs: number;
   readonly credit: number;
   readonly creditBytes: number;
@@ -32,10 +31,10 @@ export interface RemoteConsumeRequest extends Receiver {
 export interface ConsumerHost {
   readonly partition: Partition;
   readonly out: SessionWriter;
-  readonly leases: EndlessLeases;
   readonly consumers: Map<number, ServedConsumer>;
   readonly clock: Clock;
   readonly log: Log;
+  writeDeliveries(w: ByteWriter, deliveries: readonly Delivery[]): void;
   /** Requeues deliveries that cannot be sent to the other node after all. */
   requeue(tokens: readonly LeaseToken[]): void;
 }
@@ -165,14 +164,13 @@ export class ServedConsumer {
     let bytes = 0;
     try {
       for (const { message } of deliveries) bytes += viewOf(message).bodyBytes;
-      writeDeliveries(host.out.begin(Tell.deliveries, this.#id), deliveries, host.out.names);
+      host.writeDeliveries(host.out.begin(Tell.deliveries, this.#id), deliveries);
       host.out.end();
     } catch (caught) {
       this.#refuse(forCaller(caught, host.log));
       host.requeue(deliveries);
       return;
     }
-    host.leases.track(deliveries);
     this.#messages.spend(deliveries.length);
     this.#bytes.spend(bytes);
     this.#passCredit();

@@ -3,26 +3,38 @@ import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { nextTurn } from '../../base/turn.js';
 import { NumberMap } from '../../base/number-map.js';
-import type { CommitResult } from '../../core/commit-types.js';
 import { BrokerError } from '../../core/errors.js';
 import type { SubscribeRequest } from '../../core/log-types.js';
-import type { Delivery, LeaseToken, SendOutcome } from '../../core/queue-types.js';
-import { NotHere, RECLAIM_MS, type Claim, type Partition } from '../partitions/partition.js';
+import { INTERRUPTED, type Delivery, type LeaseToken, type SendOutcome } from '../../core/queue-types.js';
+import {
+  CONSUMER_RETURN_MS,
+  NotHere,
+  type Claim,
+  type ClaimAnswer,
+  type LedPartition,
+} from '../partitions/partition.js';
 import * as answers from './answer-codec.js';
 import { readCommit } from './commit-codec.js';
 import { TrackedLocks } from '../partitions/tracked-locks.js';
-import { EndlessLeases } from './endless-leases.js';
 import { forCaller, type Session, type SessionListener } from './link.js';
 import { readMessages } from './outgoing-codec.js';
-import { hiddenInPeek, UNDERSTOOD } from './browse-in-peek.js';
 import { Ask, isCall, SessionWriter, Tell, UNANSWERED } from './protocol.js';
-import { readReceive, readSendOptions, readSettle, REQUEUE_UNCOUNTED } from './request-codec.js';
+import {
+  readCallNumber,
+  readReceive,
+  readSendOptions,
+  readSettle,
+  REQUEUE_UNCOUNTED,
+} from './request-codec.js';
 import { ServedConsumer, type ConsumerHost, type RemoteConsumeRequest } from './served-consumer.js';
 import { ServedSubscriptions } from './served-subscriptions.js';
 import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut } from './values.js';
 import { readProvenance, readTransfer } from './provenance-codec.js';
 import { CALLS } from './calls.js';
 import type { RemoteCall } from './remote-call.js';
+import type { CallNumber } from '../../core/ports/call-number.js';
+import type { LeaseHolder } from '../../core/reclaim-types.js';
+import type { Patience } from '../held-calls.js';
 
 type AnswerWriter<T> = (w: ByteWriter, value: T, names: NamesOut) => void;
 
@@ -31,10 +43,18 @@ const AWAY_POLL_MS = 100;
 
 const CALL_OF_KIND = new Map(Object.values<RemoteCall>(CALLS).map((call) => [call.kind, call]));
 
-interface Parts {
-  readonly partition: Partition;
+/** What the core keeps with each lease that went to another node. */
+interface Holder extends LeaseHolder {
+  readonly attachment?: ServedPartition;
+  /** The number of its batch, unless the node has claimed it. */
+  readonly batch?: number;
+}
+
+interface Parts extends Patience {
+  readonly partition: LedPartition;
   readonly session: Session;
-  readonly clock: Clock;
+  /** Numbers the batches of deliveries that this node sends. */
+  readonly sent: { batches: number };
   readonly log: Log;
   /** The partition's attachments. This one adds itself, and stays until its consumers have ended. */
   readonly attachments: Set<ServedPartition>;
@@ -46,9 +66,8 @@ interface Parts {
  * polls, locks and message leases that must be released when the caller disconnects.
  */
 export class ServedPartition implements SessionListener, ConsumerHost {
-  readonly partition: Partition;
+  readonly partition: LedPartition;
   readonly out: SessionWriter;
-  readonly leases: EndlessLeases;
   readonly consumers = new Map<number, ServedConsumer>();
   readonly clock: Clock;
   readonly log: Log;
@@ -65,10 +84,12 @@ export class ServedPartition implements SessionListener, ConsumerHost {
    * `away`: its link is broken, and its node may attach again.
    */
   #state: 'serving' | 'away' | 'ended' | 'left' = 'serving';
-  /** The caller, from its first claim. A node of an earlier release makes none. */
+  /** The caller, from its first claim. */
   #node: string | undefined;
   #awayTimer: Timer | undefined;
   #hasSentEnd = false;
+  /** Its node has attached again. */
+  #isReplaced = false;
 
   constructor(parts: Parts) {
     this.partition = parts.partition;
@@ -77,7 +98,6 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     this.#parts = parts;
     parts.attachments.add(this);
     this.out = new SessionWriter(parts.session);
-    this.leases = new EndlessLeases(parts.partition, parts.log);
     this.#subscriptions = new ServedSubscriptions(parts.partition);
     this.locks = new TrackedLocks(parts.partition.groupLocks, parts.clock);
     this.out.writeEmpty(Tell.attached, 0);
@@ -93,7 +113,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     }
     if (id !== UNANSWERED) this.#lastCall = id;
     try {
-      this.#call(kind, id, r);
+      const call = kind === Ask.numbered ? readCallNumber(r, this.#names) : undefined;
+      this.#call(call === undefined ? kind : r.u8(), id, r, call);
     } catch (caught) {
       // The unread rest of the message may define names, so later messages cannot be decoded. Throwing aborts the link.
       if (!r.done) throw caught;
@@ -107,26 +128,27 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     this.#state = 'away';
     for (const consumer of this.consumers.values()) consumer.suspend();
     this.#endWaits();
-    this.#awaitReturn(RECLAIM_MS);
+    this.#awaitReturn(this.#parts.waitMs);
   }
 
   /** The node's first claim takes over what it held in its earlier attachments. The rest of that never reached it, and is requeued. */
-  reclaim(claim: Claim): Promise<void> {
-    const stored = this.partition.reclaim(claim);
-    const settled = claim.settled.flatMap(({ tokens }) => tokens);
-    this.leases.forget(settled);
-    if (this.#node !== undefined) return stored;
+  async reclaim(claim: Claim): Promise<ClaimAnswer | undefined> {
+    if (this.#node !== undefined) return this.partition.confirm(claim.settled).then(() => undefined);
     this.#node = claim.node;
-    this.leases.adopt(claim.held);
+    const holder: Holder = { node: claim.node, attachment: this };
+    const claimed = this.partition.reclaim(claim, holder);
     for (const lock of claim.locks) this.locks.track(lock);
-    for (const earlier of this.#earlierAttachments()) {
+    const attachments = this.#earlierAttachments().filter((one) => !one.#isReplaced);
+    for (const earlier of attachments) {
+      earlier.#isReplaced = true;
       earlier.out.session.close(new NotHere());
       earlier.closed();
-      earlier.leases.forget([...claim.held, ...settled]);
       for (const lock of claim.locks) earlier.locks.forget(lock);
-      earlier.#release();
+      earlier.#release(claim.received);
+      earlier.#awaitReturn(CONSUMER_RETURN_MS);
     }
-    return stored;
+    const answer = await claimed;
+    return answer && { ...answer, isLate: answer.isLate && attachments.length === 0 };
   }
 
   leaving(): void {
@@ -150,17 +172,17 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     this.#answer(UNANSWERED, settled, answers.writeSettled);
   }
 
-  #call(kind: number, id: number, r: ByteReader): void {
+  #call(kind: number, id: number, r: ByteReader, call: CallNumber | undefined): void {
     const { partition } = this;
     switch (kind) {
       case Ask.send:
-        this.#answer(id, this.#send(r), answers.writeOutcomes);
+        this.#answer(id, this.#send(r, call), answers.writeOutcomes);
         return;
       case Ask.receive:
         this.#receive(id, r);
         return;
       case Ask.settle:
-        this.#answer(id, this.leases.settle(readSettle(r, this.#names)), answers.writeSettled);
+        this.#answer(id, partition.settle({ ...readSettle(r, this.#names), call }), answers.writeSettled);
         return;
       case Ask.append: {
         const events = readMessages(r, this.#names);
@@ -168,7 +190,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
         readProvenance(r, events);
         this.#answer(
           id,
-          this.#store(() => partition.append(events, { createMissing })),
+          this.#store(() => partition.append(events, { createMissing, call })),
           answers.writeAppended,
         );
         return;
@@ -179,32 +201,24 @@ export class ServedPartition implements SessionListener, ConsumerHost {
       case Ask.next:
         this.#answer(id, this.#subscriptions.next(r.varint(), readNumber(r)), answers.writeEvents);
         return;
-      case Ask.commit:
-        this.#answer(id, this.#commit(r), (w, { sent }, names) => answers.writeOutcomes(w, sent, names));
+      case Ask.commit: {
+        const commit = { ...readCommit(r, this.#names), call };
+        const committed = this.#store(() => partition.commit(commit));
+        this.#answer(id, committed, (w, { sent }, names) => answers.writeOutcomes(w, sent, names));
         return;
+      }
       default:
         this.#plainCall(kind, id, r);
     }
   }
 
   #plainCall(kind: number, id: number, r: ByteReader): void {
-    const value = CALL_OF_KIND.has(kind) ? readValue(r) : undefined;
-    const hidden = kind === Ask.peek ? hiddenInPeek(value) : undefined;
-    const call = CALL_OF_KIND.get(hidden?.[0] ?? kind);
+    const call = CALL_OF_KIND.get(kind);
     if (call === undefined) throw new RangeError(`Unknown call kind ${kind} from another node`);
-    const answer = call.run(this, hidden?.[1] ?? value, () => this.#signalOf(id));
+    const answer = call.run(this, readValue(r), () => this.#signalOf(id));
     this.#answer(id, answer, (w, result, names) => {
-      if (hidden !== undefined) w.u8(UNDERSTOOD);
       if (call.write === undefined) writeValue(w, result);
       else call.write(w, result, names, this);
-    });
-  }
-
-  #commit(r: ByteReader): Promise<CommitResult> {
-    const commit = readCommit(r, this.#names);
-    return this.#store(() => this.partition.commit(commit)).then((result) => {
-      this.leases.forget(commit.settlements?.map(({ token }) => token) ?? []);
-      return result;
     });
   }
 
@@ -257,26 +271,23 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   }
 
   #awaitReturn(leftMs: number): void {
-    if (leftMs <= 0 || this.#node === undefined || !this.#parts.isMember(this.#node)) this.#stop('left');
+    const node = this.#node;
+    this.#awayTimer?.cancel();
+    if (leftMs <= 0 && !this.#isReplaced)
+      this.log.warn(
+        "Gave up on a node that has not returned to a partition; requeuing its clients' messages",
+        { member: node },
+      );
+    if (leftMs <= 0 || node === undefined || !this.#parts.isMember(node)) this.#stop('left');
     else this.#awayTimer = this.clock.after(AWAY_POLL_MS, () => this.#awaitReturn(leftMs - AWAY_POLL_MS));
   }
 
-  #send(r: ByteReader): Promise<readonly SendOutcome[]> {
+  #send(r: ByteReader, call: CallNumber | undefined): Promise<readonly SendOutcome[]> {
     const messages = readMessages(r, this.#names);
     const options = readSendOptions(r, this.#names);
     readProvenance(r, options.append === undefined ? messages : [...messages, ...options.append]);
     const transfer = readTransfer(r);
-    const sent = this.#store(() =>
-      this.partition.send(messages, transfer === undefined ? options : { ...options, transfer }),
-    );
-    const { acks } = options;
-    if (acks === undefined) return sent;
-    return sent.then((outcomes) => {
-      // If any send failed, keep tracking the leases. Requeueing a message that was acknowledged after all does
-      // nothing.
-      if (outcomes.every(({ ok }) => ok)) this.leases.forget(acks);
-      return outcomes;
-    });
+    return this.#store(() => this.partition.send(messages, { ...options, transfer, call }));
   }
 
   #receive(id: number, r: ByteReader): void {
@@ -292,17 +303,22 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     return wait.signal;
   }
 
-  readonly writeReceived = (w: ByteWriter, deliveries: readonly Delivery[], names: NamesOut): void => {
+  readonly writeReceived = (w: ByteWriter, deliveries: readonly Delivery[]): void => {
     // Deliver nothing if the caller has left. Do the same for leases without a deadline once the leadership has ended:
     // the next leader requeues those messages, so they would be delivered twice.
     if (this.#state !== 'serving' && (this.#state !== 'ended' || deliveries[0]?.leaseEndsAt === 0)) {
       this.requeue(deliveries);
-      answers.writeDeliveries(w, [], names);
-      return;
-    }
-    this.leases.track(deliveries);
-    answers.writeDeliveries(w, deliveries, names);
+      this.writeDeliveries(w, []);
+    } else this.writeDeliveries(w, deliveries);
   };
+
+  writeDeliveries(w: ByteWriter, deliveries: readonly Delivery[]): void {
+    const batch = ++this.#parts.sent.batches;
+    const holder: Holder = { node: this.#node ?? '', attachment: this, batch };
+    this.partition.leases.assign(holder, deliveries);
+    answers.writeDeliveries(w, deliveries, this.out.names);
+    w.varint(batch);
+  }
 
   /** Writes the answer as soon as it resolves, because its bodies may be views of buffers that will be reused. */
   #answer<T>(id: number, answer: Promise<T>, write: AnswerWriter<T>): void {
@@ -365,8 +381,14 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     this.#release();
   }
 
-  #release(): void {
-    void this.leases.requeueAll();
+  /** A lease with a deadline stays, because its client may settle it through another node, unless its batch has not been `received`. */
+  #release(received = Infinity): void {
+    const tokens = this.partition.leases.find(
+      ({ attachment, batch = 0 }: Holder, isEndless) =>
+        attachment === this && (isEndless || batch > received),
+    );
+    // If it fails, the next leader requeues what nobody reclaims.
+    if (tokens.length > 0) this.partition.settle({ tokens, settlement: INTERRUPTED }).catch(() => undefined);
     void this.locks.releaseAll();
   }
 

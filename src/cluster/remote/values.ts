@@ -1,6 +1,12 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import { BrokerError, TooLarge, type BrokerErrorOptions, type ErrorKind } from '../../core/errors.js';
-import { NotHere } from '../partitions/partition.js';
+import {
+  BrokerError,
+  isOutage,
+  TooLarge,
+  type BrokerErrorOptions,
+  type ErrorKind,
+} from '../../core/errors.js';
+import { asUnknown, isInDoubt, NotHere } from '../partitions/partition.js';
 
 /**
  * A number is encoded as a varint: `ABSENT`, `DOUBLE` followed by eight bytes, or a non-negative integer plus `WHOLE`.
@@ -107,9 +113,16 @@ export function writeErrorText(w: ByteWriter, error: BrokerError): void {
   w.text(error instanceof TooLarge ? error.message + TOO_LARGE_END : error.message);
 }
 
+interface SentCode extends BrokerErrorOptions {
+  /** In place of the code `outcome-unknown`, because 0.6.0 takes only an outage without a code for a failover. It does not send this. */
+  readonly isInDoubt?: boolean;
+}
+
 /** Codes are the last part of a frame. */
-export function writeErrorCode(w: ByteWriter, { errorCode, detail }: BrokerError): void {
-  writeValue(w, { errorCode, detail });
+export function writeErrorCode(w: ByteWriter, error: BrokerError): void {
+  const { errorCode, detail } = error;
+  const code: SentCode = isInDoubt(error) ? { isInDoubt: true } : { errorCode, detail, isInDoubt: false };
+  writeValue(w, code);
 }
 
 export interface ErrorText {
@@ -123,11 +136,11 @@ export function readErrorText(r: ByteReader): ErrorText {
 
 /** Reads an error at the end of a frame, or only its code if its text came earlier. */
 export function readError(r: ByteReader, { kind, text } = readErrorText(r)): BrokerError {
-  const code = readValue(r) as BrokerErrorOptions;
+  const code = readValue(r) as SentCode;
   if (kind === '') return new NotHere(text);
-  const isTooLarge = kind === 'limit' && text.endsWith(TOO_LARGE_END);
-  const message = isTooLarge ? text.slice(0, -1) : text;
-  return isTooLarge ? new TooLarge(message, code) : new BrokerError(kind, message, code);
+  if (kind === 'limit' && text.endsWith(TOO_LARGE_END)) return new TooLarge(text.slice(0, -1), code);
+  const error = new BrokerError(kind, text, code);
+  return (code.isInDoubt ?? (isOutage(error) && code.errorCode === undefined)) ? asUnknown(error) : error;
 }
 
 /** The size of the name table for one direction of a session. A full table is cleared. */

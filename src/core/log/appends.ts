@@ -14,7 +14,8 @@ import { AppendReport } from './append-reports.js';
 import { admitMessages } from './batches/message-admission.js';
 import type { EventLog } from './event-log.js';
 import { FanOut, type Copies } from './fan-out.js';
-import type { AppendResult } from '../log-types.js';
+import type { AppendOptions, AppendResult } from '../log-types.js';
+import type { CallNumber } from '../ports/call-number.js';
 
 /** Estimated bytes that an entry needs for each event and each copy, besides the content. */
 const EVENT_BYTES = 64;
@@ -93,20 +94,23 @@ export class Appends {
     this.#fanOut = new FanOut(core, queues);
   }
 
-  append(events: readonly OutgoingMessage[], createMissing: boolean): Promise<readonly AppendResult[]> {
+  append(events: readonly OutgoingMessage[], options: AppendOptions): Promise<readonly AppendResult[]> {
     if (events.length === 0) return Promise.resolve([]);
     try {
-      return this.#append(events, createMissing);
+      return this.#append(events, options);
     } catch (caught) {
       return Promise.reject(BrokerError.from(caught));
     }
   }
 
-  #append(events: readonly OutgoingMessage[], createMissing: boolean): Promise<readonly AppendResult[]> {
+  #append(
+    events: readonly OutgoingMessage[],
+    { createMissing = false, call }: AppendOptions,
+  ): Promise<readonly AppendResult[]> {
     const bytes = this.#queues.admission.check(events);
     this.#queues.admission.quotas?.check(events);
     const operation = this.#operation(events, createMissing ? MAKING : SENT);
-    this.write(operation, events, bytes);
+    this.write(operation, events, bytes, call);
     return new Promise((resolve, reject) => {
       operation.resolve = resolve;
       operation.reject = reject;
@@ -203,11 +207,16 @@ export class Appends {
   }
 
   /** Writes the batch as one entry. If a copy's channel is rejected, undoes everything and throws. */
-  write(operation: AppendOperation, events: readonly OutgoingMessage[], bytes: number): void {
+  write(
+    operation: AppendOperation,
+    events: readonly OutgoingMessage[],
+    bytes: number,
+    call?: CallNumber,
+  ): void {
     const { main } = this.#core.pipeline;
     main.begin(bytes + this.#overhead(operation, events));
     this.#fill(operation, events);
-    this.#placeAll(operation, this.#core.pipeline.append(main, true, operation));
+    this.#placeAll(operation, this.#core.calls.append(call, operation.results, operation));
   }
 
   /** Estimated bytes of the entry besides the events' content. */

@@ -18,6 +18,7 @@ import { Subscription, type SubscriptionHost } from './subscription.js';
 import {
   DEFAULT_LOG_SETTINGS,
   INHERITED_LOG_SETTINGS,
+  type AppendOptions,
   type AppendResult,
   type FanOutTarget,
   type LogEvent,
@@ -154,11 +155,8 @@ export class LogService {
     this.#core.queues.live.remove(log.index.position(sequence), log.index.length(sequence));
   }
 
-  append(
-    events: readonly OutgoingMessage[],
-    options: { readonly createMissing?: boolean },
-  ): Promise<readonly AppendResult[]> {
-    return this.#appends.append(events, options.createMissing === true);
+  append(events: readonly OutgoingMessage[], options: AppendOptions): Promise<readonly AppendResult[]> {
+    return this.#appends.append(events, options);
   }
 
   /** See `Appends.admitted`. */

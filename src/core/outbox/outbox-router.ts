@@ -4,7 +4,7 @@ import type { Commit, CommitResult } from '../commit-types.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { LogService } from '../log/log-service.js';
-import type { AppendResult } from '../log-types.js';
+import type { AppendOptions, AppendResult } from '../log-types.js';
 import type { OutgoingMessage } from '../message.js';
 import type { PeerPartitions } from '../ports/peer-partitions.js';
 import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
@@ -100,12 +100,13 @@ export class OutboxRouter {
     const refusable: RemoteMessage[] = [];
     addresses.refusable = refusable;
     try {
-      const answer = this.#after(this.#queues.send(messages, options), since);
+      const stored = this.#queues.send(messages, options);
+      const answer = this.#after(stored, since);
       // A batch that was accepted as a whole cannot be refused in part. A worker's single message can still be dead-lettered.
       const isWhole = options.allOrNothing === true;
       if (refusable.length === 0 || (isWhole && (messages.length > 1 || options.onlyAsLeader !== true)))
         return answer;
-      return this.#withRefusals(answer, refusable, isWhole);
+      return this.#withRefusals({ stored, answer }, refusable, options);
     } finally {
       addresses.refusable = undefined;
     }
@@ -113,9 +114,9 @@ export class OutboxRouter {
 
   /** Lets full and deleted queues on other partitions refuse these messages until the answer is given. */
   async #withRefusals(
-    answer: Promise<readonly SendOutcome[]>,
+    { stored, answer }: Record<'stored' | 'answer', Promise<readonly SendOutcome[]>>,
     refusable: readonly RemoteMessage[],
-    hasRoom: boolean,
+    { allOrNothing: hasRoom = false, call }: SendOptions,
   ): Promise<readonly SendOutcome[]> {
     const refusals = new Map<SendOutcome, SendOutcome>();
     const refuse = (message: RemoteMessage, refusal: Refusal): void => {
@@ -126,14 +127,23 @@ export class OutboxRouter {
           : new BrokerError('not-found', `Queue '${channel}' was deleted`);
       refusals.set(message, { ok: false, error });
     };
+    let outcomes: readonly SendOutcome[] = [];
+    const result = (): readonly SendOutcome[] => outcomes.map((outcome) => refusals.get(outcome) ?? outcome);
+    // The target drops a refused message, so the stored outcome must have changed before it is told.
+    const onRefused = (): void => {
+      if (call === undefined) return;
+      this.#core.calls.record(this.#core.pipeline.deferred(0), call, result());
+      for (const { queue } of refusable) this.#addresses.doubt(queue);
+    };
     const waits = refusable.map((message) =>
       this.#outboxes.sendersOf(message.queue).wait(message.number, {
         state: message.mayBeRefused && !hasRoom ? 'waits' : 'has-room',
         refuse: (refusal) => refuse(message, refusal),
+        onRefused,
       }),
     );
     try {
-      const outcomes = await answer;
+      await Promise.all([stored.then((all) => (outcomes = all)), answer]);
       // The catalog shows a deletion even if the queue's partition has not answered.
       for (const message of refusable)
         if (
@@ -141,16 +151,13 @@ export class OutboxRouter {
           this.#addresses.isDeleted(message.address)
         )
           refuse(message, 'queue-deleted');
-      return outcomes.map((outcome) => refusals.get(outcome) ?? outcome);
+      return result();
     } finally {
       for (const end of waits) end();
     }
   }
 
-  append(
-    events: readonly OutgoingMessage[],
-    options: { readonly createMissing?: boolean },
-  ): Promise<readonly AppendResult[]> {
+  append(events: readonly OutgoingMessage[], options: AppendOptions): Promise<readonly AppendResult[]> {
     const since = this.#outboxes.written;
     return this.#after(this.#logs.append(events, options), since);
   }

@@ -8,6 +8,8 @@ export type Refusal = 'queue-full' | 'queue-deleted';
 interface Sender {
   readonly state: Exclude<Envelope['sender'], 'refused' | undefined>;
   readonly refuse: (refusal: Refusal) => void;
+  /** Called once after the refusals of one batch. */
+  readonly onRefused: () => void;
 }
 
 /** At the source: the senders of one outbox's messages that have not been answered yet, by the message's number. */
@@ -34,12 +36,15 @@ export class Senders {
     if (!(error instanceof BrokerError)) return false;
     const { errorCode, detail = '' } = error;
     if (errorCode !== 'queue-full' && errorCode !== 'queue-deleted') return false;
+    const told = new Set<() => void>();
     for (const number of detail.split(',').map(Number)) {
       const sender = this.#waiting.get(number);
       if (sender === undefined) continue;
       this.#refused.add(number);
       sender.refuse(errorCode);
+      told.add(sender.onRefused);
     }
+    for (const onRefused of told) onRefused();
     return true;
   }
 

@@ -12,6 +12,9 @@ export interface Leadership {
 /** For a broker that is the only user of its journal. */
 export const UNCONTESTED: Leadership = { held: true };
 
+/** The call may have begun to take effect. */
+export class NotLeader extends BrokerError {}
+
 export function notLeader(): BrokerError {
-  return new BrokerError('unavailable', 'This node is not the leader at the moment. Try again');
+  return new NotLeader('unavailable', 'This node is not the leader at the moment. Try again');
 }

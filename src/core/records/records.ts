@@ -44,6 +44,8 @@ export const RecordType = {
   indexPage: 29,
   /** Bytes that an indexPage record refers to: a body, or the copy of the page. */
   pagedBytes: 30,
+  /** Needs the store feature `NUMBERED_CALLS`. */
+  callOutcome: 31,
 } as const;
 
 export const ChannelKind = { queue: 1, log: 2 } as const;
@@ -189,6 +191,8 @@ export interface RecordVisitor {
   aliasSet(alias: string, channel: string): void;
   aliasRemove(alias: string): void;
   relocate(from: number, position: number, length: number): void;
+  /** Reads the rest of the record. */
+  callOutcome(r: ByteReader): void;
 }
 
 /** A new channel. `baseId` is 0 for a queue or log, and the id of its queue for a message group. */
@@ -432,6 +436,9 @@ function visitRareRecord(type: number, position: number, r: ByteReader, v: Recor
     }
     case RecordType.rewound:
       v.rewound(r.u32(), r.u64());
+      return;
+    case RecordType.callOutcome:
+      v.callOutcome(r);
       return;
     case RecordType.closed:
       return;

@@ -6,7 +6,13 @@ import { BrokerError } from '../errors.js';
 import { EventLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
 import type { LogSettings } from '../log-types.js';
-import { featuresInUse, formatFor, INDEX_PAGES, newestFeatureFormat } from '../ports/store-features.js';
+import {
+  featuresInUse,
+  formatFor,
+  INDEX_PAGES,
+  newestFeatureFormat,
+  NUMBERED_CALLS,
+} from '../ports/store-features.js';
 import type { DedupEntry, GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
 import { CHUNK_SLOTS, State } from '../queue/state/message-table.js';
 import type { QueueService } from '../queue/queue-service.js';
@@ -24,7 +30,7 @@ import { assertCounts } from './checkpoint-counts.js';
 
 /*
  * Checkpoint layout: magic, version, length of the description, the description (channels, settings, lists,
- * extras, deadlines, registry, aliases, shared extents, next sequences of deleted queues, batch logs, group states, index pages),
+ * extras, deadlines, registry, aliases, shared extents, next sequences of deleted queues, batch logs, group states, index pages, outcomes of calls),
  * padding to eight bytes, then the message table chunk by chunk in its in-memory layout. The last chunk holds only the used
  * part of each column. Lists are linked through the table, so their order needs no separate encoding and
  * loading takes one read.
@@ -76,9 +82,11 @@ export function writeCheckpoint(
   writeShared(w, core);
   writeRetired(w, core);
   const hasPages = logs.pages.pagedLogs.size > 0;
-  writeBatchLogs(w, logs, tables, hasPages || core.queues.groupStates.count > 0);
-  writeGroupStates(w, core.queues, hasPages);
-  writePagedLogs(w, logs);
+  const hasCalls = !core.calls.isEmpty;
+  writeBatchLogs(w, logs, tables, hasCalls || hasPages || core.queues.groupStates.count > 0);
+  writeGroupStates(w, core.queues, hasCalls || hasPages);
+  writePagedLogs(w, logs, hasCalls);
+  core.calls.save(w);
   const description = tables.partsOf(w);
   const length = description.reduce((sum, part) => sum + part.length, 0);
   const head = new ByteWriter(HEAD_BYTES);
@@ -86,6 +94,7 @@ export function writeCheckpoint(
   const pending = [...core.pendingFormats].map(({ format }) => format);
   // Only the controller partition has the registry.
   if (hasPages) pending.push(formatFor([INDEX_PAGES]));
+  if (hasCalls) pending.push(formatFor([NUMBERED_CALLS]));
   head.u32(Math.max(VERSION, formatFor(featuresInUse(registry)), ...pending));
   head.u64(length);
   const padding = new Uint8Array((8 - (length % 8)) % 8);
@@ -242,6 +251,7 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = 
   readBatchLogs(r, logs);
   readGroupStates(r, core.queues);
   readPagedLogs(r, logs);
+  core.calls.load(r);
 }
 
 function readGroupedQueue(r: ByteReader, core: CoreContext): void {

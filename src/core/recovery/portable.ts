@@ -203,5 +203,7 @@ function bodiesOf(state: PartitionState, stats: PortableStats): Bodies {
 async function checkpointOf(state: PartitionState): Promise<Uint8Array[]> {
   const draft = new CheckpointDraft(state);
   await draft.tables.prepare(state.logs);
+  // No node repeats a call to a copy of the store.
+  state.core.calls.clear();
   return writeCheckpoint(state, [], draft).collect();
 }

@@ -31,6 +31,7 @@ import type {
 } from '../records/records.js';
 import { ChannelKind } from '../records/records.js';
 import type { PageRecord } from '../records/page-records.js';
+import type { ByteReader } from '../../base/bytes.js';
 
 interface Parts {
   readonly core: CoreContext;
@@ -335,6 +336,10 @@ export class Recovery implements RecordVisitor {
 
   aliasRemove(alias: string): void {
     this.#parts.queues.channels.aliases.delete(alias);
+  }
+
+  callOutcome(r: ByteReader): void {
+    this.#parts.core.calls.restore(r);
   }
 
   relocate(from: number, position: number): void {

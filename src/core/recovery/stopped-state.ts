@@ -18,6 +18,7 @@ import { RecordType, visitRecords } from '../records/records.js';
 import { MessageEvents } from '../ports/observer.js';
 import { loadWholeIndexes } from './whole-indexes.js';
 import { GuardedJournal } from '../records/guarded-journal.js';
+import { CallOutcomes } from '../records/call-outcomes.js';
 
 export interface StoppedParts {
   /** Opened but not started. The caller closes it. */
@@ -51,6 +52,7 @@ export async function recoveredState(parts: StoppedParts): Promise<PartitionStat
 export function emptyState(parts: StoppedParts): PartitionState {
   const { clock, log } = parts;
   const journal = new GuardedJournal(parts.journal, log);
+  const pipeline = new Pipeline(journal, () => undefined);
   const core: CoreContext = {
     clock,
     log,
@@ -58,7 +60,8 @@ export function emptyState(parts: StoppedParts): PartitionState {
     memory: new MemoryAccount(clock),
     journal,
     leadership: UNCONTESTED,
-    pipeline: new Pipeline(journal, () => undefined),
+    pipeline,
+    calls: new CallOutcomes(pipeline),
     queues: new QueueStore(new LiveExtents(journal.extentBytes, journal.violated), journal.violated),
     scheduler: new Scheduler(clock),
     timeouts: new Timeouts(),

@@ -1,6 +1,6 @@
 import { DurationHistogram } from '../../base/duration-histogram.js';
 import { CongestionWindow } from '../../base/congestion-window.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import type { Batch } from './batch.js';
 import type { CommitterParts } from './committer-parts.js';
@@ -237,7 +237,7 @@ export class Committer {
         if (first.state === 'unknown') mayBeStored = true;
       }
       if (deadline.isOver) {
-        this.#giveUp(new BrokerError('unavailable', 'NATS is not responding'));
+        this.#giveUp(new BrokerError('unavailable', 'NATS is not responding', OUTCOME_UNKNOWN));
         return;
       }
       if (first.state !== 'full' || mayBeStored) await this.#pause();
@@ -340,7 +340,9 @@ export class Committer {
     } finally {
       // This node must stop leading even if that callback throws.
       this.#parts.fenced(reason);
-      this.#parts.failed(new BrokerError('unavailable', 'this node is no longer the leader'));
+      this.#parts.failed(
+        new BrokerError('unavailable', 'this node is no longer the leader', OUTCOME_UNKNOWN),
+      );
     }
   }
 

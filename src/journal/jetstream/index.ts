@@ -42,6 +42,8 @@ export interface JetStreamJournalOptions {
   readonly giveUpMs?: number;
   /** While this node leads, it keeps the NATS leaders of both streams on its own server. */
   readonly placesLeaders?: boolean;
+  /** An overdue commit raises no alarm, so new entries wait for an election of NATS too. */
+  readonly isPatient?: boolean;
   readonly clock: Clock;
   /** Milliseconds from a clock that neither an operator nor a time server can set. */
   readonly monotonicMs: () => number;

@@ -47,6 +47,7 @@ export interface JetStreamJournalParts {
   readonly storage?: SharedStorage | undefined;
   readonly giveUpMs: number;
   readonly placesLeaders?: boolean;
+  readonly isPatient?: boolean;
   readonly takenOver: ReplayParts['takenOver'];
   /** Called by `close`. A follower then no longer takes over, and `takenOver` rejects. */
   readonly onClose: () => void;
@@ -290,7 +291,8 @@ export class JetStreamJournal implements Journal {
   }
 
   get #isSlow(): boolean {
-    return this.#committer?.overdue === true || (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX;
+    const isOverdue = this.#parts.isPatient !== true && this.#committer?.overdue === true;
+    return isOverdue || (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX;
   }
 
   stats(): JournalStats {

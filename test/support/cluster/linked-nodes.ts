@@ -102,6 +102,7 @@ export async function testPartition(clock: ManualClock): Promise<TestPartition> 
   return {
     broker,
     outboxBatches,
+    leases: broker.nodeLeases,
     ended: ended.promise,
     end: () => ended.resolve(undefined),
     send: (messages, options) => broker.send(messages, options),
@@ -147,6 +148,7 @@ export async function attachedPair(limits: Partial<LinkLimits> = {}): Promise<At
     links: leader.links,
     partitionOf,
     isMember: () => true,
+    waitMs: 1000,
     log: leader.log,
   });
   const translators = new Map([['test', TRANSLATE]]);

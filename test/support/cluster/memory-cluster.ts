@@ -16,6 +16,8 @@ import type { OwnBroker } from '../../../src/core/own-broker.js';
 
 /** Short, so that nodes poll often. Leases never expire in this cluster. */
 const LEASE_MS = 40;
+/** How long a call waits for a leader. */
+export const WAIT_MS = 3_000;
 const LEASE_LEFT_MS = 60_000;
 const GRACE_MS = 60_000;
 const TURNS = 30;
@@ -23,7 +25,17 @@ const EXTENT_BYTES = 4096;
 
 export type MemoryClusterOptions = Pick<NodeParts, 'partitions'> &
   Partial<
-    Pick<NodeParts, 'clock' | 'clusterClock' | 'events' | 'limitsOf' | 'largeBytes' | 'controllerPrefixes'>
+    Pick<
+      NodeParts,
+      | 'clock'
+      | 'clusterClock'
+      | 'events'
+      | 'limitsOf'
+      | 'largeBytes'
+      | 'controllerPrefixes'
+      | 'waitMs'
+      | 'log'
+    >
   > & {
     /** The journals of an earlier cluster, to restart from. */
     readonly journals?: ReadonlyMap<number, WatchedJournal>;
@@ -74,6 +86,8 @@ export class MemoryCluster {
     const clock = this.#clockOf(id);
     const node = new ClusterNode({
       controllerPrefixes: [],
+      waitMs: WAIT_MS,
+      log: silentLog,
       limitsOf: () => ({}),
       clock,
       ...this.#options,
@@ -89,7 +103,6 @@ export class MemoryCluster {
       clusterClock: clock,
       monotonicMs: () => performance.now(),
       ids: new SystemIds(),
-      log: silentLog,
     });
     let controllerLeadership: AcquiredLeadership | undefined;
     const joined: MemoryNode = {

@@ -55,7 +55,7 @@ function countTransaction(
 }
 
 function write(
-  { pipeline, queues, clock, events }: CoreContext,
+  { pipeline, calls, queues, clock, events }: CoreContext,
   host: Pick<AppendHost, 'appended'>,
   log: BatchLog,
   batch: NewBatch,
@@ -76,6 +76,7 @@ function write(
   const length = main.offset - APPEND_RECORD_BYTES;
   main.patchU32(APPEND_RECORD_BYTES - 4, length);
   const end = offset + batch.count;
+  const outcome = (): BatchOutcome => ({ outcome: 'stored', offset, storedAt, startOffset: batches.start });
   const restoreProducer = batches.producers.save(batch.producerId);
   return new Promise((resolve, reject) => {
     const commit = (): void => {
@@ -88,7 +89,7 @@ function write(
       if (batch.kind !== 'records') countTransaction(events, log, batch);
       host.appended(log);
       for (const subscription of log.subscriptions) subscription.wake();
-      resolve({ outcome: 'stored', offset, storedAt, startOffset: batches.start });
+      resolve(outcome());
     };
     const lose = (error: BrokerError): void => {
       if (!log.deleted) {
@@ -101,7 +102,7 @@ function write(
       reject(error);
     };
     const position =
-      pipeline.append(main, true, { position: -1, size: 1, commit, lose }) + APPEND_RECORD_BYTES;
+      calls.append(batch.call, outcome(), { position: -1, size: 1, commit, lose }) + APPEND_RECORD_BYTES;
     index.push(position, length, storedAt);
     queues.live.add(position, length);
     log.bytes += length;

@@ -54,7 +54,7 @@ export class Commits {
         this.#earlyDeliveryIn(plan) ??
         this.#parts.channels.deletionOf(sends) ??
         this.#pendingOriginalsOf(sends, awaited);
-      if (obstacle === undefined) return this.#carryOut(plan, sends);
+      if (obstacle === undefined) return this.#carryOut(plan, commit);
       await obstacle;
       if (!this.#core.leadership.held) throw notLeader();
     }
@@ -128,7 +128,7 @@ export class Commits {
     );
   }
 
-  async #carryOut(plan: CommitPlan, sends: readonly OutgoingMessage[]): Promise<CommitResult> {
+  async #carryOut(plan: CommitPlan, { sends = [], call }: Commit): Promise<CommitResult> {
     const { pipeline, queues } = this.#core;
     const { enqueuer } = this.#parts;
     const outcomes = enqueuer.admitAll(sends);
@@ -141,6 +141,7 @@ export class Commits {
     const sent = [...outcomes] as SendResult[];
     const entry = new CommitEntry(this.#core, plan);
     entry.write();
+    this.#core.calls.record(pipeline.main, call, { sent });
     const done = deferred<undefined>();
     const { slots } = sending;
     let base = -1;

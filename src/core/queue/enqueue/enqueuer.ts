@@ -92,10 +92,10 @@ export class Enqueuer {
       else operation.report = report;
     }
     if (early.length > 0) {
+      this.#core.calls.record(this.#core.pipeline.main, options.call, outcomes);
       this.#appendEarly(operation, early, synced);
     } else if (written) {
-      const { pipeline } = this.#core;
-      const position = pipeline.append(pipeline.main, synced, operation);
+      const position = this.#core.calls.append(options.call, outcomes, operation, synced);
       events?.place(position);
       this.placeAll(outcomes, position);
     }

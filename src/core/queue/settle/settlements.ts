@@ -139,6 +139,8 @@ export class Settlements {
       refused.sort((a, b) => a - b);
     }
     const result = refused.length === 0 ? NOTHING_REFUSED : this.#refusal(tokens, refused, isDurableAck);
+    if (durable && request.call)
+      this.#core.calls.record(this.#core.pipeline.deferred(0), request.call, result);
     if (request.durable !== true) return Promise.resolve(result);
     // Refused tokens wait too: their earlier settlement may not be durable, and callers assume it is.
     if (!durable && refused.length === 0) return Promise.resolve(result);

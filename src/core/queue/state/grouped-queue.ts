@@ -12,6 +12,7 @@ import type { SequenceIndex } from './sequence-index.js';
 import { SlotList } from './slot-list.js';
 import type { QueueSettings } from '../../queue-types.js';
 import { MeteredChannel } from '../../storage-quotas/tally.js';
+import type { LeaseHolder } from '../../reclaim-types.js';
 
 /** What the dedup window remembers of an accepted message. */
 export interface DedupEntry {
@@ -193,6 +194,8 @@ export class GroupedQueue extends MeteredChannel {
   readonly members = new Set<Queue>();
   /** The leases of all members, as a map from sequence to slot. */
   readonly inFlight = new NumberMap<number>();
+  /** In a cluster: the nodes that hold its leases, by slot. What the leader gave to its own clients has none. */
+  nodeHolders: NumberMap<LeaseHolder> | undefined;
   readonly delayed = new SlotList();
   /** How many of `delayed` are parked. */
   parked = 0;

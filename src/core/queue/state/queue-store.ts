@@ -388,6 +388,7 @@ export class QueueStore {
       else if (this.wasOut(slot)) queue.held--;
     } else if (state === State.inFlight) {
       groupedQueue.inFlight.delete(table.sequence(slot));
+      groupedQueue.nodeHolders?.delete(slot);
       queue.inFlight--;
       queue.lock?.leases.delete(table.sequence(slot));
       const at = queue.leased?.indexOf(table.sequence(slot)) ?? -1;

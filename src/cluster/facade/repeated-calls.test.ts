@@ -1,0 +1,251 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { MemoryCluster, type MemoryClusterOptions } from '../../../test/support/cluster/memory-cluster.js';
+import { passTime } from '../../../test/support/harness/finish.js';
+import { runClockFast } from '../../../test/support/harness/turns.js';
+import { ManualClock } from '../../base/clock.js';
+import { silentLog } from '../../base/log.js';
+import { NO_PRODUCER } from '../../core/batch-types.js';
+import { channelName } from '../../core/channel-name.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
+import { ON_CONTROLLER } from '../../core/ports/placement.js';
+import { BATCH_LOGS, COMMITS, useStoreFeature } from '../../core/ports/store-features.js';
+import type { Delivery } from '../../core/queue-types.js';
+import { Balancer } from '../partitions/balancer.js';
+import { SessionWriter } from '../remote/protocol.js';
+
+const [channel, LOG, BATCHES, FULL] = ['jobs', 'log', 'batches', 'full'].map((name) => channelName(name));
+const ACK = { kind: 'ack' } as const;
+const WAIT_MS = 30_000;
+const PATIENTLY = { timeout: 15_000, interval: 2 };
+const message = (text: string, to = channel) => ({ channel: to, body: Buffer.from(text) });
+const texts = (list: readonly Pick<Delivery, 'message'>[]) =>
+  list.map((one) => Buffer.from(one.message.body).toString());
+
+/** The queue has the message `old`, and its client is on a gateway. */
+async function start(options: Partial<MemoryClusterOptions> = {}) {
+  const clock = new ManualClock();
+  const running = runClockFast(clock, { stepMs: 2, everyMs: 1 });
+  const warnings: string[] = [];
+  const log = { ...silentLog, warn: (text: string) => void warnings.push(text), child: () => log };
+  const cluster = new MemoryCluster({ partitions: 2, clusterClock: clock, waitMs: WAIT_MS, log, ...options });
+  onTestFinished(() => cluster.stop().finally(() => clearInterval(running)));
+  const successor = await cluster.join('starting');
+  const leader = await cluster.join();
+  const gateway = await cluster.join('gateway');
+  const { broker } = gateway;
+  await broker.change([useStoreFeature(COMMITS), useStoreFeature(BATCH_LOGS)]);
+  await broker.change([
+    { do: 'create-queue', channel },
+    { do: 'create-log', channel: LOG },
+    { do: 'create-log', channel: BATCHES, settings: { batchFormat: 'test' } },
+  ]);
+  const writers = vi.spyOn(SessionWriter.prototype, 'end');
+  await broker.send([message('old')]);
+  const toGateway = writers.mock.contexts.at(-1) as SessionWriter;
+  writers.mockRestore();
+  const own = leader.node.own.get(1)!;
+  const { faults } = cluster.journals.get(1)!;
+  const crash = () => (leader.crash(), successor.node.takePartitions());
+  /** The leader carries out the calls, and the fault comes before their answers have left. */
+  async function interrupted<T>(calls: () => Promise<T>, fault: () => unknown, before?: () => unknown) {
+    toGateway.end = () => undefined;
+    const answer = calls();
+    await cluster.arrived();
+    await before?.();
+    fault();
+    return answer;
+  }
+  const get = (leaseMs = 0) =>
+    broker.receive({ channel, max: 9, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs } });
+  const ready = async () => texts(await successor.broker.peek(channel, 9));
+  return {
+    cluster,
+    clock,
+    warnings,
+    successor,
+    leader,
+    gateway,
+    broker,
+    own,
+    faults,
+    crash,
+    interrupted,
+    get,
+    ready,
+  };
+}
+
+type World = Awaited<ReturnType<typeof start>>;
+
+describe.each<[string, <T>(world: World, calls: () => Promise<T>) => Promise<T>]>([
+  ['its link breaks', (w, calls) => w.interrupted(calls, () => w.gateway.bus.cut())],
+  ['its leader crashes after the write', (w, calls) => w.interrupted(calls, w.crash)],
+  [
+    'its leader crashes after a checkpoint',
+    (w, calls) => w.interrupted(calls, w.crash, () => w.own.broker.checkpoint()),
+  ],
+  [
+    'its leader crashes before the write',
+    (w, calls) => ((w.faults.holdCommits = true), w.interrupted(calls, w.crash)),
+  ],
+  [
+    'NATS does not answer its write',
+    async ({ cluster, faults }, calls) => {
+      await cluster.arrived();
+      faults.failNextGroup = new BrokerError('unavailable', 'NATS is not responding', OUTCOME_UNKNOWN);
+      return calls();
+    },
+  ],
+])('a call takes effect once and gets its answer if %s:', (_fault, during) => {
+  it('sends, which keep their order', async () => {
+    const world = await start();
+    const sent = await during(world, () =>
+      Promise.all(['a', 'b'].map((text) => world.broker.send([message(text)]))),
+    );
+    const [, ...stored] = await world.get();
+    expect(texts(stored)).toEqual(['a', 'b']);
+    expect(sent.flat().map((one) => one.ok && one.id)).toEqual(stored.map((one) => one.message.id));
+  });
+
+  it('an append and a batch', async () => {
+    const world = await start();
+    const { broker } = world;
+    const header = {
+      kind: 'records',
+      count: 2,
+      maxTime: -1,
+      producerEpoch: 0,
+      firstSequence: 0,
+      clientId: '',
+    } as const;
+    const both = () =>
+      Promise.all([
+        broker.append([message('a', LOG)]),
+        broker.batches.append({ ...message('a', BATCHES), ...header, producerId: NO_PRODUCER }),
+      ]);
+    expect(await during(world, both)).toMatchObject([[{ sequence: 1 }], { offset: 0 }]);
+    expect(await both()).toMatchObject([[{ sequence: 2 }], { offset: 2 }]);
+  });
+
+  it.each<[string, (world: World, tokens: readonly Delivery[]) => Promise<unknown>, object, string[]]>([
+    ['a move', ({ broker }, acks) => broker.send([message('a')], { acks }), [{ ok: true }], ['a']],
+    [
+      'a commit',
+      ({ broker }, [token]) =>
+        broker.commit({ sends: [message('a')], settlements: [{ token, outcome: 'ack' }] }),
+      { sent: [{ ok: true }] },
+      ['a'],
+    ],
+    [
+      'an acknowledgement',
+      ({ broker }, tokens) => broker.settle({ tokens, settlement: ACK, durable: true }),
+      { refused: [] },
+      [],
+    ],
+  ])('%s', async (_title, call, answer, left) => {
+    const world = await start();
+    const tokens = await world.get();
+    expect(await during(world, () => call(world, tokens))).toMatchObject(answer);
+    expect(await world.ready()).toEqual(left);
+    await world.broker.refresh([channel]);
+    expect(world.broker.queueStats(channel)?.inFlight).toBe(0);
+    expect(world.warnings.join()).not.toContain('given up');
+  });
+});
+
+it('does not confirm a repeated send that a full queue of another partition has refused', async () => {
+  const { broker, interrupted, crash, successor } = await start();
+  // The controller answers other nodes from now on, but takes no partition until the crash.
+  const takes = vi.spyOn(Balancer.prototype, 'start').mockReturnValueOnce();
+  successor.node.takePartitions();
+  takes.mockRestore();
+  await broker.change([
+    { do: 'create-queue', channel: FULL, at: ON_CONTROLLER, settings: { maxLength: 1, overflow: 'reject' } },
+  ]);
+  const send = () => broker.send([message('a'), message('a', FULL)], { together: true });
+  expect(await send()).toMatchObject([{ ok: true }, { ok: true }]);
+  expect(await interrupted(send, crash)).toMatchObject([{ ok: true }, { ok: false }]);
+});
+
+it('says that an outcome is unknown until the upgrade is finalized, and stores no number', async () => {
+  const { broker, interrupted, crash, own, ready } = await start({ isFinalized: false });
+  await expect(interrupted(() => broker.send([message('a')]), crash)).rejects.toMatchObject(OUTCOME_UNKNOWN);
+  expect(await ready()).toEqual(['old', 'a']);
+  expect(own.broker.calls).toHaveProperty('isEmpty', true);
+});
+
+it('tells a call that may have had its effect from one that had none, when no leader comes', async () => {
+  const { broker, interrupted, leader, cluster, clock } = await start();
+  const codeOf = () =>
+    broker.send([message('a')]).catch((error: unknown) => [(error as BrokerError).errorCode]);
+  const first = interrupted(codeOf, () => leader.crash());
+  await vi.waitUntil(() => !cluster.nodes.includes(leader), PATIENTLY);
+  await cluster.arrived();
+  const second = codeOf();
+  await passTime(clock, WAIT_MS + 1000, 500);
+  expect([await first, await second]).toEqual([['outcome-unknown'], [undefined]]);
+});
+
+describe('a lease with a deadline', () => {
+  it('holds although the crashed leader has not stored it', async () => {
+    const { broker, get, faults, crash, ready } = await start();
+    await broker.send([message('a')]);
+    faults.holdCommits = true;
+    const [old, a] = await get(600_000);
+    await broker.settle({ tokens: [old], settlement: ACK });
+    crash();
+    expect(await ready()).toEqual([]);
+    expect(await broker.settle({ tokens: [old, a], settlement: ACK })).toEqual({ refused: [0] });
+  });
+
+  it('ends without being counted if its message was lost with a link, and only then', async () => {
+    const { broker, get, interrupted, gateway } = await start();
+    await get(600_000);
+    await broker.send([message('a')]);
+    const got = await interrupted(
+      () => get(600_000),
+      () => gateway.bus.cut(),
+    );
+    expect(texts(got)).toEqual(['a']);
+    expect(got).toMatchObject([{ attempt: 2, receiveCount: 1 }]);
+  });
+});
+
+describe.each([
+  ['its leader', false, WAIT_MS],
+  ['a new leader', true, WAIT_MS / 3],
+])('a member that cannot reach %s', (_title, crashes, limitMs) => {
+  async function awayFor(ms: number) {
+    const world = await start();
+    const { broker, gateway, clock, successor } = world;
+    const [tokens, ends] = [[] as Delivery[], [] as string[]];
+    broker.consume({
+      channel,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+      credit: 1,
+      onDeliveries: (all) => tokens.push(...all),
+      onCancel: ({ kind }) => ends.push(kind),
+    });
+    await vi.waitUntil(() => tokens.length > 0, PATIENTLY);
+    gateway.bus.isIsolated = true;
+    gateway.bus.cut();
+    if (crashes) world.crash();
+    if (crashes) await vi.waitUntil(() => successor.node.own.get(1), PATIENTLY);
+    await passTime(clock, ms, 100);
+    gateway.bus.isIsolated = false;
+    return { ...world, ends, acknowledged: broker.settle({ tokens, settlement: ACK }) };
+  }
+
+  it('keeps its messages for much longer than a lease', async () => {
+    const { acknowledged, ends, ready } = await awayFor(limitMs / 2);
+    expect(await acknowledged).toEqual({ refused: [] });
+    expect([await ready(), ends]).toEqual([[], []]);
+  });
+
+  it('is told when it has lost them, and both nodes log it', async () => {
+    const { acknowledged, ends, ready, warnings } = await awayFor(limitMs * 1.5);
+    await expect(acknowledged).rejects.toMatchObject({ kind: 'lease-lost' });
+    expect([await ready(), ends]).toEqual([['old'], ['lease-lost']]);
+    expect(warnings.join()).toMatch(/Gave up on.*has given up on this node/);
+  });
+});

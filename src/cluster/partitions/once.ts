@@ -1,0 +1,68 @@
+import { ByteReader, type ByteWriter } from '../../base/bytes.js';
+import type { CommitResult } from '../../core/commit-types.js';
+import { BrokerError, isOutage } from '../../core/errors.js';
+import type { CallNumber } from '../../core/ports/call-number.js';
+import { notLeader } from '../../core/ports/leadership.js';
+import type { SendOutcome, SendResult } from '../../core/queue-types.js';
+import * as answers from '../remote/answer-codec.js';
+import { NamesIn, NamesOut, readValue, writeValue } from '../remote/values.js';
+import { asUnknown, isInDoubt, NotHere } from './partition.js';
+import type { Opened } from './replica.js';
+
+interface ResultCodec<T> {
+  readonly write: (w: ByteWriter, result: T) => void;
+  readonly read: (r: ByteReader) => T;
+  /** A part of the call's effect may be in a later entry than its result, and repeating it does no harm. */
+  readonly runsAgain?: true;
+}
+
+const send: ResultCodec<readonly SendOutcome[]> = {
+  write: (w, outcomes) => answers.writeOutcomes(w, outcomes, new NamesOut()),
+  read: (r) => answers.readOutcomes(r, { names: new NamesIn() }),
+};
+
+/** The journal has a result in the encoding of its answer to another node. */
+export const RESULTS = {
+  send,
+  commit: {
+    write: (w, { sent }) => send.write(w, sent),
+    read: (r) => ({ sent: send.read(r) as readonly SendResult[] }),
+  } satisfies ResultCodec<CommitResult>,
+  append: { write: answers.writeAppended, read: answers.readAppended },
+  value: { write: writeValue, read: readValue },
+  settle: { write: answers.writeSettled, read: answers.readSettled, runsAgain: true },
+} as const;
+
+/** Runs a numbered call, unless this leader or an earlier one has. A repeated call gets its first answer. */
+export function once<T>(
+  { broker, leadership }: Opened,
+  call: CallNumber | undefined,
+  codec: ResultCodec<NoInfer<T>>,
+  run: () => Promise<T>,
+): Promise<T> {
+  if (call === undefined) return run();
+  const outcome = broker.calls.of(call);
+  if (outcome === undefined)
+    return Promise.reject(new BrokerError('unavailable', 'The node has given up on this call'));
+  if (outcome.answer !== undefined) return outcome.answer as Promise<T>;
+  const recall = async (bytes: Uint8Array): Promise<T> => {
+    if (codec.runsAgain) await run();
+    await broker.flush();
+    await broker.outboxesDelivered();
+    if (!leadership.held) throw notLeader();
+    return codec.read(new ByteReader(bytes));
+  };
+  const { stored } = outcome;
+  outcome.encode = stored === undefined ? codec.write : undefined;
+  const answer = (stored === undefined ? run() : recall(stored)).catch((caught: unknown) => {
+    if (!isOutage(caught) || caught instanceof NotHere) throw caught;
+    // A write that failed here may still reach the next leader, so a later refusal proves nothing.
+    outcome.isInDoubt ||=
+      outcome.stored !== undefined || (caught as BrokerError).errorCode === 'outcome-unknown';
+    if (!outcome.isInDoubt && !isInDoubt(caught)) throw caught;
+    outcome.answer = undefined;
+    throw asUnknown(caught);
+  });
+  outcome.answer = answer;
+  return answer;
+}

@@ -1,0 +1,155 @@
+import type { CoreContext } from '../../core-context.js';
+import { UNCONTESTED } from '../../ports/leadership.js';
+import type { LeaseToken } from '../../queue-types.js';
+import type { LeaseHolder, NodeLeases, ReclaimedLease, ReclaimedLock } from '../../reclaim-types.js';
+import type { Effects } from '../state/effects.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
+import { State } from '../state/message-table.js';
+import { slotsOf } from '../state/slot-list.js';
+import type { Returns } from './returns.js';
+import { NumberMap } from '../../../base/number-map.js';
+
+interface Parts {
+  readonly effects: Effects;
+  readonly returns: Returns;
+  readonly locks: { restore(lock: ReclaimedLock): void };
+}
+
+/** See `NodeLeases`. A single node only requeues what was in flight when its store was opened. */
+export class LeaseHolders implements NodeLeases {
+  readonly #core: CoreContext;
+  readonly #parts: Parts;
+  #isTakingOver = true;
+
+  constructor(core: CoreContext, parts: Parts) {
+    this.#core = core;
+    this.#parts = parts;
+  }
+
+  /** Call once, after recovery. The journal does not say why a delivery was uncounted, so a change of leader may have been the reason. */
+  markInterrupted(): void {
+    if (this.#core.leadership === UNCONTESTED) return;
+    for (const extras of this.#core.queues.table.extras.values())
+      if (extras.uncounted > 0 && extras.reRoutedFrom === '') extras.wasInterrupted = true;
+  }
+
+  assign(holder: LeaseHolder, deliveries: readonly LeaseToken[]): void {
+    for (const token of deliveries) this.#assign(holder, token, true);
+  }
+
+  reclaim(
+    holder: LeaseHolder,
+    leases: readonly ReclaimedLease[],
+    locks: readonly ReclaimedLock[],
+  ): readonly LeaseToken[] {
+    if (this.#isTakingOver) {
+      for (const lock of locks) this.#parts.locks.restore(lock);
+      this.#restore(leases);
+    }
+    const { byName } = this.#core.queues;
+    return leases.filter(
+      (lease) =>
+        !this.#assign(holder, lease, this.#isTakingOver) &&
+        byName.get(lease.channel)?.groupedQueue.settings.durable === true,
+    );
+  }
+
+  find(test: (holder: LeaseHolder, isEndless: boolean) => boolean): readonly LeaseToken[] {
+    const { table } = this.#core.queues;
+    return this.#queuesWithLeases().flatMap(({ base, nodeHolders }) =>
+      [...(nodeHolders ?? [])]
+        .filter(([slot, holder]) => test(holder, this.#isEndless(slot)))
+        .map(([slot]) => ({
+          channel: base.name,
+          sequence: table.sequence(slot),
+          attempt: table.count(slot),
+        })),
+    );
+  }
+
+  requeueRest(): void {
+    const store = this.#core.queues;
+    this.#isTakingOver = false;
+    for (const groupedQueue of this.#queuesWithLeases()) {
+      const slots: number[] = [];
+      for (const [sequence, slot] of groupedQueue.inFlight) {
+        store.queueOf(slot).lock?.leases.set(sequence, slot);
+        if (this.#isEndless(slot) && groupedQueue.nodeHolders?.has(slot) !== true) slots.push(slot);
+      }
+      if (slots.length > 0)
+        this.#parts.returns.returnEndless(groupedQueue, slots, this.#core.leadership !== UNCONTESTED);
+    }
+  }
+
+  /** After a crash, two nodes can have the same token, so a lease that is not `isFree` must be this node's already. */
+  #assign(holder: LeaseHolder, token: ReclaimedLease, isFree: boolean): boolean {
+    const { byName, table } = this.#core.queues;
+    const groupedQueue = byName.get(token.channel)?.groupedQueue;
+    const slot = groupedQueue?.inFlight.get(token.sequence);
+    if (groupedQueue === undefined || slot === undefined || table.count(slot) !== token.attempt) return false;
+    if (!isFree && groupedQueue.nodeHolders?.get(slot)?.node !== holder.node) return false;
+    // Without a holder, a lease whose lock has ended is requeued with the rest.
+    if (token.endsAt === undefined) (groupedQueue.nodeHolders ??= new NumberMap()).set(slot, holder);
+    return true;
+  }
+
+  #isEndless(slot: number): boolean {
+    const store = this.#core.queues;
+    return store.deadlines.of(slot) === undefined && store.queueOf(slot).lock === undefined;
+  }
+
+  #queuesWithLeases(): readonly GroupedQueue[] {
+    const queues = this.#core.queues.byId.values();
+    return queues.flatMap(({ isGroup, groupedQueue: one }) => (!isGroup && one.inFlight.size > 0 ? one : []));
+  }
+
+  #restore(leases: readonly ReclaimedLease[]): void {
+    const { byName, table } = this.#core.queues;
+    const byQueue = new Map<GroupedQueue, Map<number, ReclaimedLease>>();
+    for (const lease of leases) {
+      const groupedQueue = byName.get(lease.channel)?.groupedQueue;
+      if (groupedQueue === undefined) continue;
+      const latest = byQueue.get(groupedQueue) ?? new Map<number, ReclaimedLease>();
+      if (lease.attempt > (latest.get(lease.sequence)?.attempt ?? 0))
+        byQueue.set(groupedQueue, latest.set(lease.sequence, lease));
+    }
+    for (const [groupedQueue, latest] of byQueue)
+      for (const slot of this.#slotsOf(groupedQueue, latest))
+        this.#deliverUpTo(groupedQueue, slot, latest.get(table.sequence(slot)) as ReclaimedLease);
+  }
+
+  /** The slots of the messages with these sequences. Each list is sorted, and what was dispatched last is at its front. */
+  #slotsOf(groupedQueue: GroupedQueue, wanted: ReadonlyMap<number, unknown>): readonly number[] {
+    const { table } = this.#core.queues;
+    const found: number[] = [];
+    let last = 0;
+    for (const sequence of wanted.keys()) {
+      const slot = groupedQueue.inFlight.get(sequence);
+      if (slot === undefined) last = Math.max(last, sequence);
+      else found.push(slot);
+    }
+    if (last === 0) return found;
+    for (const member of groupedQueue.members)
+      for (const list of member.lists)
+        for (let slot = list.head; slot >= 0 && table.sequence(slot) <= last; slot = table.next(slot))
+          if (wanted.has(table.sequence(slot))) found.push(slot);
+    for (const slot of slotsOf(table, groupedQueue.delayed))
+      if (wanted.has(table.sequence(slot))) found.push(slot);
+    return found;
+  }
+
+  /** Records the deliveries that the former leader made and did not store. How the earlier ones ended is unknown, so they do not count. */
+  #deliverUpTo(groupedQueue: GroupedQueue, slot: number, { attempt, endsAt = 0 }: ReclaimedLease): void {
+    const { queues: store, clock } = this.#core;
+    const { effects, returns } = this.#parts;
+    const queue = store.queueOf(slot);
+    const deadline = queue.lock === undefined ? endsAt : 0;
+    while (store.table.count(slot) < attempt) {
+      if (store.table.state(slot) === State.inFlight)
+        returns.place(groupedQueue, [slot], { newSequence: 0, delayedTo: 0, uncounted: true });
+      store.pick(queue, slot);
+      store.lease(queue, slot, clock.now(), deadline);
+      effects.deliver(groupedQueue, clock.now(), deadline, [store.table.sequence(slot)]);
+    }
+  }
+}

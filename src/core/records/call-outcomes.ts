@@ -1,0 +1,124 @@
+import { ByteWriter, type ByteReader } from '../../base/bytes.js';
+import { NumberMap } from '../../base/number-map.js';
+import type { CallNumber } from '../ports/call-number.js';
+import type { Position } from '../ports/journal.js';
+import type { PendingOperation, Pipeline } from './pipeline.js';
+import { RecordType } from './records.js';
+
+/** The most runs of nodes that a partition remembers. It forgets the one that has been silent for longest. */
+const CALL_SESSIONS_MAX = 256;
+
+/** What a partition knows about a call that its node may still repeat. */
+export interface CallOutcome {
+  /** Its encoded result, from the moment at which its entry is written. Only this is stored. */
+  stored?: Uint8Array | undefined;
+  /** This leader's last attempt. */
+  answer?: Promise<unknown> | undefined;
+  isInDoubt?: boolean;
+  /** Encodes its result. Without it, nothing is stored. */
+  encode?: ((w: ByteWriter, result: never) => void) | undefined;
+}
+
+interface Session {
+  floor: number;
+  usedAt: number;
+  readonly calls: NumberMap<CallOutcome>;
+}
+
+/** The outcomes of numbered calls. Each is in the journal entry of its call's effects, so a new leader has both or neither. */
+export class CallOutcomes {
+  readonly #pipeline: Pipeline;
+  readonly #sessions = new Map<string, Session>();
+  readonly #encoded = new ByteWriter(0);
+  #uses = 0;
+
+  constructor(pipeline: Pipeline) {
+    this.#pipeline = pipeline;
+  }
+
+  get isEmpty(): boolean {
+    return this.#sessions.size === 0;
+  }
+
+  /** Forgets the calls below this one's floor. Returns undefined if the node has given up on this call. */
+  of({ session: name, number, floor }: CallNumber): CallOutcome | undefined {
+    const session = this.#sessions.get(name) ?? this.#begin(name, floor);
+    const { calls } = session;
+    session.usedAt = ++this.#uses;
+    for (; session.floor < floor; session.floor++) calls.delete(session.floor);
+    if (number < session.floor) return undefined;
+    if (!calls.has(number)) calls.set(number, {});
+    return calls.get(number);
+  }
+
+  /** Adds a call's result to an open entry that is written again until it is durable. */
+  record(w: ByteWriter, call: CallNumber | undefined, result: unknown): CallOutcome | undefined {
+    const outcome = call && this.of(call);
+    if (call === undefined || outcome?.encode === undefined) return undefined;
+    const encoded = this.#encoded;
+    encoded.length = 0;
+    outcome.encode(encoded, result as never);
+    outcome.stored = Buffer.from(encoded.buffer.subarray(0, encoded.length));
+    w.u8(RecordType.callOutcome);
+    writeOutcome(w, call, outcome.stored);
+    return outcome;
+  }
+
+  /** Appends the main entry with a call's result, which is forgotten if the write fails. */
+  append(
+    call: CallNumber | undefined,
+    result: unknown,
+    operation: PendingOperation,
+    synced = true,
+  ): Position {
+    const pipeline = this.#pipeline;
+    const outcome = this.record(pipeline.main, call, result);
+    const position = pipeline.append(pipeline.main, synced, operation);
+    if (outcome !== undefined)
+      pipeline.afterPending({ position, commit: () => undefined, lose: () => (outcome.stored = undefined) });
+    return position;
+  }
+
+  /** Reads one outcome of a journal entry or a checkpoint. */
+  restore(r: ByteReader): void {
+    const outcome = this.of({ session: r.text(), number: r.varint(), floor: r.varint() });
+    const stored = Buffer.from(r.block());
+    if (outcome !== undefined) outcome.stored = stored;
+  }
+
+  /** The last part of a checkpoint's description. */
+  save(w: ByteWriter): void {
+    if (this.isEmpty) return;
+    const all = this.#byAge().flatMap(([session, { floor, calls }]) =>
+      [...calls].flatMap(([number, { stored }]) => (stored ? { session, number, floor, stored } : [])),
+    );
+    w.varint(all.length);
+    for (const one of all) writeOutcome(w, one, one.stored);
+  }
+
+  load(r: ByteReader): void {
+    for (let left = r.done ? 0 : r.varint(); left > 0; left--) this.restore(r);
+  }
+
+  clear(): void {
+    this.#sessions.clear();
+  }
+
+  #begin(name: string, floor: number): Session {
+    for (const [oldest] of this.#byAge().slice(0, 1 - CALL_SESSIONS_MAX)) this.#sessions.delete(oldest);
+    const session = { floor, usedAt: 0, calls: new NumberMap<CallOutcome>() };
+    this.#sessions.set(name, session);
+    return session;
+  }
+
+  #byAge(): readonly (readonly [string, Session])[] {
+    return [...this.#sessions].sort(([, a], [, b]) => a.usedAt - b.usedAt);
+  }
+}
+
+function writeOutcome(w: ByteWriter, { session, number, floor }: CallNumber, stored: Uint8Array): void {
+  w.text(session);
+  w.varint(number);
+  w.varint(floor);
+  w.block(stored);
+}
