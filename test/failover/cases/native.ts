@@ -84,7 +84,7 @@ export const NATIVE_CASES = [
   ...(Object.keys(STREAM) as (keyof typeof STREAM)[]).map(onOwnStream),
   queue(
     'AckAllQueueMessages',
-    purging(async ({ client, name }) => expect(await client.native.ackAll(name)).toBe(1)),
+    purging(({ client, name }) => client.native.ackAll(name)),
   ),
   queue(
     'Ping',

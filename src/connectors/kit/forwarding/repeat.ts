@@ -3,7 +3,7 @@ import { BrokerError } from '../../../core/errors.js';
 /** How many leaders or links may fail during one request. Each attempt waits for a leader by itself. */
 const REPEATS_MAX = 4;
 
-/** Repeats a forwarded request that has lost its leader. Such a request is not numbered, so running it twice must be harmless. */
+/** For what the cluster does not number: forwarded requests, purges and takes. Repeats one that loses its leader, which must be harmless. */
 export async function repeatIfInterrupted<T>(attempt: (isRepeat: boolean) => Promise<T>): Promise<T> {
   for (let repeats = 0; ; repeats++) {
     try {

@@ -4,6 +4,7 @@ import { ackAllProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { AckAllQueueMessagesRequest, AckAllQueueMessagesResponse } from '../wire/messages.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
+import { repeatIfInterrupted } from '../../kit/forwarding/repeat.js';
 import { NATIVE_RIGHTS } from '../rights.js';
 
 /**
@@ -25,12 +26,9 @@ export async function ackAllQueueMessages(
     await service.broker.refresh([channel], { waitsForLeader: true });
     requireNeeds(service.client, NATIVE_RIGHTS.AckAllQueueMessages.each.queue, request);
     if (service.broker.queueStats(channel) === undefined) return { requestId };
-    const purged = await service.broker.purge(channel, {
-      ready: true,
-      delayed: true,
-      inFlight: false,
-      client: request.clientId,
-    });
+    const scope = { ready: true, delayed: true, inFlight: false, client: request.clientId };
+    // The count lacks what an interrupted attempt has removed.
+    const purged = await repeatIfInterrupted(() => service.broker.purge(channel, scope));
     return { requestId, affectedMessages: purged.ready + purged.delayed };
   } catch (caught) {
     return { requestId, isError: true, error: nativeText(caught) };

@@ -1,5 +1,6 @@
 import type { MessageRef } from '../../../../core/browse-types.js';
 import { as, of } from '../../../../transport/amqp10/types/value.js';
+import { repeatIfInterrupted } from '../../../kit/forwarding/repeat.js';
 import { ServiceBusError } from '../../errors.js';
 import { checkBatchDeletionStrictly } from '../../strict/receiver-rules.js';
 import { browse } from '../browse.js';
@@ -34,13 +35,13 @@ export const batchDeleteMessages: ManagementOperation = {
     let deleted = 0;
     for (let i = 0; i < refs.length; i += MESSAGES_PER_TAKE) {
       const orders = refs.slice(i, i + MESSAGES_PER_TAKE);
-      const outcomes = await client.broker.take({
-        channel,
-        orders,
-        reason: 'deleted in a batch',
-        client: client.clientId,
+      const take = { channel, orders, reason: 'deleted in a batch', client: client.clientId };
+      const outcomes = await repeatIfInterrupted(async (isRepeat) => {
+        const all = await client.broker.take(take);
+        // A repetition does not find what the first attempt has deleted.
+        deleted += all.filter(({ status }) => status === 'taken' || (isRepeat && status === 'gone')).length;
+        return all;
       });
-      deleted += outcomes.filter(({ status }) => status === 'taken').length;
       const failure = outcomes.find((outcome) => outcome.status === 'failed');
       if (failure !== undefined && deleted === 0)
         throw new ServiceBusError('com.microsoft:server-busy', failure.error);
