@@ -63,6 +63,18 @@ describe('a transaction', () => {
     await server.stop();
   });
 
+  it.each(['purged', 'deleted'])('may acknowledge a message of a %s queue', ONE_NODE, async (how) => {
+    const server = await startAmqpServer();
+    const raw = await committing(server);
+    const channel = 'amqp.default.in' as ChannelName;
+    if (how === 'deleted') await server.broker.change([{ do: 'delete-queue', channel }]);
+    else await server.broker.purge(channel, { ready: true, delayed: true, inFlight: true });
+    expect(await raw.call(1, 'tx.commit', {})).toBe('tx.commit-ok');
+    expect(counts(server)).toEqual([0, 1, 1]);
+    await raw.close();
+    await server.stop();
+  });
+
   it('waits for room in the store', ONE_NODE, async () => {
     const server = await startAmqpServer();
     const raw = await committing(server);

@@ -85,6 +85,7 @@ export class Ledger {
   readonly histories = new Map<Rule, NamedHistory>();
   readonly #world: AmqpWorld;
   readonly #messages = new Map<string, Message>();
+  readonly #acknowledged: Holding[] = [];
   readonly #queues = new Map<QueueModel, QueueState>();
 
   constructor(world: AmqpWorld) {
@@ -119,9 +120,10 @@ export class Ledger {
     if (outcome !== 'unknown') message.answeredAt ??= this.#world.time.now;
   }
 
-  /** After a failure, a node repeats the publishes whose outcome it does not know. It pauses before that. */
+  /** Without numbered calls, a node repeats the publishes whose outcome a failure has hidden. It pauses before that. */
   mayBeStoredTwice({ sentAt, answeredAt = this.#world.time.now }: Message): boolean {
-    return !this.#world.isPlanned && answeredAt - sentAt >= CLUSTER_LIMITS.retryMs * 0.9;
+    const { isPlanned, startsFinalized } = this.#world;
+    return !isPlanned && !startsFinalized && answeredAt - sentAt >= CLUSTER_LIMITS.retryMs * 0.9;
   }
 
   readersOf(model: QueueModel): Reader[] {
@@ -146,6 +148,24 @@ export class Ledger {
     for (const message of this.#messages.values())
       if (message.outcome === 'returned' && message.latest.size > 0 && !this.mayBeStoredTwice(message))
         this.#world.violate('routing', `${message.id} was returned and delivered`);
+  }
+
+  /** Only one acknowledgement of a message can count. Even a node that was in trouble must have closed the channel of any other by now. */
+  checkAcknowledgements(): void {
+    const accepted = new Map<string, Channel>();
+    for (const { message, reader } of this.#acknowledged) {
+      const { channel, queue } = reader;
+      const isAccepted = channel.isOpen || (channel.connection.isSafe && channel.closedBy?.code === 200);
+      if (!isAccepted || this.mayBeStoredTwice(message)) continue;
+      const copy = `${message.id} of ${queue}`;
+      const other = accepted.get(copy);
+      if (other !== undefined)
+        this.#world.violate(
+          'acknowledged',
+          `${other.name} and ${channel.name} have acknowledged ${copy}, and neither was told`,
+        );
+      accepted.set(copy, channel);
+    }
   }
 
   delivered(reader: Reader, delivery: Delivery): Holding {
@@ -186,6 +206,7 @@ export class Ledger {
   settled(holding: Holding, state: Holding['state']): void {
     const { message, reader } = holding;
     holding.state = state;
+    if (state === 'acknowledged' && reader.model.mayRepeat !== true) this.#acknowledged.push(holding);
     holding.settledAt = this.#world.time.now;
     if (state === 'acknowledged' || state === 'committed') this.acknowledged(message, reader.model);
   }

@@ -286,6 +286,7 @@ export class AmqpWorld extends PartitionedWorld {
       Promise.all(this.#workloads.map(async (one) => one.check?.())),
     );
     await this.#awaitMessages();
+    this.messages.checkAcknowledgements();
     this.tell('the clients leave');
     this.isOver = true;
     this.#over.fire();

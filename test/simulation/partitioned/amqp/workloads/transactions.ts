@@ -129,13 +129,19 @@ export class Transactions implements Workload {
     channel.send('basic.ack', { deliveryTag: holding.delivery.tag });
     if (world.random.chance(0.1)) await channel.call('tx.rollback', {});
     else attempt.outcome = await this.#commit(channel, holding);
-    // A commit is never repeated, so it cannot store a message twice.
+    // A commit never stores a message twice.
     for (const message of outputs)
       Object.assign(message, {
         answeredAt: message.sentAt,
         outcome: attempt.outcome === 'committed' ? 'confirmed' : 'unknown',
       });
     return attempt.outcome;
+  }
+
+  /** With numbered calls, only a node that is ending may leave an outcome unknown, whatever trouble it has. */
+  async #requireEnded({ connection: { host }, name }: Channel, error: Closed): Promise<void> {
+    await this.#world.recovered();
+    if (host.isAlive) this.#world.violate('transaction', `a commit on ${name} fails with ${error.message}`);
   }
 
   async #commit(channel: Channel, holding: Holding): Promise<Attempt['outcome']> {
@@ -154,12 +160,14 @@ export class Transactions implements Workload {
       const isRolledBack = /rolled back|partial tx completion/.test(error.message);
       if (
         channel.connection.isSafe &&
-        (isRolledBack || world.isPlanned || !error.message.includes('unknown'))
+        (isRolledBack || world.isPlanned || world.startsFinalized || !error.message.includes('unknown'))
       )
         world.violate(
           isRolledBack ? 'held' : 'clients',
           `the commit of ${holding.message.id} on ${channel.name} fails with ${error.message}`,
         );
+      if (world.startsFinalized && error.code === 406 && !isRolledBack)
+        world.calls.supervise(this.#requireEnded(channel, error));
       if (isRolledBack) return 'rolled back';
       // The last check finds out whether it is gone.
       messages.acknowledged(holding.message, INPUT);
