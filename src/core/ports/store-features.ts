@@ -1,5 +1,4 @@
 import { BrokerError } from '../errors.js';
-import type { RegistryView } from './registry-view.js';
 
 /** The feature that `BatchLogs` needs. */
 export const BATCH_LOGS = 'batch-logs';
@@ -85,11 +84,6 @@ interface UsedFeatures {
 
 export function featuresInUse(registry: UsedFeatures): readonly string[] {
   return registry.list(STORE_FEATURE_KIND).map(({ key }) => key);
-}
-
-/** Whether the cluster's partitions are independent of its controller. See docs/adr/0087. */
-export function isFinalized(registry: Pick<RegistryView, 'get'>): boolean {
-  return registry.get(STORE_FEATURE_KIND, INDEPENDENT_PARTITIONS) !== undefined;
 }
 
 /** Throws `precondition` unless the store has begun to use the feature. */
