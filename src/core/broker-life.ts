@@ -182,8 +182,8 @@ export class BrokerLife {
     if (OutboxPort !== undefined && peerPartitions !== undefined)
       this.#outboxPort = new OutboxPort(this.core, peerPartitions, state);
     this.queues.deadLetters.resume();
-    this.queues.leaseHolders.markInterrupted();
-    if (!this.#inheritsLeases) this.queues.leaseHolders.requeueRest();
+    this.queues.heldLeases.markInterrupted();
+    if (!this.#inheritsLeases) this.queues.heldLeases.requeueRest();
     this.#outboxPort?.poll();
     for (const log of this.logs.byId.values()) this.logs.retain(log);
     // Wait a tick: this may dead-letter messages, and routers register only once the broker is open.

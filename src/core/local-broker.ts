@@ -80,7 +80,7 @@ export class LocalBroker implements OpenBroker {
     this.registry = new OwnedRegistry(life.registry, life.core.leadership);
     this.live = life.live;
     this.batches = life.logs.batches;
-    this.nodeLeases = life.queues.leaseHolders;
+    this.nodeLeases = life.queues.heldLeases;
     this.calls = life.core.calls;
     this.#life = life;
     this.#core = life.core;

@@ -119,7 +119,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
       node: parts.coordinator.self.id,
       locks: tracked,
       leads: (partition) => parts.own.get(partition) !== undefined,
-      onLost: (...lost) => this.consumers.cancelIn(...lost),
+      cancelConsumers: (...lost) => this.consumers.cancelIn(...lost),
     });
     this.consumers = new ClusterConsumers({
       ...shared,

@@ -1,35 +1,27 @@
 import type { Clock, Timer } from '../../base/clock.js';
-import { LinkedMap } from '../../base/linked-map.js';
-import type { Log } from '../../base/log.js';
 import { NumberMap } from '../../base/number-map.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError, isOutage } from '../../core/errors.js';
+import { isOutage } from '../../core/errors.js';
 import type { GroupLock } from '../../core/lock-types.js';
 import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../core/queue-types.js';
 import type { ReclaimedLease } from '../../core/reclaim-types.js';
-import type { Catalog } from '../catalog/catalog.js';
 import type { Claim, ClaimAnswer, Partition } from '../partitions/partition.js';
 import type { TrackedLocks } from '../partitions/tracked-locks.js';
 import { REPEATABLE, type Routes } from './route.js';
+import { LostLeases, type LostLeasesParts } from './lost-leases.js';
 
 /** How long a node waits before it asks a leader to confirm that its settlements are stored, or attaches again after a broken link. */
 const CONFIRM_AFTER_MS = 250;
-/** The most lost leases whose settlements are answered with an error. The oldest are forgotten first. */
-const LOST_LEASES_MAX = 100_000;
 
-export interface HoldingsParts {
+export interface HoldingsParts extends LostLeasesParts {
   /** This node's id. */
   readonly node: string;
-  readonly catalog: Catalog;
   readonly routes: Routes;
   readonly locks: TrackedLocks;
   readonly leads: (partition: number) => boolean;
   /** See `RouteParts`. */
   readonly numbersCalls: () => boolean;
-  /** A leader has requeued messages of these queues that this node's clients held. */
-  readonly onLost: (partition: number, queues: ReadonlySet<ChannelName>, reason: BrokerError) => void;
   readonly clock: Clock;
-  readonly log: Log;
 }
 
 /** The leases without a deadline of one queue and its message groups. */
@@ -66,12 +58,13 @@ export class Holdings {
   readonly #ending = new Set<Promise<unknown>>();
   /** By partition: resolves when the answer to the last claim has been handled. */
   readonly #claims: Promise<void>[] = [];
-  readonly #lost = new LinkedMap<string, true>();
+  readonly #lost: LostLeases;
   #claimCount = 0;
   #isClosed = false;
 
   constructor(parts: HoldingsParts) {
     this.#parts = parts;
+    this.#lost = new LostLeases(parts);
     // A queue that is created again may use the same sequences.
     parts.catalog.watchChannels(({ kind, name, was, is }) => {
       if (kind !== 'queue' || was === undefined || is?.incarnation === was.incarnation) return;
@@ -123,9 +116,13 @@ export class Holdings {
       return NOTHING_REFUSED;
     };
     const result = await this.#whileEnding(answer.then(onAnswer, onFailure));
+    if (result.refused.length === 0) return result;
     const refused = result.refused.map((i) => tokens[i] as LeaseToken);
-    if (refused.length > 0 && (await this.#wereLost(refused)) && settlement.kind !== 'nack')
-      throw leasesLost();
+    await Promise.all(
+      refused.flatMap(({ channel }) => this.#claims[this.#queueOf(channel)?.partition ?? -1] ?? []),
+    );
+    this.#forget(refused);
+    if (settlement.kind !== 'nack') this.#lost.check(refused);
     return result;
   }
 
@@ -254,49 +251,17 @@ export class Holdings {
 
   /** A lease may have ended by one of this node's own calls whose answer is still due. Only with numbers does that answer say so. */
   async #findLost(partition: number, { settled }: Claim, { isLate, ended }: ClaimAnswer): Promise<void> {
-    const { numbersCalls, onLost, log } = this.#parts;
-    if (!isLate && (ended.length === 0 || !numbersCalls())) return;
-    if (!isLate) await Promise.allSettled(this.#ending);
-    const lost = isLate ? ended : [...this.#forget(ended).values()].flat();
-    this.#forget(lost);
-    for (const token of lost) this.#lost.set(this.#keyOf(token), true);
-    this.#lost.trim(LOST_LEASES_MAX);
-    const all = isLate ? [...lost, ...settled.flatMap(({ tokens }) => tokens)] : lost;
-    if (all.length === 0) return;
-    const queues = new Set(all.map(({ channel }) => channel));
-    log.warn(
-      "A partition's leader has given up on this node, and requeued its clients' messages; ending their consumers",
-      {
-        partition,
-        queues: queues.size,
-        messages: all.length,
-      },
-    );
-    onLost(partition, queues, leasesLost());
-  }
-
-  /** A token is also refused if its message was purged or its queue deleted, which is no failure. */
-  async #wereLost(refused: readonly LeaseToken[]): Promise<boolean> {
-    await Promise.all(
-      refused.flatMap(({ channel }) => this.#claims[this.#queueOf(channel)?.partition ?? -1] ?? []),
-    );
-    this.#forget(refused);
-    return this.#lost.size > 0 && refused.some((token) => this.#lost.get(this.#keyOf(token)));
-  }
-
-  #keyOf({ channel, sequence, attempt }: LeaseToken): string {
-    return `${sequence} ${attempt} ${this.#parts.catalog.baseOf(channel) ?? channel}`;
+    if (isLate) {
+      this.#forget(ended);
+      this.#lost.add(partition, [...ended, ...settled.flatMap(({ tokens }) => tokens)]);
+    } else if (ended.length > 0 && this.#parts.numbersCalls()) {
+      await Promise.allSettled(this.#ending);
+      this.#lost.add(partition, [...this.#forget(ended).values()].flat());
+    }
   }
 
   #locksIn(partition: number): Claim['locks'] {
     const { locks, catalog } = this.#parts;
     return locks.held().filter(({ queue }) => catalog.queueAt(queue)?.partition === partition);
   }
-}
-
-function leasesLost(): BrokerError {
-  return new BrokerError(
-    'lease-lost',
-    "This node was out of contact with the queue's leader for too long, so its unacknowledged messages were requeued",
-  );
 }

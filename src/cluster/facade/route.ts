@@ -1,7 +1,6 @@
 import type { Log } from '../../base/log.js';
 import { BrokerError, isOutage } from '../../core/errors.js';
 import type { Translators } from '../../core/message-codec.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Coordinator, Member } from '../contract.js';
 import { BRIEF_WAIT_MS, HeldCalls, pause, type Patience, type WaitOptions } from '../held-calls.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
@@ -125,10 +124,7 @@ class Route {
   }
 
   run<T>(call: Call<T>, options: CallOptions): Promise<T> {
-    const connection = this.#connection ?? this.#connectLocally();
-    // The controller does not move while its node is serving, so a local call to it is never repeated.
-    if (this.#number === CONTROLLER && connection !== undefined && connection.leader === undefined)
-      return call(connection.partition, undefined);
+    if (this.#connection === undefined) this.#connectLocally();
     const isNumbered = options.isNumbered === true && this.#parts.numbersCalls();
     const number = isNumbered ? this.#numbers.begin() : undefined;
     const pending: PendingCall<T> = { call, options, rank: ++this.#calls, number };

@@ -57,7 +57,7 @@ import type {
 import { countDrops, reportRemoval } from './reports/drops.js';
 import { isLimited } from './state/bounds.js';
 import { losslessLoad } from './state/room.js';
-import { LeaseHolders } from './settle/lease-holders.js';
+import { HeldLeases } from './settle/held-leases.js';
 
 /** Up to this many members, scanning them is faster than defining a lazy getter. */
 const EAGER_MEMBERS_MAX = 32;
@@ -85,7 +85,7 @@ export class QueueService {
   readonly locks: LockService;
   readonly chosen: ChosenDeliveries;
   readonly commits: Commits;
-  readonly leaseHolders: LeaseHolders;
+  readonly heldLeases: HeldLeases;
 
   constructor(core: CoreContext, ids: ChannelIds, lockIds: IdSource = new SystemIds()) {
     this.#core = core;
@@ -124,7 +124,7 @@ export class QueueService {
     });
     const shared = { channels, bodies, effects, deadLetters, serveDirty, waits: new LockWaits(core) };
     this.locks = new LockService(core, { ...shared, returns, ids: lockIds });
-    this.leaseHolders = new LeaseHolders(core, { effects, returns, locks: this.locks });
+    this.heldLeases = new HeldLeases(core, { effects, returns, locks: this.locks });
     this.chosen = new ChosenDeliveries(core, shared);
     const writers = { admission: this.admission, enqueuer: this.#enqueuer, settlements: this.#settlements };
     this.commits = new Commits(core, { ...shared, ...writers });

@@ -16,6 +16,7 @@ import { aboutOf, reportOf } from '../../../src/cluster/partitions/reports.js';
 import { Addresses } from '../../../src/core/outbox/addresses.js';
 import { RecordType } from '../../../src/core/records/records.js';
 import { ENTRY_HEADER_BYTES } from '../../../src/core/ports/journal.js';
+import { CallOutcomes } from '../../../src/core/records/call-outcomes.js';
 
 /** The simulation takes one step in each tick. */
 const TICKS_LATER = 20;
@@ -135,19 +136,21 @@ export const BUGS = {
       Routes,
       'run',
       (real) =>
-        async function <T>(this: Routes, partition: number, call: Call<T>) {
+        async function <T>(this: Routes, partition: number, call: Call<T>, options) {
           const refused = Symbol();
           const once: Call<T | symbol> = (...way) =>
             call(...way).catch((error: unknown) => {
               if (error instanceof NotHere) return refused;
               throw error;
             });
-          const answer = await real.call(this, partition, once);
+          const answer = await real.call(this, partition, once, options);
           if (answer !== refused) return answer as T;
           for (let ticks = 0; ticks < TICKS_LATER; ticks++) await nextTurn();
-          return (await real.call(this, partition, call)) as T;
+          return (await real.call(this, partition, call, options)) as T;
         },
     ),
+
+  'a new leader forgets the outcomes of calls': () => patch(CallOutcomes, 'record', () => () => undefined),
 
   'each partition stores its part of a fan-out': () =>
     patch(

@@ -40,6 +40,7 @@ export class Ledger {
   /** The copies that may have moved to another queue, and those that a client may have acknowledged. */
   readonly #leaving = new Set<string>();
   readonly #acknowledged = new Set<string>();
+  readonly #refused: string[] = [];
   /** The number of copies that reached another queue. */
   moved = 0;
 
@@ -79,6 +80,11 @@ export class Ledger {
     this.#place(keyOfCopy(copy), sequence);
   }
 
+  /** Records that a node has said that their send had no effect. */
+  refused(copies: readonly Copy[]): void {
+    this.#refused.push(...copies.map(keyOfCopy));
+  }
+
   mayLeave(keys: readonly string[]): void {
     for (const key of keys) {
       if (this.#leaving.has(key)) continue;
@@ -110,6 +116,8 @@ export class Ledger {
     // A copy that no client has got from its first queue in the end is owed to the next.
     for (const key of this.#leaving) if (!this.#acknowledged.has(key)) this.history.stored(movedKeyOf(key));
     this.history.checkEnd();
+    for (const key of this.#refused)
+      if (this.#sequences.has(key)) throw new Violation(`${key} is stored, although its send was refused`);
     for (const line of this.#lines.values()) {
       const keys = line.filter(({ call }) => call.isConfirmed).map(({ key }) => key);
       keys.forEach((key, i) => {

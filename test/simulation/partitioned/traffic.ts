@@ -13,6 +13,7 @@ import { ON_CONTROLLER, baseOf, DEAD, GROUP_SEPARATOR, SUBSCRIBED, TOPIC, WORK }
 import { keyOf, type Copy, type Ledger } from './ledger.js';
 import type { Member } from './member.js';
 import type { PartitionedWorld } from './world.js';
+import { BrokerError } from '../../../src/core/errors.js';
 
 const SENT_TO = [PLAIN, FIFO, WORK, ON_CONTROLLER];
 const TAKEN_FROM = [...SENT_TO, WORK, DEAD];
@@ -57,8 +58,8 @@ export class Traffic {
     const member = await this.#calls.anyMember();
     const queue = SENT_TO.find((one) => member.node.access.catalog.queueAt(one)?.partition === partition);
     for (let i = 0; i < BURST_SENDS && queue !== undefined; i++) {
-      // A token that matches no lease is ignored, but it makes the call take another path through the leader.
-      const options = i === 0 ? { acks: [{ channel: queue, sequence: 0, attempt: 0 }] } : {};
+      // This makes the call take another path to the leader.
+      const options = i === 0 ? { acks: [], together: true } : {};
       this.#calls.supervise(this.send(member, this.#channelsOf(queue), options));
       await this.#calls.pause(this.#world.random.below(1 + 2 * i));
     }
@@ -100,7 +101,14 @@ export class Traffic {
     const what = `send ${name} to ${channels.join()} ${JSON.stringify(options)}`;
     for (let tries = 0; tries < (hasDedupIds ? SEND_TRIES : 1); tries++) {
       const at = tries === 0 ? member : await this.#calls.anyMember();
-      const outcomes = await this.#calls.make(at, what, (broker) => broker.send(messages, options));
+      const outcomes = await this.#calls.make(at, what, (broker) =>
+        broker.send(messages, options).catch((error: unknown) => {
+          const { kind, errorCode } = BrokerError.from(error);
+          if (!hasDedupIds && errorCode !== 'outcome-unknown') this.#ledger.refused(copies);
+          if (kind === 'lease-lost' && options.acks !== undefined) return undefined;
+          throw error;
+        }),
+      );
       if (outcomes === undefined) continue;
       for (const { batch, own, confirmed } of parts) {
         if (!own.every((copy) => isStored(outcomes[copies.indexOf(copy)], what))) continue;

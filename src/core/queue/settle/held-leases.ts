@@ -16,7 +16,7 @@ interface Parts {
 }
 
 /** See `NodeLeases`. A single node only requeues what was in flight when its store was opened. */
-export class LeaseHolders implements NodeLeases {
+export class HeldLeases implements NodeLeases {
   readonly #core: CoreContext;
   readonly #parts: Parts;
   #isTakingOver = true;

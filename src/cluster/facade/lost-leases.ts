@@ -1,0 +1,53 @@
+import { LinkedMap } from '../../base/linked-map.js';
+import type { Log } from '../../base/log.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import type { LeaseToken } from '../../core/queue-types.js';
+import type { Catalog } from '../catalog/catalog.js';
+
+/** The most lost leases whose settlements are answered with an error. The oldest are forgotten first. */
+const LOST_LEASES_MAX = 100_000;
+const REASON =
+  "This node was out of contact with the queue's leader for too long, so its unacknowledged messages were requeued";
+
+export interface LostLeasesParts {
+  readonly catalog: Catalog;
+  readonly cancelConsumers: (
+    partition: number,
+    queues: ReadonlySet<ChannelName>,
+    reason: BrokerError,
+  ) => void;
+  readonly log: Log;
+}
+
+/** Tells the operator and the clients about the messages that a leader has requeued although this node held them. */
+export class LostLeases {
+  readonly #parts: LostLeasesParts;
+  readonly #keys = new LinkedMap<string, true>();
+
+  constructor(parts: LostLeasesParts) {
+    this.#parts = parts;
+  }
+
+  add(partition: number, tokens: readonly LeaseToken[]): void {
+    if (tokens.length === 0) return;
+    for (const token of tokens) this.#keys.set(this.#keyOf(token), true);
+    this.#keys.trim(LOST_LEASES_MAX);
+    const queues = new Set(tokens.map(({ channel }) => channel));
+    this.#parts.log.warn(
+      "A partition's leader has given up on this node, and requeued its clients' messages; ending their consumers",
+      { partition, queues: queues.size, messages: tokens.length },
+    );
+    this.#parts.cancelConsumers(partition, queues, new BrokerError('lease-lost', REASON));
+  }
+
+  /** Throws if one of these refused tokens was lost. A token is also refused if its message was purged, which is no failure. */
+  check(refused: readonly LeaseToken[]): void {
+    if (refused.some((token) => this.#keys.get(this.#keyOf(token))))
+      throw new BrokerError('lease-lost', REASON);
+  }
+
+  #keyOf({ channel, sequence, attempt }: LeaseToken): string {
+    return `${sequence} ${attempt} ${this.#parts.catalog.baseOf(channel) ?? channel}`;
+  }
+}
