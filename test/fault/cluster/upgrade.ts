@@ -22,6 +22,7 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
   const cluster = new Cluster({ partitions, program: [release], environment });
   const old = new Set(cluster.nodes);
   if (partitions > 1) cluster.disturbances.watch(cluster.nodes);
+  cluster.disturbances.repeatsSends = true;
 
   const round = (name: string, stop: () => Promise<void>): Round => ({
     name,

@@ -54,10 +54,7 @@ export interface Guarantees {
   readonly ack: 'durable' | 'answered' | 'unanswered';
   /** An unsettled delivery returns after `QueueOptions.leaseMs`. Otherwise it returns when its connection ends. */
   readonly hasLease: boolean;
-  /**
-   * In a finalized cluster, a connection outlives a change of its queue's leader and a lost link. Its node then repeats the
-   * unconfirmed sends, and the unacknowledged messages are requeued.
-   */
+  /** With several partitions, a connection and its unacknowledged messages outlive a change of their queue's leader and a lost link. */
   readonly outlivesLeaders?: true;
   /** Any consumer of the queue, on any node, can settle a delivery. */
   readonly settlesAnywhere?: true;

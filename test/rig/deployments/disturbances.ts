@@ -9,10 +9,12 @@ const CONTROLLER = 0;
 
 /** When the nodes last logged a new leader or a lost link. They do so before they serve or repeat a call. */
 export class Disturbances {
+  /** Set it before the workload is created, for a cluster with nodes of 0.6.0. Their calls have no numbers. */
+  repeatsSends = false;
   readonly #newLeaderAt = new Map<number, number>();
   #lostLinkAt = -Infinity;
 
-  /** Call it only for a finalized cluster. In any other, a disturbance ends the connections that it affects. */
+  /** Call it only with several partitions. With one, a disturbance ends the connections that it affects. */
   watch(nodes: readonly Program[]): void {
     for (const node of nodes) node.on('line', (line) => this.#read(line));
   }

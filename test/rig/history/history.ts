@@ -26,6 +26,7 @@ export class History {
   readonly #bodyBytes: number;
   readonly #now: () => number;
   readonly #disturbedAt: HistoryOptions['disturbedAt'];
+  readonly #repeatsSends: boolean;
   readonly #fates = new Map<number, Fate>();
   readonly #groups = new Map<string, Group>();
   /** The number of confirmed messages that nothing may have removed. */
@@ -39,6 +40,7 @@ export class History {
     this.#bodyBytes = options.bodyBytes ?? 0;
     this.#now = options.now ?? (() => performance.now());
     this.#disturbedAt = options.disturbedAt;
+    this.#repeatsSends = options.repeatsSends ?? false;
     this.pauses = { sends: new Pause(this.#now), receives: new Pause(this.#now) };
   }
 
@@ -46,7 +48,14 @@ export class History {
   send(key = '', transaction?: Transaction): number {
     const number = this.counts.sent++;
     const group = this.#groups.get(key) ?? { waiting: new Map<number, Fate>(), lastDelivered: -1 };
-    const fate: Fate = { sentAt: this.#now(), group, transaction, outcome: 'unknown', isAcking: false };
+    const fate: Fate = {
+      sentAt: this.#now(),
+      group,
+      transaction,
+      outcome: 'unknown',
+      isAcking: false,
+      isStoredOnce: !this.#repeatsSends,
+    };
     this.#groups.set(key, group);
     this.#fates.set(number, fate);
     if (this.#order === 'strict') group.waiting.set(number, fate);
@@ -81,7 +90,7 @@ export class History {
     // AMQP may confirm a message without storing it, once a consumer has acknowledged it.
     if (!fate.isAcking) this.durableUntil = Math.max(this.durableUntil, fate.sentAt);
     this.identify(number, id);
-    fate.isStoredOnce = !this.#isDisturbed(fate);
+    fate.isStoredOnce ||= !this.#isDisturbed(fate);
     if (fate.isRemoved) this.removed(number);
   }
 

@@ -13,8 +13,10 @@ export interface HistoryOptions {
   readonly bodyBytes?: number;
   /** The text at the start of each body. The histories of one topic's queues share it. Default: the history's name. */
   readonly source?: string;
-  /** When the broker last had a reason to repeat a send or to requeue a delivery without telling the client. */
+  /** When the broker last had a reason to forget a delivery or an acknowledgement. */
   readonly disturbedAt?: (() => number) | undefined;
+  /** A send during a disturbance may also be stored twice. */
+  readonly repeatsSends?: boolean;
   /** Default: `performance.now`. */
   readonly now?: () => number;
 }
@@ -42,8 +44,8 @@ export interface Fate {
   outcome: 'unknown' | 'confirmed' | 'abandoned' | 'aborted';
   id?: Arrival['id'];
   wasDelivered?: true;
-  /** There was no disturbance between its send and its confirmation. */
-  isStoredOnce?: boolean;
+  /** The broker repeats no send, or there was no disturbance between this one and its confirmation. */
+  isStoredOnce: boolean;
   /** It was removed before any disturbance, so only a repetition of its send can bring it back. */
   isRemoved?: true;
   /** Whether an acknowledgement was sent. The message may then be gone, or may return. */

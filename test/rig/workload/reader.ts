@@ -150,12 +150,15 @@ export class Reader {
     const { history } = this;
     const number = history.numberOf(body);
     const heldUntil = this.#leaseEnd(Math.max(since, history.sentAt(number) ?? since));
+    const { deployment, protocol } = this.#context;
+    // These protocols have no ids, so a copy shows only as a second delivery on one connection.
+    const keepsLeases = protocol.guarantees.outlivesLeaders && !deployment.disturbances.repeatsSends;
     history.deliver({
       body,
       id: position ?? id,
       redelivered: mayBeRequeued && isRedelivered,
-      // A failover, which a client need not notice, may end a lease early.
-      heldUntil: this.#context.deployment.isCluster ? undefined : heldUntil,
+      // A failover, which a client need not notice, may end other leases early.
+      heldUntil: deployment.isCluster && !keepsLeases ? undefined : heldUntil,
     });
     history.acking(number);
     return { number, heldUntil };

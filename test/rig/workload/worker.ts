@@ -3,7 +3,7 @@ import type { Client, Protocol } from '../clients/client.js';
 import type { BrokerNode, Deployment } from '../deployments/deployment.js';
 import { Violation } from '../history/violation.js';
 
-/** Six seconds are longer than a node holds a request while there is no leader. Ticks take longer while this process is busy. */
+/** A client leaves a node after six silent seconds, although its request may still wait there for a leader. Ticks take longer while this process is busy. */
 const ANSWER_TICKS = 60;
 const TICK_MS = 100;
 const AFTER_FAILURE_MS = 250;
