@@ -1,4 +1,4 @@
-import type { Clock } from '../base/clock.js';
+import type { Clock, Timer } from '../base/clock.js';
 import { BrokerError } from '../core/errors.js';
 
 /** How long a call waits for a leader or a current catalog. It outlasts an election of NATS, and a node that is cut off restarts sooner. */
@@ -17,6 +17,13 @@ export interface Patience {
   readonly clock: Clock;
   /** See `leaderWaitMs`. */
   readonly waitMs: number;
+  /** Whether this node is closing its connections. Every wait is brief then. */
+  readonly isStopping?: () => boolean;
+}
+
+/** How much longer a call may wait that has waited for `waitedMs` of `waitMs`. */
+export function waitLeftMs(patience: Patience, waitedMs: number, waitMs = patience.waitMs): number {
+  return (patience.isStopping?.() === true ? Math.min(waitMs, BRIEF_WAIT_MS) : waitMs) - waitedMs;
 }
 
 export interface WaitOptions {
@@ -60,7 +67,13 @@ export class HeldCalls {
         if (signal?.aborted === true) resolve(undefined as T);
         else reject(new BrokerError('unavailable', this.#why));
       };
-      const timer = waitMs === Infinity ? undefined : this.#patience.clock.after(waitMs, giveUp);
+      let timer: Timer | undefined;
+      // It waits in steps, to notice a stop.
+      const wait = (waitedMs: number): void => {
+        const stepMs = Math.min(BRIEF_WAIT_MS, waitLeftMs(this.#patience, waitedMs, waitMs));
+        if (stepMs > 0) timer = this.#patience.clock.after(stepMs, () => wait(waitedMs + stepMs));
+        else giveUp();
+      };
       const end = (): void => {
         this.#held.delete(held);
         timer?.cancel();
@@ -68,6 +81,7 @@ export class HeldCalls {
       };
       const held: Held = { rank, run: () => resolve(call()), reject, end };
       this.#held.add(held);
+      wait(0);
       if (signal?.aborted === true) giveUp();
       else signal?.addEventListener('abort', giveUp);
     });

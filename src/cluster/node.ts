@@ -120,7 +120,8 @@ export class ClusterNode {
     this.#waitMs = parts.waitMs ?? leaderWaitMs(leaseMs);
     const numbersCalls = (): boolean =>
       access.catalog.registry.get(STORE_FEATURE_KIND, NUMBERED_CALLS) !== undefined;
-    const shared = { ...parts, clock: parts.clusterClock, waitMs: this.#waitMs, numbersCalls };
+    const isStopping = (): boolean => this.broker.isStopping;
+    const shared = { ...parts, clock: parts.clusterClock, waitMs: this.#waitMs, isStopping, numbersCalls };
     const links = new Links(shared);
     this.#links = links;
     const own: OwnPartitions = {

@@ -1,6 +1,6 @@
 import type { Timer } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
-import { HeldCalls, type Patience } from '../held-calls.js';
+import { HeldCalls, waitLeftMs, type Patience } from '../held-calls.js';
 import { NotHere } from '../partitions/partition.js';
 
 export const NO_CONTROLLER = 'This node cannot reach the leader of the controller partition. Try again';
@@ -25,13 +25,14 @@ export class ChangeRoute {
   }
 
   run<T>(call: () => Promise<T>): Promise<T> {
-    const { hasLeader, monotonicMs, waitMs } = this.#parts;
+    const { hasLeader, monotonicMs } = this.#parts;
     const rank = ++this.#calls;
-    const until = monotonicMs() + waitMs;
+    const since = monotonicMs();
     const attempt = (): Promise<T> =>
       call().catch((error: unknown) => {
         if (!(error instanceof NotHere)) throw error;
-        if (monotonicMs() >= until) throw new BrokerError('unavailable', NO_CONTROLLER, { cause: error });
+        if (waitLeftMs(this.#parts, monotonicMs() - since) <= 0)
+          throw new BrokerError('unavailable', NO_CONTROLLER, { cause: error });
         return this.#hold(attempt, rank);
       });
     return this.#held.size === 0 && hasLeader() ? attempt() : this.#hold(attempt, rank);

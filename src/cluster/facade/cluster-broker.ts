@@ -93,7 +93,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   readonly #catalog: Catalog;
   readonly #dispatcher: Dispatcher;
   readonly #counts: Counts;
-  #isStopping = false;
+  isStopping = false;
   #isDraining = false;
 
   constructor(parts: ClusterBrokerParts) {
@@ -125,7 +125,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
       ...shared,
       holdings: this.holdings,
       at: (queue, call) => this.#at(QUEUES, queue, call),
-      isStopping: () => this.#isStopping,
+      isStopping: () => this.isStopping,
     });
     this.#counts = new Counts({
       ...parts,
@@ -142,7 +142,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
 
   /** Refuses changes. What its clients hold is requeued without being counted. */
   beginStop(): void {
-    this.#isStopping = true;
+    this.isStopping = true;
   }
 
   /** Refuses new messages too. */
@@ -210,7 +210,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
       const lock = await this.#at({ ...repeatable(QUEUES), signal }, channel, ({ groupLocks }) =>
         groupLocks.acquire({ ...request, waitMs: leftMs() }),
       );
-      if (lock !== undefined || leftMs() === 0 || signal?.aborted === true || this.#isStopping) return lock;
+      if (lock !== undefined || leftMs() === 0 || signal?.aborted === true || this.isStopping) return lock;
     }
   }
 
@@ -234,7 +234,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   }
 
   settle(asked: queues.SettleRequest): Promise<queues.SettleResult> {
-    const request = this.#isStopping ? asInterrupted(asked) : asked;
+    const request = this.isStopping ? asInterrupted(asked) : asked;
     // Its caller may be gone, and a lease without a deadline would never end.
     const waitMs = request.settlement.kind === 'extend' ? undefined : Infinity;
     const answer = this.#access.pass(() => settle(this.#dispatcher, request), { waitMs });
@@ -348,7 +348,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   // Registry and names ---------------------------------------------------------------------------------------
 
   change(changes: readonly Change[]): Promise<readonly number[]> {
-    if (this.#isStopping) return Promise.reject(draining());
+    if (this.isStopping) return Promise.reject(draining());
     const { holds } = this.#parts.placement();
     if (!changes.some(dependsOnMessages)) return this.#access.change(changes);
     return deleteInPhases({ access: this.#access, broker: this, holds }, changes);

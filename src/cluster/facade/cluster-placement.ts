@@ -12,7 +12,7 @@ import {
 } from '../../core/ports/placement.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { Bus, Member } from '../contract.js';
-import { pause } from '../held-calls.js';
+import { pause, waitLeftMs, type Patience } from '../held-calls.js';
 import { NotHere } from '../partitions/partition.js';
 import type { Links } from '../remote/links.js';
 import type { ClusterBroker } from './cluster-broker.js';
@@ -30,14 +30,13 @@ const RETRY_MS = 10;
 /** The first byte that the serving node writes on a stream. */
 const [ACCEPTED, REFUSED] = [Uint8Array.of(1), Uint8Array.of(0)];
 
-export interface ClusterPlacementParts extends ClusterHoldsParts {
+export interface ClusterPlacementParts extends ClusterHoldsParts, Patience {
   readonly access: CatalogAccess;
   readonly broker: ClusterBroker;
   readonly routes: Routes;
   readonly links: Links;
   readonly bus: Bus;
   readonly clock: Clock;
-  readonly waitMs: number;
   readonly ids: IdSource;
   readonly log: Log;
 }
@@ -171,22 +170,23 @@ export class ClusterPlacement implements Placement {
     ask: (leader: Member) => Promise<T>,
     signal?: AbortSignal,
   ): Promise<T | 'here'> {
-    const { access, routes, clock, waitMs } = this.#parts;
-    const until = clock.now() + waitMs;
+    const { access, routes, clock } = this.#parts;
+    const since = clock.now();
+    const leftMs = (): number => waitLeftMs(this.#parts, clock.now() - since);
     for (;;) {
       await this.#awaitCatalog(target);
       if (this.isHere(target)) return 'here';
       const leader = await routes.run(
         access.catalog.partitionOf(target),
         (_, member) => Promise.resolve(member),
-        { waitMs: until - clock.now(), signal },
+        { waitMs: leftMs(), signal },
       );
       try {
         if (leader !== undefined) return await ask(leader);
       } catch (error) {
         if (!(error instanceof NotHere)) throw error;
       }
-      if (clock.now() >= until || signal?.aborted === true)
+      if (leftMs() <= 0 || signal?.aborted === true)
         throw new BrokerError('unavailable', 'No node is serving this resource at the moment. Try again');
       await pause(clock, RETRY_MS);
     }

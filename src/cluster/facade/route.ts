@@ -2,7 +2,14 @@ import type { Log } from '../../base/log.js';
 import { BrokerError, isOutage } from '../../core/errors.js';
 import type { Translators } from '../../core/message-codec.js';
 import type { Coordinator, Member } from '../contract.js';
-import { BRIEF_WAIT_MS, HeldCalls, pause, type Patience, type WaitOptions } from '../held-calls.js';
+import {
+  BRIEF_WAIT_MS,
+  HeldCalls,
+  pause,
+  waitLeftMs,
+  type Patience,
+  type WaitOptions,
+} from '../held-calls.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
 import { asUnknown, isInDoubt, NotHere, type Partition } from '../partitions/partition.js';
 import { blockedOf, reportOf } from '../partitions/reports.js';
@@ -55,7 +62,7 @@ interface PendingCall<T> {
   readonly rank: number;
   readonly number: CallNumber | undefined;
   /** Monotonic ms. Set when it first has to wait. */
-  givesUpAt?: number;
+  waitsSince?: number;
   /** An attempt may have had its effect. */
   isInDoubt?: true;
 }
@@ -201,10 +208,10 @@ class Route {
   async #hold<T>(pending: PendingCall<T>): Promise<T> {
     const { options, rank } = pending;
     const now = this.#parts.monotonicMs();
-    pending.givesUpAt ??= now + (options.waitMs ?? this.#parts.waitMs);
+    pending.waitsSince ??= now;
     try {
       if (this.#isClosed) throw closed();
-      const waitMs = pending.givesUpAt - now;
+      const waitMs = waitLeftMs(this.#parts, now - pending.waitsSince, options.waitMs);
       const answer = this.#held.hold(() => this.#attempt(pending), { ...options, rank, waitMs });
       if (!this.#isPolling) void this.#pollForLeader();
       return await answer;

@@ -14,7 +14,7 @@ import { ON_CONTROLLER } from '../../core/ports/placement.js';
 import { LeaderCall } from '../../connectors/kit/forwarding/leader-call.js';
 
 const DECLARED_SERVICE = 'routes-declared';
-/** Each waits three seconds for the controller's leader to start. */
+/** A question is repeated only if the controller's leader fails while it answers. */
 const DECLARED_ASKS_MAX = 10;
 
 interface HostParts extends Omit<RouteParts, 'manager' | 'compilePattern' | 'batchMemory'> {
@@ -153,7 +153,8 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
 async function askUntilAnswered(declared: LeaderCall<unknown, undefined>): Promise<void> {
   for (let asks = 0; asks < DECLARED_ASKS_MAX; asks++) {
     const [answer] = await Promise.allSettled([declared.call(ON_CONTROLLER, undefined)]);
-    if (answer.status === 'fulfilled') return;
+    if (answer.status === 'fulfilled' || BrokerError.from(answer.reason).errorCode !== 'outcome-unknown')
+      return;
   }
 }
 

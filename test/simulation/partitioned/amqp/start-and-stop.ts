@@ -1,4 +1,4 @@
-import { INDEPENDENT_PARTITIONS, useStoreFeature } from '../../../../src/core/ports/store-features.js';
+import { NUMBERED_CALLS, useStoreFeature } from '../../../../src/core/ports/store-features.js';
 import { Violation } from '../../history.js';
 import type { PartitionedProcess } from '../node.js';
 import { loadOutbox } from '../world.js';
@@ -19,7 +19,7 @@ export class StartAndStop extends AmqpWorld {
     await this.#runtime.install();
     try {
       await this.#startAll();
-      await this.finish(this.change(useStoreFeature(INDEPENDENT_PARTITIONS)));
+      await this.finish(this.change(useStoreFeature(NUMBERED_CALLS)));
       for (const process of this.#processes) process.kill();
       await this.#disturbStart();
       await this.#disturbStop();
