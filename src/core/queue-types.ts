@@ -170,11 +170,11 @@ export interface SendRefusal {
 export type SendOutcome = SendResult | SendRefusal;
 
 export interface Ack extends LeaseToken {
-  /** What the removal means, for traces. It does not cross nodes. */
+  /** What the removal means, for traces. It needs `needsValidAcks`, and does not cross nodes. */
   readonly report?: SettleReport | undefined;
 }
 
-/** Background work does not combine `acks`, `onlyAsLeader` and `transfer` itself, but calls the kit's `move`. */
+/** Background work does not combine `acks`, `needsValidAcks`, `onlyAsLeader` and `transfer` itself, but calls the kit's `move`. */
 export interface SendOptions extends Numbered {
   /** Create missing queues with default settings instead of rejecting their messages. */
   readonly createMissing?: boolean;
@@ -182,9 +182,11 @@ export interface SendOptions extends Numbered {
   readonly allOrNothing?: boolean;
   /**
    * Deliveries to acknowledge atomically with the send. They stay in flight if the batch is rejected or its
-   * write fails. An invalid token fails the send with `lease-lost`. The caller must not settle them in any other way meanwhile.
+   * write fails. Invalid tokens are ignored. The caller must not settle them in any other way meanwhile.
    */
   readonly acks?: readonly Ack[];
+  /** Makes an invalid token in `acks` fail the send with `lease-lost`. All connectors set it; programs that use `startPolymq` need not. */
+  readonly needsValidAcks?: boolean;
   /**
    * Events to append to logs atomically with the send. They are left out if the whole batch is rejected. If a
    * log is missing, the send rejects with `not-found` and nothing is stored.

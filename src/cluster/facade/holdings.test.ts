@@ -88,7 +88,7 @@ describe.each([
     expect(await node.broker.settle({ tokens: [...fetched, got[0]!], settlement: ACK })).toEqual({
       refused: [],
     });
-    await node.broker.send([{ channel, body: Buffer.from('e') }], { acks: [got[1]!] });
+    await node.broker.send([{ channel, body: Buffer.from('e') }], { acks: [got[1]!], needsValidAcks: true });
     consumer.grant(3);
     await has('a', 'b', 'c', 'd', 'e');
     expect(got.filter(({ redelivered }) => redelivered)).toEqual([]);
@@ -245,7 +245,7 @@ it('a send with acknowledgements that reaches a draining leader waits for the ne
   await fill('a');
   const acks = await get(gateway);
   leader.node.drain();
-  const sent = gateway.broker.send([{ channel, body: Buffer.from('b') }], { acks });
+  const sent = gateway.broker.send([{ channel, body: Buffer.from('b') }], { acks, needsValidAcks: true });
   await cluster.arrived();
   await events['a hand-over']();
   expect(await sent).toMatchObject([{ ok: true }]);

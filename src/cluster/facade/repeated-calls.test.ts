@@ -128,7 +128,12 @@ describe.each<[string, <T>(world: World, calls: () => Promise<T>) => Promise<T>]
   });
 
   it.each<[string, (world: World, tokens: readonly Delivery[]) => Promise<unknown>, object, string[]]>([
-    ['a move', ({ broker }, acks) => broker.send([message('a')], { acks }), [{ ok: true }], ['a']],
+    [
+      'a move',
+      ({ broker }, acks) => broker.send([message('a')], { acks, needsValidAcks: true }),
+      [{ ok: true }],
+      ['a'],
+    ],
     [
       'a commit',
       ({ broker }, [token]) =>

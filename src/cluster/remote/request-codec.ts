@@ -54,7 +54,7 @@ const APPEND = 16;
 const MOVE = 32;
 const QUOTAS_EACH = 64;
 const QUOTAS_PASS = 128;
-/** Without this in front of the flags, 0.6.0 ignores an ended lease in `acks`. No options have this combination. */
+/** All eight bits are taken. This combination, which no options have, goes in front of the flags. */
 const VALID_ACKS_PREFIX = QUOTAS_EACH | QUOTAS_PASS;
 
 /**
@@ -62,7 +62,7 @@ const VALID_ACKS_PREFIX = QUOTAS_EACH | QUOTAS_PASS;
  */
 export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOptions): void {
   const { acks, append } = options;
-  if (acks !== undefined) w.u8(VALID_ACKS_PREFIX);
+  if (options.needsValidAcks === true) w.u8(VALID_ACKS_PREFIX);
   w.u8(
     (options.createMissing === true ? CREATE_MISSING : 0) |
       (options.allOrNothing === true ? ALL_OR_NOTHING : 0) |
@@ -80,7 +80,10 @@ export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOp
 export function readSendOptions(r: ByteReader, names: NamesIn): SendOptions {
   let flags = r.u8();
   const options: Mutable<SendOptions> = {};
-  if (flags === VALID_ACKS_PREFIX) flags = r.u8();
+  if (flags === VALID_ACKS_PREFIX) {
+    options.needsValidAcks = true;
+    flags = r.u8();
+  }
   if ((flags & CREATE_MISSING) !== 0) options.createMissing = true;
   if ((flags & ALL_OR_NOTHING) !== 0) options.allOrNothing = true;
   if ((flags & TOGETHER) !== 0) options.together = true;

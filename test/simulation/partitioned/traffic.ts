@@ -162,7 +162,7 @@ export class Traffic {
     const [keys, acks] = [found.map(keyOf), found.map(tokenOf)];
     await this.#calls.pause(random.below(200));
     this.#ledger.ackAsked(keys);
-    if (member.answers) await this.send(member, [WORK], { acks, together: true });
+    if (member.answers) await this.send(member, [WORK], { acks, together: true, needsValidAcks: true });
     while (member.isServing && !member.process.clock.ended) {
       const back = { tokens: acks, settlement: { kind: 'nack', to: 'origin' } } as const;
       if (await this.#calls.make(member, `requeue of ${keys.join()}`, (broker) => broker.settle(back)))

@@ -233,7 +233,10 @@ export class Batches {
     const { broker, placement } = this.#host;
     const append = withoutDeletedStreams(this.#host, events);
     try {
-      return await this.#router.grant.send(messages, this.#withQuotas({ append, allOrNothing: true, acks }));
+      return await this.#router.grant.send(
+        messages,
+        this.#withQuotas({ append, allOrNothing: true, acks, needsValidAcks: true }),
+      );
     } catch (caught) {
       if (placement.isPartitioned || BrokerError.from(caught).kind !== 'lease-lost') throw caught;
       const held = acks.filter((token) => broker.holds(token));

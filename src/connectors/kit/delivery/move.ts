@@ -45,7 +45,12 @@ export function move(broker: Pick<Broker, 'send'>, order: Move): Promise<readonl
   } = order;
   const options = { ...rest, acks: deliveries, append: appends, allOrNothing: whenRefused === 'keep' };
   if (whenFull === 'overflow')
-    return broker.send(sends, { ...options, together: true, onlyAsLeader: !isForClient });
+    return broker.send(sends, {
+      ...options,
+      together: true,
+      needsValidAcks: true,
+      onlyAsLeader: !isForClient,
+    });
   const reports = deliveries.map(({ report }) => report);
   return broker.send(sends, { ...options, transfer: { positions, reports, ...(mayDrop && { mayDrop }) } });
 }

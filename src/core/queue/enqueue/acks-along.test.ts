@@ -59,7 +59,7 @@ describe('acknowledging in the entry of a send', () => {
   it('removes the deliveries when the sent messages are stored, and not before', async () => {
     const { broker, journal, taken } = await withOneTaken();
     journal.faults.holdCommits = true;
-    const sent = broker.send([message(OUT)], { allOrNothing: true, acks: [taken] });
+    const sent = broker.send([message(OUT)], { allOrNothing: true, acks: [taken, taken] });
     expect(stats(broker)).toEqual(STAYED);
     expect(broker.holds(taken)).toBe(true);
     journal.faults.holdCommits = false;
@@ -103,18 +103,20 @@ describe('acknowledging in the entry of a send', () => {
     expect(stats((await opened(journal.image())).broker)).toEqual(WENT_OVER);
   });
 
-  it('refuses stale tokens, and works for queues that are not journaled', async () => {
+  it('skips stale tokens, and works for queues that are not journaled', async () => {
     const { broker, taken } = await withOneTaken();
     const memory = 'memory' as ChannelName;
     await broker.change([{ do: 'create-queue', channel: memory, settings: { durable: false } }]);
-    for (const stale of [{ attempt: 7 }, { sequence: 99 }])
-      await expect(broker.send([message(memory)], { acks: [{ ...taken, ...stale }] })).rejects.toThrow(
-        'has ended',
-      );
+    await broker.send([message(memory)], {
+      acks: [
+        { ...taken, attempt: 7 },
+        { ...taken, sequence: 99 },
+      ],
+    });
     expect(stats(broker)).toEqual(STAYED);
     await broker.send([message(memory)], { acks: [taken] });
     expect(stats(broker)).toEqual([0, 0, 0]);
-    expect(broker.queueStats(memory)?.ready).toBe(1);
+    expect(broker.queueStats(memory)?.ready).toBe(2);
   });
 
   it.each(['a lease that ends', 'a nack', 'a rewind'])(
@@ -177,9 +179,9 @@ describe('acknowledging in the entry of a send', () => {
   );
 });
 
-describe('a send with acknowledgements', () => {
+describe('a send that needs valid acknowledgements', () => {
   const commit = (broker: OpenBroker, acks: readonly Delivery[]): Promise<unknown> =>
-    broker.send([message(OUT)], { acks, allOrNothing: true });
+    broker.send([message(OUT)], { acks, allOrNothing: true, needsValidAcks: true });
   const LOST = { kind: 'lease-lost' };
 
   it('is refused if it has one delivery twice', async () => {

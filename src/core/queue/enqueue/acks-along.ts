@@ -15,13 +15,15 @@ export class AcksAlong implements SourceAlong {
   readonly #tokens: readonly LeaseToken[];
   /** These messages cannot be redelivered until the outcome of the entry is known. */
   readonly #leaving = new Map<number, EarlyDelivery>();
-  /** By slot. */
+  /** By slot. Only acks that must be valid have any. */
   #reports: Map<number, SettleReport> | undefined;
+  #hasBegun = false;
 
-  /** Throws `lease-lost` unless every token is valid. */
-  constructor(core: CoreContext, tokens: readonly Ack[], { transfer }: SendOptions) {
+  /** For a transfer and with `needsValidAcks`, it throws `lease-lost` unless every token is valid. */
+  constructor(core: CoreContext, tokens: readonly Ack[], { transfer, needsValidAcks }: SendOptions = {}) {
     this.#core = core;
     this.#tokens = tokens;
+    if (transfer === undefined && needsValidAcks !== true) return;
     const { byName, table, early } = core.queues;
     // After a crash, a delivery and its repetition can have the same token, and only one of them may count.
     const seen = new Set<number>();
@@ -51,6 +53,8 @@ export class AcksAlong implements SourceAlong {
       const groupedQueue = byName.get(token.channel)?.groupedQueue;
       const slot = groupedQueue?.inFlight.get(token.sequence);
       if (groupedQueue === undefined || slot === undefined || table.count(slot) !== token.attempt) continue;
+      // After a crash a token may become valid again, but the entry being written does not include it.
+      if (this.#hasBegun && !this.#leaving.has(slot)) continue;
       const slots = owned.get(groupedQueue);
       if (slots === undefined) owned.set(groupedQueue, new Set([slot]));
       else slots.add(slot);
@@ -77,6 +81,7 @@ export class AcksAlong implements SourceAlong {
     const { early } = this.#core.queues;
     for (const slots of this.#owned().values())
       for (const slot of slots) this.#leaving.set(slot, early.leave(slot));
+    this.#hasBegun = true;
   }
 
   /** The write failed, so the messages stay in flight. */
