@@ -208,7 +208,9 @@ export const OUTAGE_BUGS: readonly (readonly [string, RegExp, () => Undo])[] = [
         (real) =>
           function (this: ClusterNode) {
             const about = real.call(this);
-            return { ...about, ...aboutOf({ ...reportOf({ id: '', about }), owns: [] }) };
+            const report = reportOf({ id: '', about });
+            // An array counts as its number but equals no other, so the nodes plan as if that number were being raised.
+            return { ...about, ...aboutOf({ ...report, takes: [report.takes] as unknown as number }) };
           },
       ),
   ],
