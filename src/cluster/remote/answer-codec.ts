@@ -115,7 +115,6 @@ export function readAppended(r: ByteReader): AppendResult[] {
 export function writeSettled(w: ByteWriter, { refused, kept = [] }: SettleResult): void {
   w.varint(refused.length);
   for (const index of refused) w.varint(index);
-  // Optional and last in the frame: nodes of an older version neither write nor read it.
   for (const index of kept) w.varint(index);
 }
 

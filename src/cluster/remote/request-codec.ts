@@ -50,7 +50,6 @@ const ALL_OR_NOTHING = 2;
 const TOGETHER = 4;
 const ACKS = 8;
 const APPEND = 16;
-/** A node of an earlier release ignores these. */
 const MOVE = 32;
 const QUOTAS_EACH = 64;
 const QUOTAS_PASS = 128;

@@ -47,7 +47,7 @@ export function readNumber(r: ByteReader): number {
 
 const Tag = { number: 0, false: 1, true: 2, text: 3, list: 4, record: 5, null: 6, bytes: 7 } as const;
 
-/** Writes plain data. JSON is not used because it cannot represent Infinity, undefined or bytes. Released nodes cannot read bytes. */
+/** Writes plain data. JSON is not used because it cannot represent Infinity, undefined or bytes. */
 export function writeValue(w: ByteWriter, value: unknown): void {
   if (value === undefined || typeof value === 'number') {
     w.u8(Tag.number);
