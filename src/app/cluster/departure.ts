@@ -23,13 +23,6 @@ export interface Departure {
   readonly clock: Clock;
 }
 
-/** The first step of a stop. */
-export function beginDeparture({ node, election }: Pick<Departure, 'node' | 'election'>): void {
-  election.cancel();
-  // A former leader of the controller never has a current catalog again.
-  void election.lost.then(() => node?.access.stopHolding());
-}
-
 /** Connectors may wait for the cluster without a time limit. If their `work` overruns, closing the node rejects all their calls. */
 export async function awaitConnectors(
   { node, clock }: Pick<Departure, 'node' | 'clock'>,

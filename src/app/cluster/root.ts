@@ -34,7 +34,6 @@ import { clusterNodes } from './cluster-nodes.js';
 import {
   answerWaitingClients,
   awaitConnectors,
-  beginDeparture,
   clientGraceMsMax,
   handOverController,
   type Departure,
@@ -203,8 +202,9 @@ export class ClusterRoot implements Instance, RunningBroker {
     const isServing = this.#life.phase === 'serving';
     const departure = this.#departure;
     this.#graceMs = isServing ? graceMs : 0;
-    beginDeparture(departure);
+    this.#election.cancel();
     if (isServing) await this.#node?.leave(graceMs);
+    else this.#node?.access.stopHolding();
     // Connectors must not be stopped while they are starting.
     if (this.#controller !== undefined) await this.#awaitConnectors(this.#takingOver).catch(() => undefined);
     if (isServing) await handOverController(departure, graceMs);

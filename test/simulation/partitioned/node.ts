@@ -1,4 +1,4 @@
-import { awaitConnectors, beginDeparture } from '../../../src/app/cluster/departure.js';
+import { awaitConnectors } from '../../../src/app/cluster/departure.js';
 import { deferred } from '../../../src/base/deferred.js';
 import { SeededIds } from '../../../src/base/ids.js';
 import { ClockGuard } from '../../../src/cluster/clocks/clock-guard.js';
@@ -155,12 +155,13 @@ export class PartitionedProcess extends BaseProcess {
     } catch (error) {
       this.rethrowIfBug(error);
     }
-    const departure = { node, election, clock };
+    const departure = { node, clock };
     const connectors = this.#connectors;
     const isServing = this.member?.isServing === true;
     const graceMs = isServing && this.#stopping() ? (connectors?.graceMs ?? GRACE_MS) : 0;
-    beginDeparture(departure);
+    election.cancel();
     if (isServing) await node?.leave(graceMs);
+    else node?.access.stopHolding();
     await awaitConnectors(departure, graceMs, this.#starting);
     if (isServing) await (connectors?.leave(graceMs) ?? election.handOver(graceMs));
     if (connectors !== undefined) await awaitConnectors(departure, graceMs, connectors.stop());
