@@ -166,8 +166,12 @@ export class Balancer {
       const replica = this.#replicas.get(partition);
       if (replica?.isStopping === true) continue;
       if (replica?.leadership !== undefined) {
-        const follows = leader === undefined || leader === self ? [] : (reports.get(leader)?.follows ?? []);
-        if (follows.some((one) => one.partition === partition && one.keepsUp)) this.#handOvers.begin(replica);
+        const successor = leader === undefined || leader === self ? undefined : reports.get(leader);
+        if (successor?.follows.some((one) => one.partition === partition && one.keepsUp) === true)
+          this.#handOvers.begin(
+            replica,
+            this.takes > 0 && plan.present !== undefined ? countAhead(plan, partition) : 0,
+          );
       } else if (leader === self) {
         if (replica?.isAcquiring !== true) void this.#acquire(replica ?? this.#startReplica(partition, true));
       } else if (!toFollow.has(partition)) replica?.stop();
@@ -221,6 +225,13 @@ export class Balancer {
     });
     return replica;
   }
+}
+
+/** How many partitions with a lower number have yet to move to the same node. */
+function countAhead({ leaders, present }: Plan, partition: number): number {
+  const successor = leaders.get(partition);
+  return [...leaders].filter(([one, id]) => one < partition && id === successor && present?.get(one) !== id)
+    .length;
 }
 
 /** A former leader's last heartbeat may still claim a partition, so the highest epoch counts. */

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { HandOvers } from './hand-overs.js';
 
 describe("a node's hand-overs", () => {
@@ -23,5 +23,21 @@ describe("a node's hand-overs", () => {
     handOvers.hurry();
     expect(poll(8)).toEqual([4, 5]);
     expect(handOvers.areDone).toBe(false);
+  });
+
+  it.each([
+    ['are served', 0, 0],
+    ['take too long', 1, 1_000],
+  ])("wait until other nodes' hand-overs to the same successor %s", (_until, ahead, laterMs) => {
+    let now = 0;
+    const handOvers = new HandOvers({ partitions: 16, pollMs: 100, monotonicMs: () => now });
+    const leader = { partition: 5, leadership: { epoch: 7 }, handOver: vi.fn() };
+    handOvers.begin(leader, 2);
+    now += 1_500;
+    handOvers.begin(leader, 1);
+    expect(leader.handOver).not.toHaveBeenCalled();
+    now += laterMs;
+    handOvers.begin(leader, ahead);
+    expect(leader.handOver).toHaveBeenCalledOnce();
   });
 });

@@ -22,6 +22,7 @@ interface Leader {
 export class HandOvers {
   readonly #parts: HandOversParts;
   readonly #begun = new WeakSet<Leader>();
+  readonly #places = new WeakMap<Leader, { readonly ahead: number; readonly since: number }>();
   readonly #running = new Map<number, { readonly epoch: number; readonly endsAt: number }>();
   #runningMax: number;
 
@@ -34,9 +35,13 @@ export class HandOvers {
     return this.#running.size === 0;
   }
 
-  /** Does nothing unless it is this partition's turn. */
-  begin(leader: Leader): void {
+  /** Does nothing unless it is this partition's turn. Its successor takes `ahead` partitions first, from any node. */
+  begin(leader: Leader, ahead = 0): void {
     const { pollMs, monotonicMs } = this.#parts;
+    const place = this.#places.get(leader);
+    const since = place?.ahead === ahead ? place.since : monotonicMs();
+    this.#places.set(leader, { ahead, since });
+    if (monotonicMs() - since < Math.floor(ahead / this.#runningMax) * pollMs * PATIENCE_POLLS) return;
     if (this.#begun.has(leader) || this.#running.size >= this.#runningMax) return;
     this.#begun.add(leader);
     const epoch = leader.leadership?.epoch ?? 0;

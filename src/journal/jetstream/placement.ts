@@ -1,8 +1,8 @@
 import { realTime, type Clock, type Timer } from '../../base/clock.js';
 import type { FencedStream } from './stream.js';
 
-/** The calls that have waited for the new leader of the partition go first. */
-const FIRST_MS = 250;
+/** Publishes wait during a move. An earlier one would lengthen the pause of a take-over, whose claims and waiting calls must be stored. */
+const FIRST_MS = 1_500;
 const RETRY_MS = 3_000;
 const SETTLED_MS = 30_000;
 

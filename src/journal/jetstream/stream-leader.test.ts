@@ -48,6 +48,13 @@ describe("a stream's NATS leader", () => {
     expect(stepDowns).toEqual(['own']);
   });
 
+  it('stays during the first second of a take-over', async () => {
+    const { stepDowns, place, pass } = rig();
+    place();
+    await pass(1_000);
+    expect(stepDowns).toEqual([]);
+  });
+
   it('moves between two publishes', async () => {
     const { stream, stepDowns, leader, pass } = rig();
     const answer = deferred<number>();
