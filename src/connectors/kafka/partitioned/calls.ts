@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { realTime, type Clock } from '../../../base/clock.js';
 import { within } from '../../../base/within.js';
 import type { Placement } from '../../../core/ports/placement.js';
@@ -14,6 +15,8 @@ import type { PackedGroup } from './packed-groups.js';
 
 /** How long a caller waits for a partition that it can do without. */
 const OPTIONAL_ANSWER_MS = 1_000;
+/** How long a list waits for a partition to get a leader. */
+const LIST_WAIT_MS = 3_000;
 
 /** What any node can ask of one partition's coordinators. Nodes send these names to each other, so they cannot change. */
 export interface PartitionOperations
@@ -72,7 +75,13 @@ export class PartitionCalls {
 
   /** Rejects unless every partition answers. */
   all<Name extends OperationName>(name: Name, request: RequestOf<Name>): Promise<ResultOf<Name>[]> {
-    return Promise.all(this.#placement.state.keyedPartitions().map((one) => this.at(one, name, request)));
+    const waiting = new AbortController();
+    const timer = this.#clock.after(LIST_WAIT_MS, () => waiting.abort());
+    const partitions = this.#placement.state.keyedPartitions();
+    setMaxListeners(0, waiting.signal);
+    return Promise.all(partitions.map((one) => this.at(one, name, request, waiting.signal))).finally(() =>
+      timer.cancel(),
+    );
   }
 
   /** The answers that arrive soon, in any order. Never rejects. */
