@@ -42,14 +42,9 @@ const NODE_FEATURES = [
 
 export type NodeFeature = (typeof NODE_FEATURES)[number];
 
-/** The calls, services and record types that this version has. */
-function ownFeatures(): readonly string[] {
-  return [...NODE_FEATURES, ...STORE_FEATURES.keys()];
-}
-
 /** Adds this version's features to what a node reports in its heartbeat. */
 export function withFeatures(about: MemberAbout): MemberAbout {
-  return { ...about, features: ownFeatures().join(' ') };
+  return { ...about, features: [...NODE_FEATURES, ...STORE_FEATURES.keys()].join(' ') };
 }
 
 /** Whether the member's last heartbeat listed the feature. */
@@ -60,18 +55,10 @@ export function announces({ about }: Member, feature: string): boolean {
 }
 
 /** A node whose first heartbeat has not arrived does not count. */
-export function isOnAllNodes(
-  coordinator: Pick<Coordinator, 'self' | 'members'>,
-  feature: NodeFeature,
-): boolean {
+export function isOnAllNodes(coordinator: Pick<Coordinator, 'self' | 'members'>, feature: string): boolean {
   return coordinator
     .members()
     .every((one) => one.id === coordinator.self.id || one.about === undefined || announces(one, feature));
-}
-
-/** Whether the member lacks any feature of this version. False until its first heartbeat has arrived. */
-export function isOlder(member: Member): boolean {
-  return member.about !== undefined && !ownFeatures().every((feature) => announces(member, feature));
 }
 
 /** Whether the member runs a release before 0.6.0, beside which this version does not run. */

@@ -306,7 +306,7 @@ export interface ConsumerProfile {
 }
 
 export interface ConsumeRequest extends Receiver {
-  /** In place of `selector`, in a finalized cluster: the text from which the queue's leader compiles one. */
+  /** In place of `selector`, with several partitions: the text from which the queue's leader compiles one. */
   readonly selectorSource?: string | undefined;
   readonly selector?: MessageSelector | undefined;
   /** Absent: its prefetch is `credit`. */

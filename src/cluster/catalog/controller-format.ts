@@ -11,7 +11,7 @@ import {
 } from '../../core/ports/store-features.js';
 import type { Change } from '../../core/registry/types.js';
 import type { Coordinator } from '../contract.js';
-import { isOlder } from '../features.js';
+import { isOnAllNodes } from '../features.js';
 import { pause } from '../held-calls.js';
 import { KEY_SPACE, keySpaceOf } from '../keyed/keys.js';
 import type { CatalogAccess } from './catalog-access.js';
@@ -74,7 +74,7 @@ function dueChanges(
     changes.push(useStoreFeature(INDEPENDENT_PARTITIONS));
     changes.push({ do: 'put', ...KEY_SPACE, value: format.keySpace ?? partitions });
   }
-  const numbersCalls = format.numbersCalls === true || (isNew && !coordinator.members().some(isOlder));
+  const numbersCalls = format.numbersCalls === true || (isNew && isOnAllNodes(coordinator, NUMBERED_CALLS));
   if (numbersCalls && !used.includes(NUMBERED_CALLS)) changes.push(useStoreFeature(NUMBERED_CALLS));
   return changes;
 }

@@ -12,10 +12,9 @@ import type { RouteQuestion } from './route-peers.js';
 import { deferred } from '../../base/deferred.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
 import { LeaderCall } from '../../connectors/kit/forwarding/leader-call.js';
+import { repeatIfInterrupted } from '../../connectors/kit/forwarding/repeat.js';
 
 const DECLARED_SERVICE = 'routes-declared';
-/** A question is repeated only if the controller's leader fails while it answers. */
-const DECLARED_ASKS_MAX = 10;
 
 interface HostParts extends Omit<RouteParts, 'manager' | 'compilePattern' | 'batchMemory'> {
   /** The memory for requests, from which batches take theirs. */
@@ -75,7 +74,8 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
       name: DECLARED_SERVICE,
       run: () => this.#hasDeclared.promise,
     });
-    return this.#declared.length > 0 && placement.isPartitioned ? askUntilAnswered(declared) : undefined;
+    if (this.#declared.length === 0 || !placement.isPartitioned) return undefined;
+    return repeatIfInterrupted(() => declared.call(ON_CONTROLLER, undefined)).catch(() => undefined);
   }
 
   /** Stores the routes of the configuration, and runs all routes. */
@@ -147,14 +147,6 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
       this.#tallies,
       shared && ((own) => new shared.RouteSharing(all, this.#peers, own)),
     ));
-  }
-}
-
-async function askUntilAnswered(declared: LeaderCall<unknown, undefined>): Promise<void> {
-  for (let asks = 0; asks < DECLARED_ASKS_MAX; asks++) {
-    const [answer] = await Promise.allSettled([declared.call(ON_CONTROLLER, undefined)]);
-    if (answer.status === 'fulfilled' || BrokerError.from(answer.reason).errorCode !== 'outcome-unknown')
-      return;
   }
 }
 
