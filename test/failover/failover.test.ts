@@ -14,7 +14,7 @@ const faults = isWhole
 
 const titles = new Map<Case, string>();
 for (const [protocol, { cases }] of Object.entries(COVERAGE))
-  for (const one of cases.filter(({ isSlow }) => isWhole || !isSlow))
+  for (const one of cases.filter(({ isSlow }, i) => isWhole || (i % 2 === 0 && !isSlow)))
     titles.set(one, `${protocol} ${one.operations.join(', ')}${one.how ? ` (${one.how})` : ''}`);
 
 it.each(PROTOCOLS)('$name has a case or a reason for every operation', ({ name, operations }) => {

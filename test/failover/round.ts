@@ -7,8 +7,6 @@ import { LEASE_MS, Trial, type Case } from './trial.js';
 
 /** How long the calls have to reach the frozen leader, and those that need none to be answered. */
 const FROZEN_MS = { min: 700, max: 2_500 };
-/** A step that takes longer is named in the output. */
-const SLOW_MS = 10_000;
 const STEP_MS_MAX = 90_000;
 /** More would keep this process too busy for the SDKs' short time limits. */
 const PREPARED_AT_ONCE = 12;
@@ -36,14 +34,10 @@ export async function runRound(
   const errors = new Map<Case, Error>();
   const step = async (one: Case, name: string, work: () => Promise<unknown>): Promise<void> => {
     if (errors.has(one)) return;
-    const startedAt = performance.now();
     const late = sleep(STEP_MS_MAX, undefined, { signal }).then(() => Promise.reject(new Error('No answer')));
     await Promise.race([work(), late]).catch((cause: unknown) =>
       errors.set(one, new Error(`${name} failed: ${String(cause)}`, { cause })),
     );
-    const ms = Math.round(performance.now() - startedAt);
-    if (ms > SLOW_MS)
-      console.log(`${name} took ${ms} ms: ${one.protocol.name} ${one.operations.join()} ${one.how ?? ''}`);
   };
   try {
     const prepared = new Map<Case, Awaited<ReturnType<typeof prepare>>>();
