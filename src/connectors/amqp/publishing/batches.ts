@@ -2,7 +2,7 @@ import { realTime, type Timer } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError, isOutage } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken, SendOptions, SendOutcome } from '../../../core/queue-types.js';
+import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { PublishGroup } from '../channel/pending-publishes.js';
 import type { SessionBroker } from '../channel/host.js';
@@ -214,35 +214,20 @@ export class Batches {
   }
 
   #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
-    if (commit !== undefined) return this.#storeCommit({ messages, events, acks: commit.acks });
+    const { openSender, placement } = this.#host;
     const direct = this.#router.grant;
-    const grant = (this.#sender ??= this.#host.openSender?.(this.#host, direct)) ?? direct;
+    const grant =
+      commit === undefined ? ((this.#sender ??= openSender?.(this.#host, direct)) ?? direct) : direct;
     const isMove = this.#passesAlarm;
-    if (events.length === 0 && !isMove) return grant.send(messages, EARLY);
-    const options = { append: withoutDeletedStreams(this.#host, events), isMove };
-    return grant.send(messages, this.#withQuotas(options));
-  }
-
-  /** A shovel waits for a storage quota. `Publisher` has checked each publish of a client. */
-  #withQuotas(options: SendOptions): SendOptions {
-    return this.#host.isMoving === undefined ? { ...options, quotas: 'pass' } : options;
-  }
-
-  /** On a single node, a lease ends only when its message is removed. As in RabbitMQ, acknowledging that message is no error. */
-  async #storeCommit({ messages, events, acks }: Commit): Promise<readonly SendOutcome[]> {
-    const { broker, placement } = this.#host;
+    if (commit === undefined && events.length === 0 && !isMove) return grant.send(messages, EARLY);
     const append = withoutDeletedStreams(this.#host, events);
-    try {
-      return await this.#router.grant.send(
-        messages,
-        this.#withQuotas({ append, allOrNothing: true, acks, needsValidAcks: true }),
-      );
-    } catch (caught) {
-      if (placement.isPartitioned || BrokerError.from(caught).kind !== 'lease-lost') throw caught;
-      const held = acks.filter((token) => broker.holds(token));
-      if (held.length === acks.length) throw caught;
-      return this.#storeCommit({ messages, events: append, acks: held });
-    }
+    // On a single node, a lease ends only when its message is removed, and acknowledging that message is no error.
+    const options =
+      commit === undefined
+        ? { append, isMove }
+        : { append, allOrNothing: true, acks: commit.acks, needsValidAcks: placement.isPartitioned };
+    // A shovel waits for a storage quota. `Publisher` has checked each publish of a client.
+    return grant.send(messages, this.#host.isMoving === undefined ? { ...options, quotas: 'pass' } : options);
   }
 
   /** Writes the acks and nacks of a batch, and goes on with the next held one. */

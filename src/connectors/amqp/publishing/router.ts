@@ -3,7 +3,6 @@ import type { AccessPolicy } from '../access/access-policy.js';
 import type { Identity } from '../model/clients.js';
 import { encodeOrigin, withSections } from '../mapping/message-origin.js';
 import { type PublishProperties, readPublishProperties, keysOf } from '../mapping/publish-properties.js';
-import type { Topology } from '../topology/topology.js';
 import { isDelayed, type Exchange, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { PublishMethod } from '../wire/command-reader.js';
@@ -26,7 +25,6 @@ interface LastRoute {
 interface PublishRouterHost {
   readonly grants: Grants;
   readonly vhost: Vhost;
-  readonly topology: Topology;
   readonly delays: Delays;
   readonly identity: Identity;
   readonly access: AccessPolicy;
