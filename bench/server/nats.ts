@@ -7,7 +7,7 @@ import { freePort, SERVER_CORE } from '../harness/process.js';
 import { recordVersion } from '../harness/versions.js';
 import { launch, type Contender } from './server.js';
 
-const VERSION = '2.14.10';
+const VERSION = '2.15.3';
 /** `npm run test:setup` builds this file. A copy saves compiling the same version again. */
 const TEST_PROGRAM = join(REPOSITORY, '.cache', 'tools', 'nats', 'nats-server');
 

@@ -8,7 +8,7 @@
 name: polymq-cluster
 
 x-nats: &nats # Use NATS 2.12 or later. Older servers can keep a wrong replica after a network partition.
-  image: nats:2.14-alpine
+  image: nats:2.15-alpine
   restart: unless-stopped
   environment:
     GOGC: '25' # Halves NATS's memory under load.

@@ -3,6 +3,7 @@ import { createInbox, type NatsConnection } from '@nats-io/transport-node';
 import type { NatsDeployment } from './nats-deployment.js';
 
 const ANSWER_MS = 30_000;
+const CONNECT_MS = 5_000;
 
 interface Answer {
   readonly error?: { readonly description: string };
@@ -19,7 +20,10 @@ async function ask(nats: NatsConnection, subject: string, body?: object): Promis
 }
 
 async function withNats<T>(cluster: NatsDeployment, work: (nats: NatsConnection) => Promise<T>): Promise<T> {
-  const nats = await cluster.connectToNats(ANSWER_MS);
+  // A server ends a TLS handshake after two seconds, which a busy test process can miss.
+  const nats = await cluster.until('a connection to NATS', () =>
+    cluster.connectToNats(CONNECT_MS).catch(() => undefined),
+  );
   return work(nats).finally(() => nats.close());
 }
 

@@ -37,7 +37,7 @@ const ARM64_LIBRARIES = '/usr/aarch64-linux-gnu';
 
 /** The NATS release that tests use by default. `npm run test:setup` builds it from its Go module. */
 export const CURRENT_NATS = {
-  version: '2.14.10',
+  version: '2.15.3',
   path: join(TOOLS, 'nats', process.platform === 'win32' ? 'nats-server.exe' : 'nats-server'),
 } as const;
 
