@@ -28,7 +28,7 @@ it.skipIf(natsMissing !== undefined)(
     const root = new ClusterRoot({ config, clock: new SystemClock(), ids: new SystemIds(), log: silentLog });
     const lead = vi.spyOn(Serving.prototype, 'lead').mockImplementationOnce(async () => {
       const { node, state } = root.placement!;
-      await (await new Kvm(nc).open('polymq-cluster')).delete(memberKey(node));
+      await (await new Kvm(nc).open('polymq-cluster')).delete(memberKey(node!));
       await root.ended;
       await state.caughtUp();
     });
