@@ -223,6 +223,15 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node whose cluster is late
     },
   );
 
+  it('repeats a purge whose leader has failed', async () => {
+    const queue = await queueIn(1);
+    const { channel } = await clientOf(gateway);
+    await publish(admin, '', queue, 'm');
+    const purge = vi.spyOn(gateway.broker, 'purge').mockRejectedValueOnce(LINK_LOST);
+    expect(await channel.purgeQueue(queue)).toEqual({ messageCount: 1 });
+    expect(purge).toHaveBeenCalledTimes(2);
+  });
+
   it('closes only the channel whose acknowledgement meets a lost lease', async () => {
     const client = await clientOf(gateway);
     const other = await client.connection.createChannel();
