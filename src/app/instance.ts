@@ -7,10 +7,9 @@ import type { CoreLimits } from '../core/core-context.js';
 import { BrokerError } from '../core/errors.js';
 import type { Journal } from '../core/ports/journal.js';
 import type { MessageEvents } from '../core/ports/observer.js';
-import type { Placement } from '../core/ports/placement.js';
 import type { Phase } from '../ops/health.js';
 import type { TestApi } from '../ops/test-api/test-api.js';
-import type { PublicBroker } from './released-names.js';
+import type { PublicBroker, PublicPlacement } from './released-names.js';
 import type { Config } from './settings.js';
 
 export interface RunningBroker {
@@ -18,7 +17,7 @@ export interface RunningBroker {
   /** What happens to messages on this node. */
   readonly events: MessageEvents;
   /** In a cluster with several partitions: tells which channels this node leads. */
-  readonly placement?: Placement | undefined;
+  readonly placement?: PublicPlacement | undefined;
   /** Present with `TEST_API_ENABLE`. */
   readonly testApi?: TestApi | undefined;
   /** The init scripts with their results. Absent in a cluster. */

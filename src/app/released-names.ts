@@ -11,6 +11,7 @@ import type {
 import type { OwnBroker } from '../core/own-broker.js';
 import type { ChannelName } from '../core/channel-name.js';
 import type { CopiesLeft } from '../core/log-types.js';
+import type { Placement, RoutingTarget } from '../core/ports/placement.js';
 
 type WithHandOut<Request> = Omit<Request, 'dispatchMode'> & { readonly handOut: DispatchMode };
 
@@ -47,6 +48,16 @@ export function withReleasedNames(broker: OwnBroker): PublicBroker {
   const publicBroker = extended(broker, released) as PublicBroker;
   publicBrokers.set(broker, publicBroker);
   return publicBroker;
+}
+
+/** The placement of `startPolymq`, with two members that earlier releases needed for a cluster that was not finalized. */
+export interface PublicPlacement extends Placement {
+  readonly isSpread: boolean;
+  workTarget(source: RoutingTarget): RoutingTarget;
+}
+
+export function publicPlacement(placement: Placement): PublicPlacement {
+  return Object.assign(placement, { isSpread: true, workTarget: (source: RoutingTarget) => source });
 }
 
 /** A journal that a program passes to `startPolymq`. `shortage` is the older name of `resourceAlarm`. */

@@ -13,7 +13,6 @@ import type { Address, Connector } from '../../connectors/kit/connector.js';
 import { openBroker } from '../../core/broker.js';
 import { BrokerError } from '../../core/errors.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
-import type { Placement } from '../../core/ports/placement.js';
 import type { Phase } from '../../ops/health.js';
 import { registerControllerTranslators, runsOnController, isShared } from '../serving/connectors.js';
 import {
@@ -25,7 +24,12 @@ import {
 } from '../instance.js';
 import { Lifecycle, type Stage } from '../serving/lifecycle.js';
 import { advertisedEndpoints } from '../serving/listeners.js';
-import { withReleasedNames, type PublicBroker } from '../released-names.js';
+import {
+  publicPlacement,
+  withReleasedNames,
+  type PublicBroker,
+  type PublicPlacement,
+} from '../released-names.js';
 import { Serving } from '../serving/serving.js';
 import type { Config } from '../settings.js';
 import { leaderSources, nodeSources } from './api-sources.js';
@@ -126,8 +130,8 @@ export class ClusterRoot implements Instance, RunningBroker {
     return withReleasedNames(started(this.#node ?? this.#controller).broker);
   }
 
-  get placement(): Placement | undefined {
-    return this.#node?.placement;
+  get placement(): PublicPlacement | undefined {
+    return this.#node && publicPlacement(this.#node.placement);
   }
 
   /** The partitions that this node serves now. */

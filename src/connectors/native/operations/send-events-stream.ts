@@ -39,10 +39,9 @@ class EventStream {
   readonly #options: EventsStreamOptions;
   readonly #call: Call;
   readonly #writer: FlowWriter<Result>;
-  /** The next batch of each log that is storing one, so that a log without a leader holds up no other. A single node joins all logs. */
-  readonly #gathered = new Map<ChannelName | undefined, Event[]>();
-  #unanswered = 0;
-  #unansweredBytes = 0;
+  #gathered: Event[] = [];
+  #gatheredBytes = 0;
+  #isStoring = false;
   #isReading = true;
   #isHalfClosed = false;
 
@@ -81,14 +80,10 @@ class EventStream {
       this.#publish(event);
       return;
     }
-    this.#unanswered++;
-    this.#unansweredBytes += event.body.byteLength;
+    this.#gathered.push(event);
+    this.#gatheredBytes += event.body.byteLength;
     if (this.#isFull()) this.#pause();
-    const { placement, broker } = this.#service;
-    const log = placement.isPartitioned ? broker.resolve(event.channel as ChannelName) : undefined;
-    const gathered = this.#gathered.get(log);
-    if (gathered === undefined) void this.#storeAll(log, [event]);
-    else gathered.push(event);
+    if (!this.#isStoring) void this.#storeAll();
   }
 
   #publish(event: Event): void {
@@ -104,7 +99,7 @@ class EventStream {
   #isFull(): boolean {
     const { unconfirmedPerStreamMax, unconfirmedBytesPerStreamMax } = NATIVE_LIMITS;
     return (
-      this.#unanswered >= unconfirmedPerStreamMax || this.#unansweredBytes >= unconfirmedBytesPerStreamMax
+      this.#gathered.length >= unconfirmedPerStreamMax || this.#gatheredBytes >= unconfirmedBytesPerStreamMax
     );
   }
 
@@ -112,21 +107,44 @@ class EventStream {
    * Stores one batch at a time. Events that arrive meanwhile form the next batch, so results keep
    * the order of the events.
    */
-  async #storeAll(log: ChannelName | undefined, gathered: Event[]): Promise<void> {
-    this.#gathered.set(log, gathered);
+  async #storeAll(): Promise<void> {
+    this.#isStoring = true;
     // Let the other events of the same socket read join the first batch.
     await Promise.resolve();
-    while (gathered.length > 0) {
-      const events = gathered.splice(0, NATIVE_LIMITS.unconfirmedPerStreamMax);
-      for (const result of await this.#store(events)) this.#writer.write(result);
-      const isOpen = await this.#writer.ready();
-      this.#unanswered -= events.length;
-      for (const { body } of events) this.#unansweredBytes -= body.byteLength;
+    while (this.#gathered.length > 0) {
+      const events = this.#gathered;
+      this.#gathered = [];
+      this.#gatheredBytes = 0;
+      const storing = this.#service.placement.isPartitioned ? this.#storeApart(events) : this.#store(events);
+      for (const result of await storing) this.#writer.write(result);
       // Reading resumes only after the client has read its results. If it has left, what it sent is still stored.
-      if (isOpen) this.#resume();
+      if (await this.#writer.ready()) this.#resume();
     }
-    this.#gathered.delete(log);
+    this.#isStoring = false;
     this.#endWhenDone();
+  }
+
+  /**
+   * Stores the events of each log separately, so that an unavailable partition does not fail the
+   * events for the others.
+   */
+  async #storeApart(events: readonly Event[]): Promise<readonly Result[]> {
+    const parts = new Map<ChannelName, { readonly events: Event[]; readonly places: number[] }>();
+    for (const [place, event] of events.entries()) {
+      const channel = this.#service.broker.resolve(event.channel as ChannelName);
+      let part = parts.get(channel);
+      if (part === undefined) parts.set(channel, (part = { events: [], places: [] }));
+      part.events.push(event);
+      part.places.push(place);
+    }
+    const results = new Array<Result>(events.length);
+    await Promise.all(
+      [...parts.values()].map(async (part) => {
+        const stored = await this.#store(part.events);
+        for (const [index, place] of part.places.entries()) results[place] = stored[index] as Result;
+      }),
+    );
+    return results;
   }
 
   async #store(events: readonly Event[]): Promise<readonly Result[]> {
@@ -140,7 +158,8 @@ class EventStream {
       return stored.map(({ id }, place) => ({ eventId: events[place]?.eventId || id, sent: true }));
     } catch (caught) {
       if (dropsConnection(caught)) this.#writer.fail(nativeStatus(caught));
-      // After a long outage the events may have been stored, and each retry would wait as long again.
+      // If the connection to another node broke, the events may have been stored, and retrying them
+      // could store duplicates.
       const isAway =
         this.#service.placement.isPartitioned && kindForClient(BrokerError.from(caught)) === 'unavailable';
       if (events.length === 1 || isAway || caught instanceof InjectedFault) {
@@ -167,7 +186,7 @@ class EventStream {
   }
 
   #endWhenDone(): void {
-    if (!this.#isHalfClosed || this.#gathered.size > 0) return;
+    if (!this.#isHalfClosed || this.#isStoring) return;
     if (this.#service.sessions.draining) this.#writer.fail(nativeStatus(new BrokerError('draining', '')));
     else this.#writer.end();
   }
