@@ -57,10 +57,8 @@ function installPythonSdk(sdk: PythonSdk): boolean {
 }
 
 function installPython(): boolean {
-  const { kafka, kit, kubemq, mqtt } = PYTHON_SDKS;
-  return (extended ? Object.values(PYTHON_SDKS) : [kafka, kit, kubemq, mqtt])
-    .map(installPythonSdk)
-    .every(Boolean);
+  const { kafka, kubemq, mqtt } = PYTHON_SDKS;
+  return (extended ? Object.values(PYTHON_SDKS) : [kafka, kubemq, mqtt]).map(installPythonSdk).every(Boolean);
 }
 
 function installJars({ project, repository, jars, installed }: typeof JAVA_SDK): boolean {
@@ -80,10 +78,10 @@ function installJars({ project, repository, jars, installed }: typeof JAVA_SDK):
 
 function installJava(): boolean {
   const hasKafka = javaWithKafka() !== undefined || installJars(KAFKA_JARS);
-  const hasKit = (extended ? Object.values(KIT_JARS) : [KIT_JARS.build, KIT_JARS.scenarios])
+  if (!extended) return hasKafka;
+  const hasKit = Object.values(KIT_JARS)
     .map((libraries) => javaWith(libraries) !== undefined || installJars(libraries))
     .every(Boolean);
-  if (!extended) return hasKafka && hasKit;
   return [
     hasKafka,
     hasKit,
@@ -101,7 +99,7 @@ function installJava(): boolean {
 }
 
 function installGo(): boolean {
-  return (extended ? Object.values(GO_PROGRAMS) : [GO_PROGRAMS.kafka, GO_PROGRAMS.kit])
+  return (extended ? Object.values(GO_PROGRAMS) : [GO_PROGRAMS.kafka])
     .map((folder) => run(program('go', 'version'), ['build', '-buildvcs=false', '-o', devNull, '.'], folder))
     .every(Boolean);
 }

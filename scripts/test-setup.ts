@@ -162,7 +162,7 @@ const isCached = fillNpmCache();
 if (hasNodeBinaries) nodeBinary(NEWEST_NODE);
 const release = buildRelease(RELEASE);
 buildRelease(RELEASE_BEFORE_FINALIZE);
-buildRelease(RELEASE_BEFORE_KAFKA);
+if (extended) buildRelease(RELEASE_BEFORE_KAFKA);
 await background;
 
 lookAgain();
