@@ -10,7 +10,7 @@ import { NotHere } from '../partitions/partition.js';
 import { Links } from '../remote/links.js';
 import { Routes } from './route.js';
 
-it('retries calls in their original order, whatever the order in which the former leader refused them', async () => {
+function setUp() {
   const partition = (): OwnPartition => ({ ended: deferred<undefined>().promise }) as unknown as OwnPartition;
   const [former, next] = [partition(), partition()];
   const now: { leader: OwnPartition | undefined } = { leader: former };
@@ -26,6 +26,11 @@ it('retries calls in their original order, whatever the order in which the forme
     numbersCalls: () => true,
     log: silentLog,
   });
+  return { former, next, now, clock, routes };
+}
+
+it('retries calls in their original order, whatever the order in which the former leader refused them', async () => {
+  const { former, next, now, routes } = setUp();
   const refusals = [deferred<undefined>(), deferred<undefined>()];
   const made: number[] = [];
   const call = (i: number): Promise<unknown> =>
@@ -40,4 +45,19 @@ it('retries calls in their original order, whatever the order in which the forme
   now.leader = next;
   await Promise.all([...answers, call(3)]);
   expect(made).toEqual([0, 1, 2, 3]);
+});
+
+it('does not count a long poll as a wait for a leader', async () => {
+  const { former, next, now, clock, routes } = setUp();
+  const poll = deferred<undefined>();
+  now.leader = undefined;
+  const answer = routes.run<unknown>(1, async (at) => (at === former ? poll.promise : 'answered'));
+  now.leader = former;
+  await routes.run(1, async () => undefined);
+  clock.advance(60_000);
+  now.leader = next;
+  poll.reject(new NotHere());
+  await nextTurn();
+  clock.advance(100);
+  expect(await answer).toBe('answered');
 });

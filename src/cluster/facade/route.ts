@@ -145,6 +145,7 @@ class Route {
   #attempt<T>(pending: PendingCall<T>): Promise<T> {
     const connection = this.#connection;
     if (connection === undefined || this.#held.size > 0) return this.#hold(pending);
+    const resumedAt = pending.waitsSince === undefined ? Infinity : this.#parts.monotonicMs();
     const answer = pending.call(connection.partition, connection.leader, pending.number);
     connection.open++;
     return answer.then(
@@ -161,6 +162,9 @@ class Route {
         // This node is stopping, and will not see the next leader.
         else if (this.#parts.own(this.#number)?.isDraining === true) throw asUnknown(error);
         else pending.isInDoubt = true;
+        // A long poll has had a leader meanwhile, so its wait begins again.
+        if (pending.number === undefined && this.#parts.monotonicMs() - resumedAt > BRIEF_WAIT_MS)
+          delete pending.waitsSince;
         return this.#hold(pending);
       },
     );
