@@ -58,17 +58,27 @@ export class CopyQueue {
    */
   async replaceIfDrained(session: Session, hasMovedAll: () => Promise<boolean>): Promise<void> {
     const { queue, exchange, key } = this.#binding;
+    const { formerBindings = [] } = this.#definition.value;
     const isDrained = async (): Promise<boolean> =>
       (await session.isDrained?.(queue, 1)) === true && hasMovedAll();
     if (!(await isDrained())) return;
     await session.declare(this.#successor, this.#arguments);
     await session.bind(this.#successor, exchange, key);
+    // An interrupted replacement may have bound it to a former source.
+    for (const former of formerBindings)
+      if (former.exchange !== exchange || former.key !== key)
+        await session.unbind(this.#successor, former.exchange, former.key).catch(() => undefined);
     if (!(await isDrained())) return;
     await this.#change({
       copyQueue: this.#successor,
       replacedQueue: queue,
-      formerBindings: [...(this.#definition.value.formerBindings ?? []), this.#binding],
+      formerBindings: [...formerBindings, this.#binding],
     });
+  }
+
+  /** Whether a later definition has this queue or its successor. */
+  isUsedBy({ copyQueue, replacedQueue }: ShovelRecord): boolean {
+    return copyQueue === this.#successor || [copyQueue, replacedQueue].includes(this.#binding.queue);
   }
 
   /** A fixed name, so that an interrupted replacement leaves no queue behind. */
@@ -79,10 +89,10 @@ export class CopyQueue {
   async delete(session: Session, ifEmpty: boolean): Promise<void> {
     const { queue, exchange, key } = this.#binding;
     const { replacedQueue } = this.#definition.value;
+    if (session.hasUnwantedExpiry !== undefined) await session.deleteQueue(this.#successor, false);
     if (ifEmpty) await session.unbind(queue, exchange, key);
     await session.deleteQueue(queue, ifEmpty);
     if (replacedQueue !== undefined) await session.deleteQueue(replacedQueue, ifEmpty);
-    if (this.needsReplacing) await session.deleteQueue(this.#successor, false);
   }
 
   warn(text: string, caught: unknown): void {

@@ -164,7 +164,7 @@ export class Shovel implements Worker<unknown> {
   /** After a stop: deletes the queue of a source exchange, if the registry's definition no longer has it. Only a removal deletes a backlog. */
   async cleanUp(): Promise<void> {
     const now = this.#context.broker.registry.get<ShovelRecord>(SHOVEL_KIND, this.#definition.key);
-    const isKept = [now?.value.copyQueue, now?.value.replacedQueue].includes(this.record.copyQueue);
+    const isKept = now !== undefined && this.#copyQueue?.isUsedBy(now.value) === true;
     if (!isKept) await this.#deleteCopyQueue(now !== undefined);
   }
 

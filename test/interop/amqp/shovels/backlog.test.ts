@@ -125,8 +125,9 @@ describe('a queue in another broker that an earlier release has given an expiry'
     await expectMoved(here, there, '120');
   });
 
-  it('is deleted with the shovel', async () => {
-    const { here, there } = await upgraded();
+  it('is deleted with the shovel, and so is the queue of an interrupted replacement', async () => {
+    const { here, there, name } = await upgraded();
+    await call(there, 'PUT', `queues/%2F/${name}-2`, { durable: true });
     await call(here, 'DELETE', PATH);
     await eventually(() => depthsOf(there)).toEqual([]);
   });
