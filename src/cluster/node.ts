@@ -91,7 +91,13 @@ interface Live {
 export class ClusterNode {
   readonly broker: ClusterBroker;
   readonly placement: ClusterPlacement;
-  readonly own: OwnPartitions;
+  readonly own: OwnPartitions = {
+    get: (partition) => (partition === CONTROLLER ? this.#controller : this.#balancer.serving(partition)),
+    all: () =>
+      [this.#controller, ...this.#balancer.replicas.map(({ service }) => service)].filter(
+        (one) => one !== undefined,
+      ),
+  };
   readonly access: CatalogAccess;
   /** The cluster's clocks, for connectors that call other nodes. */
   readonly time: Pick<NodeParts, 'clock' | 'monotonicMs'>;
@@ -124,14 +130,7 @@ export class ClusterNode {
     const shared = { ...parts, clock: parts.clusterClock, waitMs: this.#waitMs, isStopping, numbersCalls };
     const links = new Links(shared);
     this.#links = links;
-    const own: OwnPartitions = {
-      get: (partition) => (partition === CONTROLLER ? this.#controller : this.#balancer.serving(partition)),
-      all: () =>
-        [this.#controller, ...this.#balancer.replicas.map(({ service }) => service)].filter(
-          (one) => one !== undefined,
-        ),
-    };
-    this.own = own;
+    const { own } = this;
     const access = new CatalogAccess({
       ...shared,
       catalog: new Catalog(log, parts.catalogSliceEntries),

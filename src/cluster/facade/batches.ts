@@ -46,7 +46,7 @@ async function gatherOutcomes(
 ): Promise<readonly SendOutcome[]> {
   const results = await Promise.allSettled(parts.map(({ result }) => result));
   const errors = results.flatMap((one) => (one.status === 'rejected' ? BrokerError.from(one.reason) : []));
-  if (errors.length === results.length) throw errors.find(isInDoubt) ?? (errors[0] as BrokerError);
+  if (errors.length === results.length) throw BrokerError.from(errors.find(isInDoubt) ?? errors[0]);
   const outcomes = results.map((result, i): readonly SendOutcome[] => {
     if (result.status === 'fulfilled') return result.value;
     const refusal = { ok: false, error: BrokerError.from(result.reason) } as const;

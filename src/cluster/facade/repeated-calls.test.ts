@@ -45,7 +45,10 @@ async function start(options: Partial<MemoryClusterOptions> = {}) {
   writers.mockRestore();
   const own = leader.node.own.get(1)!;
   const { faults } = cluster.journals.get(1)!;
-  const crash = () => (leader.crash(), successor.node.takePartitions());
+  const crash = () => {
+    leader.crash();
+    successor.node.takePartitions();
+  };
   /** The leader carries out the calls, and the fault comes before their answers have left. */
   async function interrupted<T>(calls: () => Promise<T>, fault: () => unknown, before?: () => unknown) {
     toGateway.end = () => undefined;

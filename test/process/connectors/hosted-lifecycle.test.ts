@@ -33,7 +33,7 @@ function alter(
 ) {
   const real = linesProtocol({ enable: true, port: 0, connectionsMax: 10, boxes: [], scrolls: [] });
   return vi.spyOn(linesDescriptor.code, 'load').mockResolvedValue({
-    createServer: (context) => ({ ...real.createServer(context), ...server }),
+    createServer: (context) => ({ ...(real.createServer(context) as ProtocolServer), ...server }),
     sessionsOf: (_listener, shared) => (context) => ({
       ...openSession(context, shared as never),
       ...session(context),

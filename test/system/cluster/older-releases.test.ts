@@ -37,7 +37,9 @@ async function setUp(partitions = 4) {
     startRelease: async (commit: string) => {
       const main = join(builtRelease(commit)!, 'dist/app/main.js');
       const node = await spawnBroker({ folder: '', environment, main, nodeFlags: UNOPTIMIZED });
-      onTestFinished(async () => void (await node.kill()));
+      onTestFinished(async () => {
+        await node.kill();
+      });
       return node;
     },
   };

@@ -59,9 +59,7 @@ export class Nodes {
   async ask<N extends Name>(node: string, name: N, question: Question<N>): Promise<Answer<N> | undefined> {
     const timeoutMs = SLOW_CALLS.includes(name) ? CLUSTER_LIMITS.slowAnswerMs : CLUSTER_LIMITS.answerMs;
     try {
-      return decodeJson(
-        await this.peers.ask(node, SERVICE, encodeJson([name, question]), timeoutMs),
-      ) as Answer<N>;
+      return decodeJson(await this.peers.ask(node, SERVICE, encodeJson([name, question]), timeoutMs));
     } catch (caught) {
       if (BrokerError.from(caught).errorCode === 'missing-service') return undefined;
       throw caught;

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.js';
-import type { StateMap } from './state-map.js';
 import { Writer } from './writer.js';
 
 it('fails only the write of a batch whose lease has ended, and keeps the order of the others', async () => {
@@ -15,7 +14,7 @@ it('fails only the write of a batch whose lease has ended, and keeps the order o
   const [ended, held] = await take('source');
   await broker.settle({ tokens: [ended!], settlement: { kind: 'nack', to: 'origin' } });
 
-  const writer = new Writer(broker, {} as StateMap, () => undefined);
+  const writer = new Writer(broker, undefined as never, () => undefined);
   const outcomes = await Promise.allSettled([
     writer.store([message('target', 'first')]),
     writer.store([message('target', 'ended')], [ended!]),
