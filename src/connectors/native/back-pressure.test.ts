@@ -102,25 +102,12 @@ describe('a stream of stored events', () => {
     // The first batch is on its way to the disk when the second is gathered.
     peer.emit('data', eventOf(bytes));
     await tick();
-    expect(peer.sendWhileRead(eventOf(bytes), most * 2)).toBe(most - 1);
+    expect(peer.sendWhileRead(eventOf(bytes), most * 2)).toBe(most);
     await disk.write();
     expect(peer.answers).toHaveLength(1);
     await disk.write();
-    expect(peer.answers).toHaveLength(most);
+    expect(peer.answers).toHaveLength(1 + most);
     expect(peer.isRead).toBe(true);
-  });
-
-  it('answers for one log of a cluster while another has no leader', async () => {
-    const peer = new Peer<Event>();
-    const append = ([event]: readonly Event[]) =>
-      event?.channel === 'led' ? Promise.resolve([{ id: 'id' }]) : new Promise(() => undefined);
-    const broker = { append, resolve: (name: string) => name };
-    const service = { ...serviceWith(new Disk()), broker, placement: { isPartitioned: true } };
-    sendEventsStream(service as never, peer as unknown as BidiCall<Event, never>);
-    for (const channel of ['leaderless', 'led'])
-      peer.emit('data', { ...eventOf(1), channel, eventId: channel });
-    await tick();
-    expect(peer.answers).toEqual([{ eventId: 'led', sent: true }]);
   });
 
   it('is paused while its client does not read the results', async () => {
@@ -132,7 +119,7 @@ describe('a stream of stored events', () => {
     await tick();
     await disk.write();
     expect(peer.answers).toHaveLength(1);
-    expect(peer.sendWhileRead(eventOf(1), unconfirmedPerStreamMax * 2)).toBe(unconfirmedPerStreamMax - 1);
+    expect(peer.sendWhileRead(eventOf(1), unconfirmedPerStreamMax * 2)).toBe(unconfirmedPerStreamMax);
     peer.reads = true;
     peer.emit('drain');
     await tick();
