@@ -91,11 +91,12 @@ describe.skipIf(natsMissing !== undefined)(
           $metadata: { httpStatusCode: 403 },
         });
       }
-      await expect(
-        gateway.broker.change([{ do: 'put', kind: 'k', key: 'x', value: 1 }]),
-      ).rejects.toMatchObject({ kind: 'unavailable' });
+      const changed = gateway.broker.change([{ do: 'put', kind: 'k', key: 'x', value: 1 }]);
+      await passMessages(shop(gateway));
+      expect(await Promise.race([changed, Promise.resolve('waits')])).toBe('waits');
 
       allowController();
+      expect(await changed).toEqual([1]);
       await expect.poll(() => partitionsOf(second), PATIENTLY).toContain(CONTROLLER);
       await vi.waitFor(() => ask(portsOf(second), ['api', 'DELETE /api/v1/users/shop']), PATIENTLY);
       await expect(passMessages(shop(gateway))).rejects.toMatchObject({ $metadata: { httpStatusCode: 403 } });
