@@ -1,6 +1,6 @@
 import type { ChannelName } from './channel-name.js';
 import type { AppendedMessage } from './message.js';
-import type { Numbered } from './call-number.js';
+import type { Numbered } from './call-types.js';
 
 /**
  * A batch log is a log with `LogSettings.batchFormat`. It stores each batch of records as one event and numbers the records with offsets

@@ -3,7 +3,7 @@ import type { ChannelName } from './channel-name.js';
 import type { GroupLock } from './lock-types.js';
 import type { OutgoingMessage } from './message.js';
 import type { DispatchMode, LeaseToken, Receiver, SendResult, SettleReport } from './queue-types.js';
-import type { Numbered } from './call-number.js';
+import type { Numbered } from './call-types.js';
 
 /** The `delayedTo` of a parked message, and of its deliveries: the last millisecond of the year 9999. */
 export const PARKED = 253_402_300_799_999;

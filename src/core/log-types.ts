@@ -2,7 +2,7 @@ import type { MessageRef } from './browse-types.js';
 import type { ChannelName } from './channel-name.js';
 import type { StoredMessage } from './message.js';
 import type { ConsumerConnection } from './waiting-types.js';
-import type { Numbered } from './call-number.js';
+import type { Numbered } from './call-types.js';
 
 export interface LogSettings {
   /** Limits on age, number and total size, beyond which the oldest events are dropped; 0 = unlimited. */

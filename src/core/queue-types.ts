@@ -4,7 +4,7 @@ import type { BrokerError } from './errors.js';
 import type { GroupLock } from './lock-types.js';
 import type { OutgoingMessage, StoredMessage } from './message.js';
 import type { ConsumerConnection } from './waiting-types.js';
-import type { Numbered } from './call-number.js';
+import type { Numbered } from './call-types.js';
 
 /** Why a message was dead-lettered. */
 export type DeadLetterReason = 'max-receives' | 'expired' | 'rejected' | 'overflow';

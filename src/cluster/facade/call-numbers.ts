@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { NumberMap } from '../../base/number-map.js';
-import type { CallNumber } from '../../core/call-number.js';
+import type { CallNumber } from '../../core/call-types.js';
 
 /** Short, because every journal entry of a numbered call has it. */
 const SESSION_BYTES = 9;

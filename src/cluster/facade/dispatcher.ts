@@ -5,7 +5,7 @@ import type { ChannelKind } from '../catalog/records.js';
 import { HeldCalls, type Patience } from '../held-calls.js';
 import type { Partition } from '../partitions/partition.js';
 import type { Call, CallOptions, Routes } from './route.js';
-import type { CallNumber } from '../../core/call-number.js';
+import type { CallNumber } from '../../core/call-types.js';
 
 /** The kind of channel that a call addresses, and how the call is made. */
 export interface Scope extends CallOptions {

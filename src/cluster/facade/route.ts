@@ -15,7 +15,7 @@ import { asUnknown, isInDoubt, NotHere, type Partition } from '../partitions/par
 import { blockedOf, reportOf } from '../partitions/reports.js';
 import type { Links } from '../remote/links.js';
 import { attachPartition } from '../remote/remote-partition.js';
-import type { CallNumber } from '../../core/call-number.js';
+import type { CallNumber } from '../../core/call-types.js';
 import { CallNumbers } from './call-numbers.js';
 
 /** Pause between two attempts to find a partition's leader. */

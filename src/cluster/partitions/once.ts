@@ -1,7 +1,7 @@
 import { ByteReader, type ByteWriter } from '../../base/bytes.js';
 import type { CommitResult } from '../../core/commit-types.js';
 import { BrokerError, isOutage } from '../../core/errors.js';
-import type { CallNumber } from '../../core/call-number.js';
+import type { CallNumber } from '../../core/call-types.js';
 import { notLeader } from '../../core/ports/leadership.js';
 import type { SendOutcome, SendResult } from '../../core/queue-types.js';
 import * as answers from '../remote/answer-codec.js';

@@ -13,7 +13,7 @@ import type { Links } from './links.js';
 import { Ask, SessionWriter, PARTITION_SERVICE, Tell, UNANSWERED } from './protocol.js';
 import { ACK, REQUEUE_UNCOUNTED, writeCallNumber, writeSettle } from './request-codec.js';
 import { NamesIn, readError, type NamesOut } from './values.js';
-import type { CallNumber } from '../../core/call-number.js';
+import type { CallNumber } from '../../core/call-types.js';
 
 export type AnswerReader<T> = (r: ByteReader, reading: Reading) => T;
 

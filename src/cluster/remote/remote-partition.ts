@@ -37,7 +37,7 @@ import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 import { CALLS, type LockCall } from './calls.js';
 import { ask, untilAborted, type RemoteCall } from './remote-call.js';
 import { routedBatches } from '../partitions/routed-batches.js';
-import type { CallNumber } from '../../core/call-number.js';
+import type { CallNumber } from '../../core/call-types.js';
 
 /**
  * Returns a proxy for a partition that `member` leads. It works until that leadership or the link ends. Rejects with

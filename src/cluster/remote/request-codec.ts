@@ -15,7 +15,7 @@ import { readMessages, writeMessages } from './outgoing-codec.js';
 import type { NamesIn, NamesOut } from './values.js';
 import { readNumber, readOptionalNumber, readValue, writeNumber, writeValue } from './values.js';
 import type { ConsumerConnection } from '../../core/ports/observer.js';
-import type { CallNumber } from '../../core/call-number.js';
+import type { CallNumber } from '../../core/call-types.js';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 

@@ -32,7 +32,7 @@ import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut }
 import { readProvenance, readTransfer } from './provenance-codec.js';
 import { CALLS } from './calls.js';
 import type { RemoteCall } from './remote-call.js';
-import type { CallNumber } from '../../core/call-number.js';
+import type { CallNumber } from '../../core/call-types.js';
 import type { LeaseHolder } from '../../core/reclaim-types.js';
 import type { Patience } from '../held-calls.js';
 

@@ -15,7 +15,7 @@ import { admitMessages } from './batches/message-admission.js';
 import type { EventLog } from './event-log.js';
 import { FanOut, type Copies } from './fan-out.js';
 import type { AppendOptions, AppendResult } from '../log-types.js';
-import type { CallNumber } from '../call-number.js';
+import type { CallNumber } from '../call-types.js';
 
 /** Estimated bytes that an entry needs for each event and each copy, besides the content. */
 const EVENT_BYTES = 64;

@@ -1,6 +1,6 @@
 import { ByteWriter, type ByteReader } from '../../base/bytes.js';
 import { NumberMap } from '../../base/number-map.js';
-import type { CallNumber } from '../call-number.js';
+import type { CallNumber } from '../call-types.js';
 import type { Position } from '../ports/journal.js';
 import type { PendingOperation, Pipeline } from './pipeline.js';
 import { RecordType } from './records.js';
