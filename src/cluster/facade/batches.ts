@@ -4,7 +4,7 @@ import type { OutgoingMessage } from '../../core/message.js';
 import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../../core/queue-types.js';
 import type { Dispatcher, Part, Scope } from './dispatcher.js';
 import { notLeader } from '../../core/ports/leadership.js';
-import { asUnknown, isInDoubt } from '../partitions/partition.js';
+import { asUnknown } from '../partitions/partition.js';
 import { BRIEFLY } from './route.js';
 
 export const QUEUES: Scope = { kind: 'queue', creates: false };
@@ -46,7 +46,8 @@ async function gatherOutcomes(
 ): Promise<readonly SendOutcome[]> {
   const results = await Promise.allSettled(parts.map(({ result }) => result));
   const errors = results.flatMap((one) => (one.status === 'rejected' ? BrokerError.from(one.reason) : []));
-  if (errors.length === results.length) throw BrokerError.from(errors.find(isInDoubt) ?? errors[0]);
+  if (errors.length === results.length)
+    throw BrokerError.from(errors.find(({ errorCode }) => errorCode === 'outcome-unknown') ?? errors[0]);
   const outcomes = results.map((result, i): readonly SendOutcome[] => {
     if (result.status === 'fulfilled') return result.value;
     const refusal = { ok: false, error: BrokerError.from(result.reason) } as const;
