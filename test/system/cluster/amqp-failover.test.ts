@@ -147,6 +147,23 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     },
   );
 
+  it("keeps a relay's original if its node stops while the copy's queue has no leader", async () => {
+    const [staying, failed, stopping] = await nodes.startThree({ NATS_LEASE_MS: '20000' });
+    const client = await clientOf(staying);
+    const source = await nodes.queueAt(staying, client);
+    const target = await nodes.queueAt(failed, client);
+    await publish(client, '', source, 'job');
+    const relay = await (await clientOf(stopping)).connection.createChannel();
+    const original = (await relay.get(source)) as Message;
+    await failed.kill();
+    relay.sendToQueue(target, original.content, { persistent: true });
+    relay.ack(original);
+    await stopping.kill('SIGTERM');
+    await expect
+      .poll(() => client.channel.get(source), PATIENTLY)
+      .toMatchObject({ content: original.content });
+  });
+
   it('does not count what a shovel holds when it moves to another node', async () => {
     const staying = await nodes.start();
     const stopping = await nodes.start();
