@@ -1,4 +1,4 @@
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, isOutage } from '../../core/errors.js';
 import type { AppendResult } from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../../core/queue-types.js';
@@ -119,10 +119,7 @@ export function settle(dispatcher: Dispatcher, request: SettleRequest): Promise<
   );
 }
 
-/**
- * Implements `Broker.append` across partitions. If it rejects, the events of other partitions may still have been
- * stored.
- */
+/** Implements `Broker.append` across partitions. If one of several fails, the others may still store their events. */
 export function append(
   dispatcher: Dispatcher,
   events: readonly OutgoingMessage[],
@@ -134,7 +131,12 @@ export function append(
   );
   return (
     onlyResultOf(parts) ??
-    Promise.all(parts.map(({ result }) => result)).then((results) => inBatchOrder(parts, results))
+    Promise.all(parts.map(({ result }) => result)).then(
+      (results) => inBatchOrder(parts, results),
+      (caught: unknown) => {
+        throw isOutage(caught) ? asUnknown(caught) : caught;
+      },
+    )
   );
 }
 

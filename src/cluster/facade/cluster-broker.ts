@@ -237,7 +237,9 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     const request = this.isStopping ? asInterrupted(asked) : asked;
     // Its caller may be gone, and a lease without a deadline would never end.
     const waitMs = request.settlement.kind === 'extend' ? undefined : Infinity;
-    const answer = this.#access.pass(() => settle(this.#dispatcher, request), { waitMs });
+    const answer = this.#access.pass(() => settle(this.#dispatcher, this.holdings.withoutLost(request)), {
+      waitMs,
+    });
     return this.holdings.settling(request, answer);
   }
 

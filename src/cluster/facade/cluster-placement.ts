@@ -204,9 +204,19 @@ export class ClusterPlacement implements Placement {
   async #answer(bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const { service, target, body } = decode(bytes);
     if (target === ON_CONTROLLER) await this.#parts.access.confirmed();
-    const answer = this.isHere(target) ? this.#services.get(service)?.call?.(body, signal) : undefined;
-    if (answer === undefined) throw new NotHere();
+    const handlers = this.isHere(target) ? this.#services.get(service) : undefined;
+    if (handlers?.call === undefined) throw new NotHere();
+    const answer = await handlers.call(body, signal);
+    await this.#deliveriesStored(handlers, target);
     return answer;
+  }
+
+  /** Never rejects. The next leader may have the leases after all, and a message that was withheld would wait for their end. */
+  #deliveriesStored(handlers: TargetHandlers, target: RoutingTarget): Promise<void> | undefined {
+    if (handlers.deliversMessages !== true || target === ON_CONTROLLER || !('queue' in target))
+      return undefined;
+    const partition = this.#parts.own.get(this.partitionOf(target));
+    return partition?.confirm([]).catch(() => undefined);
   }
 
   async #accept(stream: NodeStream): Promise<void> {
@@ -217,7 +227,13 @@ export class ClusterPlacement implements Placement {
     // The handler starts in the same tick as the check that the target is served here.
     await Promise.all([
       stream.write(handlers?.stream === undefined ? REFUSED : ACCEPTED),
-      handlers?.stream?.(stream),
+      handlers?.stream?.({
+        write: (chunk) =>
+          this.#deliveriesStored(handlers, target)?.then(() => stream.write(chunk)) ?? stream.write(chunk),
+        read: () => stream.read(),
+        end: () => stream.end(),
+        abort: () => stream.abort(),
+      }),
     ]);
   }
 }

@@ -92,6 +92,14 @@ export class Holdings {
     else this.#remember(queue, { leases: tokens.map((token) => ({ ...token, endsAt })), lock });
   }
 
+  /** After a crash, another node can get the token of a lease that this one has lost. No delivery has attempt 0, so it is refused. */
+  withoutLost(request: SettleRequest): SettleRequest {
+    const isLost = (token: LeaseToken): boolean =>
+      this.#lost.has(token) && this.#queueOf(token.channel)?.attempts.get(token.sequence) !== token.attempt;
+    if (request.settlement.kind !== 'nack' || !request.tokens.some(isLost)) return request;
+    return { ...request, tokens: request.tokens.map((one) => (isLost(one) ? { ...one, attempt: 0 } : one)) };
+  }
+
   /**
    * Follows a settlement to its end. If no leader answers, this node keeps it for the next one. Its caller then gets the error only if it
    * has asked for a durable settlement, or for more than this node holds.

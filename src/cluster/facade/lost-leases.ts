@@ -43,8 +43,11 @@ export class LostLeases {
 
   /** Throws if one of these refused tokens was lost. A token is also refused if its message was purged, which is no failure. */
   check(refused: readonly LeaseToken[]): void {
-    if (refused.some((token) => this.#keys.get(this.#keyOf(token))))
-      throw new BrokerError('lease-lost', REASON);
+    if (refused.some((token) => this.has(token))) throw new BrokerError('lease-lost', REASON);
+  }
+
+  has(token: LeaseToken): boolean {
+    return this.#keys.size > 0 && this.#keys.get(this.#keyOf(token)) === true;
   }
 
   #keyOf({ channel, sequence, attempt }: LeaseToken): string {

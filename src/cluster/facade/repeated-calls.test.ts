@@ -7,7 +7,7 @@ import { silentLog } from '../../base/log.js';
 import { NO_PRODUCER } from '../../core/batch-types.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
-import { ON_CONTROLLER } from '../../core/ports/placement.js';
+import { ON_CONTROLLER, type NodeStream } from '../../core/ports/placement.js';
 import { BATCH_LOGS, COMMITS, useStoreFeature } from '../../core/ports/store-features.js';
 import type { Delivery } from '../../core/queue-types.js';
 import { Balancer } from '../partitions/balancer.js';
@@ -257,3 +257,61 @@ describe.each([
     expect(warnings.join()).toMatch(/Gave up on.*has given up on this node/);
   });
 });
+
+it("does not let a node that was given up requeue another node's delivery with the same token", async () => {
+  const { broker, gateway, successor, clock, faults, get, crash, ready } = await start();
+  faults.holdCommits = true;
+  const tokens = await get();
+  gateway.bus.isIsolated = true;
+  gateway.bus.cut();
+  crash();
+  await vi.waitUntil(() => successor.node.own.get(1), PATIENTLY);
+  await passTime(clock, WAIT_MS / 2, 100);
+  const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
+  const others = await successor.broker.receive({ channel, max: 1, waitMs: 0, dispatchMode });
+  expect(others).toMatchObject([{ attempt: tokens[0].attempt }]);
+  gateway.bus.isIsolated = false;
+  await broker.peek(channel, 1);
+  await broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
+  expect(await ready()).toEqual([]);
+});
+
+it('says that the outcome of an append is unknown if only one of its partitions has stored it', async () => {
+  const { broker, own } = await start();
+  await broker.change([{ do: 'create-log', channel: FULL, at: ON_CONTROLLER }]);
+  const refusal = new BrokerError('unavailable', 'No room', { errorCode: 'not-admitted' });
+  vi.spyOn(own, 'append').mockRejectedValue(refusal);
+  await expect(broker.append([message('a', FULL), message('a', LOG)])).rejects.toMatchObject(OUTCOME_UNKNOWN);
+});
+
+it.each(['call', 'stream'])(
+  'sends the deliveries of a forwarded %s only when they are stored',
+  async (how) => {
+    const { cluster, leader, gateway, own, faults } = await start();
+    const dispatchMode = { kind: 'lease', leaseMs: 600_000 } as const;
+    const call = async () => {
+      const deliveries = await leader.broker.receive({ channel, max: 1, waitMs: 0, dispatchMode });
+      return Buffer.from(texts(deliveries).join());
+    };
+    leader.node.placement.serve('pull', {
+      deliversMessages: true,
+      call,
+      stream: async (stream) => stream.write(await call()),
+    });
+    faults.holdCommits = true;
+    const { placement } = gateway.node;
+    const asked =
+      how === 'call'
+        ? placement.call('pull', { queue: channel }, new Uint8Array(0))
+        : placement.open('pull', { queue: channel }).then((stream) => (stream as NodeStream).read());
+    const answers: string[] = [];
+    void asked.then((bytes) => answers.push(Buffer.from(bytes as Uint8Array).toString()));
+    await vi.waitUntil(() => own.broker.queueStats(channel)?.inFlight, PATIENTLY);
+    // Its answer follows on the same link.
+    await gateway.broker.peek(channel, 1);
+    expect.soft(answers).toEqual([]);
+    faults.holdCommits = false;
+    cluster.journals.get(1)!.commit();
+    await expect.poll(() => answers).toEqual(['old']);
+  },
+);

@@ -11,7 +11,9 @@ export const ON_CONTROLLER = 'home';
  * it may be an alias or a message group. A channel that does not exist selects the controller.
  */
 export type ChannelTarget =
-  typeof ON_CONTROLLER | { readonly queue: ChannelName } | { readonly log: ChannelName };
+  | typeof ON_CONTROLLER
+  | { readonly queue: ChannelName }
+  | { readonly log: ChannelName };
 
 /** A key always selects the same partition, which is never the controller if there are others. */
 export type RoutingTarget = ChannelTarget | { readonly key: string } | { readonly partition: number };
@@ -29,6 +31,8 @@ export interface NodeStream {
 
 /** Serves requests from the same connector on other nodes, while this node serves their routing target. */
 export interface TargetHandlers {
+  /** The calling node cannot reclaim what these answers deliver, so those about a queue wait until its deliveries are stored. */
+  readonly deliversMessages?: true;
   /** `signal` fires when the caller cancels or is gone. A BrokerError reaches it with its kind and text. */
   call?(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   /** Resolves when the handler has finished with the stream. */
@@ -73,7 +77,7 @@ export interface Placement {
   serve(service: string, handlers: TargetHandlers): () => void;
   /**
    * Calls the node that serves the target, or returns `here` if that is this node. Rejects with `unavailable`
-   * after a few seconds without a leader, or if the connection breaks, in which case the call may have run.
+   * when no leader comes in time, or if the connection breaks, in which case the call may have run.
    * A function encodes the body only if it is sent.
    */
   call(

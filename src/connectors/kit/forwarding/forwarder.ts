@@ -34,7 +34,11 @@ export class Forwarder {
       return answer;
     };
     this.#unregister = [
-      placement.serve(service, { call, ...(handlers.stream && { stream: handlers.stream.bind(handlers) }) }),
+      placement.serve(service, {
+        deliversMessages: true,
+        call,
+        ...(handlers.stream && { stream: handlers.stream.bind(handlers) }),
+      }),
       placement.watch(() => handlers.leadershipChanged()),
     ];
   }
