@@ -38,6 +38,7 @@ import { DUE_SCHEME, dueRouter } from './topology/stream-delays.js';
 import { FAULT_ERRORS } from './errors.js';
 import type { ShovelContext } from './shovels/shovel.js';
 import { TRANSIENT } from './topology/sharing.js';
+import { upgradeQuorumQueues, upgradeStreams } from './topology/queue-upgrades.js';
 import { dropTransient } from './topology/transient.js';
 import type { IdleQueues } from './topology/idle-queues.js';
 import { expireIdleQueues, localLifetimes } from './topology/queue-lifetimes.js';
@@ -224,7 +225,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     limits.start();
     topology.start();
     // The dead-letter router is not installed yet, so messages that expired while the broker was down stay in their queues until then.
-    if (this.#cluster === undefined) await topology.completeStrategies();
+    if (this.#cluster === undefined) await upgradeQuorumQueues(this.#context.ownBroker, this.#shared);
   }
 
   async #joinBridge(): Promise<void> {
@@ -237,14 +238,17 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async start(): Promise<void> {
-    if (this.#cluster === undefined) await this.#shared.topology.completeStreams();
+    if (this.#cluster === undefined) await upgradeStreams(this.#context.ownBroker, this.#shared);
     else this.#cluster.start(this.#shared, this.#delays, () => this.#loadApi());
   }
 
   async lead(): Promise<void> {
-    const { topology, shovels } = this.#shared;
+    const { shovels } = this.#shared;
     if (this.#cluster !== undefined)
-      await Promise.all([topology.completeStrategies(), topology.completeStreams()]);
+      await Promise.all([
+        upgradeQuorumQueues(this.#context.ownBroker, this.#shared),
+        upgradeStreams(this.#context.ownBroker, this.#shared),
+      ]);
     await this.#delays.start();
     this.#idleQueues ??= expireIdleQueues(this.#shared);
     await this.#cluster?.lead();

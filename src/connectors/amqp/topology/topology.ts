@@ -5,7 +5,7 @@ import { IgnoredSettings } from '../mapping/ignored-settings.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import type { OrderingSettings } from '../../../core/queue-types.js';
 import { hasRoute } from '../../../core/queue-state.js';
-import { creationOf, deletionOf, isDurable, quorumUpdateOf, updateOf } from './channel-settings.js';
+import { creationOf, deletionOf, isDurable, updateOf } from './channel-settings.js';
 import { sameTable } from './headers-match.js';
 import { followResources, followVhosts } from './followed-records.js';
 import { bindingNames, covers, exchangeLock, queueLock, removalNames, policyLock } from './lock-names.js';
@@ -21,7 +21,6 @@ import {
   resourceKey,
 } from './records.js';
 import { recorded, UNSHARED, type Sharing } from './sharing.js';
-import { delayQueueChanges } from './stream-delays.js';
 import {
   type Binding,
   type Exchange,
@@ -141,45 +140,6 @@ export class Topology {
         putQueue: (vhost, definition) => this.#putQueue(vhost, definition),
         removeQueue: (vhost, name) => this.#removeQueue(vhost, name),
       }),
-    );
-  }
-
-  /**
-   * Creates the missing delay queues of streams. An older release stored streams without one, and
-   * one can be deleted by its channel name.
-   */
-  async completeStreams(): Promise<void> {
-    const streams = this.vhosts.all
-      .flatMap((vhost) => [...vhost.queues.values()])
-      .filter(({ type }) => type === 'stream');
-    const lacking = streams
-      .map(({ channel }) => delayQueueChanges(this.#broker, channel))
-      .filter((changes) => changes.length > 0);
-    await this.#tryChanges(
-      lacking,
-      'Failed to prepare AMQP streams for delayed messages; they refuse such messages until the next start',
-    );
-  }
-
-  /** Updates the settings of stored quorum queues: the at-least-once strategy, the default delivery limit and the order of messages. */
-  async completeStrategies(): Promise<void> {
-    const updates = this.vhosts.all
-      .flatMap(({ name, queues }) =>
-        [...queues.values()].map((queue) =>
-          quorumUpdateOf(this.#broker, name, queue, this.#parts.quorumOrdering),
-        ),
-      )
-      .filter((changes) => changes.length > 0);
-    await this.#tryChanges(
-      updates,
-      'Failed to update the dead-letter strategy or delivery limit of stored quorum queues; they keep the old ones until the next start',
-    );
-  }
-
-  /** Logs a failure, because the connector must start even if the store is too full for these changes. */
-  async #tryChanges(all: readonly (readonly Change[])[], warning: string): Promise<void> {
-    await Promise.all(all.map((changes) => this.#broker.change(changes))).catch((error: unknown) =>
-      this.#log.warn(warning, { error }),
     );
   }
 

@@ -24,6 +24,7 @@ import { percentEncode } from '../../../../base/percent.js';
 import { ownBrokerOf } from '../../../../core/access/own-authority.js';
 import type { Change } from '../../../../core/registry/types.js';
 import { estateOf, factsOf } from './estate.js';
+import { upgradeQuorumQueues } from '../../topology/queue-upgrades.js';
 
 /** The sections whose entries an import would replace, with their name in the singular and the fields that identify an entry. */
 const SECTIONS = {
@@ -101,10 +102,11 @@ export async function importPart(
 }
 
 /** An argument would make the applications' declarations fail, and a policy would hide theirs. So the virtual host gets the default. */
-async function limitDeliveries({ context: { topology } }: Api, vhosts: readonly Table[]): Promise<void> {
+async function limitDeliveries({ context }: Api, vhosts: readonly Table[]): Promise<void> {
   const { quorumDeliveryLimit } = RABBITMQ_4_DEFAULTS;
-  for (const vhost of vhosts) await topology.vhosts.create(readText(vhost, 'name'), { quorumDeliveryLimit });
-  if (vhosts.length > 0) await topology.completeStrategies();
+  for (const vhost of vhosts)
+    await context.topology.vhosts.create(readText(vhost, 'name'), { quorumDeliveryLimit });
+  if (vhosts.length > 0) await upgradeQuorumQueues(ownBrokerOf(context), context);
 }
 
 async function refuseOwnConnection(api: Api, name: string): Promise<void> {
