@@ -26,18 +26,8 @@ import type { Vhost } from '../topology/vhost.js';
 
 const HOW_TO_DELETE = "with queue.delete from an AMQP client, or through RabbitMQ's management API.";
 
-type QueueView = Pick<
-  Queue,
-  'name' | 'channel' | 'type' | 'durable' | 'autoDelete' | 'arguments' | 'effective'
->;
-
-/** What is read of a virtual host. */
-export interface VhostView extends Pick<Vhost, 'name' | 'exchanges' | 'bindingsFrom' | 'bindingsTo'> {
-  readonly queues: ReadonlyMap<string, QueueView>;
-}
-
 /** The exchanges, queues and bindings of the virtual hosts. An id is the percent-encoded virtual host and name: `%2F/orders`. */
-export function amqpResources(config: AmqpConfig, vhosts: () => readonly VhostView[]): ConnectorResources {
+export function amqpResources(config: AmqpConfig, vhosts: () => readonly Vhost[]): ConnectorResources {
   const mapping = new QueueChannelMapping({ defaultVhost: config.defaultVhost, strict: config.strictNames });
   const collection = collectionsIn(vhosts);
   return {
@@ -92,12 +82,12 @@ export function amqpResources(config: AmqpConfig, vhosts: () => readonly VhostVi
  * Returns the function that makes a collection. `resourcesIn` gives the resources of a virtual host, or only those that the further parts of an id name. `linkedIn` gives those that
  * may link to a queue or exchange of that virtual host.
  */
-function collectionsIn(vhosts: () => readonly VhostView[]) {
+function collectionsIn(vhosts: () => readonly Vhost[]) {
   return (
     kind: string,
     description: KindDescription,
-    resourcesIn: (vhost: VhostView, parts: readonly string[]) => Iterable<Resource>,
-    linkedIn: (vhost: VhostView, relation: ResourceLink['relation'], target: Resource) => Iterable<Resource>,
+    resourcesIn: (vhost: Vhost, parts: readonly string[]) => Iterable<Resource>,
+    linkedIn: (vhost: Vhost, relation: ResourceLink['relation'], target: Resource) => Iterable<Resource>,
   ): ResourceCollection => {
     function* each(): Iterable<Resource> {
       for (const vhost of vhosts()) yield* resourcesIn(vhost, []);
@@ -124,7 +114,7 @@ function collectionsIn(vhosts: () => readonly VhostView[]) {
 }
 
 /** All bindings, or those of the endpoint with fewer bindings, if the parts of an id name a source and a destination. */
-function* bindingsOf(vhost: VhostView, [source, kind, name = '']: readonly string[]): Iterable<Binding> {
+function* bindingsOf(vhost: Vhost, [source, kind, name = '']: readonly string[]): Iterable<Binding> {
   if (source === undefined) {
     for (const exchange of vhost.exchanges.keys()) yield* vhost.bindingsFrom(exchange);
     return;
@@ -157,7 +147,7 @@ function delayQueue(channel: ChannelName): Resource {
   };
 }
 
-function findQueue(vhosts: readonly VhostView[], channel: ChannelName): Resource | undefined {
+function findQueue(vhosts: readonly Vhost[], channel: ChannelName): Resource | undefined {
   if (channel.endsWith(DELAYS_SUFFIX)) return delayQueue(channel);
   // A channel ends with its queue's name, which may be percent-encoded. Only a stream's delay queue needs the search below.
   const ending = channel.slice(channel.indexOf('.', PREFIX.length) + 1);
@@ -180,7 +170,7 @@ function findQueue(vhosts: readonly VhostView[], channel: ChannelName): Resource
 
 function deadLetterTargetOf({
   effective,
-}: QueueView): { readonly kind: string; readonly name: string } | undefined {
+}: Queue): { readonly kind: string; readonly name: string } | undefined {
   const exchange = effective.get('x-dead-letter-exchange');
   if (exchange === undefined) return undefined;
   const name = String(fieldToJson(exchange));
@@ -190,7 +180,7 @@ function deadLetterTargetOf({
   return key && { kind: 'amqp-queue', name: String(fieldToJson(key)) };
 }
 
-function queue({ name: vhost }: VhostView, one: QueueView): Resource {
+function queue({ name: vhost }: Vhost, one: Queue): Resource {
   const { name, channel, durable, autoDelete } = one;
   const routing = (): ResourceRouting => {
     const target = deadLetterTargetOf(one);
@@ -212,7 +202,7 @@ function queue({ name: vhost }: VhostView, one: QueueView): Resource {
       };
 }
 
-function exchange(mapping: QueueChannelMapping, { name: vhost }: VhostView, one: Exchange): Resource {
+function exchange(mapping: QueueChannelMapping, { name: vhost }: Vhost, one: Exchange): Resource {
   const { name, type, durable, autoDelete, internal, alternate } = one;
   const links = linkTo('alternate', 'amqp-exchange', alternate && resourceKey(vhost, alternate));
   return {
@@ -231,7 +221,7 @@ function exchange(mapping: QueueChannelMapping, { name: vhost }: VhostView, one:
   };
 }
 
-function binding(mapping: QueueChannelMapping, { name: vhost }: VhostView, one: Binding): Resource {
+function binding(mapping: QueueChannelMapping, { name: vhost }: Vhost, one: Binding): Resource {
   const {
     source,
     routingKey,

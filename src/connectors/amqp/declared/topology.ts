@@ -22,7 +22,7 @@ import { InProcessClient } from '../management/in-process-client.js';
 import { readable } from '../mapping/edited-properties.js';
 import { METADATA_HEADER } from '../mapping/foreign-message.js';
 import { tableFromJson, tableToJson } from '../mapping/json-headers.js';
-import { amqpResources, appendToStream, type VhostView } from './resources.js';
+import { amqpResources, appendToStream } from './resources.js';
 import { withShovels } from '../shovels/resources.js';
 import { bindingKey, resourceKey } from '../topology/records.js';
 import { type Binding, routingTypeOf, type Exchange, type Queue } from '../model/types.js';
@@ -72,10 +72,10 @@ export function runningResources(
   context: AdminContext,
   publishesHere = (): boolean => true,
 ): ConnectorResources {
-  const known = (): readonly VhostView[] => context.topology.vhosts.all;
+  const resources = amqpResources(context.config, () => context.topology.vhosts.all);
   const publish = publisherOf(context);
   const preview = previewerOf(context);
-  const running = withOperations(amqpResources(context.config, known), brokerErrorOf, {
+  const running = withOperations(resources, brokerErrorOf, {
     'amqp-exchange': { operations: exchangeOperations(context), publish, preview, publishesHere },
     'amqp-queue': { operations: queueOperations(context), publish, preview, publishesHere },
     'amqp-binding': { operations: bindingOperations(context) },
