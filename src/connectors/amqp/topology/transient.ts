@@ -15,6 +15,7 @@ import { TRANSIENT, transientKind, MEMBERSHIP, type Sharing } from './sharing.js
 import type { Vhost } from './vhost.js';
 import type { Broker } from '../../../core/broker-api.js';
 
+/** One change is one step of the event loop. */
 const RECORDS_PER_CHANGE = 250;
 
 export const TRANSIENT_QUEUES = transientKind(QUEUE_KIND);

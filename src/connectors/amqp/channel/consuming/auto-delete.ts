@@ -1,9 +1,7 @@
 import { type Queue, consumerCount } from '../../model/types.js';
 import type { ChannelHost } from '../host.js';
 import { recount } from '../remote-queue.js';
-
-/** Queues in one deletion, which is one step of the event loop. */
-const PART_QUEUES = 250;
+import { inParts } from '../../topology/transient.js';
 
 /**
  * Deletes the auto-delete queues among `left` that have lost their last consumer, and the exclusive queues of `endedConnection`. Call it in the
@@ -24,9 +22,7 @@ export async function deleteUnused(
     (unused.has(queue) && consumerCount(queue) === 0) ||
     (queue.exclusiveTo !== undefined && queue.exclusiveTo === endedConnection);
   const names = [...[...unused].map(({ name }) => name), ...exclusive];
-  const deletions: Promise<void>[] = [];
-  for (let at = 0; at < names.length; at += PART_QUEUES)
-    deletions.push(lifetimes.deleteUnused(vhost, names.slice(at, at + PART_QUEUES), where));
+  const deletions = Array.from(inParts(names), (part) => lifetimes.deleteUnused(vhost, part, where));
   // A leader that has answered knows that the consumers have ended.
   const channels = left.map(({ channel }) => channel);
   await Promise.all([...deletions, left.length > 0 ? recount(broker, channels) : undefined]);
