@@ -71,10 +71,6 @@ export class ClusterPlacement implements Placement {
     return partition === CONTROLLER ? undefined : this.state.storeOf(partition);
   }
 
-  skipsDefinition(isRepeated: () => boolean): boolean {
-    return isRepeated();
-  }
-
   partitionOf(target: RoutingTarget): number {
     return this.#parts.access.catalog.partitionOf(target);
   }

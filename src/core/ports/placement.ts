@@ -11,9 +11,7 @@ export const ON_CONTROLLER = 'home';
  * it may be an alias or a message group. A channel that does not exist selects the controller.
  */
 export type ChannelTarget =
-  | typeof ON_CONTROLLER
-  | { readonly queue: ChannelName }
-  | { readonly log: ChannelName };
+  typeof ON_CONTROLLER | { readonly queue: ChannelName } | { readonly log: ChannelName };
 
 /** A key always selects the same partition, which is never the controller if there are others. */
 export type RoutingTarget = ChannelTarget | { readonly key: string } | { readonly partition: number };
@@ -53,11 +51,6 @@ export interface Placement {
   readonly holds?: Pick<DeletionHolds, 'hasMessagesOnTheirWay'>;
   /** Where the broker's own work on a source stores its progress (ADR-0085). Undefined: in the registry. */
   progressStore(source: RoutingTarget): PartitionStore | undefined;
-  /**
-   * Whether a request that would only repeat a definition is answered from this node's copy. Many applications create their resources
-   * before every use, which must not need the controller. Elsewhere the request waits until an equal change before it is durable.
-   */
-  skipsDefinition(isRepeated: () => boolean): boolean;
   partitionOf(target: RoutingTarget): number;
   /** Whether this node serves the target now. While it does, all of `Broker` works as on a single node. */
   isHere(target: RoutingTarget): boolean;
@@ -103,7 +96,6 @@ export const LOCAL_PLACEMENT: Placement = {
     caughtUp: async () => undefined,
   },
   progressStore: () => undefined,
-  skipsDefinition: () => false,
   partitionOf: () => CONTROLLER,
   isHere: () => true,
   owns: () => true,

@@ -109,7 +109,7 @@ function cancellation(call: Call<TopicContext>): Route | undefined {
 
 /** Many clients create a resource before each use. If it exists, that is only a read. */
 function creation(exists: (call: Call<TopicContext>) => boolean): Rule {
-  return (call) => (call.services.placement.skipsDefinition(() => exists(call)) ? undefined : CONTROLLER);
+  return (call) => (exists(call) ? undefined : CONTROLLER);
 }
 
 function hasQueue({ services: { config, queues }, input }: Call<TopicContext>): boolean {

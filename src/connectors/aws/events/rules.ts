@@ -59,7 +59,8 @@ export async function updateRule(
   fields: Partial<RuleRecord>,
 ): Promise<void> {
   const updated = { ...value, ...fields };
-  if (services.placement.skipsDefinition(() => JSON.stringify(updated) === JSON.stringify(value))) return;
+  // A repeated definition must not need the controller. Without partitions, it waits until an equal change before it is durable.
+  if (services.placement.isPartitioned && JSON.stringify(updated) === JSON.stringify(value)) return;
   await services.broker.change([{ do: 'put', kind: RULE_KIND, key, value: updated, expected: version }]);
 }
 

@@ -1,4 +1,4 @@
-import { ON_CONTROLLER, type Placement, type RoutingTarget } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { RoutedService, TargetOf } from '../../kit/forwarding/grpc/methods.js';
 import { subscriptionChannel } from '../names/resource-names.js';
 import type { Catalog } from '../registry/catalog.js';
@@ -40,10 +40,7 @@ const AT_CONTROLLER = [
 ];
 
 /** Where each method runs in a cluster. Reads and Publish run on the node that receives them. */
-export function gcpRouting(
-  catalog: Catalog,
-  placement: Placement,
-): Omit<RoutedService, 'definition' | 'handlers'> {
+export function gcpRouting(catalog: Catalog): Omit<RoutedService, 'definition' | 'handlers'> {
   const { projects } = catalog;
   const atSubscription = ({ subscription }: { readonly subscription: string }): RoutingTarget =>
     subscriptionTarget(projects.keyOf(subscription, 'subscriptions'));
@@ -54,7 +51,7 @@ export function gcpRouting(
   const creation =
     (find: (name: string) => unknown) =>
     ({ name }: { readonly name: string }): RoutingTarget | undefined =>
-      placement.skipsDefinition(() => name !== '' && find(name) !== undefined) ? undefined : ON_CONTROLLER;
+      name !== '' && find(name) !== undefined ? undefined : ON_CONTROLLER;
   targets['createTopic'] = creation((name) => catalog.topic(projects.keyOf(name, 'topics')));
   targets['createSubscription'] = creation((name) =>
     catalog.subscription(projects.keyOf(name, 'subscriptions')),

@@ -85,13 +85,14 @@ export async function createChannel(
   const channel = check(type, name);
   // Checked even if the channel exists, or any client could find out whether it does.
   requireNeeds(client, CHANNEL_RIGHTS['create-channel'].needs, { kind: KIND_OF[type], channel });
+  // A repeated creation must not need the controller. Without partitions, it waits until the first one is durable.
   switch (type) {
     case 'queues':
-      if (placement.skipsDefinition(() => broker.queueStats(channel) !== undefined)) return;
+      if (placement.isPartitioned && broker.queueStats(channel) !== undefined) return;
       await broker.change([{ do: 'create-queue', channel, ifMissing: true }]);
       return;
     case 'events_store':
-      if (placement.skipsDefinition(() => broker.logStats(channel) !== undefined)) return;
+      if (placement.isPartitioned && broker.logStats(channel) !== undefined) return;
       await broker.change([{ do: 'create-log', channel, ifMissing: true }]);
       return;
     default: {

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import { ON_CONTROLLER, type Placement, type RoutingTarget } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { ConnectorContext } from '../../kit/connector.js';
 import type { MethodDefinition } from '../../../transport/grpc/service-definition.js';
 import { RoutedCalls } from '../../kit/forwarding/grpc/index.js';
@@ -41,7 +41,7 @@ export class NativeRouting {
     const api = nativeApi(service, (own, call) => new FollowingSubscriber(own, call, this.#read).start());
     const handlers = this.calls.wrap({
       ...api,
-      targets: { SendRequest: (request: Request) => targetOfRequest(request, service.placement) },
+      targets: { SendRequest: targetOfRequest },
       waiting: new Set(['SendRequest']),
       // A query whose answer may be cached has no effect.
       repeatable: new Set(['SendRequest']),
@@ -51,12 +51,8 @@ export class NativeRouting {
   }
 }
 
-function targetOfRequest(
-  { channel, requestType, cacheKey, metadata }: Request,
-  placement: Placement,
-): RoutingTarget | undefined {
-  if (channel === MANAGEMENT_CHANNEL)
-    return placement.skipsDefinition(() => metadata === 'create-channel') ? undefined : ON_CONTROLLER;
+function targetOfRequest({ channel, requestType, cacheKey, metadata }: Request): RoutingTarget | undefined {
+  if (channel === MANAGEMENT_CHANNEL) return metadata === 'create-channel' ? undefined : ON_CONTROLLER;
   if (requestType !== RequestType.query || cacheKey === '') return undefined;
   return { key: cacheKey };
 }
