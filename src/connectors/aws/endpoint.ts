@@ -95,14 +95,14 @@ export class AwsEndpoint implements CallHost {
       this.#refuse(exchange, toAwsError(serviceToRefuse(exchange), error));
     // A node that is behind may not know the access key yet.
     const isCheckedNow = this.#services.authentication.required && !exchange.hasBodyArrived;
-    const behind = isCheckedNow ? this.routing?.forwarder.catalogReady() : undefined;
+    const behind = isCheckedNow ? this.#services.placement.current() : undefined;
     if (behind !== undefined) return behind.then(() => this.#signers.checkHead(exchange, refuse), refuse);
     this.#signers.checkHead(exchange, refuse);
     return undefined;
   }
 
   handle(exchange: Exchange): Promise<void> {
-    const behind = this.routing?.forwarder.catalogReady();
+    const behind = this.#services.placement.current();
     if (behind === undefined) return this.#serve(exchange);
     return behind.then(
       () => this.#serve(exchange),

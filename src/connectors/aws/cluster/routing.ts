@@ -23,14 +23,14 @@ interface AdmittedRequest {
 
 /** Connects the AWS endpoint to the forwarder in a cluster. */
 export class AwsRouting {
-  readonly forwarder: Forwarder;
+  readonly #forwarder: Forwarder;
   readonly #services: EndpointContext;
 
   /** `handle` must reply to the exchange, even when the request fails. */
   constructor(services: EndpointContext, handle: (exchange: Exchange) => Promise<void>) {
     const { attempts, placement } = services;
     this.#services = services;
-    this.forwarder = new Forwarder(placement, 'aws', {
+    this.#forwarder = new Forwarder(placement, 'aws', {
       call: async (request, signal) => {
         const exchange = new ForwardedExchange(request, signal);
         await handle(exchange);
@@ -48,11 +48,11 @@ export class AwsRouting {
   }
 
   drain(graceMs: number): Promise<void> {
-    return within(this.#services.clock, graceMs, this.forwarder.drain());
+    return within(this.#services.clock, graceMs, this.#forwarder.drain());
   }
 
   stop(): void {
-    this.forwarder.stop();
+    this.#forwarder.stop();
   }
 
   /** Answers the request on the node that has its state. `runHere` runs the operation and replies. */
@@ -61,11 +61,11 @@ export class AwsRouting {
     if (route === undefined) return runHere();
     const attempt = async (isRepeat: boolean | undefined): Promise<void> => {
       request.call.isRepeat = isRepeat;
-      const isRemote = !('forwarded' in exchange) && this.forwarder.isRemote(route.target);
+      const isRemote = !('forwarded' in exchange) && this.#forwarder.isRemote(route.target);
       if (isRemote && (await this.#forward(exchange, request, route))) return;
       await runHere().catch((caught: unknown) => {
         const { errorCode, message } = BrokerError.from(caught);
-        const hasLostLeadership = isOutage(caught) && this.forwarder.isRemote(route.target);
+        const hasLostLeadership = isOutage(caught) && this.#forwarder.isRemote(route.target);
         if (!hasLostLeadership && errorCode !== 'outcome-unknown') throw caught;
         const interruption = new BrokerError('unavailable', message, OUTCOME_UNKNOWN);
         if (!('forwarded' in exchange)) throw interruption;
@@ -94,7 +94,7 @@ export class AwsRouting {
       isRepeat: call.isRepeat,
     });
     const send = (signal?: AbortSignal): Promise<Uint8Array | undefined> =>
-      this.forwarder.call(route.target, request, signal);
+      this.#forwarder.call(route.target, request, signal);
     // A cancelled long poll runs locally, where it returns no messages at once.
     const answer = await (route.isLongPoll === true ? call.whileConnected(send) : send());
     if (answer === undefined) return false;

@@ -47,11 +47,6 @@ export class Forwarder {
     return this.#isDraining;
   }
 
-  /** Usually undefined. While this node's catalog is behind, returns a promise that a request must wait for before it is routed. */
-  catalogReady(): Promise<void> | undefined {
-    return this.#placement.current();
-  }
-
   /** Whether a request for this target must be forwarded. A request without a target runs on the node that received it. */
   isRemote(target: RoutingTarget | undefined): boolean {
     return target !== undefined && !this.#placement.isHere(target);

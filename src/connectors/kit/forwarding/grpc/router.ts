@@ -88,7 +88,7 @@ export class Router {
 
   /** The fast path. Returns false if the call has to wait or be forwarded. */
   #serveAtOnce(method: RoutedMethod, call: AnyCall): boolean {
-    if (this.#forwarder.catalogReady() !== undefined) return false;
+    if (this.#options.context.placement.current() !== undefined) return false;
     if (method.kind === 'bidi' && method.targetOf !== undefined) return false;
     const target = targetOf(method, (call as Unary).request);
     if (this.#forwarder.isRemote(target)) return false;
@@ -107,7 +107,7 @@ export class Router {
     let target: RoutingTarget | undefined;
     if (await isAuthenticated) {
       const request = await this.#firstRequest(pending);
-      await this.#forwarder.catalogReady();
+      await this.#options.context.placement.current();
       target = targetOf(method, request);
     }
     if (target !== undefined && this.#forwarder.isRemote(target) && !ended.signal.aborted) {
