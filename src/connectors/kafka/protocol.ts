@@ -100,7 +100,6 @@ function createShared(config: KafkaConfig, context: ServerContext, coordinators:
     resets: new Resets(context, groups),
     schemaRegistry: new RegistryService(config, context),
     current: () => context.placement.current(),
-    forwardsRequests: context.placement.isPartitioned,
   };
 }
 

@@ -33,8 +33,6 @@ export interface Shared {
   readonly schemaRegistry: RegistryService;
   /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
   readonly current: () => Promise<void> | undefined;
-  /** Whether a coordinator may be on another node. */
-  readonly forwardsRequests: boolean;
 }
 
 export function newCounters() {

@@ -1,10 +1,12 @@
 import { setMaxListeners } from 'node:events';
+import { deserialize, serialize } from 'node:v8';
 import { realTime, type Clock } from '../../../base/clock.js';
 import { within } from '../../../base/within.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { ReaderQuery } from '../../kit/resources/partitions.js';
 import type { GroupOperations } from '../groups/operations.js';
-import type { ForwardedCalls } from '../network/forwarded-calls.js';
+import { LeaderCall, type Codec } from '../../kit/forwarding/leader-call.js';
+import { KafkaError } from '../wire/errors.js';
 import type { ProgressSources } from '../tracing/group-progress.js';
 import type { CandidateCounts, FirstFetch } from '../tracing/group-starts.js';
 import type { TransactionOperations } from '../transactions/operations.js';
@@ -13,6 +15,7 @@ import type { Transaction, TransactionSummary } from '../transactions/transactio
 import type { Counts } from './cluster-counts.js';
 import type { PackedGroup } from './packed-groups.js';
 
+export const SERVICE = 'kafka.coordinators';
 /** How long a caller waits for a partition that it can do without. */
 const OPTIONAL_ANSWER_MS = 1_000;
 /** How long a list waits for a partition to get a leader. */
@@ -41,26 +44,43 @@ export type OperationName = keyof PartitionOperations;
 export type RequestOf<Name extends OperationName> = Parameters<PartitionOperations[Name]>[0];
 export type ResultOf<Name extends OperationName> = Awaited<ReturnType<PartitionOperations[Name]>>;
 export type PartitionCall = readonly [partition: number, name: OperationName, request: unknown];
+type Run = (call: PartitionCall, signal?: AbortSignal) => Promise<unknown>;
+/** It keeps Kafka's error codes between nodes. */
+type Answer = { readonly result: unknown } | { readonly code: number; readonly message: string };
 
-/** Calls the coordinators of one partition or of all, wherever they run. */
+/** Calls the coordinators of one partition or of all, wherever they run. Requests and results are data that `structuredClone` can copy. */
 export class PartitionCalls {
+  readonly stop: () => void;
   readonly #placement: Placement;
-  readonly #forward: ForwardedCalls<PartitionCall>['call'];
+  readonly #run: Run;
+  readonly #leader: LeaderCall<PartitionCall, Answer>;
   readonly #clock: Clock;
 
-  constructor(placement: Placement, forward: ForwardedCalls<PartitionCall>['call'], clock: Clock) {
+  constructor(placement: Placement, clock: Clock, run: Run) {
     this.#placement = placement;
-    this.#forward = forward;
+    this.#run = run;
     this.#clock = realTime(clock);
+    this.#leader = new LeaderCall<PartitionCall, Answer>(placement, {
+      name: SERVICE,
+      request: cloneCodec(),
+      answer: cloneCodec(),
+      run: (call, signal) => run(call, signal).then((result) => ({ result }), encodeRefusal),
+    });
+    this.stop = this.#leader.stop;
   }
 
-  at<Name extends OperationName>(
+  async at<Name extends OperationName>(
     partition: number,
     name: Name,
     request: RequestOf<Name>,
     signal?: AbortSignal,
   ): Promise<ResultOf<Name>> {
-    return this.#forward({ partition }, [partition, name, request], signal) as Promise<ResultOf<Name>>;
+    const call = [partition, name, request] as const;
+    const answer: Answer = this.#placement.isHere({ partition })
+      ? { result: await this.#run(call, signal) }
+      : await this.#leader.call({ partition }, call, signal);
+    if ('result' in answer) return answer.result as ResultOf<Name>;
+    throw new KafkaError(answer.code, answer.message);
   }
 
   /** `key` is a group id or a transactional id. */
@@ -100,4 +120,14 @@ export class PartitionCalls {
   async idOfProducer(producerId: number): Promise<string | undefined> {
     return (await this.all('idOfProducer', producerId)).find((id) => id !== undefined);
   }
+}
+
+function encodeRefusal(caught: unknown): Answer {
+  if (caught instanceof KafkaError) return { code: caught.code, message: caught.message };
+  throw caught;
+}
+
+function cloneCodec<T>(): Codec<T> {
+  // Decodes a copy, because the result's bytes would be views of a buffer that the link reuses.
+  return { encode: serialize, decode: (bytes) => deserialize(Buffer.from(bytes)) as T };
 }

@@ -8,7 +8,6 @@ import { repeatIfInterrupted } from '../../kit/forwarding/repeat.js';
 import { USED_KIND } from '../../kit/hosting/protocol-use.js';
 import type { ReaderQuery } from '../../kit/resources/partitions.js';
 import type { GroupOperations } from '../groups/operations.js';
-import { forwardCalls } from '../network/forwarded-calls.js';
 import type { GroupStats } from '../resources/group-stats.js';
 import { TOPIC_KIND } from '../topics/names.js';
 import type { ProgressSources } from '../tracing/group-progress.js';
@@ -16,6 +15,7 @@ import type { FirstFetch } from '../tracing/group-starts.js';
 import type { TransactionOperations } from '../transactions/operations.js';
 import {
   PartitionCalls,
+  SERVICE,
   type PartitionCall,
   type OperationName,
   type RequestOf,
@@ -28,7 +28,6 @@ import { pendingRecordsIn } from './pending-offsets.js';
 import { KEYED_KINDS } from './records.js';
 
 const NAME = 'kafka';
-const SERVICE = 'kafka.coordinators';
 /** How long a call waits for its partition to copy the records from the catalog. */
 const OPEN_WAIT_MS = 3_000;
 
@@ -51,10 +50,7 @@ export class PartitionedCoordinators {
 
   constructor(parts: Pick<LedPartitionParts, 'config' | 'context' | 'placement'>) {
     const { placement, context } = parts;
-    const service = forwardCalls<PartitionCall>(placement, SERVICE, (call, signal) =>
-      this.#run(call, signal),
-    );
-    const calls = new PartitionCalls(placement, service.call, context.clock);
+    const calls = new PartitionCalls(placement, context.clock, (call, signal) => this.#run(call, signal));
     const clusterCounts = new ClusterCounts(
       () => calls.reachable('counts', undefined),
       realTime(context.clock),
@@ -64,7 +60,7 @@ export class PartitionedCoordinators {
     this.groups = routedGroups(calls);
     this.transactions = routedTransactions(calls);
     this.progress = routedProgress(calls);
-    this.#stops = [service.stop];
+    this.#stops = [calls.stop];
   }
 
   /** From now on, this node coordinates for the partitions that it leads. */

@@ -102,12 +102,9 @@ export function refusalOfOversized(
   };
 }
 
-function mayPipeline(
-  handler: Handler<ApiName> | OpenHandler<ApiName>,
-  { forwardsRequests }: Shared,
-): boolean {
+function mayPipeline(handler: Handler<ApiName> | OpenHandler<ApiName>, { partitioned }: Shared): boolean {
   if (!('handle' in handler)) return false;
-  return handler.isPipelined === 'locally' ? !forwardsRequests : handler.isPipelined === true;
+  return handler.isPipelined === 'locally' ? partitioned === undefined : handler.isPipelined === true;
 }
 
 /** Such an exchange has no way to report an error, so a failed login only closes the connection. */
