@@ -74,7 +74,6 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     loadResources: async () => resources,
     declare: () => applyDeclarations(resources, declarationsOf(config)),
     restore: async () => forwarding.start(),
-    join: async () => usage.join(),
     takePublishCounts: () => sendCounts.take(),
     shared,
     status: () => ({ counters: { ...shared.counters } }),

@@ -1,5 +1,5 @@
 import { expiryTime } from '../../../base/expiry.js';
-import { periodOf, type Timer, type Clock } from '../../../base/clock.js';
+import { periodOf, type Timer } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { RegistryIndex } from '../../../core/registry/types.js';
@@ -23,36 +23,6 @@ export const SWEEP_MS = 10_000;
 /** In a cluster, a use that only another node has seen is reported at most this often. */
 const REPORT_EVERY_MS = 60_000;
 
-/** Tells an entity's leader of a use that only another node has seen. Nothing is stored, because a new leader counts as a use. */
-class UseReports {
-  /** By entity key: when this node last sent or received a report. */
-  readonly times = new Map<string, number>();
-  readonly #clock: Clock;
-  readonly #report: LeaderCall<string, void>;
-
-  constructor({ placement, ownBroker, clock }: ServerContext) {
-    this.#clock = clock;
-    this.#report = new LeaderCall(placement, {
-      name: 'servicebus-use',
-      request: TEXT_CODEC,
-      run: (key) => {
-        const entity = findEntity(ownBroker.registry, key);
-        if (entity !== undefined) this.times.set(entity.key, clock.now());
-      },
-    });
-  }
-
-  send({ key, channel }: Entity): void {
-    this.times.set(key, this.#clock.now());
-    // The next use tries again.
-    this.#report.call({ queue: channel }, key).catch(() => this.times.delete(key));
-  }
-
-  stop(): void {
-    this.#report.stop();
-  }
-}
-
 const idleMsOf = ({ settings }: EntityRecord): number => millisecondsOf(settings.autoDeleteOnIdle);
 
 const AUTO_DELETED: RegistryIndex = {
@@ -74,7 +44,10 @@ export class Usage {
   readonly startedAt: number;
   readonly #context: ServerContext;
   readonly #entities: Entities;
-  readonly #reports: UseReports;
+  /** Tells an entity's leader of a use that only another node has seen. Nothing is stored, because a new leader counts as a use. */
+  readonly #report: LeaderCall<string, void>;
+  /** By entity key: when this node last sent or received a report. */
+  readonly #reportedAt = new Map<string, number>();
   readonly #touchedAt = new Map<string, number>();
   readonly #ongoing = new Map<Promise<unknown>, Entity>();
   /** By entity id. */
@@ -83,17 +56,23 @@ export class Usage {
   #timer: Timer | undefined;
   #sweeping: Promise<void> | undefined;
   #isStopped = false;
-  #share: (entity: Entity, now: number) => void = () => undefined;
 
   constructor(context: ServerContext, entities: Entities) {
     this.#context = context;
     this.#entities = entities;
-    this.#reports = new UseReports(context);
+    this.#report = new LeaderCall(context.placement, {
+      name: 'servicebus-use',
+      request: TEXT_CODEC,
+      run: (key) => {
+        const entity = findEntity(context.ownBroker.registry, key);
+        if (entity !== undefined) this.#reportedAt.set(entity.key, context.clock.now());
+      },
+    });
     this.startedAt = context.clock.now();
     this.#unwatch = context.ownBroker.registry.watch(ENTITY_KIND, (key, entry) => {
       if (entry !== undefined) return;
       this.#touchedAt.delete(key);
-      this.#reports.times.delete(key);
+      this.#reportedAt.delete(key);
     });
     context.clock.onRewind?.(() => {
       const now = context.clock.now();
@@ -107,20 +86,16 @@ export class Usage {
   touch(entity: Entity): void {
     const now = this.#context.clock.now();
     this.#touchedAt.set(entity.key, now);
-    this.#share(entity, now);
-  }
-
-  /** From now on, the entity's leader hears of the uses that only this node has seen. */
-  join(): void {
-    this.#share = (entity, now) => {
-      if (now - this.#sharedAt(entity) < REPORT_EVERY_MS || idleMsOf(entity) === 0) return;
-      this.#reports.send(entity);
-    };
+    if (!this.#context.placement.isPartitioned) return;
+    if (now - this.#sharedAt(entity) < REPORT_EVERY_MS || idleMsOf(entity) === 0) return;
+    this.#reportedAt.set(entity.key, now);
+    // The next use tries again.
+    this.#report.call({ queue: entity.channel }, entity.key).catch(() => this.#reportedAt.delete(entity.key));
   }
 
   /** The last use that was stored or reported. 0 = none. */
   #sharedAt({ key, usedAt = 0 }: Entity): number {
-    return Math.max(usedAt, this.#reports.times.get(key) ?? 0);
+    return Math.max(usedAt, this.#reportedAt.get(key) ?? 0);
   }
 
   /** Counts the entity as used until `work` ends, such as a wait for a session, which the queue's stats do not show. */
@@ -142,7 +117,7 @@ export class Usage {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#unwatch();
-    this.#reports.stop();
+    this.#report.stop();
     await this.#sweeping;
   }
 
