@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
 import { SeededIds } from '../../../base/ids.js';
 import { BrokerError } from '../../../core/errors.js';
+import { versionConflict } from '../../../core/registry/conflicts.js';
 import type { Change, RegistryEntry, RegistryView } from '../../../core/registry/types.js';
 import { MessageIdBlocks } from './message-id-blocks.js';
 import { MessageIds } from './message-ids.js';
@@ -16,7 +17,7 @@ class Store {
     await Promise.resolve();
     if (this.isDown || change?.do !== 'put') throw new BrokerError('unavailable', 'no controller');
     const version = this.#entry?.version ?? 0;
-    if (change.expected !== version) throw new BrokerError('precondition', 'another version');
+    if (change.expected !== version) throw versionConflict(change, version, change.expected ?? 0);
     this.#entry = { ...change, version: version + 1 };
     return [version + 1];
   }

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/clock.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
+import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import type { MessageIdSource } from './message-ids.js';
 
 /** The registry entry of the last block that any node reserved. */
@@ -8,8 +9,6 @@ const BLOCK_KIND = 'gcp.id-block';
 const BLOCK_KEY = 'messages';
 /** The number of digits that follow the block number in an id. */
 const PLACE_DIGITS = 7;
-/** The maximum number of attempts when other nodes reserve blocks at the same time. */
-const ATTEMPTS_MAX = 100;
 
 interface BlockRecord {
   readonly block: number;
@@ -68,26 +67,19 @@ export class MessageIdBlocks implements MessageIdSource {
   }
 
   #take(): Promise<void> {
-    this.#taking ??= this.#reserve().finally(() => (this.#taking = undefined));
+    this.#taking ??= retryOnConflict(this.#broker, () => this.#reserve()).finally(
+      () => (this.#taking = undefined),
+    );
     return this.#taking;
   }
 
   async #reserve(): Promise<void> {
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      const last = this.#broker.registry.get<BlockRecord>(BLOCK_KIND, BLOCK_KEY);
-      const block = Math.max(last?.value.block ?? 0, Math.floor(this.#clock.now() / 1000)) + 1;
-      const value: BlockRecord = { block };
-      try {
-        await this.#broker.change([
-          { do: 'put', kind: BLOCK_KIND, key: BLOCK_KEY, value, expected: last?.version ?? 0 },
-        ]);
-        this.#blocks.push(block);
-        return;
-      } catch (caught) {
-        const { kind } = BrokerError.from(caught);
-        if (kind !== 'already-exists' && kind !== 'precondition') throw caught;
-      }
-    }
-    throw new BrokerError('unavailable', 'The server has not reserved message IDs yet. Try again.');
+    const last = this.#broker.registry.get<BlockRecord>(BLOCK_KIND, BLOCK_KEY);
+    const block = Math.max(last?.value.block ?? 0, Math.floor(this.#clock.now() / 1000)) + 1;
+    const value: BlockRecord = { block };
+    await this.#broker.change([
+      { do: 'put', kind: BLOCK_KIND, key: BLOCK_KEY, value, expected: last?.version ?? 0 },
+    ]);
+    this.#blocks.push(block);
   }
 }
