@@ -1,11 +1,11 @@
 import type { Clock, Timer } from '../../base/clock.js';
 import { NumberMap } from '../../base/number-map.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { isOutage } from '../../core/errors.js';
+import { BrokerError, isOutage } from '../../core/errors.js';
 import type { GroupLock } from '../../core/lock-types.js';
 import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../core/queue-types.js';
 import type { ReclaimedLease } from '../../core/reclaim-types.js';
-import type { Claim, ClaimAnswer, Partition } from '../partitions/partition.js';
+import { asUnknown, type Claim, type ClaimAnswer, type Partition } from '../partitions/partition.js';
 import type { TrackedLocks } from '../partitions/tracked-locks.js';
 import { REPEATABLE, type Routes } from './route.js';
 import { LostLeases, type LostLeasesParts } from './lost-leases.js';
@@ -120,6 +120,7 @@ export class Holdings {
     const onFailure = (caught: unknown): SettleResult => {
       if (!isOutage(caught)) throw caught;
       const kept = this.#settled(request, this.#forget(tokens), false);
+      if (durable && kept > 0 && BrokerError.from(caught).kind === 'unavailable') throw asUnknown(caught);
       if (kept < tokens.length || durable || this.#isClosed) throw caught;
       return NOTHING_REFUSED;
     };

@@ -194,6 +194,19 @@ it('tells a call that may have had its effect from one that had none, when no le
   expect([await first, await second]).toEqual([['outcome-unknown'], [undefined]]);
 });
 
+it('says that a durable acknowledgement may take effect if it keeps it for the next leader', async () => {
+  const { broker, get, leader, successor, cluster, clock, ready } = await start();
+  const tokens = await get();
+  leader.crash();
+  await vi.waitUntil(() => !cluster.nodes.includes(leader), PATIENTLY);
+  await cluster.arrived();
+  const answer = broker.settle({ tokens, settlement: ACK, durable: true }).catch((error: unknown) => error);
+  await passTime(clock, WAIT_MS + 1000, 500);
+  successor.node.takePartitions();
+  expect(await ready()).toEqual([]);
+  expect(await answer).toMatchObject(OUTCOME_UNKNOWN);
+});
+
 describe('a lease with a deadline', () => {
   it('holds although the crashed leader has not stored it', async () => {
     const { broker, get, faults, crash, ready } = await start();
