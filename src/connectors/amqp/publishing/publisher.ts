@@ -27,7 +27,7 @@ import type { Clock } from '../../../base/clock.js';
 import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Commit, HeldPublish } from '../channel/transaction.js';
-import { BrokerError } from '../../../core/errors.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.js';
 import type { Delays } from '../channel/host.js';
 
 export interface PublisherHost extends BatchesHost {
@@ -336,9 +336,9 @@ export class Publisher {
     const { broker, placement } = this.#host;
     const { refused } = await broker.settle({ tokens: acks, settlement: { kind: 'ack' }, durable: true });
     // On a single node, such a message was purged. In a cluster, another consumer may have it.
-    if (refused.length > 0 && placement.isPartitioned)
-      throw new BrokerError('lease-lost', 'A lease has ended');
-    return true;
+    if (refused.length === 0 || !placement.isPartitioned) return true;
+    if (refused.length === acks.length) throw new BrokerError('lease-lost', 'A lease has ended');
+    throw new BrokerError('unavailable', 'some of its messages were requeued or removed', OUTCOME_UNKNOWN);
   }
 }
 
