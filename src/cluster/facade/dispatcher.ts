@@ -1,4 +1,5 @@
 import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
@@ -6,6 +7,8 @@ import { HeldCalls, type Patience } from '../held-calls.js';
 import type { Partition } from '../partitions/partition.js';
 import type { Call, CallOptions, Routes } from './route.js';
 import type { CallNumber } from '../../core/call-types.js';
+
+const CREATE_RETRY_MS = 20;
 
 /** The kind of channel that a call addresses, and how the call is made. */
 export interface Scope extends CallOptions {
@@ -127,18 +130,23 @@ export class Dispatcher {
       this.#patience,
       `Cannot create channel '${channel}' at the moment. Try again`,
     );
-    const creating = this.#creating[kind];
-    creating.set(channel, waiting);
-    this.#access.change([{ do: `create-${kind}`, channel, ifMissing: true }]).then(
-      () => {
-        creating.delete(channel);
-        waiting.release();
-      },
-      (error: unknown) => {
-        creating.delete(channel);
-        waiting.refuse(error);
-      },
-    );
+    this.#creating[kind].set(channel, waiting);
+    void this.#createFor(waiting, kind, channel);
     return waiting;
+  }
+
+  /** A creation whose answer is lost is repeated for as long as calls wait for it. Never rejects. */
+  async #createFor(waiting: HeldCalls, kind: ChannelKind, channel: ChannelName): Promise<void> {
+    try {
+      await this.#access.change([{ do: `create-${kind}`, channel, ifMissing: true }]);
+    } catch (error) {
+      if (BrokerError.from(error).errorCode === 'outcome-unknown' && waiting.size > 0) {
+        this.#patience.clock.after(CREATE_RETRY_MS, () => void this.#createFor(waiting, kind, channel));
+        return;
+      }
+      waiting.refuse(error);
+    }
+    this.#creating[kind].delete(channel);
+    waiting.release();
   }
 }

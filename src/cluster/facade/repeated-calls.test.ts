@@ -328,3 +328,14 @@ it.each(['call', 'stream'])(
     await expect.poll(() => answers).toEqual(['old']);
   },
 );
+
+it('creates the queue of a send again if the answer to its creation is lost', async () => {
+  const { broker, gateway, successor } = await start();
+  const created = channelName('created');
+  const unwatch = successor.node.access.catalog.watchChannels(() => {
+    unwatch();
+    gateway.bus.cut();
+  });
+  expect(await broker.send([message('a', created)], { createMissing: true })).toMatchObject([{ ok: true }]);
+  expect(texts(await broker.peek(created, 9))).toEqual(['a']);
+});
