@@ -6,6 +6,7 @@ import { versionConflict } from '../../core/registry/conflicts.js';
 import type { Change } from '../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
 import type { MemberAbout } from '../contract.js';
+import { asUnknown } from '../partitions/partition.js';
 import { blockedOf } from '../partitions/reports.js';
 import { untilAdopted } from './adoption.js';
 import type { Catalog } from './catalog.js';
@@ -76,7 +77,9 @@ export class CatalogLeader {
       );
     const written = new Promise<readonly number[]>((resolve) => this.#waiting.push({ changes, resolve }));
     this.#begin();
-    return written.finally(() => this.confirmed());
+    return written.finally(() =>
+      this.confirmed()?.catch((caught: unknown) => Promise.reject(asUnknown(caught))),
+    );
   }
 
   /** See `LeaseHolders.confirmed`. */

@@ -339,3 +339,14 @@ it('creates the queue of a send again if the answer to its creation is lost', as
   expect(await broker.send([message('a', created)], { createMissing: true })).toMatchObject([{ ok: true }]);
   expect(texts(await broker.peek(created, 9))).toEqual(['a']);
 });
+
+it('says that the outcome of a change is unknown if the controller stops before all nodes have it', async () => {
+  const { cluster, gateway, successor } = await start();
+  gateway.bus.isIsolated = true;
+  gateway.bus.cut();
+  const changed = successor.broker.change([{ do: 'put', kind: 'k', key: 'x', value: 1 }]);
+  const refused = expect(changed).rejects.toMatchObject(OUTCOME_UNKNOWN);
+  await cluster.arrived();
+  expect(successor.broker.registry.get('k', 'x')).toBeDefined();
+  await Promise.all([successor.node.close(), refused]);
+});
