@@ -109,10 +109,10 @@ export class CatalogAccess {
     this.#held.refuse(closed());
   }
 
-  /** See `Placement.current`. */
-  current(): Promise<void> | undefined {
+  /** See `Placement.current`. It also resolves when the signal fires. */
+  current(signal?: AbortSignal): Promise<void> | undefined {
     if (this.#held.size === 0 && this.isCurrent) return undefined;
-    const again = this.pass(() => Promise.resolve());
+    const again = this.pass(() => Promise.resolve(), { signal });
     // The caller may only check whether there is a promise, and never await it.
     again.catch(() => undefined);
     return again;

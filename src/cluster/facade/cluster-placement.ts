@@ -170,8 +170,9 @@ export class ClusterPlacement implements Placement {
     const since = clock.now();
     const leftMs = (): number => waitLeftMs(this.#parts, clock.now() - since);
     for (;;) {
-      await this.#awaitCatalog(target);
+      await this.#awaitCatalog(target, signal);
       if (this.isHere(target)) return 'here';
+      if (signal?.aborted === true && !access.isCurrent) break;
       const leader = await routes.run(
         access.catalog.partitionOf(target),
         (_, member) => Promise.resolve(member),
@@ -182,19 +183,19 @@ export class ClusterPlacement implements Placement {
       } catch (error) {
         if (!(error instanceof NotHere)) throw error;
       }
-      if (leftMs() <= 0 || signal?.aborted === true)
-        throw new BrokerError('unavailable', 'No node is serving this resource at the moment. Try again');
+      if (leftMs() <= 0 || signal?.aborted === true) break;
       await pause(clock, RETRY_MS);
     }
+    throw new BrokerError('unavailable', 'No node is serving this resource at the moment. Try again');
   }
 
   /**
    * Waits until the catalog is current. For the controller it also waits until the followers have confirmed the
    * catalog, because the client may ask any other node about the same definitions next.
    */
-  #awaitCatalog(target: RoutingTarget): Promise<unknown> | undefined {
+  #awaitCatalog(target: RoutingTarget, signal?: AbortSignal): Promise<unknown> | undefined {
     const { access } = this.#parts;
-    return access.current() ?? (target === ON_CONTROLLER ? access.confirmed() : undefined);
+    return access.current(signal) ?? (target === ON_CONTROLLER ? access.confirmed() : undefined);
   }
 
   async #answer(bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {

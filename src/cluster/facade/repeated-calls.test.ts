@@ -350,3 +350,14 @@ it('says that the outcome of a change is unknown if the controller stops before 
   expect(successor.broker.registry.get('k', 'x')).toBeDefined();
   await Promise.all([successor.node.close(), refused]);
 });
+
+it('ends the wait of a forwarded call for the catalog when its signal fires', async () => {
+  const { gateway, cluster } = await start();
+  vi.spyOn(gateway.node.access, 'isCurrent', 'get').mockReturnValue(false);
+  const caller = new AbortController();
+  const failed = vi.fn();
+  gateway.node.placement.call('any', ON_CONTROLLER, new Uint8Array(0), caller.signal).catch(failed);
+  caller.abort();
+  await cluster.arrived();
+  expect(failed.mock.calls).toMatchObject([[{ kind: 'unavailable' }]]);
+});
