@@ -1,4 +1,4 @@
-import { within } from '../../base/within.js';
+import { realTime } from '../../base/clock.js';
 import { keepingNumbers, stringifyExactJson } from '../../base/exact-json.js';
 import { BrokerError } from '../../core/errors.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
@@ -22,7 +22,7 @@ const SERVICE = 'admin.resources';
 /** 0.6.0 calls the same service by these names too. */
 const ALIASES = ['admin.typed-publish', 'admin.migration'];
 const READS: ReadonlySet<Request['do']> = new Set(['kinds', 'list', 'get', 'history', 'topology']);
-/** How long a read waits for the controller's leader. */
+/** How long a read waits for the controller to have a leader. That leader may take longer to answer. */
 const READ_WAIT_MS = 3_000;
 
 /** The numbers in a definition keep every digit. */
@@ -67,16 +67,19 @@ export class ResourceService {
   }
 
   async run(caller: Caller, request: Request): Promise<unknown> {
-    const answer = this.#call.call(ON_CONTROLLER, [caller, request]);
-    const { placement, clock } = this.#parts;
-    if (!READS.has(request.do) || placement.isHere(ON_CONTROLLER)) return answer;
-    // Without the controller's leader, this node still knows all but AMQP's transient resources.
-    let read = (): Promise<unknown> => this.#runHere(caller, request);
-    const answered = answer.then(() => (read = () => answer));
-    await within(clock, READ_WAIT_MS, answered).catch((error: unknown) => {
-      if (BrokerError.from(error).kind !== 'unavailable') throw error;
-    });
-    return read();
+    if (!READS.has(request.do)) return this.#call.call(ON_CONTROLLER, [caller, request]);
+    const wait = new AbortController();
+    const timer = realTime(this.#parts.clock).after(READ_WAIT_MS, () => wait.abort());
+    try {
+      return await this.#call.call(ON_CONTROLLER, [caller, request], wait.signal);
+    } catch (error) {
+      if (BrokerError.from(error).kind !== 'unavailable' || this.#parts.placement.isHere(ON_CONTROLLER))
+        throw error;
+      // Without the controller's leader, this node still knows all but AMQP's transient resources.
+      return await this.#runHere(caller, request);
+    } finally {
+      timer.cancel();
+    }
   }
 
   async #runHere(caller: Caller, request: Request): Promise<unknown> {
