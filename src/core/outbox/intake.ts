@@ -73,7 +73,7 @@ export class Intake {
   #requireTargets(outboxMessages: readonly Opened[]): void {
     const orphans = outboxMessages.filter(
       ({ envelope }) =>
-        envelope.knowsDeleted === true &&
+        envelope.sender !== undefined &&
         envelope.sender !== 'refused' &&
         this.#parts.addresses.isDeleted(envelope),
     );

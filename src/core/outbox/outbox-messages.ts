@@ -17,8 +17,6 @@ export type Envelope = Omit<Address, 'outbox'> &
      * full or deleted, and one that `has-room` only if it is deleted.
      */
     readonly sender?: 'waits' | 'has-room' | 'refused' | undefined;
-    /** Sent with `sender` by a source that understands `queue-deleted`. An older one would stall its outbox. */
-    readonly knowsDeleted?: true | undefined;
   };
 
 export interface OutboxMessage {

@@ -23,7 +23,7 @@ export class Senders {
     return () => void this.#waiting.delete(number);
   }
 
-  /** Adds the state of its sender to a message's envelope, without parsing that. */
+  /** Adds the state of its sender to a message's envelope, without parsing that. 0.6.0 reports a deleted queue only with `knowsDeleted`. */
   envelopeOf(number: number, envelope: string): string {
     const state = this.#refused.has(number) ? 'refused' : this.#waiting.get(number)?.state;
     return state === undefined

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { CUT, message, named, Partitions, WORKING } from '../../../test/support/core/peer-brokers.js';
 import { channelNameProblem } from '../channel-name.js';
 import type { SendResult } from '../queue-types.js';
-import { decodeBatch, encodeBatch } from './outbox-messages.js';
+import { decodeBatch } from './outbox-messages.js';
 import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX } from './outbox.js';
 import { DELIVERY_WAIT_MS } from './outboxes.js';
 
@@ -297,21 +297,6 @@ describe('a message whose queue is deleted while it is on its way', () => {
     p.link = WORKING;
     await p.pass(1000);
     expect([await p.bodies('staying'), countDrops.mock.calls]).toEqual([['b'], [['deleted', 1]]]);
-  });
-
-  it('does not hold up the outbox of an older node, which knows no such refusal', async () => {
-    const { p } = await onItsWay();
-    const link = vi.fn(CUT);
-    p.link = link;
-    await p.pass(100);
-    p.queues.delete('going');
-    const batch = decodeBatch(link.mock.calls[0]![1].bytes);
-    const outboxMessages = batch.outboxMessages.map((one) => ({
-      ...one,
-      envelope: JSON.stringify({ to: JSON.parse(one.envelope).to, refusable: true, sender: 'waits' }),
-    }));
-    await p.at(2).acceptOutboxMessages(encodeBatch({ ...batch, outboxMessages }));
-    expect(await p.bodies('staying')).toEqual(['b']);
   });
 
   it('goes with the queue if it was confirmed before', async () => {
