@@ -54,8 +54,7 @@ export function hasRoute(broker: BrokerView, queue: ChannelName): boolean {
 /** Unix ms when a receiver last used a queue: `now` while it is in use, and 0 if none has since its leader started. Sends are no use. */
 export function lastUsedAt(broker: BrokerView, queue: ChannelName, now: number): number {
   if (isInUse(broker, queue)) return now;
-  const activity = broker.queueStats(queue, true)?.activity;
-  return activity?.lastUsedAt ?? activity?.lastReceiveAt ?? 0;
+  return broker.queueStats(queue, true)?.activity?.lastUsedAt ?? 0;
 }
 
 export function hasLengthLimit(broker: BrokerView, queue: ChannelName): boolean {

@@ -10,7 +10,7 @@ export interface QueueStats {
   readonly inFlight: number;
   /** Bytes of all stored messages. */
   readonly bytes: number;
-  /** Of their bodies alone. Absent for a queue on a node of an earlier version. */
+  /** Of their bodies alone. Absent for another node's queue until its first `refresh`. */
   readonly bodyBytes?: number | undefined;
   /** Of the bodies of the ready messages. Also absent for a queue with message groups. */
   readonly readyBodyBytes?: number | undefined;
@@ -30,10 +30,10 @@ export interface QueueStats {
   readonly heldDeadLetters?: number | undefined;
   /**
    * What counts against its length limits for a sender that must cause no drop. A queue that drops its oldest messages counts every state,
-   * because each message may become ready. Absent without a limit, and for a queue on a node of an earlier version.
+   * because each message may become ready. Absent without a limit, and where `bodyBytes` is.
    */
   readonly load?: QueueLoad | undefined;
-  /** Present when it was asked for. Absent for a queue on a node of version 0.1.0. */
+  /** Present when it was asked for. */
   readonly activity?: QueueActivity | undefined;
 }
 
@@ -49,8 +49,8 @@ export interface QueueActivity {
   readonly oldestEnqueuedAt: number;
   /** Unix ms when the last receive began; 0 = none since the start. */
   readonly lastReceiveAt: number;
-  /** The same, or when a wait or a consumer last ended. Absent for a queue on a node of an earlier version. */
-  readonly lastUsedAt?: number;
+  /** The same, or when a wait or a consumer last ended. */
+  readonly lastUsedAt: number;
   /** The first 100 consumers and waiting receives. */
   readonly receivers: readonly QueueReceiver[];
 }

@@ -445,7 +445,7 @@ export interface PeekedMessage {
 }
 
 export interface PeekOptions {
-  /** Default: `ready`. A node of version 0.1.0 always returns ready messages. */
+  /** Default: `ready`. */
   readonly state?: 'ready' | 'delayed' | 'in-flight';
   /** No message is added once the result has this many bytes. */
   readonly maxBytes?: number;

@@ -133,7 +133,7 @@ export interface Inspection {
   /** The messages of `ready` that are blocked. */
   readonly blocked: readonly (Wait & { readonly sequence: number })[];
   readonly receivers: readonly InspectedReceiver[];
-  /** With `withGroups`, unless the queue's node runs an older version. */
+  /** With `withGroups`. */
   readonly groups?: InspectedGroups;
 }
 

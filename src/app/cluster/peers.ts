@@ -25,10 +25,7 @@ export function peersOn(bus: Bus, coordinator: Coordinator): Peers {
     self: coordinator.self.id,
     label: coordinator.self.id,
     nodes: () => [...new Set([coordinator.self, ...coordinator.members()].map(({ id }) => id))],
-    ask(id, service, question) {
-      const member = coordinator.members().find((one) => one.id === id) ?? { id };
-      return ask(member, service, encode(question), SOLE_ANSWER_TIMEOUT_MS);
-    },
+    ask: (id, service, question) => ask({ id }, service, encode(question), SOLE_ANSWER_TIMEOUT_MS),
     serve(service, answer) {
       bus.serve(`ops.${service}`, { request: async (_from, body) => encode(await answer(decode(body))) });
     },

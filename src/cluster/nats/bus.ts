@@ -9,7 +9,6 @@ import { FrameSender } from './frame-sender.js';
 import { decodeFailure, decodeFrame, FrameKind } from './frames.js';
 import type { Subjects } from './subjects.js';
 
-/** An older node refuses this service, and that refusal serves just as well as a reply. */
 const PING = 'bus.ping';
 const NOTHING = new Uint8Array(0);
 

@@ -4,13 +4,13 @@ import { readValue, writeValue } from './values.js';
 import type { Transfer } from '../../core/queue-types.js';
 
 /*
- * Only message events need the provenance, so it comes last in a call's frame, where an older node ignores it. It is a
+ * Only message events need the provenance, so it comes last in a call's frame, and may be absent. It is a
  * list with one entry for each message: the value, or `SAME` if it equals that of the previous message. If a message has a due time,
- * the list ends with one more entry, which has those of all messages. An older node ignores that too, and uses their delays.
+ * the list ends with one more entry, which has those of all messages.
  */
 const SAME = true;
 
-/** A transfer follows the list. An older node ignores it too, and stores an ordinary send. */
+/** A transfer follows the list. */
 export function writeProvenance(
   w: ByteWriter,
   messages: readonly OutgoingMessage[],

@@ -117,11 +117,9 @@ export function writeReceive(w: ByteWriter, names: NamesOut, request: ReceiveReq
   w.u8(request.createMissing === true ? 1 : 0);
   writeNumber(w, request.perSubChannelMax);
   writeNumber(w, request.inFlightMax);
-  // Last, so that a node that does not know these fields ignores them.
   const { consumer, isIntermediary, connection, lock } = request;
-  if (lock !== undefined) writeValue(w, [consumer, isIntermediary, connection, plainLock(lock)]);
-  else if (connection !== undefined) writeValue(w, [consumer, isIntermediary, connection]);
-  else if (consumer !== undefined || isIntermediary === true) writeValue(w, [consumer, isIntermediary]);
+  if ((consumer ?? isIntermediary ?? connection ?? lock) !== undefined)
+    writeValue(w, [consumer, isIntermediary, connection, lock && plainLock(lock)]);
 }
 
 export function readReceive(r: ByteReader, names: NamesIn): Mutable<ReceiveRequest> {
@@ -161,7 +159,6 @@ export function writeSettle(w: ByteWriter, names: NamesOut, request: SettleReque
   w.u8((request.durable === true ? DURABLE : 0) | (request.late === true ? LATE : 0) | (isAck ? 0 : NO_ACK));
   if (!isAck) writeValue(w, request.settlement);
   writeTokens(w, names, request.tokens);
-  // Last, so that a node that does not know it ignores it.
   if (request.report !== undefined) writeValue(w, request.report);
 }
 
