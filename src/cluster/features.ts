@@ -54,11 +54,14 @@ export function announces({ about }: Member, feature: string): boolean {
     .includes(feature);
 }
 
+/** The other nodes that have not announced the feature. */
+export function membersWithout(coordinator: Coordinator, feature: string): readonly Member[] {
+  return coordinator.members().filter((one) => one.id !== coordinator.self.id && !announces(one, feature));
+}
+
 /** A node whose first heartbeat has not arrived does not count. */
-export function isOnAllNodes(coordinator: Pick<Coordinator, 'self' | 'members'>, feature: string): boolean {
-  return coordinator
-    .members()
-    .every((one) => one.id === coordinator.self.id || one.about === undefined || announces(one, feature));
+export function isOnAllNodes(coordinator: Coordinator, feature: string): boolean {
+  return membersWithout(coordinator, feature).every(({ about }) => about === undefined);
 }
 
 /** Whether the member runs a release before 0.6.0, beside which this version does not run. */
@@ -67,14 +70,9 @@ export function isUnsupported(member: Member): boolean {
 }
 
 /** Throws `precondition`, with the name of each node to upgrade, unless all other nodes announce these features. */
-export function requireOnAllNodes(
-  coordinator: Pick<Coordinator, 'self' | 'members'>,
-  features: readonly string[],
-): void {
+export function requireOnAllNodes(coordinator: Coordinator, features: readonly string[]): void {
   for (const feature of features) {
-    const older = coordinator
-      .members()
-      .filter((member) => member.id !== coordinator.self.id && !announces(member, feature));
+    const older = membersWithout(coordinator, feature);
     if (older.length === 0) continue;
     throw new BrokerError(
       'precondition',

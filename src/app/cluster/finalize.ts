@@ -1,6 +1,6 @@
 import type { Log } from '../../base/log.js';
-import type { Coordinator, Member } from '../../cluster/contract.js';
-import { announces, upgradeAdvice } from '../../cluster/features.js';
+import type { Coordinator } from '../../cluster/contract.js';
+import { membersWithout, upgradeAdvice } from '../../cluster/features.js';
 import { KEY_SPACE, keySpaceOf } from '../../cluster/keyed/keys.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import { BrokerError } from '../../core/errors.js';
@@ -20,7 +20,7 @@ export function pendingUpgradeOf(
   coordinator: Coordinator,
 ): Pick<ClusterStatus, 'pendingUpgrade'> {
   if (isFinalized(broker.registry) || !access.isCurrent) return {};
-  const olderNodes = olderMembers(coordinator).map(({ id }) => id);
+  const olderNodes = membersWithout(coordinator, NUMBERED_CALLS).map(({ id }) => id);
   return { pendingUpgrade: { command: 'polymq cluster finalize', olderNodes } };
 }
 
@@ -31,7 +31,7 @@ export async function finalize(
 ): Promise<FinalizeOutcome> {
   await access.current();
   if (isFinalized(broker.registry)) return 'already-finalized';
-  const older = olderMembers(coordinator);
+  const older = membersWithout(coordinator, NUMBERED_CALLS);
   if (older.length > 0)
     throw new BrokerError(
       'precondition',
@@ -56,10 +56,4 @@ export function rememberFormat(inventory: Inventory, registry: RegistryView, log
 
 function isFinalized(registry: RegistryView): boolean {
   return featuresInUse(registry).includes(NUMBERED_CALLS);
-}
-
-function olderMembers(coordinator: Coordinator): readonly Member[] {
-  return coordinator
-    .members()
-    .filter((member) => member.id !== coordinator.self.id && !announces(member, NUMBERED_CALLS));
 }
