@@ -5,7 +5,7 @@ import type { ApiListener } from '../../transport/api/listener.js';
 import { BrokerError } from '../../core/errors.js';
 import type { InstanceParts } from '../instance.js';
 import type { Serving } from '../serving/serving.js';
-import { VERSION } from '../version.js';
+import { startProbes } from './interim-probes.js';
 import type { Cluster } from './join.js';
 
 /** How long a stop waits for an attempt that is under way. */
@@ -18,27 +18,19 @@ export async function waitToJoin(
   parts: Parts,
   join: (isRetry: boolean) => Promise<Cluster>,
 ): Promise<Cluster> {
-  const { config, serving, election, isPatient = false, waitsForNats = false, clock, log } = parts;
+  const { serving, election, isPatient = false, waitsForNats = false, clock, log } = parts;
   let reason = 'this node is connecting to NATS';
   let probes: Promise<ApiListener> | undefined;
-  const startProbes = async (): Promise<ApiListener> => {
-    const { joiningApi } = await import('./standby/api.js');
-    const listener = joiningApi(
-      { config, tls: serving.security.tls, version: VERSION, clock, log },
-      () => reason,
-    );
-    await listener.start();
-    return listener;
-  };
+  const listen = (): Promise<ApiListener> => startProbes(parts, serving, () => reason);
   const attempt = async (isRetry: boolean): Promise<Cluster> => {
     // Most starts succeed at once, and need not load the probes' code.
-    if (isRetry && waitsForNats) await (probes ??= startProbes()).catch(asWrongSetting);
+    if (isRetry && waitsForNats) await (probes ??= listen()).catch(asWrongSetting);
     return join(isRetry).catch((error: unknown) => {
       reason = describeFailure(error);
       throw error;
     });
   };
-  if (isPatient) await (probes = startProbes());
+  if (isPatient) await (probes = listen());
   const joining = joinWithRetries(attempt, {
     isPatient,
     waitsForNats,
