@@ -3,7 +3,7 @@ import { MemoryAccount } from '../base/memory/account.js';
 import { Scheduler, Timeouts } from '../base/scheduler.js';
 import type { BrokerStats, BrokerOptions } from './broker-types.js';
 import { DEFAULT_CORE_LIMITS, type CoreContext } from './core-context.js';
-import { BrokerError } from './errors.js';
+import { BrokerError, shuttingDown } from './errors.js';
 import { LiveService } from './live/live-service.js';
 import { LogService } from './log/log-service.js';
 import type { OutboxRouter } from './outbox/outbox-router.js';
@@ -293,7 +293,7 @@ export class BrokerLife {
 
   drain(): void {
     this.queues.admission.draining = true;
-    this.core.pipeline.refuseWaiters(new BrokerError('draining', 'The broker is shutting down'), true);
+    this.core.pipeline.refuseWaiters(shuttingDown(), true);
     this.beginStop();
     this.#outboxPort?.stop();
     this.logs.closeAll();

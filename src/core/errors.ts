@@ -99,6 +99,10 @@ export function invalidArgument(message: string): BrokerError {
   return new BrokerError('invalid-argument', message);
 }
 
+export function shuttingDown(): BrokerError {
+  return new BrokerError('draining', 'The broker is shutting down');
+}
+
 /** The message of whatever was caught. */
 export function describeError(caught: unknown): string {
   return caught instanceof Error ? caught.message : String(caught);

@@ -3,7 +3,7 @@ import type { IdSource } from '../../base/ids.js';
 import { runAtOnce, runInTurns, type Steps } from '../../base/slices.js';
 import type { ReplayedState } from '../../core/broker-types.js';
 import type { OpenBroker } from '../../core/broker.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, shuttingDown } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { newFeaturesIn } from '../../core/ports/store-features.js';
 import type { Change } from '../../core/registry/types.js';
@@ -99,14 +99,16 @@ export class CatalogAccess {
   /** Runs the call when the catalog is current: immediately, or after the calls that are already waiting. */
   pass<T>(call: () => Promise<T>, options?: WaitOptions): Promise<T> {
     if (this.#held.size === 0 && this.isCurrent) return call();
-    return this.#isClosed || !this.#holdsCalls ? Promise.reject(closed()) : this.#held.hold(call, options);
+    return this.#isClosed || !this.#holdsCalls
+      ? Promise.reject(shuttingDown())
+      : this.#held.hold(call, options);
   }
 
   /** Rejects the calls that wait for the catalog, now and from now on. */
   stopHolding(): void {
     this.#holdsCalls = false;
-    this.#changes.stopHolding(closed());
-    this.#held.refuse(closed());
+    this.#changes.stopHolding(shuttingDown());
+    this.#held.refuse(shuttingDown());
   }
 
   /** See `Placement.current`. It also resolves when the signal fires. */
@@ -208,8 +210,4 @@ export class CatalogAccess {
     this.#wasMissed = false;
     this.#parts.becameCurrent();
   }
-}
-
-function closed(): BrokerError {
-  return new BrokerError('draining', 'The broker is shutting down');
 }

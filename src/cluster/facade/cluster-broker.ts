@@ -3,7 +3,7 @@ import type { BatchLogs } from '../../core/batch-types.js';
 import type { Alias } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Commit, CommitResult, ParkedRequest } from '../../core/commit-types.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, shuttingDown } from '../../core/errors.js';
 import type { LiveTraffic } from '../../core/live/types.js';
 import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage, Translator } from '../../core/message.js';
@@ -168,7 +168,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     messages: readonly OutgoingMessage[],
     options: queues.SendOptions = {},
   ): Promise<readonly queues.SendOutcome[]> {
-    if (this.#isDraining) return Promise.reject(draining());
+    if (this.#isDraining) return Promise.reject(shuttingDown());
     const sent = this.#access.pass(() => send(this.#dispatcher, messages, options));
     const { acks, allOrNothing } = options;
     if (acks === undefined) return sent;
@@ -244,7 +244,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   }
 
   async commit(commit: Commit): Promise<CommitResult> {
-    if (this.#isDraining && (commit.sends?.length ?? 0) > 0) throw draining();
+    if (this.#isDraining && (commit.sends?.length ?? 0) > 0) throw shuttingDown();
     const answer = this.#access.pass(() => commitInPartition(this.#dispatcher, this.#catalog, commit));
     return this.holdings.ending(answer, () => commit.settlements?.map(({ token }) => token) ?? []);
   }
@@ -298,7 +298,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     events: readonly OutgoingMessage[],
     options?: { readonly createMissing?: boolean },
   ): Promise<readonly logs.AppendResult[]> {
-    if (this.#isDraining) return Promise.reject(draining());
+    if (this.#isDraining) return Promise.reject(shuttingDown());
     return this.#access.pass(() => append(this.#dispatcher, events, options?.createMissing === true));
   }
 
@@ -350,7 +350,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   // Registry and names ---------------------------------------------------------------------------------------
 
   change(changes: readonly Change[]): Promise<readonly number[]> {
-    if (this.isStopping) return Promise.reject(draining());
+    if (this.isStopping) return Promise.reject(shuttingDown());
     const { holds } = this.#parts.placement();
     if (!changes.some(dependsOnMessages)) return this.#access.change(changes);
     return deleteInPhases({ access: this.#access, broker: this, holds }, changes);
@@ -404,8 +404,4 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
       throw new BrokerError('unavailable', `This node does not lead the partition of channel '${channel}'`);
     return own.broker;
   }
-}
-
-function draining(): BrokerError {
-  return new BrokerError('draining', 'The broker is shutting down');
 }

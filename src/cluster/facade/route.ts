@@ -1,5 +1,5 @@
 import type { Log } from '../../base/log.js';
-import { BrokerError, isOutage } from '../../core/errors.js';
+import { BrokerError, isOutage, shuttingDown } from '../../core/errors.js';
 import type { Translators } from '../../core/message-codec.js';
 import type { Coordinator, Member } from '../contract.js';
 import {
@@ -84,7 +84,7 @@ export class Routes {
    * repeated first. Rejects with `unavailable` if no leader answers in time.
    */
   run<T>(partition: number, call: Call<T>, options: CallOptions = {}): Promise<T> {
-    if (this.#isClosed) return Promise.reject(closed());
+    if (this.#isClosed) return Promise.reject(shuttingDown());
     return this.#routeTo(partition).run(call, options);
   }
 
@@ -184,7 +184,7 @@ class Route {
 
   close(): void {
     this.#isClosed = true;
-    this.#held.refuse(closed());
+    this.#held.refuse(shuttingDown());
   }
 
   /** Connects to a partition that this node leads. This is synchronous, so a local call is made in the same tick. */
@@ -214,7 +214,7 @@ class Route {
     const now = this.#parts.monotonicMs();
     pending.waitsSince ??= now;
     try {
-      if (this.#isClosed) throw closed();
+      if (this.#isClosed) throw shuttingDown();
       const waitMs = waitLeftMs(this.#parts, now - pending.waitsSince, options.waitMs);
       const answer = this.#held.hold(() => this.#attempt(pending), { ...options, rank, waitMs });
       if (!this.#isPolling) void this.#pollForLeader();
@@ -289,8 +289,4 @@ function dataIsLost(partition: number): BrokerError {
     'unavailable',
     `Partition ${partition} is not served, because its data in NATS is missing or wrong. See polymq cluster status`,
   );
-}
-
-function closed(): BrokerError {
-  return new BrokerError('draining', 'The broker is shutting down');
 }

@@ -4,7 +4,7 @@ import type { Log } from '../../base/log.js';
 import { MemoryAccount } from '../../base/memory/account.js';
 import type { Scheduler, Timeouts } from '../../base/scheduler.js';
 import { channelNameProblem, type ChannelName } from '../channel-name.js';
-import { BrokerError } from '../errors.js';
+import { BrokerError, shuttingDown } from '../errors.js';
 import type { LivePeers } from '../ports/live-peers.js';
 import { addedUp } from './activities.js';
 import { BufferedMessages } from './buffered-messages.js';
@@ -85,7 +85,7 @@ export class LiveService implements LiveTraffic {
   }
 
   request(request: NewRequest): PendingReply {
-    if (this.#isClosed) throw new BrokerError('draining', 'The broker is shutting down');
+    if (this.#isClosed) throw shuttingDown();
     if (!(request.timeoutMs > 0))
       throw new BrokerError('invalid-argument', 'A request needs a timeout greater than 0');
     return this.#requests.request({ ...request, channel: this.#channel(request.channel) });

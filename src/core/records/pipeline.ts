@@ -1,4 +1,4 @@
-import { BrokerError } from '../errors.js';
+import { BrokerError, shuttingDown } from '../errors.js';
 import { ENTRY_HEADER_BYTES, type Journal, type JournalListener, type Position } from '../ports/journal.js';
 import { EntryWriter } from './entry-writer.js';
 import { LostEntries, type Lasting } from './lost-entries.js';
@@ -402,7 +402,7 @@ export class Pipeline implements JournalListener {
   close(): void {
     this.resumeCommits();
     this.flushDeferred();
-    const error = new BrokerError('draining', 'The broker is shutting down');
+    const error = shuttingDown();
     this.#closed = error;
     this.#lost.refuse(error);
   }

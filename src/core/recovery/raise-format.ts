@@ -1,4 +1,4 @@
-import { BrokerError } from '../errors.js';
+import { BrokerError, shuttingDown } from '../errors.js';
 import { formatFor } from '../ports/store-features.js';
 import type { PartitionState } from './checkpoint.js';
 import type { Housekeeping } from './housekeeping.js';
@@ -39,7 +39,7 @@ export async function raiseFormat<T>(
           'unavailable',
           `Cannot prepare the store for ${features.join(', ')}: no checkpoint could be written. Try again later`,
         );
-      if (state.queues.admission.stopping) throw new BrokerError('draining', 'The broker is shutting down');
+      if (state.queues.admission.stopping) throw shuttingDown();
       await journal.flush();
       await housekeeping.run();
     }

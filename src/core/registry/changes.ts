@@ -1,7 +1,7 @@
 import { deferred, type Deferred } from '../../base/deferred.js';
 import { nextTurn } from '../../base/turn.js';
 import type { CoreContext } from '../core-context.js';
-import { BrokerError } from '../errors.js';
+import { BrokerError, shuttingDown } from '../errors.js';
 import { ChangeSteps, type ChangedParts, type Step } from './change-steps.js';
 import { Touched } from './touched.js';
 import { CHANNEL_NAMES, type Change } from './types.js';
@@ -143,7 +143,7 @@ export class Changes {
     let steps: readonly Step[];
     try {
       if (this.#parts.queues.admission.stopping && !this.#passesDrain(batch.changes)) {
-        throw new BrokerError('draining', 'The broker is shutting down');
+        throw shuttingDown();
       }
       steps = this.#steps.of(batch.changes);
     } catch (caught) {

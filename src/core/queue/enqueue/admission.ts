@@ -1,7 +1,7 @@
 import type { Holding, StoredState } from '../../../base/memory/account.js';
 import { storedShareBytes } from '../../../base/memory/stored-share.js';
 import type { CoreContext } from '../../core-context.js';
-import { BrokerError, TooLarge, NOT_ADMITTED } from '../../errors.js';
+import { BrokerError, TooLarge, NOT_ADMITTED, shuttingDown } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { BEHIND, crowdsOut, isBehind } from '../state/backlog.js';
 import { exceeds } from '../state/bounds.js';
@@ -144,7 +144,7 @@ export class Admission implements StoredState {
    * to join, to commit offsets and to end transactions, so the registry may still grow a little during a memory alarm.
    */
   checkChange(adds: false | 'entries' | 'channels'): void {
-    if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
+    if (this.draining) throw shuttingDown();
     if (adds !== false && this.#lacksMemory() && !this.#core.memory.isStarting) {
       const roomBytes = Math.max(ENTRY_ROOM.bytesMin, this.#core.limits.memoryBytesMax * ENTRY_ROOM.part);
       this.#otherBytesMax ??= this.otherBytes() + roomBytes;
@@ -161,7 +161,7 @@ export class Admission implements StoredState {
    */
   check(messages: readonly OutgoingMessage[], isMove = false, isShared = false): number {
     const { limits } = this.#core;
-    if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
+    if (this.draining) throw shuttingDown();
     if (messages.length > limits.batchMax) {
       throw new TooLarge(`A batch may contain at most ${String(limits.batchMax)} messages`);
     }

@@ -1,7 +1,7 @@
 import { Slice } from '../../../base/slices.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
+import { BrokerError, shuttingDown } from '../../errors.js';
 import { notLeader } from '../../ports/leadership.js';
 import type { PurgeResult, PurgeScope } from '../../queue-types.js';
 import { PurgeBits } from '../../records/records.js';
@@ -110,7 +110,7 @@ export class Purger {
       });
       if (slice.isSpent()) await slice.next();
       if (!core.leadership.held) throw notLeader();
-      if (this.#parts.admission.stopping) throw new BrokerError('draining', 'The broker is shutting down');
+      if (this.#parts.admission.stopping) throw shuttingDown();
     }
     return count;
   }
