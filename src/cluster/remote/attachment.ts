@@ -10,9 +10,9 @@ import { NotHere } from '../partitions/partition.js';
 import { readDeliveries, type Reading, type RemoteDelivery } from './answer-codec.js';
 import type { SessionListener } from './link.js';
 import type { Links } from './links.js';
-import { Ask, SessionWriter, PARTITION_SERVICE, Tell, UNANSWERED } from './protocol.js';
+import { Ask, SessionWriter, PARTITION_SERVICE, Tell, UNANSWERED, type WriteBody } from './protocol.js';
 import { ACK, REQUEUE_UNCOUNTED, writeCallNumber, writeSettle } from './request-codec.js';
-import { NamesIn, readError, type NamesOut } from './values.js';
+import { NamesIn, readError } from './values.js';
 import type { CallNumber } from '../../core/call-types.js';
 
 export type AnswerReader<T> = (r: ByteReader, reading: Reading) => T;
@@ -76,12 +76,7 @@ export class Attachment implements SessionListener, Reading {
   }
 
   /** Sends a call. `read` runs as soon as the answer arrives, before any later message of the session is read. */
-  call<T>(
-    kind: number,
-    write: (w: ByteWriter, names: NamesOut) => void,
-    read: AnswerReader<T>,
-    number?: CallNumber,
-  ): Promise<T> {
+  call<T>(kind: number, write: WriteBody, read: AnswerReader<T>, number?: CallNumber): Promise<T> {
     if (this.#isEnded) return Promise.reject(new NotHere());
     const id = ++this.#lastId;
     try {
@@ -169,10 +164,8 @@ export class Attachment implements SessionListener, Reading {
       case Tell.ended:
         this.#fail(id, new NotHere());
         this.#end();
-        {
-          this.#closeWhenDone();
-          return;
-        }
+        this.#closeWhenDone();
+        return;
       default:
         throw new RangeError(`Unknown message kind ${kind} from another node`);
     }

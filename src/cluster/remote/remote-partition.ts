@@ -1,4 +1,3 @@
-import type { ByteWriter } from '../../base/bytes.js';
 import type { BatchLogs } from '../../core/batch-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Commit, CommitResult } from '../../core/commit-types.js';
@@ -28,11 +27,10 @@ import { readAppended, readOutcomes, readSettled } from './answer-codec.js';
 import { Attachment, type AnswerReader, type AttachParts } from './attachment.js';
 import { writeCommit } from './commit-codec.js';
 import { writeMessages } from './outgoing-codec.js';
-import { Ask } from './protocol.js';
+import { Ask, type WriteBody } from './protocol.js';
 import { writeProvenance } from './provenance-codec.js';
 import { receive, RemoteConsumer, RemoteSubscription } from './remote-readers.js';
 import { writeSendOptions, writeSettle, plainLock } from './request-codec.js';
-import type { NamesOut } from './values.js';
 import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 import { CALLS, type LockCall } from './calls.js';
 import { ask, untilAborted, type RemoteCall } from './remote-call.js';
@@ -75,7 +73,7 @@ class RemotePartition extends ChannelCalls implements Partition {
   }
 
   send(messages: readonly OutgoingMessage[], options = NO_OPTIONS): Promise<readonly SendOutcome[]> {
-    const write = (w: ByteWriter, names: NamesOut): void => {
+    const write: WriteBody = (w, names) => {
       writeMessages(w, names, messages);
       writeSendOptions(w, names, options);
       writeProvenance(
@@ -126,7 +124,7 @@ class RemotePartition extends ChannelCalls implements Partition {
   }
 
   async commit(commit: Commit): Promise<CommitResult> {
-    const write = (w: ByteWriter, names: NamesOut): void => writeCommit(w, names, commit);
+    const write: WriteBody = (w, names) => writeCommit(w, names, commit);
     const sent = await this.#store(Ask.commit, write, readOutcomes, commit.call);
     return { sent: sent as SendResult[] };
   }
@@ -137,7 +135,7 @@ class RemotePartition extends ChannelCalls implements Partition {
   }
 
   append(events: readonly OutgoingMessage[], options?: AppendOptions): Promise<readonly AppendResult[]> {
-    const write = (w: ByteWriter, names: NamesOut): void => {
+    const write: WriteBody = (w, names) => {
       writeMessages(w, names, events);
       w.u8(options?.createMissing === true ? 1 : 0);
       writeProvenance(w, events);
@@ -161,12 +159,7 @@ class RemotePartition extends ChannelCalls implements Partition {
     );
   }
 
-  #store<T>(
-    kind: number,
-    write: (w: ByteWriter, names: NamesOut) => void,
-    read: AnswerReader<T>,
-    number?: CallNumber,
-  ): Promise<T> {
+  #store<T>(kind: number, write: WriteBody, read: AnswerReader<T>, number?: CallNumber): Promise<T> {
     const attachment = this.#attachment;
     if (attachment.isEnded || !attachment.out.session.isFull)
       return attachment.call(kind, write, read, number);

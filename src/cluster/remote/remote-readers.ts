@@ -40,16 +40,7 @@ export function receive(attachment: Attachment, request: ReceiveRequest): Promis
     done.resolve([]);
   };
   signal.addEventListener('abort', onAbort, { once: true });
-  answer.then(
-    (deliveries) => {
-      signal.removeEventListener('abort', onAbort);
-      done.resolve(deliveries);
-    },
-    (caught: unknown) => {
-      signal.removeEventListener('abort', onAbort);
-      done.reject(BrokerError.from(caught));
-    },
-  );
+  void answer.then(done.resolve, done.reject).finally(() => signal.removeEventListener('abort', onAbort));
   return done.promise;
 }
 

@@ -1,3 +1,4 @@
+import { LinkedMap } from '../../base/linked-map.js';
 import { BrokerError } from '../../core/errors.js';
 import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
 import { NotHere, type Partition } from '../partitions/partition.js';
@@ -15,7 +16,7 @@ export class ServedSubscriptions {
   /**
    * The most recently closed subscriptions. A reader may confirm its last events after it has closed the subscription.
    */
-  readonly #closed = new Map<number, LogSubscription>();
+  readonly #closed = new LinkedMap<number, LogSubscription>();
   #isOver = false;
 
   constructor(partition: Partition) {
@@ -55,10 +56,7 @@ export class ServedSubscriptions {
     this.#open.delete(id);
     subscription.close();
     this.#closed.set(id, subscription);
-    for (const oldest of this.#closed.keys()) {
-      if (this.#closed.size <= PARTITION_LIMITS.closedSubscriptionsMax) break;
-      this.#closed.delete(oldest);
-    }
+    this.#closed.trim(PARTITION_LIMITS.closedSubscriptionsMax);
   }
 
   closeAll(): void {
