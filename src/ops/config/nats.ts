@@ -94,5 +94,3 @@ export const natsSettings = v.object({
     'File whose first line is the passphrase, instead of `NATS_KEY_PASSPHRASE`.',
   ),
 });
-
-export type NatsConfig = v.InferOutput<typeof natsSettings>;

@@ -145,4 +145,3 @@ export const aliasesSetting = listSetting(
 
 export type StoreConfig = v.InferOutput<typeof storeSettings>;
 export type LogConfig = v.InferOutput<typeof logSettings>;
-export type AliasConfig = v.InferOutput<typeof aliasesSetting>[number];
