@@ -324,7 +324,7 @@ it.each(['call', 'stream'])(
     await gateway.broker.peek(channel, 1);
     expect.soft(answers).toEqual([]);
     faults.holdCommits = false;
-    cluster.journals.get(1)!.commit();
+    cluster.journals.get(1)!.memory.commit();
     await expect.poll(() => answers).toEqual(['old']);
   },
 );
