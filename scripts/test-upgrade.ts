@@ -1,4 +1,4 @@
-// `npm run test:upgrade [-- --from FOLDER|COMMIT] [--partitions 1,16] [--between-sends-ms 400]`: upgrades a cluster under load from the
+// `npm run test:upgrade [-- --from FOLDER|COMMIT] [--partitions 1,16] [--between-sends-ms 400] [--short]`: upgrades a cluster under load from the
 // current release, or from another one, to this checkout. Each number of partitions counts as one test.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -19,6 +19,7 @@ const { values } = parseArgs({
   options: {
     from: { type: 'string', default: RELEASE },
     partitions: { type: 'string', default: '1,16' },
+    short: { type: 'boolean', default: false },
     'between-sends-ms': { type: 'string', default: '1500' },
   },
 });
@@ -47,7 +48,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => 
 const counts: Counts = { passed: 0, failed: 0, skipped: 0 };
 for (const partitions of partitionCounts) {
   try {
-    await upgrade(release, partitions, betweenSendsMs);
+    await upgrade(release, partitions, betweenSendsMs, values.short);
     counts.passed += 1;
   } catch (error) {
     console.error(error instanceof Error ? error.message : error);

@@ -9,14 +9,14 @@ const missing = hostsMissing();
 const SAMPLE: readonly Fault[] = [
   'slow-network+kill-owner',
   'silence-owner-host',
-  'stop-owner+part-owner-from-nats-leader',
   'freeze-owner',
-  'mute-owner',
   'power-cut-all',
 ];
 /** A larger scale adds the others. `npm run fault -- cluster` runs all faults and pairs. */
 const FAULTS: readonly Fault[] = [
   ...SAMPLE,
+  'stop-owner+part-owner-from-nats-leader',
+  'mute-owner',
   'cut-owner',
   'kill-nats-leader',
   'starve-all',

@@ -14,10 +14,15 @@ const DOWN_MS = 1_000;
 /**
  * Upgrades a cluster one node at a time, under load, from the release whose main file is `release` to this checkout.
  * Then it goes back to the release. With several partitions, it upgrades again, finalizes, and kills a node.
- * The release must then refuse the store.
+ * The release must then refuse the store. `isShort` goes on to the finalization as soon as each version has led the other.
  * Throws if a confirmed message or offset is lost.
  */
-export function upgrade(release: string, partitions: number, betweenSendsMs: number): Promise<void> {
+export function upgrade(
+  release: string,
+  partitions: number,
+  betweenSendsMs: number,
+  isShort: boolean,
+): Promise<void> {
   const environment = { ...LOG_DISTURBANCES, CONNECTORS_AMQP_SPREAD_VHOSTS: '*' };
   const cluster = new Cluster({ partitions, program: [release], environment });
   const old = new Set(cluster.nodes);
@@ -90,9 +95,10 @@ export function upgrade(release: string, partitions: number, betweenSendsMs: num
       await replace(node);
     }),
   ];
+  const mixedRounds = isShort ? rounds.slice(0, 2) : rounds;
   return playRounds(
     cluster,
-    partitions > 1 ? [...rounds, ...finalRounds] : rounds,
+    partitions > 1 ? [...mixedRounds, ...finalRounds] : mixedRounds,
     {
       betweenSendsMs,
       log: (line) => console.log(`${partitions} partition(s): ${line}`),
