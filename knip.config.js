@@ -40,6 +40,7 @@ export default {
     'jest',
     'koffi',
     'light-my-request',
+    'typescript-native',
   ],
   // Programs of the machine, looked for before they are used.
   ignoreBinaries: [

@@ -5,15 +5,18 @@ import { once } from 'node:events';
 /** These tools allocate much that is soon garbage. */
 const env = { ...process.env, NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --max-semi-space-size=64` };
 
+/** TypeScript 7 is several times as fast. ESLint and the build still need the API of version 6. */
+const TSC = 'node node_modules/typescript-native/bin/tsc';
+
 /** The longest comes first. */
 const CHECKS = {
   // One process, because each would load the types of the whole project.
   lint: 'node --max-old-space-size=8192 node_modules/eslint/bin/eslint.js .',
-  types: 'tsc --noEmit && tsc --noEmit -p web',
-  format: 'prettier --check --log-level warn .',
   layers:
     'depcruise --config .dependency-cruiser.cjs --output-type err src test bench scripts web && node scripts/check-cycles.js',
   unused: 'knip',
+  types: `${TSC} --noEmit && ${TSC} --noEmit -p web`,
+  format: 'oxfmt --check',
 };
 
 const waiting = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(CHECKS);

@@ -1,6 +1,6 @@
 // Generates the type of `startTestBroker`'s `config` from the forms in which a configuration file may write the settings.
 import { join } from 'node:path';
-import { format, resolveConfig } from 'prettier';
+import { formatted } from './formatted.js';
 import { SETTINGS } from '../src/app/settings.js';
 import { formOf, type Form, type MapForm } from '../src/input/files/form.js';
 
@@ -27,7 +27,7 @@ export async function configTypes(): Promise<string> {
 
     /** The settings of a test broker, in the shape of polymq.yaml. docs/settings.md describes them. */
     export interface TestBrokerConfig ${groupType(root)}`;
-  return format(source, { ...(await resolveConfig(CONFIG_TYPES_FILE)), parser: 'typescript' });
+  return formatted(CONFIG_TYPES_FILE, source);
 }
 
 function add(group: Group, [name = '', ...below]: readonly string[], type: string): void {

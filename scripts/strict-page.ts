@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { format, resolveConfig } from 'prettier';
+import { formatted } from './formatted.js';
 import type { StrictPoint } from '../src/core/strict/points.js';
 import { STRICT_LIMITS } from '../src/core/strict/strict-mode.js';
 import { SETTINGS } from '../src/app/settings.js';
@@ -98,8 +98,7 @@ export async function strictPage(): Promise<string> {
           `| \`${name}\` | ${ENFORCED_BY[level ?? 'plain']} | ${rule} | ${otherwise} | ${source} |`,
       ),
   ]);
-  const style = await resolveConfig(STRICT_PAGE_FILE);
-  return format([HEAD, ...sections].join('\n'), { ...style, parser: 'markdown' });
+  return formatted(STRICT_PAGE_FILE, [HEAD, ...sections].join('\n'));
 }
 
 /** The names as a module, so that checking `STRICT_POINTS` loads no connector. */

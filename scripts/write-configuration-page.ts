@@ -1,7 +1,7 @@
 // `npm run generate -- settings`: writes docs/settings.md, docs/strict-mode.md, the test kit's types and the NATS settings in deploy/README.md. Tests say when they are out of date.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { format, resolveConfig } from 'prettier';
+import { formatted } from './formatted.js';
 import { SETTINGS } from '../src/app/settings.js';
 import { configurationPage } from '../src/ops/config/page.js';
 import { CONFIG_TYPES_FILE, configTypes } from './config-types.js';
@@ -9,8 +9,7 @@ import { NATS_GUIDE_FILE, natsGuide } from './nats-guide.js';
 import { STRICT_NAMES_FILE, STRICT_PAGE_FILE, strictNames, strictPage } from './strict-page.js';
 
 const file = join(import.meta.dirname, '../docs/settings.md');
-const style = await resolveConfig(file);
-writeFileSync(file, await format(configurationPage(SETTINGS), { ...style, parser: 'markdown' }));
+writeFileSync(file, await formatted(file, configurationPage(SETTINGS)));
 writeFileSync(CONFIG_TYPES_FILE, await configTypes());
 writeFileSync(STRICT_PAGE_FILE, await strictPage());
 writeFileSync(STRICT_NAMES_FILE, await strictNames());

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { format, resolveConfig } from 'prettier';
+import { formatted } from '../../scripts/formatted.js';
 import { describeChart, drawChart, type Bar } from './chart.js';
 import { headlineRowOf, headlineTable } from './headline.js';
 import { REPOSITORY } from './paths.js';
@@ -199,5 +199,5 @@ function describeRun({ at, command, machine, versions, table }: Results, listsId
 }
 
 async function writeFormatted(filepath: string, text: string): Promise<void> {
-  writeFileSync(filepath, await format(text, { ...(await resolveConfig(filepath)), filepath }));
+  writeFileSync(filepath, await formatted(filepath, text));
 }

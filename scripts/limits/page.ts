@@ -9,7 +9,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { format, resolveConfig } from 'prettier';
+import { formatted } from '../formatted.js';
 import { SETTINGS } from '../../src/app/settings.js';
 import { QUEUE_ATTRIBUTES } from '../../src/connectors/aws/config/queue-attribute-table.js';
 import { readConstant, readSources, type Sources } from './constants.js';
@@ -69,6 +69,5 @@ export function fillTemplate(template: string, sources: Sources): string {
 
 export async function limitsPage(): Promise<string> {
   const template = readFileSync(join(import.meta.dirname, 'page.template'), 'utf8');
-  const style = await resolveConfig(LIMITS_PAGE_FILE);
-  return format(fillTemplate(template, readSources()), { ...style, parser: 'markdown' });
+  return formatted(LIMITS_PAGE_FILE, fillTemplate(template, readSources()));
 }

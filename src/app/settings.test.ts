@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { format, resolveConfig } from 'prettier';
+import { formatted } from '../../scripts/formatted.js';
 import { describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../test/support/harness/folder.js';
 import { writeFileSync } from 'node:fs';
@@ -87,10 +87,7 @@ describe('the settings', () => {
 
   it('are documented as they are (`npm run generate -- settings`)', async () => {
     const file = join(import.meta.dirname, '../../docs/settings.md');
-    const page = await format(configurationPage(SETTINGS), {
-      ...(await resolveConfig(file)),
-      parser: 'markdown',
-    });
+    const page = await formatted(file, configurationPage(SETTINGS));
     expect(readFileSync(file, 'utf8')).toBe(page);
   });
 });

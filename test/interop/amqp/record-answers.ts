@@ -32,7 +32,7 @@ async function record(rabbit: RabbitMq, wanted: readonly string[]): Promise<void
     }
   }
   const inOrder = Object.fromEntries(Object.keys(PROBES).map((name) => [name, recorded[name]]));
-  // `npm run format` brings the file into Prettier's form.
+  // `npm run format` brings the file into the project's style.
   writeFileSync(file, `${JSON.stringify(inOrder, undefined, 2)}\n`);
 }
 

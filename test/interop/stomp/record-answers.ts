@@ -14,7 +14,7 @@ try {
   const recorded: Record<string, Answers> = {};
   for (const name of Object.keys(PROBES)) recorded[name] = await runProbe(name, stompPort);
   const file = join(import.meta.dirname, `rabbitmq-${rabbit.series}-answers.json`);
-  // `npm run format` brings the file into Prettier's form.
+  // `npm run format` brings the file into the project's style.
   writeFileSync(file, `${JSON.stringify(recorded, undefined, 2)}\n`);
 } finally {
   await rabbit.stop();

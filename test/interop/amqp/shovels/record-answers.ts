@@ -9,7 +9,7 @@ const { values } = parseArgs({ options: { rabbitmq: { type: 'string' } } });
 const rabbit = await startRabbitMq(values.rabbitmq, undefined, ['rabbitmq_shovel_management']);
 try {
   const file = join(import.meta.dirname, `rabbitmq-${rabbit.series}-answers.json`);
-  // `npm run format` brings the file into Prettier's form.
+  // `npm run format` brings the file into the project's style.
   writeFileSync(file, `${JSON.stringify(await runProbes(rabbit), undefined, 2)}\n`);
 } finally {
   await rabbit.stop();

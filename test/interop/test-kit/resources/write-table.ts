@@ -1,7 +1,7 @@
 // `npm run generate -- checks`: writes the table of each resource's faults and events into docs/faults.md.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { format, resolveConfig } from 'prettier';
+import { formatted } from '../../../../scripts/formatted.js';
 import { startHostedBroker } from '../../../../src/app/testing/hosted-broker.js';
 import { acceptedChecks, PAGE, TABLE, tableRows } from './accepted.js';
 
@@ -10,4 +10,4 @@ const [head = [], ...rows] = tableRows(await acceptedChecks(broker).finally(() =
 const table = [head, head.map(() => '-'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 const filepath = fileURLToPath(PAGE);
 const page = readFileSync(filepath, 'utf8').replace(TABLE, () => `\n\n${table}\n\n`);
-writeFileSync(filepath, await format(page, { ...(await resolveConfig(filepath)), filepath }));
+writeFileSync(filepath, await formatted(filepath, page));
