@@ -56,9 +56,12 @@ export async function takeStreamAway(cluster: NatsDeployment, stream: string): P
   });
   return () =>
     withNats(cluster, async (nats) => {
-      const { deliver_subject: subject = '' } = await ask(nats, `$JS.API.STREAM.RESTORE.${stream}`, {
-        config,
-        state,
+      const begin = (): Promise<Answer> => ask(nats, `$JS.API.STREAM.RESTORE.${stream}`, { config, state });
+      // NATS answers only if the server that it chose for the restore wins the new stream's first election.
+      const { deliver_subject: subject = '' } = await begin().catch(async (error: unknown) => {
+        console.log(`NATS did not begin to restore ${stream}, so it is asked again: ${String(error)}`);
+        await nats.request(`$JS.API.STREAM.DELETE.${stream}`, undefined, { timeout: ANSWER_MS });
+        return begin();
       });
       for (const chunk of chunks) await nats.request(subject, chunk, { timeout: ANSWER_MS });
       await ask(nats, subject);
