@@ -88,6 +88,7 @@ export class CallOutcomes {
 
   /** The last part of a checkpoint's description. */
   save(w: ByteWriter): void {
+    if (this.isEmpty) return;
     const all = this.#byAge().flatMap(([session, { floor, calls }]) =>
       [...calls].flatMap(([number, { stored }]) => (stored ? { session, number, floor, stored } : [])),
     );

@@ -5,11 +5,17 @@ import type { LogService } from '../log/log-service.js';
 import { BATCH_TABLE, type IndexTables } from './index-tables.js';
 
 /**
- * A part of a checkpoint's description, which an older checkpoint may lack. For each batch log, it has the id, the
+ * A part of a checkpoint's description, which is absent if there are no batch logs and no part follows. For each, it has the id, the
  * state as JSON, and the end offset and highest timestamp of each event in its index.
  */
-export function writeBatchLogs(w: ByteWriter, logs: LogService, tables: IndexTables): void {
+export function writeBatchLogs(
+  w: ByteWriter,
+  logs: LogService,
+  tables: IndexTables,
+  isFollowed: boolean,
+): void {
   const batchLogs = [...logs.byId.values()].filter(isBatchLog);
+  if (batchLogs.length === 0 && !isFollowed) return;
   w.varint(batchLogs.length);
   for (const { id, index, batches } of batchLogs) {
     w.u32(id);

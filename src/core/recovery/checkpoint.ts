@@ -81,9 +81,11 @@ export function writeCheckpoint(
   w.varint(end);
   writeShared(w, core);
   writeRetired(w, core);
-  writeBatchLogs(w, logs, tables);
-  writeGroupStates(w, core.queues);
-  writePagedLogs(w, logs);
+  const hasPages = logs.pages.pagedLogs.size > 0;
+  const hasCalls = !core.calls.isEmpty;
+  writeBatchLogs(w, logs, tables, hasCalls || hasPages || core.queues.groupStates.count > 0);
+  writeGroupStates(w, core.queues, hasCalls || hasPages);
+  writePagedLogs(w, logs, hasCalls);
   core.calls.save(w);
   const description = tables.partsOf(w);
   const length = description.reduce((sum, part) => sum + part.length, 0);
@@ -91,8 +93,8 @@ export function writeCheckpoint(
   head.u32(MAGIC);
   const pending = [...core.pendingFormats].map(({ format }) => format);
   // Only the controller partition has the registry.
-  if (logs.pages.pagedLogs.size > 0) pending.push(formatFor([INDEX_PAGES]));
-  if (!core.calls.isEmpty) pending.push(formatFor([NUMBERED_CALLS]));
+  if (hasPages) pending.push(formatFor([INDEX_PAGES]));
+  if (hasCalls) pending.push(formatFor([NUMBERED_CALLS]));
   head.u32(Math.max(VERSION, formatFor(featuresInUse(registry)), ...pending));
   head.u64(length);
   const padding = new Uint8Array((8 - (length % 8)) % 8);

@@ -3,8 +3,13 @@ import type { EventLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
 import { StoredPage } from '../log/pages/stored-page.js';
 
-/** A part of a checkpoint's description, which an older checkpoint may lack. For each log with index pages: its id, first key and summaries. */
-export function writePagedLogs(w: ByteWriter, { pages: { pagedLogs } }: LogService): void {
+/** A part of a checkpoint's description, which is absent if no log has index pages and no part follows. For each that has: its id, first key and summaries. */
+export function writePagedLogs(
+  w: ByteWriter,
+  { pages: { pagedLogs } }: LogService,
+  isFollowed: boolean,
+): void {
+  if (pagedLogs.size === 0 && !isFollowed) return;
   w.varint(pagedLogs.size);
   for (const { id, firstKey, pages } of pagedLogs) {
     w.u32(id);
