@@ -22,6 +22,7 @@ it("serves a program that uses the first release's names", async () => {
   expect(broker.queueStats(channel)).toMatchObject({ ready: 0, inFlight: 1 });
   expect(broker.live.figures()).toEqual(broker.live.stats());
   expect(broker.shortages()).toEqual([]);
+  expect(running.placement.skipsDefinition(() => true)).toBe(false);
   expect(broker.lettersInto(channel)).toBeUndefined();
 });
 

@@ -50,19 +50,25 @@ export function withReleasedNames(broker: OwnBroker): PublicBroker {
   return publicBroker;
 }
 
-/** The placement of `startPolymq`, with two members that earlier releases needed for a cluster that was not finalized. */
+/** The placement of `startPolymq`, with the members that earlier releases needed for a cluster that was not finalized. */
 export interface PublicPlacement extends Placement {
   readonly isSpread: boolean;
   workTarget(source: RoutingTarget): RoutingTarget;
+  skipsDefinition(isRepeated: () => boolean): boolean;
 }
 
 export function publicPlacement(placement: Placement): PublicPlacement {
-  return Object.assign(placement, { isSpread: true, workTarget: (source: RoutingTarget) => source });
+  return Object.assign(placement, {
+    isSpread: true,
+    workTarget: (source: RoutingTarget) => source,
+    skipsDefinition: (isRepeated: () => boolean) => placement.isPartitioned && isRepeated(),
+  });
 }
 
 /** A journal that a program passes to `startPolymq`. `shortage` is the older name of `resourceAlarm`. */
 export type PublicJournal =
-  Journal | (Omit<Journal, 'resourceAlarm'> & { readonly shortage: string | undefined });
+  | Journal
+  | (Omit<Journal, 'resourceAlarm'> & { readonly shortage: string | undefined });
 
 export function journalOf(journal: PublicJournal): Journal {
   if (!('shortage' in journal)) return journal;
