@@ -103,11 +103,17 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     const finish = keepPublishing(sender, 'numbers');
     await expect.poll(() => received[index]?.length, PATIENTLY).toBeGreaterThan(1);
 
+    const polled = await nodes.queueAt(victim, sender);
+
     await victim.kill(signal);
 
+    const queueUrl = `http://127.0.0.1:${healthy.port('api')}/api/v1/queues/amqp.default.${polled}`;
+    const headers = { 'content-type': 'application/json' };
+    const poll = fetch(`${queueUrl}/receive`, { method: 'POST', headers, body: '{}' });
     // The declaration waits until the cluster has given up on the queue's owner.
     await (await clientOf(healthy)).channel.assertQueue('own', { exclusive: true });
     const sent = await finish();
+    expect(await (await poll).json()).toEqual({ messages: [] });
     for (const bodies of received) await expect.poll(() => [...new Set(bodies)], PATIENTLY).toEqual(sent);
     await expect.poll(() => hasQueue(healthy, 'abandoned'), PATIENTLY).toBe(false);
     expect(await hasQueue(healthy, 'shared')).toBe(true);

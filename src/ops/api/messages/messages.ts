@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import type { IdSource } from '../../../base/ids.js';
 import { filledList, oneOf, structure, tableOf, whole } from '../../../input/schemas/shapes.js';
 import { MESSAGE_STATES } from '../../../core/browse-types.js';
-import { channelName, type ChannelName } from '../../../core/channel-name.js';
+import { channelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { decodeAll, LISTED_BODY_BYTES_MAX } from '../../messages/decode/decoded-json.js';
 import { filterShape } from '../../messages/filter.js';
@@ -25,6 +25,7 @@ import type { Json } from '../responses/json.js';
 import type { Routes } from '../security/declared-routes.js';
 import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
 import { MOVE } from '../security/rights.js';
+import { existingQueue } from '../queues/existing-queue.js';
 
 const PAGE_MESSAGES = 50;
 
@@ -145,7 +146,7 @@ function takeRoutes(app: Routes, context: Context): void {
         );
       if (name !== undefined)
         requireNeeds(reader.client, MOVE.each.target, { channel: channelName(name), usesLog: false });
-      const to = name === undefined ? undefined : await existing(context, request, name);
+      const to = name === undefined ? undefined : await existingQueue(context, request, name);
       if (to !== undefined && edit === undefined && reader.queueNamed(to).channel === reader.queue.channel)
         throw new BrokerError(
           'invalid-argument',
@@ -201,20 +202,7 @@ function summaryOf(results: readonly TakeResult[]): Json<'SelectionResults'> {
 
 async function readerOf(context: Context, request: FastifyRequest<OfChannel>): Promise<QueueReader> {
   const client = context.clients.clientOf(request);
-  const channel = await existing(context, request, request.params.channel);
+  const channel = await existingQueue(context, request, request.params.channel);
   const resources = await Resources.open(context.source, client);
   return new QueueReader(client, { broker: context.source?.broker ?? client.broker, resources }, channel);
-}
-
-/** Throws unless the queue exists. Refreshes the queue's counts. */
-async function existing(
-  { clients, source }: Context,
-  request: FastifyRequest,
-  name: string,
-): Promise<ChannelName> {
-  const client = clients.clientOf(request);
-  const channel = channelName(name);
-  await client.broker.refresh([channel]);
-  if (client.broker.queueStats(channel) !== undefined) return channel;
-  throw (await Resources.open(source, client)).queueNotFound(channel);
 }

@@ -5,7 +5,7 @@ import type { ResourceService } from '../../resources/resource-service.js';
 import { probeFor, runWhereServed } from '../messages/publish.js';
 import { labelOf } from '../../../connectors/kit/resources/resource-manager.js';
 import { oneOf, structure, whole } from '../../../input/schemas/shapes.js';
-import { channelName, type ChannelName } from '../../../core/channel-name.js';
+import { channelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Delivery, DispatchMode } from '../../../core/queue-types.js';
 import type { ApiClients } from '../requests/clients.js';
@@ -34,6 +34,7 @@ import type { QueueStats } from '../../../core/queue-stats-types.js';
 import type { Routes } from '../security/declared-routes.js';
 import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
 import { PUBLISH } from '../security/rights.js';
+import { existingQueue } from './existing-queue.js';
 
 /** Most queues in one response. */
 export const QUEUES_PER_ANSWER_MAX = 1000;
@@ -114,14 +115,14 @@ function inspectionRoutes(app: Routes, context: Context): void {
   });
 
   app.get<OfChannel>('/api/v1/queues/:channel', async (request): Promise<Json<'QueueStats'>> => {
-    const channel = await existing(context, request, request.params.channel);
+    const channel = await existingQueue(context, request, request.params.channel);
     const stats = clients.brokerOf(request).queueStats(channel);
     if (stats === undefined) throw (await resourcesOf(context, request)).queueNotFound(channel);
     return publicStats(stats);
   });
 
   app.get<OfChannel>('/api/v1/queues/:channel/messages', async (request): Promise<Json<'QueuedMessages'>> => {
-    const channel = await existing(context, request, request.params.channel);
+    const channel = await existingQueue(context, request, request.params.channel);
     const { max, decode } = readBody(peekQuery, request.query);
     const decoders = await requestedDecoders(context.source, context.clients.clientOf(request), decode);
     const messages = await clients.brokerOf(request).peek(channel, max);
@@ -194,7 +195,7 @@ function removalRoutes(app: Routes, context: Context): void {
   app.post<OfChannel>('/api/v1/queues/:channel/receive', async (request): Promise<Json<'QueuedMessages'>> => {
     const { max, waitMs, leaseMs: ms } = readBody(receiveBody, request.body);
     const dispatchMode: DispatchMode = ms === undefined ? { kind: 'auto' } : { kind: 'lease', leaseMs: ms };
-    const channel = await existing(context, request, request.params.channel);
+    const channel = await existingQueue(context, request, request.params.channel);
     const gone = new AbortController();
     const { socket } = request.raw;
     const wanted = {
@@ -220,7 +221,7 @@ function removalRoutes(app: Routes, context: Context): void {
   app.post<OfChannel>('/api/v1/queues/:channel/purge', async (request): Promise<Json<'RemovedMessages'>> => {
     const { delayed, inFlight } = readBody(purgeBody, request.body);
     const broker = clients.brokerOf(request);
-    return broker.purge(await existing(context, request, request.params.channel), {
+    return broker.purge(await existingQueue(context, request, request.params.channel), {
       client: clients.senderOf(request),
       ready: true,
       delayed,
@@ -239,13 +240,13 @@ function moveRoute(app: Routes, context: Context): void {
   const { clients } = context;
   app.post<OfChannel>('/api/v1/queues/:channel/move', async (request): Promise<Json<'MoveResult'>> => {
     const { to, max } = readBody(moveBody, request.body);
-    const from = await existing(context, request, request.params.channel);
+    const from = await existingQueue(context, request, request.params.channel);
     const resources = await resourcesOf(context, request);
     const sender = { client: clients.clientOf(request), senderId: clients.senderOf(request) };
     const move = { ...sender, manager: resources.manager, from, max };
     const topic = resources.topicOf(channelName(to));
     if (topic === undefined) {
-      const target = await existing(context, request, to);
+      const target = await existingQueue(context, request, to);
       return withWarnings({ moved: await moveToQueue(move, target) }, resources.warningsFor(target, 'queue'));
     }
     const owner = resources.ownerOf(from);
@@ -265,15 +266,6 @@ function resourcesOf({ clients, source }: Context, request: FastifyRequest): Pro
 
 function publicStats(stats: QueueStats): QueueStats {
   return { ...stats, load: undefined };
-}
-
-/** Throws `not-found`, so that a misspelled name is not taken for an empty queue. Refreshes the queue's counts. */
-async function existing(context: Context, request: FastifyRequest, name: string): Promise<ChannelName> {
-  const broker = context.clients.brokerOf(request);
-  const channel = channelName(name);
-  await broker.refresh([channel]);
-  if (broker.queueStats(channel) !== undefined) return channel;
-  throw (await resourcesOf(context, request)).queueNotFound(channel);
 }
 
 function deliveryJson(delivery: Delivery): Json<'QueuedMessages'>['messages'][number] {
