@@ -52,7 +52,9 @@ class Dice {
   }
 
   bytes(count: number): Buffer {
-    return createHash('shake256', { outputLength: count }).update(String(this.#draws++)).digest();
+    return createHash('shake256', { outputLength: count })
+      .update(String(this.#draws++))
+      .digest();
   }
 }
 

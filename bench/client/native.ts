@@ -189,7 +189,10 @@ export class Downstream {
   }
 
   #request(type: number): ProtoWriter {
-    return new ProtoWriter().text(1, String(++this.#requests)).text(2, 'bench').varint(3, type);
+    return new ProtoWriter()
+      .text(1, String(++this.#requests))
+      .text(2, 'bench')
+      .varint(3, type);
   }
 }
 

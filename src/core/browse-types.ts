@@ -70,4 +70,5 @@ export interface TakeRequest {
 
 /** Unless the status is `taken`, the request has not changed the message. */
 export type TakeOutcome =
-  { readonly status: 'taken' | 'gone' | 'in-flight' } | { readonly status: 'failed'; readonly error: string };
+  | { readonly status: 'taken' | 'gone' | 'in-flight' }
+  | { readonly status: 'failed'; readonly error: string };

@@ -35,10 +35,12 @@ export interface Commit extends Numbered {
   readonly sends?: readonly OutgoingMessage[] | undefined;
   /** Delayed messages to delete before they are due. */
   readonly cancellations?:
-    readonly { readonly channel: ChannelName; readonly sequence: number }[] | undefined;
+    | readonly { readonly channel: ChannelName; readonly sequence: number }[]
+    | undefined;
   /** The new state of locked groups. Undefined bytes remove it. */
   readonly states?:
-    readonly { readonly lock: GroupLock; readonly bytes: Uint8Array | undefined }[] | undefined;
+    | readonly { readonly lock: GroupLock; readonly bytes: Uint8Array | undefined }[]
+    | undefined;
 }
 
 export interface CommitResult {

@@ -16,7 +16,8 @@ export const ROUTE_KIND = 'polymq.route';
 interface RouteSource {
   readonly definition: { readonly from: string };
   readonly resolved?:
-    { readonly source?: { readonly isQueue?: boolean | undefined } | undefined } | undefined;
+    | { readonly source?: { readonly isQueue?: boolean | undefined } | undefined }
+    | undefined;
 }
 
 export const BY_SOURCE: RegistryIndex = {

@@ -302,7 +302,8 @@ export interface ConsumerProfile {
   readonly pause?: () => { readonly reason: string; readonly until?: number } | undefined;
   /** For a message that it has taken and set aside: the paused destination that it keeps it for. */
   readonly heldFor?:
-    ((sequence: number) => { readonly consumer: string; readonly reason: string } | undefined) | undefined;
+    | ((sequence: number) => { readonly consumer: string; readonly reason: string } | undefined)
+    | undefined;
 }
 
 export interface ConsumeRequest extends Receiver {
@@ -389,7 +390,8 @@ export type SettleReport = SettleDetails & (Removal | { readonly event?: undefin
 
 /** Replaces `acked`, for a message that is removed without having been consumed. */
 export type Removal =
-  { readonly event: 'filtered' | 'moved' | 'dead-lettered' } | ({ readonly event: 'dropped' } & Drop);
+  | { readonly event: 'filtered' | 'moved' | 'dead-lettered' }
+  | ({ readonly event: 'dropped' } & Drop);
 
 interface SettleDetails {
   readonly reason?: string | undefined;

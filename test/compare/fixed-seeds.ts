@@ -37,8 +37,7 @@ export function testFixedSeeds(
 
       // The planted scripts mostly wait, so they run beside the others.
       it.concurrent('finds no loss, no repeat and no unlisted difference', () =>
-        compare(comparison, full.single),
-      );
+        compare(comparison, full.single));
 
       it.concurrent.for(plants)('finds $finds, planted in $entry', async (plant, { expect }) => {
         const script = { protocol, seed: 0, isCluster: false, steps: plant.steps };

@@ -4,7 +4,14 @@ import type { Envelope, Expected } from './model/copy.js';
 import { fromBytes, PROPERTIES, type Attribute, type Message } from './script.js';
 
 export type Verdict =
-  MessageVerdict | 'surplus' | 'refused' | 'accepted' | 'restless' | 'stuck' | 'misreported' | 'error';
+  | MessageVerdict
+  | 'surplus'
+  | 'refused'
+  | 'accepted'
+  | 'restless'
+  | 'stuck'
+  | 'misreported'
+  | 'error';
 
 export class Violation extends RigViolation<Verdict> {}
 

@@ -166,7 +166,14 @@ export interface FaultInput {
   /** `*` matches any text. */
   readonly channel: string;
   readonly kind:
-    'duplicate' | 'reorder' | 'delay' | 'error' | 'lose-response' | 'disconnect' | 'slow' | 'rebalance';
+    | 'duplicate'
+    | 'reorder'
+    | 'delay'
+    | 'error'
+    | 'lose-response'
+    | 'disconnect'
+    | 'slow'
+    | 'rebalance';
   /** With neither `count` nor `probability`, the fault applies every time. */
   readonly count?: number | undefined;
   readonly probability?: number | undefined;

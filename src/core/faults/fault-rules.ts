@@ -37,7 +37,9 @@ export class FaultRule {
     if (this.isSpent) return false;
     const { probability, seed } = this.input;
     if (probability !== undefined) {
-      const digest = createHash('sha256').update(`${seed} ${this.#offers++}`).digest();
+      const digest = createHash('sha256')
+        .update(`${seed} ${this.#offers++}`)
+        .digest();
       if (digest.readUInt32BE() / 2 ** 32 >= probability) return false;
     }
     this.#applied++;

@@ -11,7 +11,9 @@ export const ON_CONTROLLER = 'home';
  * it may be an alias or a message group. A channel that does not exist selects the controller.
  */
 export type ChannelTarget =
-  typeof ON_CONTROLLER | { readonly queue: ChannelName } | { readonly log: ChannelName };
+  | typeof ON_CONTROLLER
+  | { readonly queue: ChannelName }
+  | { readonly log: ChannelName };
 
 /** A key always selects the same partition, which is never the controller if there are others. */
 export type RoutingTarget = ChannelTarget | { readonly key: string } | { readonly partition: number };

@@ -8,7 +8,8 @@ export interface ShapeProblem {
 }
 
 export type ShapeRead<T> =
-  { readonly value: T } | { readonly problems: readonly [ShapeProblem, ...ShapeProblem[]] };
+  | { readonly value: T }
+  | { readonly problems: readonly [ShapeProblem, ...ShapeProblem[]] };
 
 /** A value in its shape, with defaults filled in, or everything that is wrong with it: one problem a place. */
 export function readShape<S extends v.GenericSchema>(shape: S, value: unknown): ShapeRead<v.InferOutput<S>> {

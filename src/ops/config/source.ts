@@ -15,7 +15,13 @@ export interface Source {
 }
 
 export type SourceName =
-  'flag' | 'environment' | 'file' | 'import' | 'strict mode' | 'dev profile' | 'default';
+  | 'flag'
+  | 'environment'
+  | 'file'
+  | 'import'
+  | 'strict mode'
+  | 'dev profile'
+  | 'default';
 
 /** Values given on the command line, by setting key. */
 export function flagSource(values: ReadonlyMap<string, unknown>): Source {

@@ -24,7 +24,13 @@ export interface Edge {
   readonly from: GraphNode;
   readonly to: GraphNode;
   readonly relation:
-    'subscription' | 'binding' | 'route' | 'dead-letter' | 'alternate' | 'alias' | Endpoint['relation'];
+    | 'subscription'
+    | 'binding'
+    | 'route'
+    | 'dead-letter'
+    | 'alternate'
+    | 'alias'
+    | Endpoint['relation'];
   readonly label?: string | undefined;
   /** The subscription, binding or route that it stands for. */
   readonly resource?: ResourceKey | undefined;

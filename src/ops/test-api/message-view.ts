@@ -24,7 +24,8 @@ export interface MessageView {
   readonly decoded?: DecodedView | undefined;
   /** The key of a record, if it was written with a schema. `text` is its JSON, but a string without its quotes. */
   readonly decodedKey?:
-    { readonly encoding: string; readonly text: string; readonly json: unknown } | undefined;
+    | { readonly encoding: string; readonly text: string; readonly json: unknown }
+    | undefined;
 }
 
 interface DecodedView {

@@ -64,7 +64,9 @@ export type BidiHandler<Request, Response> = (call: BidiCall<Request, Response>)
 
 /** A handler of any method, as stored in `ServiceHandlers`. */
 export type AnyHandler =
-  UnaryHandler<never, never> | ServerStreamHandler<never, never> | BidiHandler<never, never>;
+  | UnaryHandler<never, never>
+  | ServerStreamHandler<never, never>
+  | BidiHandler<never, never>;
 
 /** Handlers by the name of their method in the service definition. */
 export type ServiceHandlers = Readonly<Record<string, AnyHandler>>;

@@ -98,7 +98,16 @@ export interface Ack extends By<'ack'> {
 
 /** From `hold` until `flow`, a client acknowledges only in `ack` steps, also after it has reconnected. */
 export type Step =
-  Connect | Disconnect | Subscribe | Unsubscribe | Publish | Begin | Release | Ack | By<'hold'> | By<'flow'>;
+  | Connect
+  | Disconnect
+  | Subscribe
+  | Unsubscribe
+  | Publish
+  | Begin
+  | Release
+  | Ack
+  | By<'hold'>
+  | By<'flow'>;
 
 export const isShare = (name: string): boolean => name.startsWith('$share');
 

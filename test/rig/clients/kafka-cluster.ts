@@ -32,7 +32,10 @@ export interface KafkaEndpoint extends Endpoint {
 
 /** The leader of a partition, or a coordinator. `coordinator` is the controller, which forwards the requests of any group. */
 export type KafkaTarget =
-  number | 'coordinator' | { readonly group: string } | { readonly transaction: string };
+  | number
+  | 'coordinator'
+  | { readonly group: string }
+  | { readonly transaction: string };
 
 export interface KafkaDelivery extends Delivery {
   readonly partition: number;

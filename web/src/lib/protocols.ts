@@ -38,7 +38,9 @@ export function presentationOf(kind: string | undefined): KindPresentation | und
 
 /** Says which protocol is meant: by its name, by one of its kinds or by one of its channels. */
 export type ProtocolKey =
-  { readonly protocol: string } | { readonly kind: string } | { readonly channel: string };
+  | { readonly protocol: string }
+  | { readonly kind: string }
+  | { readonly channel: string };
 
 /** The style that gives an element's marks the protocol's colour. They are grey without one. */
 export function colorStyle(key: ProtocolKey): Readonly<Record<string, string>> {

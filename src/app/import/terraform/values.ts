@@ -6,7 +6,15 @@ import { Approximate, numberText, parseNumber, unsureOf, type Numeric } from './
 
 /** A value of Terraform's language. A collection may hold NotKnown, which is thrown when that item is used. */
 export type Value =
-  null | boolean | Numeric | string | readonly Value[] | ValueSet | ValueMap | Deferred | NotKnown;
+  | null
+  | boolean
+  | Numeric
+  | string
+  | readonly Value[]
+  | ValueSet
+  | ValueMap
+  | Deferred
+  | NotKnown;
 export type ValueMap = ReadonlyMap<string, Value>;
 
 /** An error that Terraform would report too, and that `try` and `can` catch. The message never quotes a value. */

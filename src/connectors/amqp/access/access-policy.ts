@@ -22,7 +22,8 @@ export type Permission = 'configure' | 'write' | 'read';
 
 /** A RabbitMQ permission, for which the access rules may ask less than usual. With `sight`, any right is enough. */
 export type Asked =
-  Permission | { readonly permission: Permission; readonly rule: 'write' | 'sight' | 'nothing' };
+  | Permission
+  | { readonly permission: Permission; readonly rule: 'write' | 'sight' | 'nothing' };
 
 export function permissionOf(asked: Asked): Permission {
   return typeof asked === 'string' ? asked : asked.permission;

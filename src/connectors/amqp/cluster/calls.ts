@@ -27,7 +27,8 @@ export const SLOW_CALLS: readonly (keyof Calls)[] = ['replies', 'shovel', 'figur
 
 /** What a node tells the controller's leader, which runs the migrations and the delay queues. */
 export type ControllerCall =
-  readonly ['bound', BindingRecord] | readonly ['delays', readonly [vhost: string, isDeleted: boolean]];
+  | readonly ['bound', BindingRecord]
+  | readonly ['delays', readonly [vhost: string, isDeleted: boolean]];
 
 export interface UsesQuestion {
   readonly vhost: string;

@@ -39,7 +39,8 @@ class SendCache {
   readonly #topicExchange: string;
   #route: (SendRoute & { readonly text: string | undefined }) | undefined;
   #properties:
-    { readonly headers: Headers; readonly replyTo: string | undefined; readonly bytes: Buffer } | undefined;
+    | { readonly headers: Headers; readonly replyTo: string | undefined; readonly bytes: Buffer }
+    | undefined;
 
   constructor(topicExchange: string) {
     this.#topicExchange = topicExchange;

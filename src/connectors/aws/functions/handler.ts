@@ -63,7 +63,8 @@ export class Handler {
   readonly #isInvokeApi: boolean;
   /** Set while the handler is unavailable. `since` is in Unix ms. */
   #outage:
-    { readonly since: number; readonly cause: PostResult; readonly ended: AbortController } | undefined;
+    | { readonly since: number; readonly cause: PostResult; readonly ended: AbortController }
+    | undefined;
 
   constructor(
     context: HandlerContext,

@@ -16,7 +16,8 @@ const PENDING_MAX = 1_000;
 
 /** One event that each record of a range gets. */
 type Step = EventDetails & { readonly at: number } & (
-    { readonly event: PlainEventKind } | { readonly drop: DropReason }
+    | { readonly event: PlainEventKind }
+    | { readonly drop: DropReason }
   );
 
 /** The offsets `[from, to)` of a partition's log. */

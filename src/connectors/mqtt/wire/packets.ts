@@ -88,4 +88,10 @@ export interface Disconnect {
 
 /** The packets that a client sends. */
 export type Packet =
-  Connect | Publish | Acknowledgement | Subscribe | Unsubscribe | Disconnect | { readonly type: 'pingreq' };
+  | Connect
+  | Publish
+  | Acknowledgement
+  | Subscribe
+  | Unsubscribe
+  | Disconnect
+  | { readonly type: 'pingreq' };

@@ -4,7 +4,16 @@ import type { ProtobufWriter } from '../../../base/protobuf/writer.js';
 
 /** How a field is written. */
 export type Kind =
-  'string' | 'bytes' | 'bool' | 'int32' | 'int64' | 'count' | 'counts' | 'map' | 'message' | 'messages';
+  | 'string'
+  | 'bytes'
+  | 'bool'
+  | 'int32'
+  | 'int64'
+  | 'count'
+  | 'counts'
+  | 'map'
+  | 'message'
+  | 'messages';
 
 /** The values of a message, by field name. */
 export type Values = Record<string, unknown>;

@@ -2,7 +2,12 @@ import { closingQuote } from '../../../base/json-limits.js';
 
 /** A parsed value. Integers that may not fit in a double are strings. */
 export type JsonValue =
-  null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
+  | null
+  | boolean
+  | number
+  | string
+  | readonly JsonValue[]
+  | { readonly [key: string]: JsonValue };
 
 /** An integer with this many digits may not fit in a double. */
 const LONG = /\d{16}/;

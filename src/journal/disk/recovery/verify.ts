@@ -41,7 +41,8 @@ export interface StoreReport {
   readonly closed: boolean;
   /** Incomplete writes at the end of the log. The next start moves them to a `torn-*` file. */
   readonly torn:
-    { readonly position: Position; readonly entries: number; readonly bytes: number } | undefined;
+    | { readonly position: Position; readonly entries: number; readonly bytes: number }
+    | undefined;
   /** Places that were durable and are now broken. One in the replayed part keeps the store from opening. */
   readonly damages: readonly Damage[];
 }

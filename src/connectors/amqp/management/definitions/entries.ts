@@ -5,7 +5,14 @@ import { object, read, text } from '../json-input.js';
 /** An entry of a definitions file, or a part of one, that was not imported. */
 export interface Skipped {
   readonly kind:
-    'queue' | 'exchange' | 'binding' | 'policy' | 'parameter' | 'user' | 'permission' | 'topic-permission';
+    | 'queue'
+    | 'exchange'
+    | 'binding'
+    | 'policy'
+    | 'parameter'
+    | 'user'
+    | 'permission'
+    | 'topic-permission';
   readonly vhost: string;
   readonly name: string;
   readonly reason: string;

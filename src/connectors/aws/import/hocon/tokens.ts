@@ -3,7 +3,20 @@ import { ContentError } from '../../../../input/files/problem.js';
 export interface Token {
   /** Punctuation is its own kind, and `:` counts as `=`. */
   readonly kind:
-    'word' | 'quoted' | 'space' | 'newline' | 'end' | '{' | '}' | '[' | ']' | ',' | '=' | '+=' | '${' | '${?';
+    | 'word'
+    | 'quoted'
+    | 'space'
+    | 'newline'
+    | 'end'
+    | '{'
+    | '}'
+    | '['
+    | ']'
+    | ','
+    | '='
+    | '+='
+    | '${'
+    | '${?';
   readonly text: string;
   readonly line: number;
 }

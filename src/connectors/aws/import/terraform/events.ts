@@ -117,7 +117,14 @@ const SCHEDULE: Members = {
 };
 
 type Method =
-  'bus' | 'connection' | 'apiDestination' | 'rule' | 'target' | 'archive' | 'scheduleGroup' | 'schedule';
+  | 'bus'
+  | 'connection'
+  | 'apiDestination'
+  | 'rule'
+  | 'target'
+  | 'archive'
+  | 'scheduleGroup'
+  | 'schedule';
 
 /** For each type, the plan's method and the properties that it takes. A type comes after those that it can name. */
 const RESOURCES: Readonly<

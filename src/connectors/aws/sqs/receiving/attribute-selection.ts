@@ -36,7 +36,8 @@ export function readSystemSelection(lists: readonly (readonly string[])[]): Syst
 
 /** Which message attributes a receive asks for: everything, or exact names and prefixes. */
 export type AttributeSelection =
-  'all' | { readonly names: ReadonlySet<string>; readonly prefixes: readonly string[] };
+  | 'all'
+  | { readonly names: ReadonlySet<string>; readonly prefixes: readonly string[] };
 
 /** Returns undefined if nothing is requested. Invalid attribute names select nothing. */
 export function readAttributeSelection(patterns: readonly string[]): AttributeSelection | undefined {
