@@ -2,7 +2,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { channelName } from '../core/channel-name.js';
 import { MemoryJournal } from '../journal/memory/memory-journal.js';
 import { startPolymq } from './index.js';
-import { limitsOf } from './released-names.js';
+import { limitsOf, publicPlacement } from './released-names.js';
+import { LOCAL_PLACEMENT } from '../core/ports/placement.js';
 
 it("serves a program that uses the first release's names", async () => {
   const running = await startPolymq({
@@ -22,7 +23,6 @@ it("serves a program that uses the first release's names", async () => {
   expect(broker.queueStats(channel)).toMatchObject({ ready: 0, inFlight: 1 });
   expect(broker.live.figures()).toEqual(broker.live.stats());
   expect(broker.shortages()).toEqual([]);
-  expect(running.placement.skipsDefinition(() => true)).toBe(false);
   expect(broker.lettersInto(channel)).toBeUndefined();
 });
 
@@ -41,4 +41,11 @@ it('refuses sends while a journal reports a resource alarm under the older name'
 
 it('takes the outbox limit under its older name', () => {
   expect(limitsOf({ outboxLettersMax: 5, batchMax: 2 })).toMatchObject({ outboxMessagesMax: 5, batchMax: 2 });
+});
+
+it("keeps the members of 0.6.0's placement", () => {
+  const placement = publicPlacement({ ...LOCAL_PLACEMENT, isPartitioned: true });
+  expect(placement.isSpread).toBe(true);
+  expect(placement.workTarget({ partition: 1 })).toEqual({ partition: 1 });
+  expect(placement.skipsDefinition(() => true)).toBe(true);
 });
