@@ -114,6 +114,7 @@ export function isInDoubt(caught: unknown): boolean {
 /** It is never `draining`, so that the client does not leave this node because another one stops. */
 export function asUnknown(caught: unknown): BrokerError {
   const { kind, message } = BrokerError.from(caught);
-  const text = kind === 'draining' ? 'Leadership is moving to another node. Try again' : message;
-  return new BrokerError('unavailable', text, { ...OUTCOME_UNKNOWN, cause: caught });
+  const options = { ...OUTCOME_UNKNOWN, cause: caught };
+  if (kind !== 'draining') return new BrokerError('unavailable', message, options);
+  return new BrokerError('unavailable', 'Leadership is moving to another node. Try again', options);
 }

@@ -13,6 +13,7 @@ it.for([
   ['NATS cannot keep up with writes', true],
   ["the journal's NATS stream is nearly full (see NATS_MAX_BYTES and the NATS account's max_file)", true],
   ['NATS is not responding', true],
+  ['Leadership is moving to another node. Try again', true],
   ["Queue 'jobs' is full", false],
   ['Every checkpoint of the journal in NATS is damaged', false],
   ["Message 7 of the journal's stream is damaged", false],

@@ -19,6 +19,13 @@ export interface Connection<C extends Client = Client> {
   readonly answered: () => void;
 }
 
+/** A node whose messages a leader has requeued must close their channels, and must log that too. */
+async function wasGivenUp(node: BrokerNode, error: unknown): Promise<boolean> {
+  if (!/(lost|out of) contact with the(ir)? queue's leader/.test(String(error))) return false;
+  await sleep(AFTER_ALL_FAILED_MS);
+  return node.output.some((line) => line.includes('has given up on this node'));
+}
+
 /** What has gone wrong for the workers of one protocol. */
 export class Troubles {
   /** How often they tried again after each error, by its text. */
@@ -89,7 +96,7 @@ export class Worker<C extends Client = Client> {
       } catch (error) {
         if (error instanceof Violation) troubles.failure ??= error;
         if (isOver()) return;
-        if (!signal.aborted && !protocol.isRetryable(error)) {
+        if (!signal.aborted && !protocol.isRetryable(error) && !(await wasGivenUp(node, error))) {
           troubles.failure ??= new Error(`${protocol.name}: not retryable: ${String(error)}`, {
             cause: error,
           });
