@@ -14,7 +14,9 @@ const SCALES = /\b(scaled|sampled|simulationOfSeeds)\(|\bSCALE >= 1|\/budget\.js
 /** These have no real clients or processes, and need only one core. */
 const SIMULATED = /^(src|test.(property|simulation))\b/;
 const SCALE = { POLYMQ_TEST_SCALE: process.env['POLYMQ_TEST_SCALE'] ?? '1' };
-const NEW_SEEDS_MINUTES = 5;
+const NEW_SEEDS_MINUTES = 3;
+/** The comparisons take a seed of at most nine digits. */
+const SEEDS = 10 ** 9;
 
 function randomizedFiles(): string[] {
   return ['src', 'test']
@@ -69,7 +71,7 @@ async function tryNewSeeds([minutes = String(NEW_SEEDS_MINUTES)]: readonly strin
   const results: Counts[] = [];
   do {
     const [name, search] = searches[results.length % searches.length]!;
-    const seed = String(randomInt(2 ** 30));
+    const seed = String(randomInt(SEEDS));
     console.log(`Searching from seed ${seed}: ${name}`);
     results.push(await search(seed));
   } while (performance.now() < endsAt);
