@@ -5,25 +5,28 @@ export const LOG_DISTURBANCES = { LOG_LEVEL: 'debug' };
 
 const NEW_LEADER = '"message":"This node is now the leader';
 const LOST_LINK = '"message":"Lost the link to another node"';
+const GIVEN_UP = 'leader has given up on this node';
 const CONTROLLER = 0;
 
 /** When the nodes last logged a new leader or a lost link. They do so before they serve or repeat a call. */
 export class Disturbances {
   /** Set it before the workload is created, for a cluster with nodes of 0.6.0. Their calls have no numbers. */
   repeatsSends = false;
+  readonly givenUpAt = new Map<Program, number>();
   readonly #newLeaderAt = new Map<number, number>();
   #lostLinkAt = -Infinity;
 
   /** Call it only with several partitions. With one, a disturbance ends the connections that it affects. */
   watch(nodes: readonly Program[]): void {
-    for (const node of nodes) node.on('line', (line) => this.#read(line));
+    for (const node of nodes) node.on('line', (line) => this.#read(node, line));
   }
 
   lastAt(partition: number): number {
     return Math.max(this.#lostLinkAt, this.#newLeaderAt.get(partition) ?? -Infinity);
   }
 
-  #read(line: string): void {
+  #read(node: Program, line: string): void {
+    if (line.includes(GIVEN_UP)) this.givenUpAt.set(node, performance.now());
     if (line.includes(LOST_LINK)) this.#lostLinkAt = performance.now();
     if (line.includes(NEW_LEADER))
       this.#newLeaderAt.set(Number(/"partition":(\d+)/.exec(line)?.[1] ?? CONTROLLER), performance.now());

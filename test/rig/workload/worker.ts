@@ -9,6 +9,7 @@ const TICK_MS = 100;
 const AFTER_FAILURE_MS = 250;
 /** Clients that went on retrying quickly would take the cores from the starting nodes. */
 const AFTER_ALL_FAILED_MS = 1_000;
+const LOST_MESSAGES = /(lost|out of) contact with the(ir)? queue's leader/;
 
 export interface Connection<C extends Client = Client> {
   readonly client: C;
@@ -17,13 +18,6 @@ export interface Connection<C extends Client = Client> {
   readonly signal: AbortSignal;
   /** Restarts the time within which the node must answer. */
   readonly answered: () => void;
-}
-
-/** A node whose messages a leader has requeued must close their channels, and must log that too. */
-async function wasGivenUp(node: BrokerNode, error: unknown): Promise<boolean> {
-  if (!/(lost|out of) contact with the(ir)? queue's leader/.test(String(error))) return false;
-  await sleep(AFTER_ALL_FAILED_MS);
-  return node.output.some((line) => line.includes('has given up on this node'));
 }
 
 /** What has gone wrong for the workers of one protocol. */
@@ -95,8 +89,13 @@ export class Worker<C extends Client = Client> {
         return;
       } catch (error) {
         if (error instanceof Violation) troubles.failure ??= error;
+        // A node whose messages a leader has requeued must close their channels, and log that too. Its line may arrive later.
+        const wasGivenUp =
+          LOST_MESSAGES.test(String(error)) &&
+          (await sleep(AFTER_ALL_FAILED_MS, true)) &&
+          (deployment.disturbances.givenUpAt.get(node) ?? 0) > startedAt;
         if (isOver()) return;
-        if (!signal.aborted && !protocol.isRetryable(error) && !(await wasGivenUp(node, error))) {
+        if (!signal.aborted && !protocol.isRetryable(error) && !wasGivenUp) {
           troubles.failure ??= new Error(`${protocol.name}: not retryable: ${String(error)}`, {
             cause: error,
           });
