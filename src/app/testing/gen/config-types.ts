@@ -294,7 +294,12 @@ export interface TestBrokerConfig {
               readonly port?: number | undefined;
               readonly defaultDialect?: 'rabbitmq' | 'kubemq' | 'service-bus' | undefined;
               readonly defaultPattern?:
-                'queues' | 'events' | 'events-store' | 'commands' | 'queries' | undefined;
+                | 'queues'
+                | 'events'
+                | 'events-store'
+                | 'commands'
+                | 'queries'
+                | undefined;
               readonly maxFrameSize?: number | undefined;
               readonly maxMessageSize?: number | undefined;
               readonly sessionMax?: number | undefined;
@@ -371,9 +376,15 @@ export interface TestBrokerConfig {
                               readonly FifoQueue?: string | number | boolean | undefined;
                               readonly ContentBasedDeduplication?: string | number | boolean | undefined;
                               readonly DeduplicationScope?:
-                                'queue' | 'messageGroup' | (string & {}) | undefined;
+                                | 'queue'
+                                | 'messageGroup'
+                                | (string & {})
+                                | undefined;
                               readonly FifoThroughputLimit?:
-                                'perQueue' | 'perMessageGroupId' | (string & {}) | undefined;
+                                | 'perQueue'
+                                | 'perMessageGroupId'
+                                | (string & {})
+                                | undefined;
                               readonly [name: string]: unknown;
                             }
                           | undefined;
@@ -405,7 +416,10 @@ export interface TestBrokerConfig {
                               readonly FifoTopic?: string | number | boolean | undefined;
                               readonly ContentBasedDeduplication?: string | number | boolean | undefined;
                               readonly FifoThroughputScope?:
-                                'Topic' | 'MessageGroup' | (string & {}) | undefined;
+                                | 'Topic'
+                                | 'MessageGroup'
+                                | (string & {})
+                                | undefined;
                               readonly ArchivePolicy?: unknown;
                               readonly [name: string]: unknown;
                             }
@@ -423,7 +437,10 @@ export interface TestBrokerConfig {
                                         readonly RawMessageDelivery?: string | number | boolean | undefined;
                                         readonly FilterPolicy?: unknown;
                                         readonly FilterPolicyScope?:
-                                          'MessageAttributes' | 'MessageBody' | (string & {}) | undefined;
+                                          | 'MessageAttributes'
+                                          | 'MessageBody'
+                                          | (string & {})
+                                          | undefined;
                                         readonly RedrivePolicy?: unknown;
                                         readonly DeliveryPolicy?: unknown;
                                         readonly ReplayPolicy?: unknown;
@@ -541,7 +558,8 @@ export interface TestBrokerConfig {
                                 readonly clientId?: string | undefined;
                                 readonly clientSecret?: string | undefined;
                                 readonly body?:
-                                  Readonly<Record<string, string | number | boolean>> | undefined;
+                                  | Readonly<Record<string, string | number | boolean>>
+                                  | undefined;
                               }
                             | undefined;
                         }
@@ -767,7 +785,8 @@ export interface TestBrokerConfig {
                       | {
                           readonly pushEndpoint?: string | number | boolean | undefined;
                           readonly attributes?:
-                            Readonly<Record<string, string | number | boolean>> | undefined;
+                            | Readonly<Record<string, string | number | boolean>>
+                            | undefined;
                           readonly oidcToken?:
                             | {
                                 readonly serviceAccountEmail?: string | number | boolean | undefined;
@@ -861,7 +880,8 @@ export interface TestBrokerConfig {
                       | {
                           readonly pushEndpoint?: string | number | boolean | undefined;
                           readonly attributes?:
-                            Readonly<Record<string, string | number | boolean>> | undefined;
+                            | Readonly<Record<string, string | number | boolean>>
+                            | undefined;
                           readonly oidcToken?:
                             | {
                                 readonly serviceAccountEmail?: string | number | boolean | undefined;
@@ -1037,11 +1057,18 @@ export interface TestBrokerConfig {
                                 | undefined;
                               readonly 'x-queue-mode'?: 'default' | 'lazy' | (string & {}) | undefined;
                               readonly 'x-queue-type'?:
-                                'classic' | 'quorum' | 'stream' | (string & {}) | undefined;
+                                | 'classic'
+                                | 'quorum'
+                                | 'stream'
+                                | (string & {})
+                                | undefined;
                               readonly 'x-queue-version'?: string | number | boolean | undefined;
                               readonly 'x-single-active-consumer'?: string | number | boolean | undefined;
                               readonly 'x-stream-max-segment-size-bytes'?:
-                                string | number | boolean | undefined;
+                                | string
+                                | number
+                                | boolean
+                                | undefined;
                               readonly [name: string]: unknown;
                             }
                           | undefined;
@@ -1058,7 +1085,12 @@ export interface TestBrokerConfig {
                     readonly arguments?:
                       | {
                           readonly 'x-match'?:
-                            'all' | 'any' | 'all-with-x' | 'any-with-x' | (string & {}) | undefined;
+                            | 'all'
+                            | 'any'
+                            | 'all-with-x'
+                            | 'any-with-x'
+                            | (string & {})
+                            | undefined;
                           readonly [name: string]: unknown;
                         }
                       | undefined;
@@ -1197,7 +1229,11 @@ export interface TestBrokerConfig {
                     | {
                         readonly name?: string | undefined;
                         readonly status?:
-                          'Active' | 'Disabled' | 'SendDisabled' | 'ReceiveDisabled' | undefined;
+                          | 'Active'
+                          | 'Disabled'
+                          | 'SendDisabled'
+                          | 'ReceiveDisabled'
+                          | undefined;
                         readonly defaultMessageTimeToLive?: string | undefined;
                         readonly autoDeleteOnIdle?: string | undefined;
                         readonly enableBatchedOperations?: boolean | undefined;
@@ -1223,7 +1259,11 @@ export interface TestBrokerConfig {
                     | {
                         readonly name?: string | undefined;
                         readonly status?:
-                          'Active' | 'Disabled' | 'SendDisabled' | 'ReceiveDisabled' | undefined;
+                          | 'Active'
+                          | 'Disabled'
+                          | 'SendDisabled'
+                          | 'ReceiveDisabled'
+                          | undefined;
                         readonly defaultMessageTimeToLive?: string | undefined;
                         readonly autoDeleteOnIdle?: string | undefined;
                         readonly enableBatchedOperations?: boolean | undefined;
@@ -1350,7 +1390,8 @@ export interface TestBrokerConfig {
                         readonly qos?: number | undefined;
                         readonly contentType?: string | undefined;
                         readonly userProperties?:
-                          Readonly<Record<string, string | number | boolean>> | undefined;
+                          | Readonly<Record<string, string | number | boolean>>
+                          | undefined;
                       }
                   )[]
                 | undefined;
