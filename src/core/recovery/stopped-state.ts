@@ -1,11 +1,24 @@
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
-import { BrokerLife } from '../broker-life.js';
+import { MemoryAccount } from '../../base/memory/account.js';
+import { Scheduler, Timeouts } from '../../base/scheduler.js';
+import { DEFAULT_CORE_LIMITS, type CoreContext } from '../core-context.js';
+import { LogService } from '../log/log-service.js';
 import type { Journal } from '../ports/journal.js';
+import { UNCONTESTED } from '../ports/leadership.js';
+import { ChannelIds } from '../queue/state/channels.js';
+import { QueueService } from '../queue/queue-service.js';
+import { QueueStore } from '../queue/state/queue-store.js';
+import { RegistryStore } from '../registry/registry-store.js';
 import { readCheckpoint, type PartitionState } from './checkpoint.js';
+import { LiveExtents } from '../records/live-extents.js';
+import { Pipeline } from '../records/pipeline.js';
 import { Recovery } from './recovery.js';
 import { RecordType, visitRecords } from '../records/records.js';
+import { MessageEvents } from '../ports/observer.js';
 import { loadWholeIndexes } from './whole-indexes.js';
+import { GuardedJournal } from '../records/guarded-journal.js';
+import { CallOutcomes } from '../records/call-outcomes.js';
 
 export interface StoppedParts {
   /** Opened but not started. The caller closes it. */
@@ -36,8 +49,27 @@ export async function recoveredState(parts: StoppedParts): Promise<PartitionStat
   return state;
 }
 
-/** The state of a broker that is never started. */
-export function emptyState({ journal, clock, log }: StoppedParts): PartitionState {
-  const { core, queues, logs, registry } = new BrokerLife({ journal, clock, log });
-  return { core, queues, logs, registry };
+export function emptyState(parts: StoppedParts): PartitionState {
+  const { clock, log } = parts;
+  const journal = new GuardedJournal(parts.journal, log);
+  const pipeline = new Pipeline(journal, () => undefined);
+  const core: CoreContext = {
+    clock,
+    log,
+    events: new MessageEvents(),
+    memory: new MemoryAccount(clock),
+    journal,
+    leadership: UNCONTESTED,
+    pipeline,
+    calls: new CallOutcomes(pipeline),
+    queues: new QueueStore(new LiveExtents(journal.extentBytes, journal.violated), journal.violated),
+    scheduler: new Scheduler(clock),
+    timeouts: new Timeouts(),
+    translators: new Map(),
+    routers: new Map(),
+    pendingFormats: new Set(),
+    limits: DEFAULT_CORE_LIMITS,
+  };
+  const queues = new QueueService(core, new ChannelIds());
+  return { core, queues, logs: new LogService(core, queues), registry: new RegistryStore() };
 }
