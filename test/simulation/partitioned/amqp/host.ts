@@ -36,6 +36,8 @@ export class Host implements Connectors {
   readonly workers: { drain(graceMs: number): Promise<void>; stop(): Promise<void> }[] = [];
   /** Until when a fault has affected it. Its clients are promised less about that time. */
   troubledUntil = -Infinity;
+  /** When its stop began to close connections. */
+  closesSince = Infinity;
   /** The state of its AMQP connector, once that has been created. */
   amqp: AdminContext | undefined;
   readonly #world: AmqpWorld;
@@ -115,7 +117,13 @@ export class Host implements Connectors {
     const { member, serving } = this;
     return serving.connectorsStage(
       () => Promise.resolve(),
-      () => ({ beginStop: () => member.node.beginStop(), drain: () => member.drain() }),
+      () => ({
+        beginStop: () => {
+          this.closesSince = Math.min(this.closesSince, this.#world.time.now);
+          member.node.beginStop();
+        },
+        drain: () => member.drain(),
+      }),
       (name) => clientGraceMsMax(this.#departure.election, name),
     );
   }

@@ -248,7 +248,11 @@ export class Ledger {
     if (model.deliveryLimit === undefined) return;
     const world = this.#world;
     const countMax = Math.min(this.#countMax(message, model), model.deliveryLimit);
-    const countMin = world.isPlanned && before?.state === 'requeued' ? before.count + 1 : 0;
+    // A requeue that crosses the close of its connection is the stop's, which does not count.
+    const wasRequeued =
+      before?.state === 'requeued' &&
+      before.settledAt! + NOTICE_MS < before.reader.channel.connection.host.closesSince;
+    const countMin = world.isPlanned && wasRequeued ? before.count + 1 : 0;
     if (count > countMax || count < countMin || (count > 0 && !delivery.redelivered))
       world.violate(
         'count',
