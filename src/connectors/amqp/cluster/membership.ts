@@ -50,12 +50,26 @@ export class Membership {
     for (const states of [this.#left, this.#silentSince])
       for (const node of states.keys()) if (!known.has(node)) states.delete(node);
     if (!this.isLeading) return;
-    const value = [...known].filter((node) => !this.#isGone(node, members));
+    const joining = await this.#joining(members);
+    const value = [...new Set([...nodes.listed, ...joining])].filter((node) => !this.#isGone(node, members));
     if (value.join() === nodes.listed.join()) return;
     await (this.#writing ??= broker
       .change([{ do: 'put', ...MEMBERSHIP, value }])
       .catch((error: unknown) => log.debug('Failed to update the list of nodes that serve AMQP', { error }))
       .finally(() => (this.#writing = undefined)));
+  }
+
+  /** A returning node catches up in one step. If it were listed again by then, it would not notice that it has lost its exclusive queues. */
+  async #joining(members: readonly string[]): Promise<readonly string[]> {
+    const { nodes } = this.#parts;
+    const joining: string[] = [];
+    const asked = members
+      .filter((node) => !nodes.listed.includes(node) && !this.#left.has(node))
+      .map(async (node) => {
+        if (node === nodes.self || (await nodes.ask(node, 'ping', null)) !== true) joining.push(node);
+      });
+    await Promise.allSettled(asked);
+    return joining;
   }
 
   /** Heartbeats stop for everyone while NATS elects leaders, so a node that still answers stays. */

@@ -1,0 +1,20 @@
+import { expect, it, vi } from 'vitest';
+import { Membership } from './membership.js';
+
+it('lists a returning node only when it has seen that it was unlisted', async () => {
+  const answers = new Map([['returning', true]]);
+  const nodes = {
+    self: 'leader',
+    listed: ['leader'],
+    peers: { members: () => ['leader', 'returning', 'starting'] },
+    ask: async (node: string) => answers.get(node),
+  };
+  const change = vi.fn(async ([{ value }]) => (nodes.listed = value));
+  const membership = new Membership({ nodes, broker: { change } } as never);
+  membership.isLeading = true;
+  await membership.update();
+  expect(nodes.listed).toEqual(['leader', 'starting']);
+  answers.set('returning', false);
+  await membership.update();
+  expect(nodes.listed).toEqual(['leader', 'starting', 'returning']);
+});
