@@ -16,4 +16,6 @@ export const CLUSTER_LIMITS = {
   deletionLagMs: 1_000,
   /** The most requesters of direct replies on other nodes that are remembered as disconnected. */
   absentRequesters: 1_000,
+  /** The most nodes that are remembered as having been listed. */
+  rememberedNodes: 1_000,
 } as const;

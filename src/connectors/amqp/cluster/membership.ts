@@ -1,3 +1,4 @@
+import { LinkedMap } from '../../../base/linked-map.js';
 import type { Log } from '../../../base/log.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
@@ -23,6 +24,7 @@ export class Membership {
   readonly #silentSince = new Map<string, number>();
   /** The members that have said that they serve no more clients. */
   readonly #left = new Set<string>();
+  readonly #everListed = new LinkedMap<string, true>();
   #writing: Promise<unknown> | undefined;
 
   constructor(parts: MembershipParts) {
@@ -49,6 +51,8 @@ export class Membership {
     const known = new Set([...nodes.listed, ...members]);
     for (const states of [this.#left, this.#silentSince])
       for (const node of states.keys()) if (!known.has(node)) states.delete(node);
+    for (const node of nodes.listed) this.#everListed.set(node, true);
+    this.#everListed.trim(CLUSTER_LIMITS.rememberedNodes);
     if (!this.isLeading) return;
     const joining = await this.#joining(members);
     const value = [...new Set([...nodes.listed, ...joining])].filter((node) => !this.#isGone(node, members));
@@ -66,7 +70,12 @@ export class Membership {
     const asked = members
       .filter((node) => !nodes.listed.includes(node) && !this.#left.has(node))
       .map(async (node) => {
-        if (node === nodes.self || (await nodes.ask(node, 'ping', null)) !== true) joining.push(node);
+        if (
+          node === nodes.self ||
+          this.#everListed.get(node) === undefined ||
+          (await nodes.ask(node, 'ping', null)) !== true
+        )
+          joining.push(node);
       });
     await Promise.allSettled(asked);
     return joining;
