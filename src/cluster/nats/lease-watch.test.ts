@@ -57,3 +57,13 @@ describe('LeaseWatch', () => {
     expect(watch.ended('a', 7, 5750)).toBe(true);
   });
 });
+
+it('gives a holder time to renew after an outage of half a lease, but only once', () => {
+  const watch = new LeaseWatch(2_000, 1_600);
+  watch.noteContact(-1_600);
+  watch.noteContact(0);
+  watch.see('a', 1, 0);
+  const hasEndedAt = (now: number) => (watch.noteContact(now), watch.ended('a', 1, now));
+  // Its renewals at 400 and 1,250 are dropped, and the next comes at 2,100.
+  expect([300, 1_300, 1_700, 2_050, 3_000].map(hasEndedAt)).toEqual([false, false, false, false, true]);
+});

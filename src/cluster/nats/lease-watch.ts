@@ -7,6 +7,8 @@ const GRACE_SHARE = 0.75;
 interface SeenRevision {
   readonly revision: number;
   readonly seenAt: number;
+  /** The end of the first short outage since then. Later ones do not count, or a slow bucket would let no lease end. */
+  resumedAt?: number;
 }
 
 /**
@@ -36,6 +38,9 @@ export class LeaseWatch {
   /** Records that an update or a reply has arrived from the bucket. */
   noteContact(now: number): void {
     if (now - this.#contactAt > this.#outOfContactMs) this.#contactSince = now;
+    // Half of that time is enough to drop both renewals that a holder can attempt within its lease.
+    if (now - this.#contactAt > this.#outOfContactMs / 2)
+      for (const seen of this.#seen.values()) seen.resumedAt ??= now;
     this.#contactAt = now;
   }
 
@@ -66,6 +71,7 @@ export class LeaseWatch {
   ended(name: string, revision: number, now: number): boolean {
     const known = [this.#seen.get(name), this.#older.get(name)].find((one) => one?.revision === revision);
     if (known === undefined || now - this.#contactAt > this.#outOfContactMs) return false;
-    return now - known.seenAt >= this.#leaseMs && now - this.#contactSince >= this.#leaseMs * GRACE_SHARE;
+    const resumedAt = Math.max(this.#contactSince, known.resumedAt ?? -Infinity);
+    return now - known.seenAt >= this.#leaseMs && now - resumedAt >= this.#leaseMs * GRACE_SHARE;
   }
 }
