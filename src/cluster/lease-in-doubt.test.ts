@@ -6,6 +6,8 @@ import { ManualClock } from '../base/clock.js';
 import { channelName } from '../core/channel-name.js';
 import { CONTROLLER } from '../core/ports/peer-partitions.js';
 import { ON_CONTROLLER } from '../core/ports/placement.js';
+import { BrokerError } from '../core/errors.js';
+import { notLeader } from '../core/ports/leadership.js';
 
 const channel = channelName('orders');
 const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
@@ -46,3 +48,40 @@ describe('a message without a deadline that is settled while NATS elects a leade
     },
   );
 });
+
+describe.each([{ kind: 'reject' }, { kind: 'nack', to: 'origin' }] as const)(
+  'the settlement %j, after a queue has got a dead-letter queue',
+  (settlement) => {
+    it.each([
+      ['waits for a leader whose lease was in doubt', notLeader(), [0, 1]],
+      [
+        'keeps its message if the leader has no room for that change',
+        new BrokerError('limit', 'Full'),
+        [1, 0],
+      ],
+    ])('%s', async (_title, error, counts) => {
+      const clock = new ManualClock();
+      const running = runClockFast(clock, { stepMs: 1, everyMs: 1 });
+      const cluster = new MemoryCluster({ partitions: 2, clusterClock: clock, waitMs: 30_000 });
+      const { node, broker } = await cluster.join();
+      onTestFinished(() => cluster.stop().finally(() => clearInterval(running)));
+      const dead = channelName('dead');
+      const policy = { target: { channel: dead }, maxReceiveCount: 1, reasons: [] };
+      await broker.change([
+        { do: 'create-queue', channel: dead },
+        { do: 'create-queue', channel, settings: { deadLetter: policy } },
+      ]);
+      await broker.send([{ channel, body: Buffer.from('a') }]);
+      const tokens = await broker.receive({ channel, dispatchMode, max: 1, waitMs: 0 });
+      const own = node.own.get(1)!.broker;
+      const change = vi.spyOn(own, 'change').mockRejectedValue(error);
+      const deadLetter = { ...policy, reasons: ['rejected', 'max-receives'] } as const;
+      await broker.change([{ do: 'update-queue', channel, settings: { deadLetter } }]);
+      const settled = broker.settle({ tokens, settlement, durable: true });
+      await passTime(clock, 500, 50);
+      change.mockRestore();
+      await settled;
+      expect([channel, dead].map((name) => own.queueStats(name)?.ready)).toEqual(counts);
+    });
+  },
+);

@@ -280,12 +280,30 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
   settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
     if (this.#hasEnded) return Promise.reject(new NotHere());
     const { tokens, settlement } = request;
-    const settle = (): Promise<queues.SettleResult> => this.broker.settle(request);
-    const of = settlement.kind === 'move' ? [settlement] : settlement.kind === 'reject' ? tokens : [];
+    // The old settings may lack a dead-letter queue. So if it can wait no longer, its messages stay in their queue.
+    const settle = (): Promise<queues.SettleResult> =>
+      this.broker.settle(
+        this.#lacksSettings(request) ? { ...request, settlement: INTERRUPTED, report: undefined } : request,
+      );
+    const needsOwnQueues = settlement.kind === 'reject' || this.#lacksSettings(request);
+    const of = settlement.kind === 'move' ? [settlement] : needsOwnQueues ? tokens : [];
     return once(this, request.call, RESULTS.settle, () =>
       of.length === 0 && this.leadership.held
         ? settle()
         : this.#gate.pass({ kind: 'queue', of, anywhere: true, mustRun: true }, settle),
+    );
+  }
+
+  /** Whether the settlement could dead-letter a message whose queue has yet to get a confirmed change. */
+  #lacksSettings({ tokens, settlement }: queues.SettleRequest): boolean {
+    const { access } = this.#parts;
+    if (settlement.kind === 'reject' && !access.isCurrent) return true;
+    if (this.#reconciler?.isDone !== false) return false;
+    const mayDeadLetter =
+      settlement.kind === 'reject' || (settlement.kind === 'nack' && settlement.uncounted !== true);
+    return (
+      mayDeadLetter &&
+      tokens.some(({ channel }) => !this.has('queue', access.catalog.baseOf(channel) ?? channel))
     );
   }
 

@@ -16,6 +16,7 @@ import {
 } from '../catalog/records.js';
 import { LostOffsets } from './lost-offsets.js';
 import { NameTakenError, UnknownChannelError } from './unknown-channels.js';
+import { isInDoubt } from './partition.js';
 
 /** The pause before a change that the journal rejected is retried. */
 const RETRY_MS = 200;
@@ -49,6 +50,7 @@ export class Reconciler {
   readonly #lostOffsets: LostOffsets;
   #running: Promise<void> | undefined;
   #timer: Timer | undefined;
+  #isRefused = false;
   #isStopped = false;
   #isCaughtUp: boolean;
 
@@ -89,9 +91,9 @@ export class Reconciler {
     return !this.#unreconciled[kind].has(name);
   }
 
-  /** Whether the last round failed for some channel and the retry has not started yet. */
+  /** Whether the last round failed for some channel and the retry has not started yet. A leadership in doubt does not count. */
   get isStuck(): boolean {
-    return this.#timer !== undefined;
+    return this.#timer !== undefined && this.#isRefused;
   }
 
   stop(): void {
@@ -146,6 +148,7 @@ export class Reconciler {
     this.#running = undefined;
     if (this.#isStopped) return;
     const [failure] = failures;
+    this.#isRefused = !failures.every(isInDoubt);
     if (failure === undefined) this.#begin();
     else {
       this.#parts.log.debug('Failed to reconcile a channel with the catalog; retrying', { error: failure });
