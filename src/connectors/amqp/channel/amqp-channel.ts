@@ -46,6 +46,8 @@ export class AmqpChannel implements AckedChannel {
   prefetch = 0;
   readonly publishes: PendingPublishes;
   closed = false;
+  /** Set while a commit runs. A loss of deliveries closes the channel after it, so that the client learns its outcome. */
+  runningCommit: { loss?: ReplyError } | undefined;
   /** For a link of AMQP 1.0 with filters. */
   selector: Pick<ConsumeRequest, 'selector' | 'selectorSource'> | undefined;
 
@@ -170,7 +172,9 @@ export class AmqpChannel implements AckedChannel {
   }
 
   onCancel(consumer: Consumer, reason: BrokerError): void {
-    if (reason.kind === 'lease-lost') this.fail(deliveriesLost(reason));
+    if (reason.kind === 'lease-lost' && this.runningCommit !== undefined)
+      this.runningCommit.loss = deliveriesLost(reason);
+    else if (reason.kind === 'lease-lost') this.fail(deliveriesLost(reason));
     else if (consumer.trial !== undefined) consumer.trial.refusal = reason;
     // A consumer that has started gets this refusal from a queue on another node, or after a pause.
     else if (reason.kind === 'forbidden')

@@ -17,7 +17,10 @@ import { commitErrorOf, requireAtomic } from '../partitioned-commit.js';
  */
 export function txCommit(channel: AmqpChannel): Promise<void> {
   const { publishes, settlements } = transactionOf(channel).take();
-  return commit(channel, publishes, settlements);
+  const running: AmqpChannel['runningCommit'] = (channel.runningCommit = {});
+  return commit(channel, publishes, settlements)
+    .finally(() => (channel.runningCommit = undefined))
+    .then(() => running.loss && channel.fail(running.loss));
 }
 
 async function commit(
