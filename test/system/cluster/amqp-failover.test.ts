@@ -15,6 +15,7 @@ import {
   type AmqpClient,
 } from '../../support/cluster/amqp-nodes.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import type { ClusterStatus } from '../../../src/ops/cluster-status.js';
 
 /** A job that is requeued once is dead-lettered. */
 const RUNS_ONCE = {
@@ -154,7 +155,16 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
   );
 
   it("keeps a relay's original if its node stops while the copy's queue has no leader", async () => {
-    const [staying, failed, stopping] = await nodes.startThree({ NATS_LEASE_MS: '20000' });
+    const lease = { NATS_LEASE_MS: '60000' };
+    const staying = await nodes.start(lease);
+    // A node with partitions could offer one to the failed node, and would then run until the copy is stored.
+    const [failed, stopping] = await Promise.all([
+      nodes.start(lease),
+      nodes.start({ ...lease, NATS_GATEWAY: 'true' }),
+    ]);
+    const ledBy = ({ node, partitions = [] }: ClusterStatus) =>
+      partitions.filter(({ owner }) => owner === node);
+    await expect.poll(() => statusOf(failed).then(ledBy), PATIENTLY).not.toEqual([]);
     const client = await clientOf(staying);
     const source = await nodes.queueAt(staying, client);
     const target = await nodes.queueAt(failed, client);
