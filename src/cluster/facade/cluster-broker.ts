@@ -116,7 +116,6 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     const shared = { ...parts, catalog: this.#catalog };
     this.holdings = new Holdings({
       ...shared,
-      node: parts.coordinator.self.id,
       locks: tracked,
       leads: (partition) => parts.own.get(partition) !== undefined,
       cancelConsumers: (...lost) => this.consumers.cancelIn(...lost),

@@ -9,13 +9,13 @@ import { asUnknown, type Claim, type ClaimAnswer, type Partition } from '../part
 import type { TrackedLocks } from '../partitions/tracked-locks.js';
 import { REPEATABLE, type Routes } from './route.js';
 import { LostLeases, type LostLeasesParts } from './lost-leases.js';
+import type { Coordinator } from '../contract.js';
 
 /** How long a node waits before it asks a leader to confirm that its settlements are stored, or attaches again after a broken link. */
 const CONFIRM_AFTER_MS = 250;
 
 export interface HoldingsParts extends LostLeasesParts {
-  /** This node's id. */
-  readonly node: string;
+  readonly coordinator: Pick<Coordinator, 'self' | 'leaseTerm'>;
   readonly routes: Routes;
   readonly locks: TrackedLocks;
   readonly leads: (partition: number) => boolean;
@@ -58,6 +58,8 @@ export class Holdings {
   readonly #ending = new Set<Promise<unknown>>();
   /** By partition: resolves when the answer to the last claim has been handled. */
   readonly #claims: Promise<void>[] = [];
+  /** By partition: this node's term when its last claim was answered. */
+  readonly #terms: number[] = [];
   readonly #lost: LostLeases;
   #claimCount = 0;
   #isClosed = false;
@@ -94,8 +96,7 @@ export class Holdings {
 
   /** After a crash, another node can get the token of a lease that this one has lost. No delivery has attempt 0, so it is refused. */
   withoutLost(request: SettleRequest): SettleRequest {
-    const isLost = (token: LeaseToken): boolean =>
-      this.#lost.has(token) && this.#queueOf(token.channel)?.attempts.get(token.sequence) !== token.attempt;
+    const isLost = (token: LeaseToken): boolean => this.#lost.has(token) && !this.#holds(token);
     if (request.settlement.kind !== 'nack' || !request.tokens.some(isLost)) return request;
     return { ...request, tokens: request.tokens.map((one) => (isLost(one) ? { ...one, attempt: 0 } : one)) };
   }
@@ -176,12 +177,18 @@ export class Holdings {
     return this.#queues.get(name) ?? { name, partition, attempts: new NumberMap() };
   }
 
+  #holds({ channel, sequence, attempt }: LeaseToken): boolean {
+    return this.#queueOf(channel)?.attempts.get(sequence) === attempt;
+  }
+
   /** Stops tracking leases. Returns those that this node held, by queue, and `withRemote` also all those of other nodes' queues. */
   #forget(tokens: readonly LeaseToken[], withRemote = false): ReadonlyMap<HeldQueue, readonly LeaseToken[]> {
     const forgotten = new Map<HeldQueue, LeaseToken[]>();
     let last: ChannelName | undefined;
     let queue: HeldQueue | undefined;
-    for (const { channel, sequence, attempt } of tokens) {
+    for (const token of tokens) {
+      const { channel, sequence, attempt } = token;
+      this.#lost.endSuspicion(token);
       if (channel !== last) queue = this.#queueOf(channel);
       last = channel;
       if (queue === undefined) continue;
@@ -255,17 +262,26 @@ export class Holdings {
     const ids = new Set(locks.map(({ id }) => id));
     const leased = unconfirmed.flatMap(({ leases = [], lock }) => (!lock || ids.has(lock.id) ? leases : []));
     const settled = unconfirmed.flatMap(({ request = [] }) => request);
-    return { node: this.#parts.node, held, leased, settled, locks };
+    return { node: this.#parts.coordinator.self.id, held, leased, settled, locks };
   }
 
-  /** A lease may have ended by one of this node's own calls whose answer is still due. Only with numbers does that answer say so. */
+  /**
+   * A lease may have ended by one of this node's own calls whose answer is still due. Only with numbers does that answer say so.
+   * Without them, it counts as lost if this node's term has ended, because a former leader will then have given it up.
+   */
   async #findLost(partition: number, { settled }: Claim, { isLate, ended }: ClaimAnswer): Promise<void> {
+    const { term } = this.#parts.coordinator.leaseTerm;
+    const wasAway = term !== (this.#terms[partition] ?? term);
+    this.#terms[partition] = term;
     if (isLate) {
       this.#forget(ended);
       this.#lost.add(partition, [...ended, ...settled.flatMap(({ tokens }) => tokens)]);
-    } else if (ended.length > 0 && this.#parts.numbersCalls()) {
+    } else if (ended.length > 0 && (wasAway || this.#parts.numbersCalls())) {
+      for (const token of ended) if (this.#holds(token)) this.#lost.suspect(token);
       await Promise.allSettled(this.#ending);
-      this.#lost.add(partition, [...this.#forget(ended).values()].flat());
+      const lost = ended.filter((token) => this.#lost.endSuspicion(token));
+      this.#forget(lost);
+      this.#lost.add(partition, lost);
     }
   }
 

@@ -24,9 +24,20 @@ export interface LostLeasesParts {
 export class LostLeases {
   readonly #parts: LostLeasesParts;
   readonly #keys = new LinkedMap<string, true>();
+  readonly #suspected = new Set<string>();
 
   constructor(parts: LostLeasesParts) {
     this.#parts = parts;
+  }
+
+  /** The lease has ended. It is lost unless an answer that is still due shows that this node has ended it. */
+  suspect(token: LeaseToken): void {
+    this.#suspected.add(this.#keyOf(token));
+  }
+
+  /** Returns whether the lease was still suspected. */
+  endSuspicion(token: LeaseToken): boolean {
+    return this.#suspected.size > 0 && this.#suspected.delete(this.#keyOf(token));
   }
 
   add(partition: number, tokens: readonly LeaseToken[]): void {

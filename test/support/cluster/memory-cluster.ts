@@ -48,6 +48,7 @@ export interface MemoryNode {
   readonly node: ClusterNode;
   readonly broker: OwnBroker;
   readonly bus: MemoryBus;
+  readonly coordinator: Coordinator;
   /** Completes the node's heartbeat. Replace it to make the node look like an older release. */
   announce: (about: MemberAbout) => MemberAbout;
   /** Makes this node the controller's leader. The controller must have no leader. */
@@ -110,6 +111,7 @@ export class MemoryCluster {
       node,
       broker: node.broker,
       bus,
+      coordinator,
       announce: withFeatures,
       leadController: async () => {
         const leadership = (await coordinator.acquire(leadershipNameOf(CONTROLLER))) as AcquiredLeadership;
