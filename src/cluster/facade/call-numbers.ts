@@ -17,6 +17,11 @@ export class CallNumbers {
     return { session: this.#session, number: this.#next++, floor: this.#floor };
   }
 
+  /** For a repeated call, which must not wait for one that has been given up meanwhile. */
+  again(call: CallNumber): CallNumber {
+    return { ...call, floor: this.#floor };
+  }
+
   /** The call will not be repeated. */
   end({ number }: CallNumber): void {
     this.#open.delete(number);

@@ -161,6 +161,25 @@ describe.each<[string, <T>(world: World, calls: () => Promise<T>) => Promise<T>]
   });
 });
 
+it('does not let a call overtake one whose write has failed, before its node knows of that', async () => {
+  const { broker, cluster, faults, interrupted, gateway, ready } = await start();
+  await cluster.arrived();
+  faults.failNextGroup = new BrokerError('unavailable', 'NATS is not responding', OUTCOME_UNKNOWN);
+  let later: Promise<unknown> | undefined;
+  const sendLater = async () => {
+    await vi.waitUntil(() => faults.failNextGroup === undefined, PATIENTLY);
+    later = broker.send([message('b')]);
+    await cluster.arrived();
+  };
+  await interrupted(
+    () => broker.send([message('a')]),
+    () => gateway.bus.cut(),
+    sendLater,
+  );
+  await later;
+  expect(await ready()).toEqual(['old', 'a', 'b']);
+});
+
 it('does not confirm a repeated send that a full queue of another partition has refused', async () => {
   const { broker, interrupted, crash, successor } = await start();
   // The controller answers other nodes from now on, but takes no partition until the crash.
@@ -270,6 +289,25 @@ describe.each([
     expect(warnings.join()).toMatch(/Gave up on.*has given up on this node/);
   });
 });
+
+it.each([true, false])(
+  'tells a node that a former leader has given it up; finalized: %s',
+  async (isFinalized) => {
+    const { broker, gateway, successor, clock, get, crash, own } = await start({ isFinalized });
+    const tokens = await get();
+    gateway.bus.isIsolated = true;
+    gateway.bus.cut();
+    Object.assign(gateway.coordinator.leaseTerm, { term: 2 });
+    await passTime(clock, WAIT_MS * 1.5, 100);
+    await own.broker.flush();
+    crash();
+    await vi.waitUntil(() => successor.node.own.get(1), PATIENTLY);
+    gateway.bus.isIsolated = false;
+    // The message is delivered again while another call, which might have ended the lease, has no answer.
+    void gateway.node.broker.holdings.ending(get(), () => []);
+    await expect(broker.settle({ tokens, settlement: ACK })).rejects.toMatchObject({ kind: 'lease-lost' });
+  },
+);
 
 it("does not let a node that was given up requeue another node's delivery with the same token", async () => {
   const { broker, gateway, successor, clock, faults, get, crash, ready } = await start();

@@ -60,7 +60,7 @@ interface PendingCall<T> {
   readonly call: Call<T>;
   readonly options: CallOptions;
   readonly rank: number;
-  readonly number: CallNumber | undefined;
+  number: CallNumber | undefined;
   /** Monotonic ms. Set when it first has to wait. */
   waitsSince?: number;
   /** An attempt may have had its effect. */
@@ -162,6 +162,7 @@ class Route {
         // This node is stopping, and will not see the next leader.
         else if (this.#parts.own(this.#number)?.isDraining === true) throw asUnknown(error);
         else pending.isInDoubt = true;
+        pending.number &&= this.#numbers.again(pending.number);
         // A long poll has had a leader meanwhile, so its wait begins again.
         if (pending.number === undefined && this.#parts.monotonicMs() - resumedAt > BRIEF_WAIT_MS)
           delete pending.waitsSince;

@@ -9,7 +9,7 @@ import { NamesIn, NamesOut, readValue, writeValue } from '../remote/values.js';
 import { asUnknown, isInDoubt, NotHere } from './partition.js';
 import type { Opened } from './replica.js';
 
-interface ResultCodec<T> {
+export interface ResultCodec<T> {
   readonly write: (w: ByteWriter, result: T) => void;
   readonly read: (r: ByteReader) => T;
   /** A part of the call's effect may be in a later entry than its result, and repeating it does no harm. */

@@ -4,7 +4,7 @@ import type { BatchLogs } from '../../core/batch-types.js';
 import type { OpenBroker } from '../../core/broker.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Commit, CommitResult } from '../../core/commit-types.js';
-import { BrokerError, isOutage } from '../../core/errors.js';
+import { BrokerError, isOutage, OUTCOME_UNKNOWN } from '../../core/errors.js';
 import type { GroupLocks } from '../../core/lock-types.js';
 import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
@@ -40,7 +40,8 @@ import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 import { TakeOver, type TakeOverParts } from './take-over.js';
 import { INTERRUPTED } from '../../core/queue-types.js';
 import type { LeaseHolder, NodeLeases } from '../../core/reclaim-types.js';
-import { once, RESULTS } from './once.js';
+import { once, RESULTS, type ResultCodec } from './once.js';
+import type { CallNumber } from '../../core/call-types.js';
 
 export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'>, Patience {
   readonly access: CatalogAccess;
@@ -102,8 +103,8 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     );
     this.batches = routedBatches(
       (method, request) =>
-        once(this, request.call, RESULTS.value, () =>
-          this.#pass({ kind: 'log', of: [request] }, () => callBatches(broker.batches, method, request)),
+        this.#store(request.call, RESULTS.value, { kind: 'log', of: [request] }, () =>
+          callBatches(broker.batches, method, request),
         ),
       (request) => this.#pass({ kind: 'log', of: request.positions }, () => broker.batches.wait(request)),
     );
@@ -173,6 +174,20 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     return this.#takeOver.hold(() => this.#gate.pass(need, call), place);
   }
 
+  /** Runs a call that stores messages once, and in the order of its node's calls. */
+  #store<T>(
+    call: CallNumber | undefined,
+    codec: ResultCodec<NoInfer<T>>,
+    need: Need,
+    run: () => Promise<T>,
+  ): Promise<T> {
+    const inTurn = (): Promise<T> =>
+      call === undefined || this.broker.calls.takeTurn(call)
+        ? run()
+        : Promise.reject(new BrokerError('unavailable', 'An earlier write has failed', OUTCOME_UNKNOWN));
+    return once(this, call, codec, () => this.#pass(need, inTurn));
+  }
+
   async reclaim(claim: Claim, holder: LeaseHolder = { node: claim.node }): Promise<ClaimAnswer> {
     const { held, leased = [], settled, locks } = claim;
     if (this.#hasEnded) throw new NotHere();
@@ -205,9 +220,7 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     const events = options?.append;
     const all = events !== undefined && events.length > 0;
     const need: Need = { kind: 'queue', of: messages, anywhere: options?.together === true, all, events };
-    return once(this, options?.call, RESULTS.send, () =>
-      this.#pass(need, () => this.broker.send(messages, options)),
-    );
+    return this.#store(options?.call, RESULTS.send, need, () => this.broker.send(messages, options));
   }
 
   receive(request: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
@@ -309,8 +322,8 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
 
   commit(commit: Commit): Promise<CommitResult> {
     const of = [...ownChannelsOf(commit), ...(commit.sends ?? [])];
-    return once(this, commit.call, RESULTS.commit, () =>
-      this.#pass({ kind: 'queue', of, anywhere: true }, () => this.broker.commit(commit)),
+    return this.#store(commit.call, RESULTS.commit, { kind: 'queue', of, anywhere: true }, () =>
+      this.broker.commit(commit),
     );
   }
 
@@ -326,8 +339,8 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     events: readonly OutgoingMessage[],
     { call }: logs.AppendOptions = {},
   ): Promise<readonly logs.AppendResult[]> {
-    return once(this, call, RESULTS.append, () =>
-      this.#pass({ kind: 'log', of: events, all: true }, () => this.broker.append(events, { call })),
+    return this.#store(call, RESULTS.append, { kind: 'log', of: events, all: true }, () =>
+      this.broker.append(events, { call }),
     );
   }
 

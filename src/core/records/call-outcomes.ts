@@ -4,6 +4,7 @@ import type { CallNumber } from '../call-types.js';
 import type { Position } from '../ports/journal.js';
 import type { PendingOperation, Pipeline } from './pipeline.js';
 import { RecordType } from './records.js';
+import type { BrokerError } from '../errors.js';
 
 /** The most runs of nodes that a partition remembers. It forgets the one that has been silent for longest. */
 const CALL_SESSIONS_MAX = 256;
@@ -15,12 +16,16 @@ export interface CallOutcome {
   /** This leader's last attempt. */
   answer?: Promise<unknown> | undefined;
   isInDoubt?: boolean;
+  /** Its node will repeat it, and later calls must not overtake it. */
+  isDue?: boolean;
   /** Encodes its result. Without it, nothing is stored. */
   encode?: ((w: ByteWriter, result: never) => void) | undefined;
 }
 
 interface Session {
   floor: number;
+  /** No call with a lower number is due. */
+  turn: number;
   usedAt: number;
   readonly calls: NumberMap<CallOutcome>;
 }
@@ -51,6 +56,17 @@ export class CallOutcomes {
     return calls.get(number);
   }
 
+  /** Whether a call may run now. If an earlier one has yet to be repeated, this one must be repeated after it. */
+  takeTurn(call: CallNumber): boolean {
+    const session = this.#sessions.get(call.session);
+    if (session === undefined) return true;
+    session.turn = Math.max(session.turn, session.floor);
+    while (session.turn < call.number && session.calls.get(session.turn)?.isDue !== true) session.turn++;
+    const hasTurn = session.turn >= call.number;
+    this.#setDue(call, !hasTurn);
+    return hasTurn;
+  }
+
   /** Adds a call's result to an open entry that is written again until it is durable. */
   record(w: ByteWriter, call: CallNumber | undefined, result: unknown): CallOutcome | undefined {
     const outcome = call && this.of(call);
@@ -74,8 +90,12 @@ export class CallOutcomes {
     const pipeline = this.#pipeline;
     const outcome = this.record(pipeline.main, call, result);
     const position = pipeline.append(pipeline.main, synced, operation);
-    if (outcome !== undefined)
-      pipeline.afterPending({ position, commit: () => undefined, lose: () => (outcome.stored = undefined) });
+    if (call === undefined || outcome === undefined) return position;
+    const lose = ({ errorCode }: BrokerError): void => {
+      outcome.stored = undefined;
+      this.#setDue(call, errorCode === 'outcome-unknown');
+    };
+    pipeline.afterPending({ position, commit: () => undefined, lose });
     return position;
   }
 
@@ -104,9 +124,17 @@ export class CallOutcomes {
     this.#sessions.clear();
   }
 
+  #setDue({ session: name, number }: CallNumber, isDue: boolean): void {
+    const session = this.#sessions.get(name);
+    const outcome = session?.calls.get(number);
+    if (session === undefined || outcome === undefined) return;
+    outcome.isDue = isDue;
+    if (isDue) session.turn = Math.min(session.turn, number);
+  }
+
   #begin(name: string, floor: number): Session {
     for (const [oldest] of this.#byAge().slice(0, 1 - CALL_SESSIONS_MAX)) this.#sessions.delete(oldest);
-    const session = { floor, usedAt: 0, calls: new NumberMap<CallOutcome>() };
+    const session = { floor, turn: floor, usedAt: 0, calls: new NumberMap<CallOutcome>() };
     this.#sessions.set(name, session);
     return session;
   }
