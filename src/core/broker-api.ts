@@ -5,7 +5,7 @@ import type { Commit, CommitResult, ParkedRequest } from './commit-types.js';
 import type { GroupLocks } from './lock-types.js';
 import type { LiveTraffic } from './live/types.js';
 import type { OutgoingMessage } from './message.js';
-import type { QueueStats } from './queue-stats-types.js';
+import type { QueueStats, RefreshOptions } from './queue-stats-types.js';
 import type {
   Consumer,
   ConsumeRequest,
@@ -98,14 +98,11 @@ export interface Broker {
    */
   pendingDeadLetters(channel: ChannelName): Promise<void> | undefined;
   /**
-   * Resolves when `queueStats` and `logStats` are current for these names; undefined if they are, as on a
-   * single node. For another node's channel they give exact settings and the last refreshed counts, if any.
-   * Without `waitsForLeader`, it gives up on a partition that has no leader sooner than other calls do, as a list must.
+   * Resolves when `queueStats` and `logStats` show the effects of all confirmed calls on these names, including the dead letters and
+   * moves that are being written. Undefined if they do already. Call it before reporting counts. For another node's channel, the stats
+   * have exact settings and the last refreshed counts, if any.
    */
-  refresh(
-    channels: readonly ChannelName[],
-    options?: { readonly waitsForLeader: boolean },
-  ): Promise<void> | undefined;
+  refresh(channels: readonly ChannelName[], options?: RefreshOptions): Promise<void> | undefined;
   queueStats(channel: ChannelName, withActivity?: boolean): QueueStats | undefined;
   /** The sorted names of the queues that begin with `prefix`, without message groups. */
   queues(prefix: string): readonly ChannelName[];

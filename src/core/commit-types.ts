@@ -13,8 +13,8 @@ export interface CommittedSettlement {
   /** Its `channel` may be the queue in place of the message group. */
   readonly token: LeaseToken;
   /**
-   * `nack` returns the message to its place, or dead-letters it at the delivery limit. `reject` dead-letters it. `park` keeps it in
-   * its queue, where only `Broker.receiveParked` gets it. A parked message does not hold up its group, and is not swept when it
+   * `nack` returns the message to its place. `park` keeps it in its queue, where only `Broker.receiveParked` gets it. At the delivery
+   * limit both dead-letter it, as `reject` always does. A parked message does not hold up its group, and is not swept when it
    * expires. It is parked again when a later lease ends or gets a `nack`.
    */
   readonly outcome: 'ack' | 'nack' | 'reject' | 'park';

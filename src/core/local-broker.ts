@@ -30,7 +30,7 @@ import { notLeader, UNCONTESTED } from './ports/leadership.js';
 import { COMMITS, requireFeatureInUse } from './ports/store-features.js';
 import type { QueueService } from './queue/queue-service.js';
 import type { DeadLetterRouter } from './dead-letter-types.js';
-import type { QueueStats } from './queue-stats-types.js';
+import type { QueueStats, RefreshOptions } from './queue-stats-types.js';
 import type {
   Consumer,
   ConsumeRequest,
@@ -190,8 +190,8 @@ export class LocalBroker implements OpenBroker {
     return this.#queues.deadLettersInto(channel);
   }
 
-  refresh(): undefined {
-    return undefined;
+  refresh(channels: readonly ChannelName[], options?: RefreshOptions): Promise<void> | undefined {
+    return options?.skipsWrites === true ? undefined : this.#queues.pendingCounts(channels);
   }
 
   queueStats(channel: ChannelName, withActivity?: boolean): QueueStats | undefined {

@@ -7,6 +7,7 @@ export interface QueueStats {
   readonly settings: QueueSettings;
   readonly ready: number;
   readonly delayed: number;
+  /** Includes the messages that are being read from the disk for a delivery or a move. */
   readonly inFlight: number;
   /** Bytes of all stored messages. */
   readonly bytes: number;
@@ -35,6 +36,13 @@ export interface QueueStats {
   readonly load?: QueueLoad | undefined;
   /** Present when it was asked for. */
   readonly activity?: QueueActivity | undefined;
+}
+
+export interface RefreshOptions {
+  /** Without it, a refresh gives up on a partition that has no leader sooner than other calls do, as a list must. */
+  readonly waitsForLeader: boolean;
+  /** For the path of a send or a delivery: it does not wait for this node's writes. */
+  readonly skipsWrites?: boolean;
 }
 
 export interface QueueLoad {

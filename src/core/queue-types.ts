@@ -421,6 +421,8 @@ export interface SettleRequest extends Numbered {
    * message (`wait`), or is refused and keeps its lease (`refuse`).
    */
   readonly inOrder?: 'wait' | 'refuse' | undefined;
+  /** Asks for `SettleResult.replayed`. It does not cross nodes. */
+  readonly findsReplayed?: boolean;
 }
 
 export interface SettleResult {
@@ -428,6 +430,8 @@ export interface SettleResult {
   readonly refused: readonly number[];
   /** For a durable `ack`: those of `refused` whose message is still in its ordered group. Absent: none. */
   readonly kept?: readonly number[];
+  /** Those of `refused` that are known to have been acknowledged before this process or leader took over. */
+  readonly replayed?: readonly number[];
 }
 
 /** A snapshot of a message from `peek`, which takes no lease and counts no delivery. */

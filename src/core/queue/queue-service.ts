@@ -29,7 +29,7 @@ import type { GroupedQueue, Queue } from './state/grouped-queue.js';
 import { Dispatcher } from './dispatch/dispatcher.js';
 import { LapsedLeases } from './settle/lapsed-leases.js';
 import type { DeadLetterLogs } from './dead-letter/dead-letter-routes.js';
-import { PendingDeadLetters } from './dead-letter/pending-dead-letters.js';
+import { PendingDeadLetters, type Destination } from './dead-letter/pending-dead-letters.js';
 import { Mover } from './dead-letter/mover.js';
 import { Purger } from './settle/purger.js';
 import { Returns } from './settle/returns.js';
@@ -86,6 +86,8 @@ export class QueueService {
   readonly chosen: ChosenDeliveries;
   readonly commits: Commits;
   readonly heldLeases: HeldLeases;
+  /** The sends that are being written and take the place of deliveries. Each has its messages and its acks. */
+  readonly #moves = new Set<readonly (readonly { readonly channel: ChannelName }[])[]>();
 
   constructor(core: CoreContext, ids: ChannelIds, lockIds: IdSource = new SystemIds()) {
     this.#core = core;
@@ -183,11 +185,24 @@ export class QueueService {
     }
     try {
       const sent = this.#enqueuer.send(messages, options);
+      if (options.acks !== undefined) this.#trackMove(messages, options.acks, sent);
       this.dispatcher.serveDirty();
       return sent;
     } catch (caught) {
       return Promise.reject(BrokerError.from(caught));
     }
+  }
+
+  #trackMove(
+    messages: readonly OutgoingMessage[],
+    acks: readonly LeaseToken[],
+    sent: Promise<unknown>,
+  ): void {
+    if (acks.length === 0) return;
+    const move = [messages, acks];
+    const forget = (): void => void this.#moves.delete(move);
+    this.#moves.add(move);
+    sent.then(forget, forget);
   }
 
   /** Whether the id is in the queue's dedup window. False for a missing queue. */
@@ -273,8 +288,21 @@ export class QueueService {
   }
 
   deadLettersInto(name: ChannelName): Promise<void> | undefined {
-    const queue = this.channels.find(name);
-    return this.pendingDeadLetters.awaited(queue?.groupedQueue ?? this.channels.resolve(name));
+    return this.pendingDeadLetters.awaited(this.#destinationOf(name));
+  }
+
+  /** See `Broker.refresh`. */
+  pendingCounts(names: readonly ChannelName[]): Promise<void> | undefined {
+    if (names.length === 0 || (this.pendingDeadLetters.isEmpty && this.#moves.size === 0)) return undefined;
+    const counted = new Set(names.map((name) => this.#destinationOf(name)));
+    const isMoving = [...this.#moves]
+      .flat()
+      .some((side) => side.some(({ channel }) => counted.has(this.#destinationOf(channel))));
+    return this.pendingDeadLetters.awaitedAll([...counted], isMoving);
+  }
+
+  #destinationOf(name: ChannelName): Destination {
+    return this.channels.find(name)?.groupedQueue ?? this.channels.resolve(name);
   }
 
   holds(token: LeaseToken): boolean {
@@ -373,7 +401,7 @@ export class QueueService {
       settings: groupedQueue.settings,
       ready: one ? queue.ready : groupedQueue.ready,
       delayed: one ? queue.delayedCount : groupedQueue.delayed.count,
-      inFlight: one ? queue.inFlight : groupedQueue.inFlight.size,
+      inFlight: one ? queue.inFlight + queue.picked : groupedQueue.inFlight.size + groupedQueue.picked,
       bytes: groupedQueue.bytes,
       bodyBytes: groupedQueue.bodyBytes,
       readyBodyBytes: groupedQueue.members.size === 1 ? queue.readyBytes : undefined,

@@ -1,3 +1,4 @@
+import { State } from '../queue/state/message-table.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { isBatch, readBatch } from '../records/batch-codec.js';
@@ -200,8 +201,23 @@ export class Recovery implements RecordVisitor {
     const { queues } = this.#parts.core;
     this.#each(baseId, sequences, (groupedQueue, queue, slot) => {
       this.#found.get(groupedQueue)?.delete(queues.table.sequence(slot));
+      if (this.#isAcknowledged(queue, slot))
+        queues.replayedAcks.add(baseId, queues.table.sequence(slot), queues.table.count(slot));
       queues.remove(queue, slot);
     });
+  }
+
+  /** A remove record has no reason. It is an acknowledgement if the end of the message's lease would not have removed it. */
+  #isAcknowledged(queue: Queue, slot: number): boolean {
+    const { table, deadlines } = this.#parts.core.queues;
+    const { deadLetters } = this.#parts.queues;
+    const leaseEndsAt = table.state(slot) === State.inFlight ? deadlines.of(slot) : undefined;
+    return (
+      leaseEndsAt !== undefined &&
+      !deadLetters.overLimit(queue, slot) &&
+      !deadLetters.pastLife(slot, leaseEndsAt) &&
+      !deadLetters.pastRetention(queue.groupedQueue, slot, leaseEndsAt)
+    );
   }
 
   requeue(back: Requeue): void {

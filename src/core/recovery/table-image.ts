@@ -85,7 +85,7 @@ export function restoreTable(
     else if (state === State.delayed && core.queues.isParked(slot)) core.queues.countParked(queue, 1);
     else if (state === State.inFlight) core.queues.addInFlight(queue, slot);
     else if (state === State.picked) {
-      queue.picked++;
+      queue.countPicked(1);
       picked.push(slot);
     } else if (state === State.pending) {
       queue.arriving++;

@@ -44,6 +44,10 @@ function placed(model: Model, queue: Resource, copy: Copy, { outcome, via }: Set
 function settle(model: Model, queue: Resource, copy: Copy, settlement: Settlement): void {
   const { outcome, via } = settlement;
   const { protocol } = model.kind(queue.name);
+  assume(
+    outcome !== 'defer' || !queue.maxDeliveries || (copy.deliveries ?? Infinity) + 1 < queue.maxDeliveries,
+    'a deferred message has a delivery left, in which the client fetches it',
+  );
   if (outcome === 'ack' || outcome === 'ack-commit' || outcome === 'defer') return;
   if (outcome === 'reject') {
     model.deadLetter(queue, copy, 'rejected');

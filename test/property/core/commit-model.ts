@@ -37,7 +37,8 @@ export class CommitModel {
   }
 
   settle(message: ModelMessage, outcome: 'ack' | 'nack' | 'uncounted' | 'reject' | 'park'): void {
-    const dies = outcome === 'reject' || (outcome === 'nack' && message.receives >= DELIVERY_LIMIT);
+    const dies =
+      outcome === 'reject' || (['nack', 'park'].includes(outcome) && message.receives >= DELIVERY_LIMIT);
     if (dies) this.dead.push(message.body);
     if (dies || outcome === 'ack') this.messages = this.messages.filter((one) => one !== message);
     if (outcome === 'uncounted') message.receives--;

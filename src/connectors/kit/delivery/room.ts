@@ -8,7 +8,7 @@ export type TakeRoom = (body: Uint8Array) => boolean;
 /** A move or redrive stops before its target would drop a message. It may exceed the limit of a queue that refuses new messages. */
 export async function roomForMove(broker: BrokerView, queue: ChannelName): Promise<TakeRoom> {
   if (roomIn(broker, queue)?.dropsOldest !== true) return () => true;
-  await broker.refresh([broker.baseOf(queue)], { waitsForLeader: true });
+  await broker.refresh([broker.baseOf(queue)], { waitsForLeader: true, skipsWrites: true });
   const room = roomIn(broker, queue);
   return (body) => room?.take(body.length) ?? true;
 }

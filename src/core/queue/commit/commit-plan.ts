@@ -117,7 +117,7 @@ export class CommitPlanner {
     const message = this.#messageIn(slot);
     const { queue, sequence } = message;
     const uncounted = outcome === 'nack' && given.uncounted === true;
-    const isSpent = outcome === 'nack' && !uncounted && this.#parts.deadLetters.overLimit(queue, slot);
+    const isSpent = outcome !== 'ack' && !uncounted && this.#parts.deadLetters.overLimit(queue, slot);
     const death = outcome === 'reject' ? 'rejected' : isSpent ? 'max-receives' : undefined;
     const isReplaced = replacement !== undefined && outcome !== 'ack';
     return {

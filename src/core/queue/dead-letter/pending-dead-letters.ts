@@ -7,7 +7,7 @@ import { dropsHead } from '../state/bounds.js';
 const WAIT_MS = 5_000;
 
 /** The target of a dead letter: a queue, or the name of a log. */
-type Destination = GroupedQueue | ChannelName;
+export type Destination = GroupedQueue | ChannelName;
 
 /** Most consecutive queues to follow a dead letter through, when each one passes it on at once. */
 const HOPS_MAX = 16;
@@ -46,14 +46,29 @@ export class PendingDeadLetters {
     this.#read.add(over);
   }
 
+  get isEmpty(): boolean {
+    return this.#into.size === 0 && this.#read.size === 0;
+  }
+
   get someLeaveLater(): boolean {
     return this.#read.size > 0;
   }
 
   /** Resolves when the dead letters now pending for `to` have arrived or failed. Undefined if none. */
   awaited(to: Destination): Promise<void> | undefined {
-    if (this.#into.size === 0 && this.#read.size === 0) return undefined;
-    if (!this.#concern(to)) return undefined;
+    if (this.isEmpty || !this.#concern([to])) return undefined;
+    return this.#bounded(this.#all([to]));
+  }
+
+  /** Like `awaited`, for several targets. With `awaitsWrites`, it also waits for all that the journal is writing. */
+  awaitedAll(to: readonly Destination[], awaitsWrites: boolean): Promise<void> | undefined {
+    // A dead letter for a log is copied to the log's queues, which are not known here.
+    const mayFanOut = [...this.#into.keys()].some((one) => typeof one === 'string');
+    if (awaitsWrites || mayFanOut) return this.#bounded(Promise.all([this.#written(), this.#all(to)]));
+    return this.#concern(to) ? this.#bounded(this.#all(to)) : undefined;
+  }
+
+  #bounded(work: Promise<unknown>): Promise<void> {
     return new Promise((resolve) => {
       const { timeouts, clock, scheduler } = this.#core;
       const end = (): void => {
@@ -67,13 +82,13 @@ export class PendingDeadLetters {
       });
       this.#waits.add(end);
       scheduler.poke();
-      void this.#all(to).then(end);
+      void work.then(end);
     });
   }
 
   /** Whether any pending dead letter may end up in `to`. */
-  #concern(to: Destination): boolean {
-    return this.#into.has(to) || this.#mayGoOn();
+  #concern(to: readonly Destination[]): boolean {
+    return to.some((one) => this.#into.has(one)) || this.#mayGoOn();
   }
 
   /** Whether any pending dead letter may be dead-lettered again as soon as it reaches its target. */
@@ -89,7 +104,7 @@ export class PendingDeadLetters {
     return false;
   }
 
-  async #all(to: Destination): Promise<void> {
+  async #all(to: readonly Destination[]): Promise<void> {
     let more = true;
     for (let hops = 0; more && hops < HOPS_MAX && this.#concern(to); hops++) {
       more = this.#mayGoOn();

@@ -138,7 +138,7 @@ export class Settlements {
       for (const [i, token] of tokens.entries()) if (this.slotOf(token) >= 0) refused.push(i);
       refused.sort((a, b) => a - b);
     }
-    const result = refused.length === 0 ? NOTHING_REFUSED : this.#refusal(tokens, refused, isDurableAck);
+    const result = refused.length === 0 ? NOTHING_REFUSED : this.#refusal(request, refused, isDurableAck);
     if (durable && request.call)
       this.#core.calls.record(this.#core.pipeline.deferred(0), request.call, result);
     if (request.durable !== true) return Promise.resolve(result);
@@ -148,9 +148,22 @@ export class Settlements {
     return Promise.all(later).then(() => this.#whenDurable(result));
   }
 
-  #refusal(tokens: readonly LeaseToken[], refused: readonly number[], isDurableAck: boolean): SettleResult {
+  #refusal(
+    { tokens, findsReplayed }: SettleRequest,
+    refused: readonly number[],
+    isDurableAck: boolean,
+  ): SettleResult {
     const kept = isDurableAck ? refused.filter((i) => this.#isInGroup(tokens[i] as LeaseToken)) : [];
-    return kept.length === 0 ? { refused } : { refused, kept };
+    const result = kept.length === 0 ? { refused } : { refused, kept };
+    if (findsReplayed !== true) return result;
+    return { ...result, replayed: refused.filter((i) => this.#wasReplayed(tokens[i] as LeaseToken)) };
+  }
+
+  #wasReplayed({ channel, sequence, attempt }: LeaseToken): boolean {
+    const { byName, directory, replayedAcks } = this.#core.queues;
+    // The message group is gone if this was its last message.
+    const groupedQueue = byName.get(channel)?.groupedQueue ?? directory.groupedQueueOf(channel);
+    return groupedQueue !== undefined && replayedAcks.has(groupedQueue.base.id, sequence, attempt);
   }
 
   /** Whether the token's message may still be in its ordered group. Messages there keep their sequence. */

@@ -125,6 +125,11 @@ export class Queue {
     return table.sequence(normal) < table.sequence(front) ? normal : front;
   }
 
+  countPicked(change: 1 | -1): void {
+    this.picked += change;
+    this.groupedQueue.picked += change;
+  }
+
   /** Counts a turn for a ready message of this level that leaves its list. */
   countTurn(level: number): void {
     const { groupedQueue } = this;
@@ -218,6 +223,8 @@ export class GroupedQueue extends MeteredChannel {
   readonly waiters = new LinkedList<Waiter>();
   /** Messages picked for receives whose bodies are being read. They will be in flight soon. */
   reading = 0;
+  /** The sum of its members' `picked`. */
+  picked = 0;
   readonly consumers: ConsumerState[] = [];
   /** Undefined until the first receive or consumer. */
   receivers: Receivers | undefined;

@@ -8,6 +8,7 @@ import type { LiveExtents } from '../../records/live-extents.js';
 import type { Stored } from '../../records/records.js';
 import { dropsHead } from './bounds.js';
 import { DedupWindows } from './dedup-windows.js';
+import { ReplayedAcks } from './replayed-acks.js';
 import { Directory } from './directory.js';
 import { EarlyDeliveries } from '../dispatch/early-deliveries.js';
 import { GroupStates } from './group-states.js';
@@ -56,6 +57,7 @@ export class QueueStore {
    */
   readonly landed = new Set<number>();
   readonly early = new EarlyDeliveries();
+  readonly replayedAcks = new ReplayedAcks();
   readonly tracked = new TrackedMessages();
   /**
    * Set during replay, to keep empty message groups. A group's last message may have been removed in a
@@ -274,7 +276,7 @@ export class QueueStore {
     queue.arriving--;
     queue.arrivingBytes -= this.table.bodyBytes(slot);
     this.table.setState(slot, State.picked);
-    queue.picked++;
+    queue.countPicked(1);
     queue.countTurn(this.table.priority(slot));
   }
 
@@ -401,12 +403,12 @@ export class QueueStore {
     }
     this.deadlines.remove(slot);
     table.setState(slot, State.picked);
-    queue.picked++;
+    queue.countPicked(1);
   }
 
   /** Call when a slot is no longer picked. This may let an ordered group dispatch again. */
   #unpick(queue: Queue): void {
-    queue.picked--;
+    queue.countPicked(-1);
     this.#compareFront(queue);
     if (queue.isGroup && (queue.eligible || queue.lock !== undefined)) {
       queue.groupedQueue.enroll(queue);
@@ -425,7 +427,7 @@ export class QueueStore {
     if (c.firstReceived[i] === 0) {
       c.firstReceived[i] = Math.min(Math.max(1, at - (c.enqueuedAt[i] as number)), 0xffffffff);
     }
-    queue.picked--;
+    queue.countPicked(-1);
     this.addInFlight(queue, slot);
     if (leaseEndsAt > 0) this.deadlines.set(slot, leaseEndsAt);
   }
@@ -461,7 +463,7 @@ export class QueueStore {
       this.putDelayed(queue, slot, PARKED);
       return;
     }
-    queue.picked--;
+    queue.countPicked(-1);
     this.#makeReady(queue, slot);
   }
 
@@ -492,7 +494,7 @@ export class QueueStore {
   /** Makes a delayed message ready, at the position of its sequence. */
   endDelay(queue: Queue, slot: number): void {
     this.pick(queue, slot);
-    queue.picked--;
+    queue.countPicked(-1);
     this.#makeReady(queue, slot);
   }
 
