@@ -96,6 +96,7 @@ async function setUp({ publisher, subscriber }: Clients): Promise<void> {
     topic: TOPIC,
     enableMessageOrdering: true,
     enableExactlyOnceDelivery: true,
+    ackDeadlineSeconds: 10,
   });
   await subscriber.createSubscription({
     name: subscriptionName('pushed'),

@@ -65,7 +65,11 @@ class Run {
     await world.topic('top');
     const enableMessageOrdering = true;
     await world.subscription('ordered', 'top', { enableMessageOrdering });
-    await world.subscription('exact', 'top', { enableMessageOrdering, enableExactlyOnceDelivery: true });
+    await world.subscription('exact', 'top', {
+      enableMessageOrdering,
+      enableExactlyOnceDelivery: true,
+      ackDeadlineSeconds: 10,
+    });
     await world.subscription('plain', 'top');
   }
 

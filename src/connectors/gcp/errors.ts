@@ -116,10 +116,3 @@ export function badAckDeadline(seconds: number, min: number): BrokerError {
     `Invalid ack deadline given (ack_deadline=${seconds}). The ack deadline must be between ${min} and 600 seconds.`,
   );
 }
-
-/** A ModifyAckDeadline of 1 to 9 seconds. */
-export function shortAckDeadline(seconds: number): BrokerError {
-  return invalidArgument(
-    `Invalid ack deadline given (ack_deadline=${seconds}). The ack deadline must be 0 or between 10 and 600 seconds.`,
-  );
-}

@@ -1,6 +1,9 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { anyUnpack } from '@bufbuild/protobuf/wkt';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { nextTurn } from '../../../src/base/turn.js';
+import { channelName } from '../../../src/core/channel-name.js';
+import { BrokerError } from '../../../src/core/errors.js';
 import { StatusError } from '../../../src/connectors/gcp/errors.js';
 import { ErrorInfoSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/error_details_pb.js';
 import { StatusSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/status_pb.js';
@@ -30,16 +33,20 @@ describe('message leases', () => {
     expect(await world.drain('sub')).toEqual(['a']);
   });
 
-  it('refuse a deadline of 1 to 9 seconds, or above 600', async () => {
+  it('take a new deadline of up to 600 seconds, however short', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'a');
     const pulled = await world.pull('sub');
-    for (const seconds of [-1, 1, 9, 601]) {
+    for (const seconds of [-1, 601]) {
       await expect(world.modify('sub', seconds, ...pulled)).rejects.toMatchObject({
         kind: 'invalid-argument',
       });
     }
-    await world.modify('sub', 10, ...pulled);
+    for (const seconds of [600, 1, 9, 5]) await world.modify('sub', seconds, ...pulled);
+    world.clock.advance(4 * SECOND);
+    expect(await world.pull('sub')).toEqual([]);
+    world.clock.advance(1.3 * SECOND);
+    expect(await world.drain('sub')).toEqual(['a']);
   });
 });
 
@@ -180,7 +187,9 @@ describe('dead letters', () => {
 });
 
 describe('exactly-once delivery', () => {
-  beforeEach(() => world.subscription('sub', 'top', { enableExactlyOnceDelivery: true }));
+  beforeEach(() =>
+    world.subscription('sub', 'top', { enableExactlyOnceDelivery: true, ackDeadlineSeconds: 10 }),
+  );
 
   /** The reason of each error detail, with its codes by ack id. */
   function told(caught: unknown): readonly (readonly [string, Readonly<Record<string, string>>])[] {
@@ -235,14 +244,80 @@ describe('exactly-once delivery', () => {
     await expect(world.modify('sub', 10, one!)).rejects.toBeInstanceOf(StatusError);
   });
 
-  it('settles no more ids than its error can name', async () => {
+  it('settles all valid ids, even those that its error cannot name', async () => {
     for (let i = 0; i < 60; i++) await world.publish('top', `m${i}`);
     const pulled = await world.pull('sub');
     const caught = await world.ack('sub', 'garbage', ...pulled).catch((error: unknown) => error);
     const named = Object.keys(told(caught)[0]?.[1] ?? {}).length;
     expect(named).toBeLessThan(60);
     world.clock.advance(11 * SECOND);
-    expect(await world.pull('sub')).toHaveLength(60 - (named - 1));
+    expect(await world.pull('sub')).toEqual([]);
+    await world.ack('sub', ...pulled);
+  });
+
+  it('has a deadline of 60 seconds unless one is given', async () => {
+    await world.subscription('slow', 'top', { enableExactlyOnceDelivery: true });
+    await world.publish('top', 'a');
+    const pulled = await world.pull('slow');
+    world.clock.advance(59 * SECOND);
+    await world.ack('slow', ...pulled);
+    expect(await world.update('sub', {}, ['labels'])).toMatchObject({ ackDeadlineSeconds: 10 });
+    expect(await world.update('sub', {}, ['ack_deadline_seconds'])).toMatchObject({ ackDeadlineSeconds: 60 });
+  });
+
+  it('accepts an acknowledgement that is repeated while it is written, or after its write has failed', async () => {
+    await world.publish('top', 'a', 'b');
+    const [one, two] = await world.pull('sub');
+    await Promise.all([world.ack('sub', one!), world.ack('sub', one!)]);
+    world.faults.failNextGroup = new BrokerError('unavailable', 'The disk has failed');
+    await expect(world.ack('sub', two!)).rejects.toThrow('The disk has failed');
+    await world.ack('sub', two!);
+    await world.crash(1);
+    world.clock.advance(11 * SECOND);
+    expect(await world.pull('sub')).toEqual([]);
+  });
+
+  it.each(['a', 'a@key'])(
+    'accepts only the ack id that acknowledged %s again after a crash',
+    async (text) => {
+      await world.subscription('keys', 'top', {
+        enableExactlyOnceDelivery: true,
+        enableMessageOrdering: true,
+      });
+      await world.publish('top', text);
+      const late = await world.pull('keys');
+      world.clock.advance(61 * SECOND);
+      const current = await world.pull('keys');
+      await world.ack('keys', ...current);
+      await world.crash(1);
+      await world.ack('keys', ...current);
+      await expect(world.ack('keys', ...late)).rejects.toBeInstanceOf(StatusError);
+      await world.broker.checkpoint();
+      await world.restart();
+      await expect(world.ack('keys', ...current)).rejects.toBeInstanceOf(StatusError);
+    },
+  );
+
+  it('counts a dead letter at once, and does not take it for acknowledged after a restart', async () => {
+    await world.topic('dead');
+    await world.update('sub', { deadLetterPolicy: { deadLetterTopic: topicName('dead') } }, [
+      'dead_letter_policy',
+    ]);
+    await world.publish('top', 'a');
+    for (let i = 0; i < 4; i++) await world.nack('sub', ...(await world.pull('sub')));
+    const last = await world.pull('sub');
+    await world.subscription('letters', 'dead');
+    const { broker, faults } = world;
+    const letters = channelName('gcp.sub.letters');
+    faults.holdCommits = true;
+    await world.nack('sub', ...last);
+    const counted = Promise.resolve(broker.refresh([letters])).then(() => broker.queueStats(letters)?.ready);
+    await nextTurn();
+    faults.holdCommits = false;
+    await broker.flush();
+    expect(await counted).toBe(1);
+    await world.restart();
+    await expect(world.ack('sub', ...last)).rejects.toBeInstanceOf(StatusError);
   });
 });
 

@@ -160,18 +160,18 @@ describe('exactly-once delivery', () => {
   it('reports for each lease whether it was extended (nodejs-pubsub#1547)', async () => {
     const [a, b] = await pulled();
     await world.ack('sub', a!);
-    const caught = await failure(world.modify('sub', 60, a!, b!));
+    const caught = await failure(world.modify('sub', 120, a!, b!));
     expect(codesOf(caught)).toEqual({
       [a!.ackId]: 'PERMANENT_FAILURE_INVALID_ACK_ID',
       [b!.ackId]: 'TRANSIENT_FAILURE_SERVICE_UNAVAILABLE',
     });
-    world.clock.advance(50 * SECOND);
+    world.clock.advance(110 * SECOND);
     expect(await world.pull('sub')).toEqual([]);
   });
 
   it('refuses a late receipt, and leaves the message to its new holder (java-pubsub#2555)', async () => {
     const [late] = await pulled();
-    world.clock.advance(11 * SECOND);
+    world.clock.advance(61 * SECOND);
     expect(codesOf(await failure(world.modify('sub', 60, late!)))).toHaveProperty([late!.ackId]);
     const again = await world.pull('sub');
     const next = again.find(({ data }) => data === late!.data)!;

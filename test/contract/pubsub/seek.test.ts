@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { channelName } from '../../../src/core/channel-name.js';
 import { GCP_PROTOCOL } from '../../../src/connectors/gcp/messages/message-mapping.js';
 import { SNAPSHOT_PART_KIND } from '../../../src/connectors/gcp/registry/records.js';
 import { subscriptionChannel } from '../../../src/connectors/gcp/names/resource-names.js';
@@ -124,6 +125,14 @@ describe('seek to a time', () => {
     await expect(world.seek('none', 0)).rejects.toMatchObject({ kind: 'not-found' });
     await world.call('detachSubscription', { subscription: subscriptionName('sub') });
     await expect(world.seek('sub', 0)).rejects.toMatchObject({ kind: 'precondition' });
+  });
+
+  it('is refused through an alias, whose messages belong to another queue', async () => {
+    const channel = channelName('shared');
+    await world.broker.change([{ do: 'create-queue', channel }]);
+    await world.broker.change([{ do: 'set-alias', alias: channelName('gcp.sub.sub'), channel }]);
+    await world.subscription('sub', 'top');
+    await expect(world.seek('sub', 0)).rejects.toThrow('is an alias');
   });
 
   it('keeps the remaining backlog when the topic is deleted', async () => {

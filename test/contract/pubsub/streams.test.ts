@@ -165,6 +165,14 @@ describe('a stream that ends', () => {
     expect((await world.pull('sub')).map(({ data }) => data)).toEqual(['unseen']);
   });
 
+  it('keeps all leases with exactly-once delivery', async () => {
+    const world = await worldWith({});
+    await world.update('sub', { enableExactlyOnceDelivery: true }, ['enable_exactly_once_delivery']);
+    await endWithUnseen(world);
+    world.clock.advance(50_000);
+    expect(await world.pull('sub')).toEqual([]);
+  });
+
   it('accepts a confirmation that was already in transit', async () => {
     const world = await worldWith({});
     const stream = new Stream(world, 'sub', { streamAckDeadlineSeconds: 60 });

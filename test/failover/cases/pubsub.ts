@@ -33,4 +33,15 @@ export const PUBSUB_CASES = [
     },
     { isSlow: true },
   ),
+  on(
+    'Acknowledge',
+    async (trial) => {
+      await trial.client.subscriber.updateSubscription({
+        subscription: { name: subscriptionOf(trial.name), enableExactlyOnceDelivery: true },
+        updateMask: { paths: ['enable_exactly_once_delivery'] },
+      });
+      return settling('ack', 2)(trial);
+    },
+    { how: 'exactly once' },
+  ),
 ];

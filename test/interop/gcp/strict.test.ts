@@ -10,7 +10,8 @@ const subscription = subscriptionName('mail');
 
 describe.each([true, false])('with strict mode %s', (isStrict) => {
   async function start() {
-    const config = { connectors: { pubSub: { topics: [{ name: 'declared' }] } } };
+    const points = isStrict ? 'all' : '';
+    const config = { strict: { points }, connectors: { pubSub: { topics: [{ name: 'declared' }] } } };
     const server = await startStrictServer(isStrict, { connectors: ['gcp'], config });
     const clients = connectClients(server.running.address('gcp').port);
     onTestFinished(() => clients.close());
@@ -32,6 +33,22 @@ describe.each([true, false])('with strict mode %s', (isStrict) => {
     await (isStrict ? expect(acknowledging).rejects.toMatchObject(INVALID) : acknowledging);
     await publish(9_999_000);
     await expectHit('pubsub-publish-size', publish(10_000_000), INVALID);
+  });
+
+  it('chooses the status for an invalid ack id, and accepts a local push endpoint with plain HTTP', async () => {
+    const { subscriber, warned } = await start();
+    const name = subscriptionName('exact');
+    await subscriber.createSubscription({ name, topic, enableExactlyOnceDelivery: true });
+    await expect(subscriber.acknowledge({ subscription: name, ackIds: ['none'] })).rejects.toMatchObject({
+      code: isStrict ? status.INVALID_ARGUMENT : status.FAILED_PRECONDITION,
+      errorInfoMetadata: { none: 'PERMANENT_FAILURE_INVALID_ACK_ID' },
+    });
+    // Nothing is published, so the endpoint is never called.
+    await subscriber.modifyPushConfig({
+      subscription,
+      pushConfig: { pushEndpoint: 'http://localhost/push' },
+    });
+    expect(warned).toEqual(isStrict ? [] : ['pubsub-invalid-ack-status']);
   });
 
   it('checks the project in a name', async () => {

@@ -51,6 +51,21 @@ it.each([
   expect(depthOf(name)).toBe(kept);
 });
 
+it('serves a connection with two links to $cbs', async () => {
+  const peer = await WirePeer.connect(namespace.port);
+  await peer.sender('$cbs');
+  expect(await peer.putToken(await namespace.create('queue'), 'any')).toBeLessThan(300);
+});
+
+it('refuses a send over HTTP', async () => {
+  const name = await namespace.create('queue');
+  const answer = await fetch(`http://127.0.0.1:${namespace.port}/${name}/messages`, {
+    method: 'POST',
+    body: 'x',
+  });
+  expect([answer.ok, depthOf(name)]).toEqual([false, 0]);
+});
+
 it("compares and shows .NET's decimals", async () => {
   const topic = await namespace.create('topic');
   const name = await namespace.create('subscription', {

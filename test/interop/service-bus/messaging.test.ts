@@ -174,6 +174,24 @@ describe('a queue', () => {
     expect(bodies(await dead.receiveDeferredMessages(first.sequenceNumber!))).toEqual([4]);
   });
 
+  it.each([1, 3])(
+    'dead-letters a message that is deferred in the last of %i deliveries',
+    async (maxDeliveryCount) => {
+      const { receiver, dead, peek } = await setUp({ maxDeliveryCount }, { body: 1 });
+      const first = await next(receiver);
+      const take = async () => (await receiver.receiveDeferredMessages(first.sequenceNumber!))[0]!;
+      await receiver.deferMessage(first, { step: 1 });
+      for (let step = 2; step <= maxDeliveryCount; step++)
+        await receiver.deferMessage(await take(), { step });
+      expect(await peek()).toEqual([]);
+      expect(await next(dead)).toMatchObject({
+        deadLetterReason: 'MaxDeliveryCountExceeded',
+        applicationProperties: { step: maxDeliveryCount },
+        state: 'active',
+      });
+    },
+  );
+
   it('keeps a deferred message until it is asked for by number', async () => {
     const { receiver, dead, peek } = await setUp({}, { body: 1 }, { body: 2 });
     const first = await next(receiver);
@@ -226,7 +244,9 @@ describe('a queue', () => {
       await expect(sender.cancelScheduledMessages(second!)).rejects.toMatchObject(code('MessageNotFound'));
       expect(await peek()).toMatchObject([{ body: 1, state: 'scheduled', scheduledEnqueueTimeUtc: at }]);
       await namespace.advance(10 * MINUTE_MS);
-      expect(await next(receiver)).toMatchObject({ body: 1, state: 'active' });
+      const due = await next(receiver);
+      expect(due).toMatchObject({ body: 1, state: 'active' });
+      expect(due.sequenceNumber!.toNumber()).toBeGreaterThan(second!.toNumber());
     });
 
   if (HAS_TEST_API)

@@ -90,6 +90,8 @@ describe('a topic', () => {
       ['Session id is null.'],
       ['FilterException'],
     ]);
+    const [unnumbered] = await peek(`${paths[1]!}/$DeadLetterQueue`);
+    expect(unnumbered!.sequenceNumber!.toNumber()).toBeGreaterThan(2 ** 48);
     expect(await namespace.api('GET', routeOf(paths[2]!))).toMatchObject({ ready: 0 });
   });
 

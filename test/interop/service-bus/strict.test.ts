@@ -25,8 +25,10 @@ async function succeeding(result: Promise<unknown>, expected: unknown): Promise<
 }
 
 describe.each([true, false])('with strict mode %s', (isStrict) => {
-  async function start(serviceBus: Declared = {}) {
-    const points = isStrict ? 'servicebus-partitioned-entities,servicebus-batch-deletion' : '';
+  async function start(serviceBus: Declared = {}, morePoints = '') {
+    const points = isStrict
+      ? `all,servicebus-partitioned-entities,servicebus-batch-deletion${morePoints}`
+      : '';
     const config = { testApi: { enable: true }, strict: { points }, connectors: { serviceBus } };
     const server = await startStrictServer(isStrict, { connectors: ['service-bus'], config });
     const namespace = new Namespace(() => server.running);
@@ -199,6 +201,65 @@ describe.each([true, false])('with strict mode %s', (isStrict) => {
       new Set(['TTLExpiredException']),
     );
     expect(warned).toEqual(isStrict ? [] : ['servicebus-session-expiry']);
+  });
+
+  it('counts dead letters and subscriptions towards the size of an entity', async () => {
+    const small = { maxSizeInMegabytes: 1, maxMessageSizeInKilobytes: 1024 };
+    const { client, expectHit, warned } = await start(
+      {
+        queues: [{ name: 'q', ...small }],
+        topics: [{ name: 't', ...small }],
+        subscriptions: [{ topic: 't', name: 's' }],
+      },
+      ',-servicebus-entity-size',
+    );
+    (warned as string[]).length = 0;
+    const send = (to: string) => client.createSender(to).sendMessages({ body: Buffer.alloc(600_000) });
+    const receiver = client.createReceiver('q');
+    for (let i = 0; i < 2; i++) {
+      await Promise.all([send('q'), send('t')]);
+      await receiver.deadLetterMessage((await receiver.receiveMessages(1))[0]!);
+    }
+    for (const name of ['q', 't'])
+      await expectHit('servicebus-full-entity', send(name), { code: 'QuotaExceeded' });
+    const subscriber = client.createReceiver('t', 's');
+    await subscriber.completeMessage((await subscriber.receiveMessages(1))[0]!);
+    await send('t');
+  });
+
+  it.each(['queues', 'topics'])(
+    'decides whether a scheduled duplicate cancels its original in %s',
+    async (kind) => {
+      const { client, expectHit } = await start({
+        [kind]: [{ name: 'e', requiresDuplicateDetection: true }],
+      });
+      const sender = client.createSender('e');
+      const schedule = () =>
+        sender.scheduleMessages({ messageId: '1', body: 1 }, new Date(Date.now() + 3_600_000));
+      const original = await schedule();
+      await expectHit('servicebus-scheduled-duplicate', sender.cancelScheduledMessages(await schedule()), {
+        code: 'MessageNotFound',
+      });
+      if (isStrict) await sender.cancelScheduledMessages(original);
+    },
+  );
+
+  it('treats a send via a queue to an entity that has been disabled', async () => {
+    const { namespace, admin, warned } = await start({ queues: [{ name: 'via' }, { name: 'to' }] });
+    const peer = await WirePeer.connect(namespace.port);
+    await peer.coordinator();
+    const sender = await peer.sender('via', {
+      'com.microsoft:transfer-destination-address': of.string('to'),
+    });
+    const transaction = await peer.declare();
+    await peer.send(sender, text('a'), { transaction });
+    await admin.updateQueue({ ...(await admin.getQueue('to')), status: 'SendDisabled' });
+    if (isStrict) await peer.send(sender, text('b'));
+    else expect(await peer.detached()).toBe('com.microsoft:entity-disabled');
+    expect(await peer.discharge(transaction)).toBe(isStrict ? 'accepted' : 'com.microsoft:entity-disabled');
+    expect(await peer.peek('via/$Transfer/$DeadLetterQueue')).toEqual(isStrict ? ['b', 'a'] : []);
+    expect(await peer.peek('to')).toEqual([]);
+    expect(warned).toEqual(isStrict ? [] : ['servicebus-send-via-disabled']);
   });
 
   it('limits peeks, batch deletions and selectors', async () => {

@@ -37,12 +37,17 @@ export const PUBSUB_SUBSCRIPTION: KindDescription = {
   fields: [
     NAME,
     field('topic', 'text', 'The topic to subscribe to.', { ...KEY_FIELD, references: 'pubsub-topic' }),
-    field('ackDeadlineSeconds', 'number', 'How long a subscriber has to acknowledge a message.', {
-      min: 10,
-      max: 600,
-      default: 10,
-      unit: 'seconds',
-    }),
+    field(
+      'ackDeadlineSeconds',
+      'number',
+      'How long a subscriber has to acknowledge a message. With exactly-once delivery, the default is 60.',
+      {
+        min: 10,
+        max: 600,
+        default: 10,
+        unit: 'seconds',
+      },
+    ),
     field('filter', 'text', 'Deliver only matching messages, such as attributes.color = "red".', {
       fixed: true,
     }),

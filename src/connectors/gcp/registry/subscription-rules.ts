@@ -29,6 +29,7 @@ const RETENTION_SECONDS_DEFAULT = 7 * DAY_SECONDS;
 const EXPIRATION_SECONDS_DEFAULT = 31 * DAY_SECONDS;
 const BACKOFF_SECONDS_MIN = 10;
 const BACKOFF_SECONDS_MAX = 600;
+const EXACTLY_ONCE_DEADLINE_SECONDS = 60;
 const ATTEMPTS_DEFAULT = 5;
 const ATTEMPTS_MIN = 5;
 const ATTEMPTS_MAX = 100;
@@ -129,7 +130,12 @@ export function withDefaults(subscription: Subscription, ackDeadlineSeconds: num
   return {
     ...rest,
     pushConfig: subscription.pushConfig ?? create(PushConfigSchema),
-    ackDeadlineSeconds: subscription.ackDeadlineSeconds || ackDeadlineSeconds,
+    ackDeadlineSeconds:
+      subscription.ackDeadlineSeconds ||
+      Math.max(
+        ackDeadlineSeconds,
+        subscription.enableExactlyOnceDelivery ? EXACTLY_ONCE_DEADLINE_SECONDS : 0,
+      ),
     messageRetentionDuration: messageRetentionDuration ?? seconds(retention),
     expirationPolicy:
       expirationPolicy ?? create(ExpirationPolicySchema, { ttl: seconds(EXPIRATION_SECONDS_DEFAULT) }),

@@ -77,10 +77,6 @@ function checkDepth(value: unknown, depth: number): void {
 function checkNodes(nodes: readonly AvroNode[]): void {
   const budget = new StepBudget(SCHEMA_LIMITS.definitionSteps);
   for (const node of nodes) {
-    // A few bytes of data could stand for any number of such items.
-    if (node.typeName === 'array' && node.types[0]?.isEmpty === true) {
-      throw new SchemaError('arrays of items that encode to zero bytes, such as null, are not supported');
-    }
     for (const [name, { type, defaultJson }] of node.fields) {
       const problem = defaultJson === undefined ? undefined : avroDefaultProblem(type, defaultJson, budget);
       if (problem === undefined) continue;

@@ -89,6 +89,13 @@ describe('Avro', () => {
     }
   });
 
+  it('takes any number of array items that have no bytes, without visiting them', () => {
+    const nulls = avro({ type: 'array', items: 'null' });
+    ok(nulls, '[null,null]');
+    ok(nulls, Buffer.from('feffffffffff7f00', 'hex'), 'BINARY');
+    no(nulls, Uint8Array.of(4), 'BINARY');
+  });
+
   it('supports top-level primitives and recursion', () => {
     ok(avro('"string"'), '"x"');
     no(avro('"string"'), '1');
@@ -110,7 +117,6 @@ describe('Avro', () => {
     '{"type":"record","name":"A","fields":[{"name":"x y","type":"int"}]}',
     '{"type":"record","fields":[]}',
     '{"type":"enum","name":"E","symbols":["A","A"]}',
-    '{"type":"array","items":"null"}',
     '{"type":"record","name":"A","fields":[{"name":"x","type":"int","default":"y"}]}',
     `${'{"type":"array","items":'.repeat(200)}"int"${'}'.repeat(200)}`,
     `"${' '.repeat(310_000)}"`,

@@ -33,6 +33,15 @@ export function checkAckRequestStrictly(
     );
 }
 
+/** For an exactly-once call with invalid ack ids. */
+export function usesGooglesAckStatus(strict: StrictMode, subscription: string): boolean {
+  return strict.applies(
+    POINTS['pubsub-invalid-ack-status'],
+    subscription,
+    `An ack id of ${subscription} has expired or is malformed. Google reports that as INVALID_ARGUMENT, not FAILED_PRECONDITION.`,
+  );
+}
+
 export function checkPolicyStrictly(
   strict: StrictMode,
   resource: string,

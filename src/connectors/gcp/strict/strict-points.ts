@@ -16,6 +16,13 @@ export const PUBSUB_POINTS = strictPoints('Pub/Sub', {
     otherwise: 'It can be as large as a publish request.',
     source: QUOTAS,
   },
+  'pubsub-invalid-ack-status': {
+    level: 'optional',
+    isRoutine: true,
+    rule: 'With exactly-once delivery, a call with invalid ack ids fails with `INVALID_ARGUMENT`, and names only the ids that failed.',
+    otherwise: 'It fails with `FAILED_PRECONDITION`, as in KubeMQ, and names valid ids as retryable.',
+    source: '[Exactly-once delivery](https://cloud.google.com/pubsub/docs/exactly-once-delivery)',
+  },
   'pubsub-resource-count': {
     rule: 'A project can have 10,000 topics, 10,000 subscriptions and 5,000 snapshots, and a topic 10,000 subscriptions.',
     otherwise: "Only the broker's own limits apply.",

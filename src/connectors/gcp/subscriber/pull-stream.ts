@@ -154,7 +154,8 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     this.#subscription.used(this.#services.clock.now());
     this.#consumer?.cancel();
     const tokens = this.#subscription.leave(this);
-    if (tokens.length === 0) return;
+    // Exactly-once delivery promises that no message returns before its deadline.
+    if (tokens.length === 0 || this.#subscription.exactlyOnce) return;
     const settlement = { kind: 'extend', leaseMs: GCP_LIMITS.unseenLeaseMs } as const;
     this.#services.broker.settle({ tokens, settlement }).catch((caught: unknown) => {
       // The messages keep their original leases.

@@ -2,8 +2,9 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { LeaseToken, Settlement, SettleRequest, SettleResult } from '../../../core/queue-types.js';
 import { status } from '../../../transport/grpc/status-codes.js';
 import { GCP_LIMITS } from '../config.js';
-import { badAckDeadline, badAckId, invalidArgument, shortAckDeadline, StatusError } from '../errors.js';
+import { badAckDeadline, badAckId, invalidArgument, StatusError } from '../errors.js';
 import type { GcpServices } from '../services.js';
+import { usesGooglesAckStatus } from '../strict/request-rules.js';
 import { statusWithInfo } from '../requests/status-details.js';
 import { ackIdCount, ackIdText, type AckIdList } from '../wire/acknowledge.js';
 import { readAckId } from '../wire/ack-id.js';
@@ -23,7 +24,6 @@ export interface SettleOutcome {
 
 interface AckRequest {
   readonly ackIds: AckIdList;
-  readonly room?: number;
   /** For a call in a cluster: the client's node keeps nothing that it could repeat if this leader crashed after its answer. */
   readonly isDurable?: boolean;
 }
@@ -34,8 +34,6 @@ const UNREPORTED: SettleOutcome = { settled: [], invalid: [], unordered: [] };
  * Acknowledges messages. Without exactly-once delivery this is best effort: ids with an expired
  * lease are ignored, and an id that is not this subscription's throws `invalid-argument` and
  * changes nothing. With exactly-once delivery, settled ids are on disk and the others are reported.
- * `room` is the number of ids that an error can name, which limits how many are settled when some
- * are invalid.
  */
 export function acknowledgeIds(
   services: GcpServices,
@@ -44,10 +42,7 @@ export function acknowledgeIds(
 ): Promise<SettleOutcome> {
   const { faults } = services;
   if (faults?.isActive !== true) return acknowledgeNow(services, subscription, request);
-  const { ackIds } = request;
-  const tokens = Array.from({ length: ackIdCount(ackIds) }, (_, i) =>
-    tokenOf(subscription, subscription.channel(), ackIds, i),
-  ).filter((token) => token !== undefined);
+  const tokens = readIds(subscription, request.ackIds).map(({ token }) => token);
   return faults.calls.acknowledge(tokens, () => acknowledgeNow(services, subscription, request));
 }
 
@@ -59,32 +54,49 @@ async function acknowledgeNow(
   const { ackIds } = request;
   const { counters, clock } = services;
   subscription.used(clock.now());
-  if (!subscription.exactlyOnce) {
-    const tokens = leaseTokens(subscription, subscription.channel(), ackIds);
-    // A durable acknowledgement holds back the next message of its ordering key, so a crash cannot reorder the two.
-    const durable = subscription.info.resource.enableMessageOrdering || request.isDurable === true;
-    const { refused } = await settle(services, subscription, {
-      tokens,
-      settlement: { kind: 'ack' },
-      durable,
-    });
-    counters.acknowledged += tokens.length - refused.length;
-    return UNREPORTED;
-  }
+  if (subscription.exactlyOnce) return acknowledgeExactlyOnce(services, subscription, ackIds);
+  const tokens = leaseTokens(subscription, subscription.channel(), ackIds);
+  // A durable acknowledgement holds back the next message of its ordering key, so a crash cannot reorder the two.
+  const durable = subscription.info.resource.enableMessageOrdering || request.isDurable === true;
+  const { refused } = await settle(services, subscription, { tokens, settlement: { kind: 'ack' }, durable });
+  counters.acknowledged += tokens.length - refused.length;
+  return UNREPORTED;
+}
+
+/** Repeated ids go to the core too, which refuses them only once their first acknowledgement is durable. */
+async function acknowledgeExactlyOnce(
+  services: GcpServices,
+  subscription: LiveSubscription,
+  ackIds: AckIdList,
+): Promise<SettleOutcome> {
+  const { catalog, clock, counters } = services;
+  const { recentAcks } = subscription;
   const now = clock.now();
-  const sorted = sortIds(services, subscription, ackIds, (id) => subscription.recentAcks.has(id, now));
-  const settled = within(sorted, request.room);
-  const tokens = settled.flatMap((i) => sorted.tokens[i] ?? []);
-  const { refused } = await settle(services, subscription, {
-    tokens,
+  const isLeased = ({ token }: ReadId): boolean => catalog.broker.holds(token);
+  const ids = readIds(subscription, ackIds);
+  const leased = ids.filter(isLeased);
+  const settling = settle(services, subscription, {
+    tokens: ids.map(({ token }) => token),
     settlement: { kind: 'ack' },
     durable: true,
     inOrder: 'refuse',
+    findsReplayed: true,
   });
-  const outcome = outcomeOf(services, ackIds, sorted, { settled, refused });
-  for (const i of outcome.settled) subscription.recentAcks.add(ackIdText(ackIds, i), now);
-  counters.acknowledged += tokens.length - refused.length;
-  return outcome;
+  // An acknowledgement that has been applied stands even if this call fails, because its write is retried.
+  const rememberApplied = async (): Promise<void> => {
+    for (const id of leased) if (!isLeased(id)) recentAcks.add(id.text, now);
+  };
+  const [{ refused, replayed = [] }] = await Promise.all([settling, rememberApplied()]);
+  counters.acknowledged += ids.length - refused.length;
+  const settled = acceptedOf(ids, refused);
+  for (const place of replayed) settled.add((ids[place] as ReadId).text);
+  for (const text of settled) if (!recentAcks.has(text, now)) recentAcks.add(text, now);
+  const unordered = new Set<string>();
+  for (const id of refused.map((place) => ids[place] as ReadId)) {
+    if (isLeased(id)) unordered.add(id.text);
+    else if (recentAcks.has(id.text, now)) settled.add(id.text);
+  }
+  return outcomeOf(ackIds, settled, unordered);
 }
 
 /**
@@ -97,7 +109,7 @@ export async function modifyAckDeadlines(
   request: AckRequest & { readonly seconds: number },
 ): Promise<SettleOutcome> {
   const { ackIds, seconds, isDurable: durable = false } = request;
-  checkAckDeadline(seconds);
+  if (seconds < 0 || seconds > GCP_LIMITS.ackDeadlineSecondsMax) throw badAckDeadline(seconds, 0);
   subscription.used(services.clock.now());
   const settlement: Settlement =
     seconds === 0 ? { kind: 'nack', to: 'origin' } : { kind: 'extend', leaseMs: seconds * 1000 };
@@ -106,42 +118,47 @@ export async function modifyAckDeadlines(
     await settle(services, subscription, { tokens, settlement, durable });
     return UNREPORTED;
   }
-  const sorted = sortIds(services, subscription, ackIds, () => false);
-  const settled = within(sorted, request.room);
-  const tokens = settled.flatMap((i) => sorted.tokens[i] ?? []);
+  const ids = readIds(subscription, ackIds);
+  const tokens = ids.map(({ token }) => token);
   const { refused } = await settle(services, subscription, { tokens, settlement, durable });
-  return outcomeOf(services, ackIds, sorted, { settled, refused });
+  return outcomeOf(ackIds, acceptedOf(ids, refused));
 }
 
-/**
- * Combines the earlier check with the core's result. In a cluster, a message lease can expire in
- * between, which makes its id invalid. `refused` holds indexes into the tokens of `settled`. An id
- * that a request names twice is refused once, but still counts as settled.
- */
-function outcomeOf(
-  { broker }: GcpServices,
-  ackIds: AckIdList,
-  { tokens, invalid }: SortedIds,
-  { settled, refused }: { readonly settled: readonly number[]; readonly refused: readonly number[] },
-): SettleOutcome {
-  if (refused.length === 0) return { settled, invalid, unordered: [] };
+/** A well-formed ack id of the subscription. */
+interface ReadId {
+  readonly text: string;
+  readonly token: LeaseToken;
+}
+
+function readIds(subscription: LiveSubscription, ackIds: AckIdList): readonly ReadId[] {
+  const channel = subscription.channel();
+  const ids: ReadId[] = [];
+  for (let i = 0; i < ackIdCount(ackIds); i++) {
+    const token = tokenOf(subscription, channel, ackIds, i);
+    if (token !== undefined) ids.push({ text: ackIdText(ackIds, i), token });
+  }
+  return ids;
+}
+
+/** An id that a request names twice may be refused once, and is still accepted. */
+function acceptedOf(ids: readonly ReadId[], refused: readonly number[]): Set<string> {
   const places = new Set(refused);
-  const taken = settled.filter((i) => tokens[i] !== undefined).filter((_, place) => !places.has(place));
-  const takenIds = new Set(taken.map((i) => ackIdText(ackIds, i)));
-  const isLost = (i: number): boolean => tokens[i] !== undefined && !takenIds.has(ackIdText(ackIds, i));
-  const lost = settled.filter(isLost);
-  const isLeased = (i: number): boolean => broker.holds(tokens[i] as LeaseToken);
-  return {
-    settled: settled.filter((i) => !isLost(i)),
-    invalid: [...invalid, ...lost.filter((i) => !isLeased(i))],
-    unordered: lost.filter(isLeased),
-  };
+  return new Set(ids.filter((_, place) => !places.has(place)).map(({ text }) => text));
 }
 
-/** Throws `invalid-argument` unless the deadline is 0, or between 10 and 600 seconds. */
-function checkAckDeadline(seconds: number): void {
-  if (seconds < 0 || seconds > GCP_LIMITS.ackDeadlineSecondsMax) throw badAckDeadline(seconds, 0);
-  if (seconds > 0 && seconds < GCP_LIMITS.ackDeadlineSecondsMin) throw shortAckDeadline(seconds);
+function outcomeOf(
+  ackIds: AckIdList,
+  settled: ReadonlySet<string>,
+  unordered?: ReadonlySet<string>,
+): SettleOutcome {
+  const outcome: Record<keyof SettleOutcome, number[]> = { settled: [], invalid: [], unordered: [] };
+  for (let i = 0; i < ackIdCount(ackIds); i++) {
+    const text = ackIdText(ackIds, i);
+    if (settled.has(text)) outcome.settled.push(i);
+    else if (unordered?.has(text) === true) outcome.unordered.push(i);
+    else outcome.invalid.push(i);
+  }
+  return outcome;
 }
 
 export function requireAckIds(ackIds: AckIdList): void {
@@ -151,21 +168,29 @@ export function requireAckIds(ackIds: AckIdList): void {
 /** The maximum characters of ack ids in one error, because clients refuse longer trailers. */
 const NAMED_CHARS_MAX = 1600;
 const CODE_CHARS = 48;
+const INVALID_IDS =
+  'Some acknowledgement ids in the request were invalid. This could be because the acknowledgement ids have expired or ' +
+  'the acknowledgement ids were malformed.';
 const OUT_OF_ORDER =
   'Some acknowledgement ids in the request were sent out of order. Acknowledge the earlier messages of the ordering key first.';
 
 /** How many ids of a request an error can name. */
-export function namedMax(ackIds: AckIdList): number {
+function namedMax(ackIds: AckIdList): number {
   const chars = ackIdCount(ackIds) === 0 ? 0 : ackIdText(ackIds, 0).length;
   return Math.max(Math.floor(NAMED_CHARS_MAX / (chars + CODE_CHARS)), 1);
 }
 
 /**
- * The error for a call with invalid or unordered ids, which names each id. Settled ids are reported
- * as transient failures, because clients treat unnamed ids as failed, and their retry succeeds. It
- * has two ErrorInfo details, because clients differ in which one they read.
+ * The error for a call with invalid or unordered ids, which names as many ids as fit. Settled ids are reported
+ * as transient failures, because some clients treat unnamed ids as failed, and their retry succeeds. It
+ * has two ErrorInfo details, because clients differ in which one they read. A strict point chooses Google's own form.
  */
-export function ackFailure(ackIds: AckIdList, { settled, invalid, unordered }: SettleOutcome): Error {
+export function ackFailure(
+  { strict }: GcpServices,
+  subscription: string,
+  ackIds: AckIdList,
+  { settled, invalid, unordered }: SettleOutcome,
+): Error {
   const metadata: Record<string, string> = {};
   const most = namedMax(ackIds);
   // Too many to name: this status makes clients repeat the whole call, in which the settled ids succeed again.
@@ -173,57 +198,16 @@ export function ackFailure(ackIds: AckIdList, { settled, invalid, unordered }: S
     return new StatusError(status.UNAVAILABLE, OUT_OF_ORDER);
   for (const i of unordered) metadata[ackIdText(ackIds, i)] = 'TRANSIENT_FAILURE_UNORDERED_ACK_ID';
   for (const i of invalid.slice(0, most)) metadata[ackIdText(ackIds, i)] = 'PERMANENT_FAILURE_INVALID_ACK_ID';
-  for (const i of settled) metadata[ackIdText(ackIds, i)] = 'TRANSIENT_FAILURE_SERVICE_UNAVAILABLE';
-  if (invalid.length === 0)
-    return statusWithInfo(status.FAILED_PRECONDITION, OUT_OF_ORDER, [
-      { reason: 'EXACTLY_ONCE_ACKID_FAILURE', metadata },
-    ]);
-  return statusWithInfo(
-    status.FAILED_PRECONDITION,
-    'Some acknowledgement ids in the request were invalid. This could be because the acknowledgement ids have expired or ' +
-      'the acknowledgement ids were malformed.',
-    [
-      { reason: 'PERMANENT_FAILURE_INVALID_ACK_ID', metadata },
-      { reason: 'EXACTLY_ONCE_ACKID_FAILURE', metadata },
-    ],
-  );
-}
-
-/** The indexes of ack ids, split by whether the ids are valid. */
-interface SortedIds {
-  /** By index. Absent for invalid ids and for those that were settled earlier. */
-  readonly tokens: Readonly<Record<number, LeaseToken>>;
-  readonly valid: readonly number[];
-  readonly invalid: readonly number[];
-}
-
-function sortIds(
-  { catalog }: GcpServices,
-  subscription: LiveSubscription,
-  ackIds: AckIdList,
-  wasSettled: (ackId: string) => boolean,
-): SortedIds {
-  const channel = subscription.channel();
-  const tokens: Record<number, LeaseToken> = {};
-  const valid: number[] = [];
-  const invalid: number[] = [];
-  for (let i = 0; i < ackIdCount(ackIds); i++) {
-    const token = tokenOf(subscription, channel, ackIds, i);
-    if (token !== undefined && catalog.broker.holds(token)) {
-      tokens[i] = token;
-      valid.push(i);
-    } else if (wasSettled(ackIdText(ackIds, i))) valid.push(i);
-    else invalid.push(i);
-  }
-  return { tokens, valid, invalid };
-}
-
-/**
- * If some ids are invalid, the error must name every settled id. Valid ids that do not fit in it
- * are not settled, and keep their leases.
- */
-function within({ valid, invalid }: SortedIds, room = Infinity): readonly number[] {
-  return invalid.length === 0 ? valid : valid.slice(0, Math.max(room - invalid.length, 0));
+  const info = { reason: 'EXACTLY_ONCE_ACKID_FAILURE', metadata };
+  if (invalid.length > 0 && usesGooglesAckStatus(strict, subscription))
+    return statusWithInfo(status.INVALID_ARGUMENT, INVALID_IDS, [info]);
+  for (const i of settled.slice(0, Math.max(most - invalid.length, 0)))
+    metadata[ackIdText(ackIds, i)] = 'TRANSIENT_FAILURE_SERVICE_UNAVAILABLE';
+  if (invalid.length === 0) return statusWithInfo(status.FAILED_PRECONDITION, OUT_OF_ORDER, [info]);
+  return statusWithInfo(status.FAILED_PRECONDITION, INVALID_IDS, [
+    { reason: 'PERMANENT_FAILURE_INVALID_ACK_ID', metadata },
+    info,
+  ]);
 }
 
 /** Settles deliveries in the core, and returns their credit to the streams that hold them. */

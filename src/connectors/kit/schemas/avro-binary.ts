@@ -84,6 +84,7 @@ class Walk {
   #blocks({ typeName, types }: AvroNode, depth: number): void {
     for (let count = this.#long(); count !== 0; count = this.#long()) {
       if (count < 0) this.#long();
+      if (typeName === 'array' && types[0]?.isEmpty === true) continue;
       const items = Math.abs(count);
       // Each takes a byte at least.
       if (items > this.#data.length - this.#at) {

@@ -6,6 +6,7 @@ import { findEntity, withSlashes, requireEnabled, type Entity } from '../entitie
 import { entityNotFound } from '../errors.js';
 import type { Peer } from '../session/peer.js';
 import { notAllowed } from '../session/refusals.js';
+import { isDiverted } from '../strict/send-via.js';
 import type { Shared } from '../shared.js';
 import type { Address } from './address.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
@@ -18,6 +19,8 @@ export class Endpoint {
   readonly channel: ChannelName;
   /** A dead-letter queue has none, even if its entity has. */
   readonly hasSessions: boolean;
+  /** For the destination of a send-via link: the entity that the link is attached to. */
+  via: Entity | undefined;
   #entity: Entity;
 
   constructor(client: ProtocolClient, address: Address, { needs }: EntityRights) {
@@ -117,7 +120,11 @@ export function holdGrant(
 
 /** Throws if the entity does not allow the link. Otherwise ends the link once it does not, or the client loses its access. */
 export function bindLink(peer: Peer, link: Link, endpoint: Endpoint, right: 'Send' | 'Listen'): void {
-  const check = (): void => (right === 'Send' ? endpoint.requireSendable() : endpoint.requireReceivable());
+  const check = (): void => {
+    if (right === 'Listen') endpoint.requireReceivable();
+    else if (isDiverted(peer.shared.strict, endpoint.via, endpoint.entity)) endpoint.requireQueueOrTopic();
+    else endpoint.requireSendable();
+  };
   const end = (caught: unknown): void => link.detach(peer.refusalOf(caught, endpoint.address.path));
   check();
   const { client, channel, entity } = endpoint;

@@ -9,7 +9,7 @@ import { splitMessage } from '../../../transport/amqp10/message/sections.js';
 import { decodeError, type ErrorInfo } from '../../../transport/amqp10/types/errors.js';
 import { as, of } from '../../../transport/amqp10/types/value.js';
 import { claimRequired } from '../access/grants.js';
-import type { EntityRecord } from '../entities/entity.js';
+import type { Entity, EntityRecord } from '../entities/entity.js';
 import { channelOf, ENTITY_KIND } from '../entities/names.js';
 import { ServiceBusError } from '../errors.js';
 import { ServiceBusMessage } from '../messages/message.js';
@@ -17,6 +17,7 @@ import type { SendOptions } from '../publishing/publisher.js';
 import type { Peer } from '../session/peer.js';
 import { clientErrorOf, notAllowed } from '../session/refusals.js';
 import { BATCH_BYTES_MAX, checkSendStrictly } from '../strict/message-rules.js';
+import { mayDivert } from '../strict/send-via.js';
 import { parseAddress, type Address } from './address.js';
 import { bindLink, Endpoint, holdGrant } from './endpoint.js';
 import type { Pause } from '../../kit/quotas/quota.js';
@@ -44,12 +45,20 @@ export function reportRefused(
   }));
 }
 
-async function openEndpoint(peer: Peer, link: IncomingLink, address: Address): Promise<Endpoint> {
+async function openEndpoint(
+  peer: Peer,
+  link: IncomingLink,
+  address: Address,
+  via?: Entity,
+): Promise<Endpoint> {
   const client = holdGrant(peer, link, address, LINK_RIGHTS.sender);
   await peer.shared.current();
   try {
     const endpoint = new Endpoint(client, address, LINK_RIGHTS.sender);
+    endpoint.via = via;
     bindLink(peer, link, endpoint, 'Send');
+    if (via !== undefined && mayDivert(peer.shared.strict, via))
+      await peer.shared.entities.ensureTransferDeadLetters(via);
     return endpoint;
   } catch (caught) {
     reportRefused(client, address, caught);
@@ -62,7 +71,9 @@ export async function attachSender(peer: Peer, link: IncomingLink, address: Addr
   const endpoint = await openEndpoint(peer, link, address);
   const transfersTo = as.text(link.request.properties.get('com.microsoft:transfer-destination-address'));
   const destination =
-    transfersTo === undefined ? endpoint : await openEndpoint(peer, link, parseAddress(transfersTo));
+    transfersTo === undefined
+      ? endpoint
+      : await openEndpoint(peer, link, parseAddress(transfersTo), endpoint.entity);
   const sender = new EntitySender(peer, endpoint, destination);
   const messageBytesMax = destination.messageBytesMax(peer.shared);
   const properties = {

@@ -17,13 +17,23 @@ export function checkSend(
   messages: readonly ServiceBusMessage[],
   config: ServiceBusConfig,
 ): void {
-  const { kind, path, settings } = entity;
+  const { kind, path } = entity;
   if (kind === 'subscription')
     throw new ServiceBusError(
       'amqp:not-allowed',
       `Cannot send to '${path}', which is a subscription. Send to its topic.`,
     );
   requireEnabled(entity, 'Send');
+  checkMessages(entity, messages, config);
+}
+
+/** Throws if the entity would not take these messages, whatever its status. */
+export function checkMessages(
+  entity: Entity,
+  messages: readonly ServiceBusMessage[],
+  config: ServiceBusConfig,
+): void {
+  const { path, settings } = entity;
   const bytesMax = messageBytesMax(entity, config);
   for (const message of messages) {
     const { system, sizeBytes, propertyBytes } = message;

@@ -11,8 +11,10 @@ import type { ServiceBusConfig } from '../config.js';
 import { findEntity, requireEntity, type Entity } from '../entities/entity.js';
 import { entityNotFound } from '../errors.js';
 import type { ServiceBusMessage } from '../messages/message.js';
+import { EntitySizes } from '../strict/entity-sizes.js';
+import { isDiverted } from '../strict/send-via.js';
 import { contentOf } from '../tracing/view.js';
-import { checkSend } from './checks.js';
+import { checkMessages, checkSend } from './checks.js';
 import { ENTRY_MESSAGES_MAX, inBatches, outgoingTo } from './outgoing.js';
 import type { Routed, Router } from './router.js';
 import { SingleSends } from './single-sends.js';
@@ -29,11 +31,15 @@ export interface SendOptions {
 export interface Prepared extends SendOptions {
   readonly entity: Entity;
   readonly messages: readonly ServiceBusMessage[];
+  /** The entity whose transfer dead-letter queue gets the messages instead. */
+  readonly divertedTo?: Entity | undefined;
 }
 
 export interface Sent {
   /** 0 for a message that a topic has copied at once, which nobody can ask for by its number. */
   readonly sequence: number;
+  /** It was dropped, and `sequence` is its original's. */
+  readonly duplicate?: boolean;
 }
 
 /** How sends become journal entries. */
@@ -91,6 +97,7 @@ export class Publisher {
   readonly #router: Router;
   readonly #order = new TopicOrder();
   readonly #singles = new SingleSends();
+  readonly #sizes: EntitySizes;
   readonly #onSent: (entity: Entity, count: number) => void;
 
   constructor(
@@ -102,6 +109,7 @@ export class Publisher {
     this.#config = config;
     this.#context = context;
     this.#router = router;
+    this.#sizes = new EntitySizes(context);
     this.#onSent = onSent;
   }
 
@@ -119,6 +127,7 @@ export class Publisher {
       single &&
       messages.length === 1 &&
       given.kind === 'queue' &&
+      prepared.divertedTo === undefined &&
       this.#context.faults?.isActive !== true
     ) {
       const { entity } = prepared;
@@ -152,7 +161,12 @@ export class Publisher {
       client.require('queue', 'write', given.channel);
       const entity = requireEntity(this.#context.ownBroker.registry, given.key);
       if (entity.id !== given.id) throw entityNotFound(given.path);
+      if (isDiverted(this.#context.strict, via, entity)) {
+        checkMessages(entity, messages, this.#config);
+        return { entity, messages, via, divertedTo: via };
+      }
       checkSend(entity, messages, this.#config);
+      this.#sizes.check(entity, messages);
       return { entity, messages, via };
     } catch (error) {
       reportRefused(client, error, { entity: given, messages });
@@ -194,9 +208,10 @@ export class Publisher {
     const { clock, ownBroker } = this.#context;
     const sending = { clientId: job.clientId, now: clock.now() };
     const routed: Routed[] = [];
-    for (const { entity, messages } of prepared) {
+    for (const { entity, messages, divertedTo } of prepared) {
       if (routed.length > 0) yield;
-      routed.push(yield* this.#router.route(entity, messages, sending, copiesMax));
+      if (divertedTo !== undefined) routed.push(this.#router.divert(divertedTo, entity, messages, sending));
+      else routed.push(yield* this.#router.route(entity, messages, sending, copiesMax));
     }
     const isGone = ({ key, id }: Entity): boolean => findEntity(ownBroker.registry, key)?.id !== id;
     const writes: Promise<readonly Sent[]>[] = [];
@@ -261,8 +276,9 @@ export class Publisher {
       return sent;
     };
     try {
-      if (topics.length === 0) return await store(client.broker);
-      // A topic's sender has no rights to the subscriptions, so the client's broker cannot store the copies or apply the faults.
+      if (topics.length === 0 && prepared.every((one) => one.divertedTo === undefined))
+        return await store(client.broker);
+      // A sender has no rights to subscriptions or dead-letter queues, so the client's broker cannot store the copies or apply the faults.
       if (faults?.isActive !== true) return await store(ownBroker);
       const subjects = prepared.flatMap(({ entity, messages }) =>
         messages.map(({ messageId }) => ({ resource: entity.channel, messageId })),

@@ -2,11 +2,12 @@ import { type Steps, runAtOnce } from '../../../base/slices.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import { subscriptionsOf, type Entity } from '../entities/entity.js';
+import { deadLetteredFor } from '../messages/dead-letters.js';
 import type { ServiceBusMessage } from '../messages/message.js';
 import { readsSequenceNumber } from '../rules/rule.js';
 import { reportMisses, reportPublished } from '../tracing/topic-events.js';
 import { fanOut, type FanOut } from './fan-out.js';
-import { delayOf, outgoingTo, type Sending } from './outgoing.js';
+import { deadLetterTo, delayOf, outgoingTo, type Sending } from './outgoing.js';
 import { contentOf } from '../tracing/view.js';
 
 /** What the core must store for some messages. */
@@ -56,6 +57,16 @@ export class Router {
       places.push(-1);
     }
     return { sends, places, subscriptions };
+  }
+
+  /** For messages that were sent via a queue to a disabled entity. */
+  divert(via: Entity, disabled: Entity, messages: readonly ServiceBusMessage[], sending: Sending): Routed {
+    const changes = deadLetteredFor(
+      'MessagingEntityDisabledException',
+      `The destination '${disabled.path}' is disabled.`,
+    );
+    const sends = messages.map((one) => deadLetterTo(via.transferDeadLetters, one.with(changes), sending));
+    return { sends, places: messages.map(() => -1), subscriptions: [] };
   }
 
   /** The copies of a message that the topic has accepted. */

@@ -243,6 +243,12 @@ describe('SQL actions', () => {
     ['SET COLOR = 5', 'Color', of.string('5')],
     ["SET yes = 'false'", 'yes', of.boolean(false)],
     ["SET due = '12/31/2030 1:00 PM'", 'due', of.timestamp(Date.UTC(2030, 11, 31, 13))],
+    [
+      "SET due = '12/31/2030 1:00 PM' SET color = due",
+      'Color',
+      of.string(expect.stringMatching(/^2030-12-31T13:00:00/) as string),
+    ],
+    ['SET color = price / 3', 'Color', of.string(expect.stringMatching(/^4\.16{12,14}7$/) as string)],
     ['SET x = missing', 'x', NULL],
     ['SET x = bytes', 'x', PROPERTIES['bytes']],
     ['SET x = wait', 'x', PROPERTIES['wait']],

@@ -21,6 +21,12 @@ export const SERVICE_BUS_POINTS = strictPoints('Service Bus', {
     otherwise: 'Any size is accepted.',
     source: `${EXCEPTIONS}, ${QUOTAS}`,
   },
+  'servicebus-full-entity': {
+    level: 'optional',
+    rule: "`MaxSizeInMegabytes` counts messages in every state, dead letters too, and a topic's counts those of its fullest subscription.",
+    otherwise: "Only a queue's active messages count.",
+    source: QUOTAS,
+  },
   'servicebus-partitioned-entities': {
     level: 'warning',
     rule: 'At most 100 queues and topics can have `EnablePartitioning`. The Premium tier has no such limit.',
@@ -73,6 +79,18 @@ export const SERVICE_BUS_POINTS = strictPoints('Service Bus', {
     otherwise: 'It can receive from any entity. Only one transaction cannot settle messages of two.',
     source:
       '[Transactions across entities](https://github.com/Azure/azure-sdk-for-net/blob/main/sdk/servicebus/Azure.Messaging.ServiceBus/samples/Sample06_Transactions.md)',
+  },
+  'servicebus-send-via-disabled': {
+    level: 'optional',
+    rule: "A message that is sent via a queue to a disabled entity goes to that queue's transfer dead-letter queue.",
+    otherwise: 'The link, the send or the commit is refused.',
+    source: `[Dead-letter queues](${DOCS}/service-bus-dead-letter-queues)`,
+  },
+  'servicebus-scheduled-duplicate': {
+    level: 'optional',
+    rule: 'Scheduling a duplicate returns a sequence number that cancels nothing.',
+    otherwise: "It can return the original's number, which cancels the original.",
+    source: "[Azure's answers](https://github.com/Azure/azure-service-bus/issues/265)",
   },
   'servicebus-session-expiry': {
     rule: 'When a message of a session expires, the other active messages of that session expire with it.',

@@ -335,7 +335,6 @@ const DIFFERENCES: Readonly<Record<string, readonly [ours: unknown, theirs: unkn
   'publish goog-x': ['INVALID_ARGUMENT', 'OK', 'Google refuses it'],
   'publish two ordering keys': ['INVALID_ARGUMENT', 'OK', 'Google refuses it'],
   'what was stored of all that': [['', 'x'], ['', 'x', 'x', 'x', 'x', 'x', 'x'], 'what was refused above'],
-  'deadline 5': ['INVALID_ARGUMENT', 'OK', 'the specification refuses 1 to 9 seconds'],
   'label with a bad key': ['INVALID_ARGUMENT', 'OK', 'Google refuses it'],
   'update the labels of a topic': ['OK', 'INVALID_ARGUMENT', 'Google changes them'],
   'dead letters after 4': ['INVALID_ARGUMENT', 'OUT_OF_RANGE', 'as documented'],

@@ -3,7 +3,7 @@ import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
 import type { GcpServices } from '../../services.js';
 import { checkAckRequestStrictly } from '../../strict/request-rules.js';
 import type { AcknowledgeRequestView } from '../../wire/acknowledge.js';
-import { ackFailure, acknowledgeIds, namedMax, requireAckIds } from '../settle.js';
+import { ackFailure, acknowledgeIds, requireAckIds } from '../settle.js';
 
 export async function acknowledge(
   services: GcpServices,
@@ -13,7 +13,8 @@ export async function acknowledge(
   requireAckIds(ackIds);
   checkAckRequestStrictly(services.strict, subscription, ackIds);
   const isDurable = services.placement.isPartitioned;
-  const outcome = await acknowledgeIds(services, live, { ackIds, room: namedMax(ackIds), isDurable });
-  if (outcome.invalid.length + outcome.unordered.length > 0) throw ackFailure(ackIds, outcome);
+  const outcome = await acknowledgeIds(services, live, { ackIds, isDurable });
+  if (outcome.invalid.length + outcome.unordered.length > 0)
+    throw ackFailure(services, subscription, ackIds, outcome);
   return create(EmptySchema);
 }

@@ -3,7 +3,7 @@ import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
 import type { GcpServices } from '../../services.js';
 import { checkAckRequestStrictly } from '../../strict/request-rules.js';
 import type { ModifyAckDeadlineRequestView } from '../../wire/acknowledge.js';
-import { ackFailure, modifyAckDeadlines, namedMax, requireAckIds } from '../settle.js';
+import { ackFailure, modifyAckDeadlines, requireAckIds } from '../settle.js';
 
 export async function modifyAckDeadline(
   services: GcpServices,
@@ -13,12 +13,7 @@ export async function modifyAckDeadline(
   requireAckIds(ackIds);
   checkAckRequestStrictly(services.strict, subscription, ackIds);
   const isDurable = services.placement.isPartitioned;
-  const outcome = await modifyAckDeadlines(services, live, {
-    ackIds,
-    seconds,
-    room: namedMax(ackIds),
-    isDurable,
-  });
-  if (outcome.invalid.length > 0) throw ackFailure(ackIds, outcome);
+  const outcome = await modifyAckDeadlines(services, live, { ackIds, seconds, isDurable });
+  if (outcome.invalid.length > 0) throw ackFailure(services, subscription, ackIds, outcome);
   return create(EmptySchema);
 }

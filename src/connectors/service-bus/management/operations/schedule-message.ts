@@ -1,7 +1,8 @@
 import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { reportRefused } from '../../links/sender.js';
 import { ServiceBusMessage } from '../../messages/message.js';
-import { checkMessageStrictly } from '../../strict/message-rules.js';
+import { checkMessageStrictly, hidesOriginal } from '../../strict/message-rules.js';
+import type { Sent } from '../../publishing/publisher.js';
 import { Arguments, type ManagementContext, type ManagementOperation } from '../request.js';
 import { sentOf, type Pause } from '../../../kit/quotas/quota.js';
 
@@ -29,18 +30,20 @@ export const scheduleMessage: ManagementOperation = {
   async run(context, request) {
     const { peer, endpoint, transaction } = context;
     const { client, entity } = endpoint;
-    const { publisher, promisedSequences } = peer.shared;
+    const { publisher, promisedSequences, strict } = peer.shared;
     const { messages, pause } = messagesIn(context, request);
     const reply = async (sequences: readonly number[]) => {
       await pause;
       return { 'sequence-numbers': of.array('long', sequences.map(of.long)) };
     };
+    const numberOf = (sent: Sent): number =>
+      hidesOriginal(strict, entity, sent) ? promisedSequences.promise(peer.context.ids) : sent.sequence;
     if (transaction === undefined)
-      return reply((await publisher.publish(client, entity, messages)).map(({ sequence }) => sequence));
+      return reply((await publisher.publish(client, entity, messages)).map(numberOf));
     const promised = messages.map(() => promisedSequences.promise(peer.context.ids));
-    const stored = (results: readonly { readonly sequence: number }[]): void =>
-      results.forEach(({ sequence }, index) =>
-        promisedSequences.keep(entity.id, promised[index] ?? 0, sequence),
+    const stored = (results: readonly Sent[]): void =>
+      results.forEach((sent, index) =>
+        promisedSequences.keep(entity.id, promised[index] ?? 0, numberOf(sent)),
       );
     const marked = messages.map((message, index) => message.with({ facts: { promised: promised[index] } }));
     await transaction.enlist(endpoint, () => ({
