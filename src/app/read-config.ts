@@ -77,6 +77,7 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
       ...defaults,
     ]),
   );
+  imports?.requireComplete(loaded.config.strict.points);
   const warnings = [
     ...(imports?.notes ?? []),
     ...loaded.warnings,

@@ -1,6 +1,7 @@
 import { textOfPath } from '../../input/files/problem.js';
-import { missingParametersNote } from '../../connectors/kit/import-notes.js';
+import { hasSkipped, missingParametersNote } from '../../connectors/kit/import-notes.js';
 import type { ImportOptions } from '../../connectors/kit/importer.js';
+import { selectPoints } from '../../core/strict/selection.js';
 import { ConfigError } from '../../ops/config/load.js';
 import { readValue } from '../../ops/config/read-value.js';
 import { withoutPasswords } from '../../ops/config/setting.js';
@@ -8,6 +9,7 @@ import type { Source } from '../../ops/config/source.js';
 import { SETTINGS } from '../settings.js';
 import { convertPaths } from './convert.js';
 import { mergeSetting } from './merge.js';
+import { IMPORT_POINTS } from './strict-points.js';
 
 export interface ImportRequest extends ImportOptions {
   /** Files and folders. */
@@ -19,6 +21,8 @@ export interface Imports {
   readonly values: ReadonlyMap<string, unknown>;
   /** What was left out, and the conflicts. */
   readonly notes: readonly string[];
+  /** Throws ConfigError if something was skipped, and this value of `STRICT_POINTS` forbids that. */
+  readonly requireComplete: (points: string) => void;
 }
 
 /** Converts files and merges them into the `given` sources. Those win over the files, and an earlier file over a later one. Rejects with ConfigError. */
@@ -55,5 +59,11 @@ export async function readImports(request: ImportRequest, given: readonly Source
     notes,
     converted.flatMap(({ missingParameters = [] }) => missingParameters),
   );
-  return { values, notes: missing === undefined ? notes : [...notes, missing] };
+  if (missing !== undefined) notes.push(missing);
+  const requireComplete = (points: string): void => {
+    const point = IMPORT_POINTS['import-skipped'];
+    if (hasSkipped(notes) && selectPoints(false, points)(point))
+      throw new ConfigError([...notes, `the import is incomplete (strict point ${point.name})`]);
+  };
+  return { values, notes, requireComplete };
 }

@@ -29,3 +29,8 @@ export function missingParametersNote(
   if (asked.length === 0 || names.length < 2) return undefined;
   return `${names.length} parameters have no value. Give them with ${names.map(parameterFlag).join(' ')}`;
 }
+
+/** Whether a note says that a messaging resource or a setting was left out. Every importer writes `PLACE: skipped: REASON`. */
+export function hasSkipped(notes: readonly string[]): boolean {
+  return notes.some((note) => note.includes(': skipped: '));
+}

@@ -60,7 +60,7 @@ export async function startedFrom(yaml: string): Promise<RunningBroker> {
 export interface Converted {
   readonly running: RunningBroker;
   readonly yaml: { connectors: Record<'aws' | 'amqp', Record<string, unknown>> } & Record<string, unknown>;
-  /** The lines of standard error, without the program and the file. */
+  /** The lines of standard error, without the program, the file and the summary. */
   readonly notes: readonly string[];
 }
 
@@ -72,7 +72,11 @@ export async function converted(
 ): Promise<Converted> {
   const { code, out, error } = await polymq(['import', file, ...args], environment);
   if (code !== 0) throw new Error(error);
-  const notes = error.replaceAll(`polymq: ${file}: `, '').split('\n').slice(0, -1);
+  const notes = error
+    .replaceAll(`polymq: ${file}: `, '')
+    .split('\n')
+    .slice(0, -1)
+    .filter((line) => !line.startsWith('polymq: the import is incomplete'));
   return { running: await startedFrom(out), yaml: parse(out) as Converted['yaml'], notes };
 }
 

@@ -1,5 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { imported, polymq, written } from './rig.js';
+import { imported, polymq, sample, written } from './rig.js';
 
 const VARIABLES = `variable "none" {
   type = list(string)
@@ -16,12 +17,15 @@ variable "id" {
 variable "missing" {}`;
 
 /** Imports one queue for each expression, whose tag is the expression as JSON. */
-async function encoded(expressions: readonly string[]) {
+async function encoded(
+  expressions: readonly string[],
+  files: Record<string, string> = { 'variables.tf': VARIABLES },
+) {
   const queues = expressions.map(
     (expression, at) =>
       `resource "aws_sqs_queue" "q${at}" {\nname = "q${at}"\ntags = { v = jsonencode(${expression}) }\n}`,
   );
-  const { connectors, error } = await imported({ 'main.tf': queues.join('\n'), 'variables.tf': VARIABLES });
+  const { connectors, error } = await imported({ 'main.tf': queues.join('\n'), ...files });
   return { values: connectors.aws.queues.map((queue: { tags?: { v: string } }) => queue.tags?.v), error };
 }
 
@@ -90,6 +94,113 @@ describe("Terraform's types and numbers", () => {
   });
 });
 
+describe("Terraform's references", () => {
+  it('have the values that `terraform apply` 1.11 gives them', async () => {
+    const results = {
+      'resource.terraform_data.one.input': '"a"',
+      'resource.terraform_data.n[1].input': '"n1"',
+      'resource.terraform_data.n.*.input': '["n0","n1"]',
+      'resource.terraform_data.m["x"].input': '"x1"',
+      '[for resource in local.l : resource.a[0]]': '[1,3]',
+      '(terraform_data.one)["input"]': '"a"',
+      'terraform_data.one.output': '"a"',
+      'terraform_data.one[*].input': '["a"]',
+      'terraform_data.one.*.input': '["a"]',
+      'terraform_data.n.1.input': '"n1"',
+      'terraform_data.n["1"].input': '"n1"',
+      'terraform_data.n[*].input': '["n0","n1"]',
+      'terraform_data.n[*]["input"]': '["n0","n1"]',
+      'terraform_data.n.*.input[1]': '"n1"',
+      'one(terraform_data.zero[*].input)': 'null',
+      'try(terraform_data.zero[0].input, "none")': '"none"',
+      'length(terraform_data.n)': '2',
+      'terraform_data.m["x"].input': '"x1"',
+      'values(terraform_data.m)[*].input': '["x1","y2"]',
+      '[for k, v in terraform_data.chain : "${k}${v.input}"]': '["xx1","yy2"]',
+      'lookup(terraform_data.one, "input")': '"a"',
+      '(terraform_data.one).input': '"a"',
+      'var.o': '{"a":"1","b":2}',
+      'local.a-b': '"dash"',
+      'local.l[*].a[0]': '[1,3]',
+      'local.l.*.a[0]': '[1,2]',
+      'local.l.*.a.0': '[1,3]',
+      'local.l[*].a[*]': '[[1,2],[3,4]]',
+      'local.grid.1[0]': '3',
+      'local.grid[ /* c */ 1][0]': '3',
+      'local.grid[1 /* c */][0]': '3',
+      'local . grid . 1': '[3,4]',
+      'null[*]': '[]',
+      'module.one.n': '"d"',
+      'module.one["n"]': '"d"',
+      'module.one.long': '"d"',
+      'module.one.whole.input': '"d"',
+      'module.one.paths': '["child","."]',
+      'keys(module.one)': '["long","n","paths","whole"]',
+      'try(module.one["no"], "none")': '"none"',
+      'lookup(module.one, "no", "none")': '"none"',
+      'module.n[1].n': '1',
+      'module.n[*].n': '[0,1]',
+      'module.m["p"].n': '"p"',
+      'module.m.q.n': '"q"',
+      '{ for k, m in module.m : k => m.n }': '{"p":"p","q":"q"}',
+      '{ (local.a-b) = 1, "${var.o.a}" = 2 }': '{"1":2,"dash":1}',
+      '"%{ for x in terraform_data.n }${x.input}%{ endfor }"': '"n0n1"',
+      '[path.module, path.root]': '[".","."]',
+      'terraform.workspace': '"default"',
+    };
+    const { values } = await encoded(Object.keys(results), {
+      'named.tf': readFileSync(sample('references/main.tf'), 'utf8'),
+      'child/main.tf': readFileSync(sample('references/child/main.tf'), 'utf8'),
+    });
+    expect(Object.fromEntries(Object.keys(results).map((key, at) => [key, values[at]]))).toEqual(results);
+  });
+
+  it('include ephemeral values, blocks with keys, and the names of other versions', async () => {
+    const { values } = await encoded(
+      [
+        '[tofu.workspace, terraform.env, terraform.applying]',
+        '[ephemeral.acme_token.a.size, ephemeral.acme_token.b.size]',
+        '[acme_host.h.device["a#b"].size, { for k, d in acme_host.h.device : k => d.size }]',
+      ],
+      {
+        'a.tf':
+          'ephemeral "acme_token" "a" { size = 1 }\nresource "acme_host" "h" {\ndevice "a#b" { size = 3 }\n}',
+        'b.tf.json': '{ "ephemeral": { "acme_token": { "b": { "size": 2 } } } }',
+      },
+    );
+    expect(values).toEqual(['["default","default",true]', '[1,2]', '[3,{"a#b":3}]']);
+  });
+});
+
+describe('an import that skips something', () => {
+  const strict = { STRICT_POINTS: 'import-skipped' };
+
+  it.each([
+    ['main.tf', 'resource "aws_sqs_queue" "q" { name = local.missing }'],
+    ['elasticmq.conf', 'queues { q { delay = soon } }'],
+  ])('from %s says so, and fails at its strict point', async (name, text) => {
+    const file = written({ [name]: text });
+    expect(await polymq(['import', file])).toMatchObject({
+      code: 0,
+      error: expect.stringContaining('is incomplete'),
+    });
+    const refused = {
+      code: 2,
+      out: '',
+      error: expect.stringMatching(/skipped: .*strict point import-skipped/s),
+    };
+    expect(await polymq(['import', file, '--strict-points', 'import-skipped'])).toMatchObject(refused);
+    expect(await polymq(['config', '--import', file], strict)).toMatchObject(refused);
+  });
+
+  it('is complete if that has nothing to do with messaging', async () => {
+    const file = written({
+      'main.tf': 'resource "aws_sqs_queue" "q" { name = "q" }\nresource "aws_vpc" "v" {}',
+    });
+    expect(await polymq(['import', file], strict)).toMatchObject({ code: 0 });
+  });
+});
+
 describe('values that only a deployment has', () => {
   it.each([
     'google_cloud_run_service.s.status[0].url',
@@ -98,6 +209,7 @@ describe('values that only a deployment has', () => {
     'data.terraform_remote_state.r.outputs["a b"]',
     'lookup(data.terraform_remote_state.r.outputs, "url", "")',
     'module.remote.urls.first',
+    'resource.google_cloud_run_service.s.status[0].url',
   ])('takes %s from the parameter that the note suggests', async (endpoint) => {
     const files = {
       'main.tf': `resource "google_cloud_run_service" "s" {

@@ -1,7 +1,9 @@
 import type { Command } from 'commander';
 import { Document } from 'yaml';
 import { escapeVariables } from '../../../input/files/variables.js';
+import { hasSkipped } from '../../../connectors/kit/import-notes.js';
 import { ConfigError } from '../../../ops/config/load.js';
+import { strictPointProblems } from '../../../ops/config/test-api.js';
 import { readImports } from '../../import/imports.js';
 import { KNOWN_FORMATS } from '../../import/inputs.js';
 import { addImportOptions, importRequestOf } from './import-options.js';
@@ -10,19 +12,32 @@ import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 export function importCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('import <file...>')
-    .description(`print polymq.yaml for the files of other products: ${KNOWN_FORMATS}`);
-  addImportOptions(command).action(async (files: readonly string[]) => {
-    try {
-      const { values, notes } = await readImports({
-        ...importRequestOf(command, terminal.environment),
-        files,
-      });
-      terminal.out(yamlOf(values));
-      for (const note of notes) terminal.error(`polymq: ${note}\n`);
-    } catch (error) {
-      throw error instanceof ConfigError ? new CommandFailure(EXIT.usage, error.problems) : error;
-    }
-  });
+    .description(`print polymq.yaml for the files of other products: ${KNOWN_FORMATS}`)
+    .option(
+      '--strict-points <names>',
+      'with import-skipped, fail if a messaging resource or a setting is skipped (environment: STRICT_POINTS)',
+    );
+  addImportOptions(command).action(
+    async (files: readonly string[], flags: { readonly strictPoints?: string }) => {
+      const problems = strictPointProblems(flags.strictPoints ?? '');
+      if (problems.length > 0) throw new CommandFailure(EXIT.usage, problems);
+      try {
+        const { values, notes, requireComplete } = await readImports({
+          ...importRequestOf(command, terminal.environment),
+          files,
+        });
+        requireComplete(flags.strictPoints ?? terminal.environment['STRICT_POINTS'] ?? '');
+        terminal.out(yamlOf(values));
+        if (hasSkipped(notes))
+          terminal.error(
+            'polymq: the import is incomplete. To make that an error, add --strict-points import-skipped\n',
+          );
+        for (const note of notes) terminal.error(`polymq: ${note}\n`);
+      } catch (error) {
+        throw error instanceof ConfigError ? new CommandFailure(EXIT.usage, error.problems) : error;
+      }
+    },
+  );
 }
 
 function yamlOf(values: ReadonlyMap<string, unknown>): string {

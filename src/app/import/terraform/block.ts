@@ -15,6 +15,8 @@ import {
 
 /** The arguments of a block, from a configuration or from Terraform's JSON output. */
 export interface Arguments {
+  /** The key of a nested block that has one, as in `device "a" {}`. */
+  readonly label?: string | undefined;
   /** The file and the line of an argument or of the block, followed by a colon and a space. Empty if there are no lines. */
   prefixOf(name?: string): string;
   /** The arguments that were written. */

@@ -26,13 +26,15 @@ const nameOf = ({ type, labels }: Block): string => (type === 'dynamic' ? (label
 
 /** The arguments of a block in a configuration, computed when they are used. */
 export class BodyArguments implements Arguments {
+  readonly label: string | undefined;
   readonly #body: Body;
   readonly #scope: Scope;
   readonly #evaluator: Evaluator;
   readonly #values = new Memo();
   readonly #blocks = new Map<string, readonly BodyArguments[]>();
 
-  constructor(body: Body, scope: Scope, evaluator: Evaluator) {
+  constructor(body: Body, scope: Scope, evaluator: Evaluator, label?: string) {
+    this.label = label;
     this.#body = body;
     this.#scope = scope;
     this.#evaluator = evaluator;
@@ -68,7 +70,7 @@ export class BodyArguments implements Arguments {
       written.flatMap((block) =>
         block.type === 'dynamic'
           ? this.#expand(block)
-          : [new BodyArguments(block, this.#scope, this.#evaluator)],
+          : [new BodyArguments(block, this.#scope, this.#evaluator, block.labels[0])],
       );
     this.#blocks.set(name, blocks);
     return blocks;

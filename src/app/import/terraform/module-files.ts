@@ -58,14 +58,14 @@ export function definitionsOf(bodies: readonly Body[]): Definitions {
 }
 
 /** The top-level blocks that define nothing to import. */
-const OTHER_BLOCKS = /^(locals|terraform|moved|removed|import|check|ephemeral|action)$/;
+const OTHER_BLOCKS = /^(locals|terraform|moved|removed|import|check|action)$/;
 
 function addressOf(block: Block): string | undefined {
   const { type, labels } = block;
   if (OTHER_BLOCKS.test(type)) return undefined;
-  if (!/^(resource|data|variable|output|module|provider)$/.test(type))
+  if (!/^(resource|data|ephemeral|variable|output|module|provider)$/.test(type))
     throw new FileError(`${placeOf(block)}: Terraform has no blocks of the type ${type}`);
-  const count = type === 'resource' || type === 'data' ? 2 : 1;
+  const count = /^(resource|data|ephemeral)$/.test(type) ? 2 : 1;
   if (labels.length !== count)
     throw new FileError(
       `${placeOf(block)}: a ${type} block needs ${count === 2 ? 'a type and a name' : 'one name'}`,

@@ -107,9 +107,15 @@ export class Module {
         ['root', '.'],
         ['cwd', resolve(this.#shared.evaluator.folder).replaceAll('\\', '/')],
       ]);
-    if (name === 'terraform')
-      return new Map([['workspace', options.stage ?? options.environment['TF_WORKSPACE'] ?? 'default']]);
-    if (name === 'data') return members((type) => members((label) => this.#named(`data.${type}.${label}`)));
+    if (name === 'terraform' || name === 'tofu') {
+      const workspace = options.stage ?? options.environment['TF_WORKSPACE'] ?? 'default';
+      // `env` is the workspace up to Terraform 0.11. An import stands for an apply.
+      return new Map(Object.entries({ workspace, env: workspace, applying: true }));
+    }
+    if (name === 'resource' || name === 'data' || name === 'ephemeral') {
+      const prefix = name === 'resource' ? '' : `${name}.`;
+      return members((type) => members((label) => this.#named(`${prefix}${type}.${label}`)));
+    }
     return members((member) => this.#named(`${name}.${member}`));
   }
 
@@ -193,7 +199,7 @@ export class Module {
   #instance(block: Block, { address, scope }: Repetition): Instance {
     const [type = ''] = block.labels;
     const instance = this.#instances.get(address) ?? {
-      type: block.type === 'data' ? `data.${type}` : type,
+      type: block.type === 'resource' ? type : `${block.type}.${type}`,
       address,
       arguments: new BodyArguments(block, scope, this.#shared.evaluator),
       provider: () =>
@@ -252,7 +258,7 @@ export class Module {
   /** The provider fills in what is not written, also in nested blocks. */
   #written(given: Arguments, name: string, reference: string): Value {
     const { parameters } = this.#shared.providers.options;
-    const objectOf = (block: Arguments, index: number): Deferred =>
+    const objectOf = (block: Arguments, index: number | string): Deferred =>
       new Deferred(
         () => block.names(),
         (key) => {
@@ -260,8 +266,11 @@ export class Module {
           return parameters.get(inner) ?? this.#written(block, key, inner);
         },
       );
+    const blocks = given.blocks?.(name);
+    if (blocks?.[0]?.label !== undefined)
+      return new Map(blocks.map((block) => [block.label ?? '', objectOf(block, block.label ?? '')]));
     return (
-      given.blocks?.(name)?.map(objectOf) ??
+      blocks?.map(objectOf) ??
       given.get(name) ??
       deployedValue(reference, 'is known only to Terraform', parameters)
     );
@@ -279,22 +288,23 @@ export class Module {
 
   #outputs(block: Block, repetition: Repetition): Deferred {
     const child = (): Module => this.#child(block, repetition);
+    let followed: Module | NotKnown | undefined;
     const names = (): string[] =>
       [...child().source.blocks.values()].flatMap(({ type, labels }) => (type === 'output' ? labels : []));
     return new Deferred(names, (name) => {
       const reference = `${repetition.address}.${name}`;
-      return this.#values.get(reference, () => {
-        const { parameters } = this.#shared.providers.options;
-        const given = parameters.get(reference);
-        if (given !== undefined) return given;
-        const module = orUnknown(child);
-        if (module instanceof NotKnown)
-          return deployedValue(reference, 'is an output of a module that is not followed', parameters);
-        const output = module.source.blocks.get(`output.${name}`)?.attributes.get('value');
-        if (output === undefined)
-          return deployedValue(reference, "is not among the module's known outputs", parameters);
-        return this.#shared.evaluator.attribute(output, module.#scope);
-      });
+      const { parameters } = this.#shared.providers.options;
+      const given = parameters.get(reference);
+      if (given !== undefined) return given;
+      const module = (followed ??= orUnknown(child));
+      if (module instanceof NotKnown)
+        return deployedValue(reference, 'is an output of a module that is not followed', parameters);
+      const output = module.source.blocks.get(`output.${name}`)?.attributes.get('value');
+      if (output !== undefined)
+        return this.#values.get(reference, () => this.#shared.evaluator.attribute(output, module.#scope));
+      // A stand-in lacks some outputs of its module. In a real module it is an error, which `try` catches.
+      if (module.source.standInVariables === undefined) fail(`${repetition.address} has no output ${name}`);
+      return deployedValue(reference, "is not among the module's known outputs", parameters);
     });
   }
 }

@@ -24,6 +24,7 @@ export const STRICT_POINT_NAMES: readonly string[] = [
   'function-error',
   'idle-with-delay-fault',
   'idle-with-unread-log',
+  'import-skipped',
   'inapplicable-fault',
   'ineffective-fault',
   'kafka-auto-creation',

@@ -69,6 +69,7 @@ interface Quoting {
 }
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t' };
+const STRING_OR_COMMENT = /("[^"\\]*(?:\\.[^"\\]*)*")|\/\*[^]*?\*\/|(?:#|\/\/).*/g;
 
 export const literal = (value: string | number | boolean | null): Expression => ({ kind: 'literal', value });
 
@@ -144,6 +145,7 @@ export class TreeReader {
           ? undefined
           : this.#text(step)
               .replace(/^[.[]|\]$/g, '')
+              .replace(STRING_OR_COMMENT, '$1')
               .trim();
       return {
         kind: 'index',

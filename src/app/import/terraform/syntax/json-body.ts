@@ -10,6 +10,7 @@ import { inFile, type Syntax } from './syntax.js';
 const LABELS: Readonly<Record<string, number>> = {
   resource: 2,
   data: 2,
+  ephemeral: 2,
   variable: 1,
   output: 1,
   module: 1,

@@ -1,0 +1,10 @@
+import { strictPoints } from '../../core/strict/points.js';
+
+export const IMPORT_POINTS = strictPoints('Imports', {
+  'import-skipped': {
+    level: 'warning',
+    rule: 'An import fails if it skips a messaging resource or one of its settings.',
+    otherwise: 'It lists what it has skipped, and imports the rest.',
+    source: '[Import](import.md)',
+  },
+});
