@@ -1,10 +1,11 @@
-// `npm run generate -- settings`: writes docs/settings.md, docs/strict-mode.md, the test kit's types and the NATS settings in deploy/README.md. Tests say when they are out of date.
+// `npm run generate -- settings`: writes docs/settings.md, docs/strict-mode.md, the list of KubeMQ's variables, the test kit's types and the NATS settings in deploy/README.md. Tests say when they are out of date.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatted } from './formatted.js';
 import { SETTINGS } from '../src/app/settings.js';
 import { configurationPage } from '../src/ops/config/page.js';
 import { CONFIG_TYPES_FILE, configTypes } from './config-types.js';
+import { KUBEMQ_PAGE_FILE, kubemqPage } from './kubemq-page.js';
 import { NATS_GUIDE_FILE, natsGuide } from './nats-guide.js';
 import { STRICT_NAMES_FILE, STRICT_PAGE_FILE, strictNames, strictPage } from './strict-page.js';
 
@@ -13,4 +14,5 @@ writeFileSync(file, await formatted(file, configurationPage(SETTINGS)));
 writeFileSync(CONFIG_TYPES_FILE, await configTypes());
 writeFileSync(STRICT_PAGE_FILE, await strictPage());
 writeFileSync(STRICT_NAMES_FILE, await strictNames());
+writeFileSync(KUBEMQ_PAGE_FILE, await kubemqPage());
 writeFileSync(NATS_GUIDE_FILE, natsGuide());

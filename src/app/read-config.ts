@@ -5,6 +5,7 @@ import { environmentSource, flagSource, valuesSource, type Source } from '../ops
 import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
 import { PRIVATE_SETTINGS, privateDefaults } from './dev/private-broker.js';
 import type { ImportRequest } from './import/imports.js';
+import { checkUnsupportedVariables, isKubemqVariable, readKubemqAliases } from './kubemq/read-variables.js';
 import { valueAt, DESCRIPTORS } from './serving/connectors.js';
 import { memoryDefaults } from './process/memory-limit.js';
 import { givenValue, profileSources, withRelaxedSettings } from './profile.js';
@@ -49,6 +50,8 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
     const { yamlSource } = await import('../ops/config/yaml-source.js');
     sources.push(yamlSource(file, text, SETTINGS, input.environment));
   }
+  const aliases = readKubemqAliases(environment, sources);
+  sources.unshift(aliases.source);
   const switches = input.all ? Object.fromEntries(CONNECTOR_SWITCHES.map((key) => [key, true])) : {};
   const profile = profileSources(sources, environment);
   const isOn = (key: string): boolean => asBoolean(givenValue([...sources, ...profile], key)) === true;
@@ -77,10 +80,15 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
       ...defaults,
     ]),
   );
+  const unsupported = checkUnsupportedVariables(environment, loaded.config, file);
+  const unguarded = [...aliases.problems, ...unsupported.problems];
+  if (unguarded.length > 0 && input.isOffline !== true) throw new ConfigError(unguarded);
   imports?.requireComplete(loaded.config.strict.points);
   const warnings = [
     ...(imports?.notes ?? []),
     ...loaded.warnings,
+    ...aliases.warnings,
+    ...unsupported.warnings,
     ...foreign.warnings,
     ...(choice?.notes ?? []).map((note) => `--only: ${note}`),
     ...unusedDeclarations(loaded.config),
@@ -134,7 +142,9 @@ const OTHER_VARIABLES = [
 
 /** Variables that are most likely misspelt settings, each with the setting that was probably meant. */
 export function misspeltVariables(environment: ConfigInput['environment']): readonly UnknownVariable[] {
-  return findUnknownVariables(environment, SETTINGS, OTHER_VARIABLES);
+  return findUnknownVariables(environment, SETTINGS, OTHER_VARIABLES).filter(
+    ({ name }) => !isKubemqVariable(name),
+  );
 }
 
 /** The names of `misspeltVariables`. */

@@ -201,7 +201,7 @@ describe('reading the configuration', () => {
       STORE_PTAH: 'y',
       // A policy that is not read must not be missed.
       AUTHORIZATION_ENABEL: 'true',
-      AUTHORIZATION_URL: 'http://x',
+      AUTHORIZATION_POLICY: '[]',
       SECURITY_CERT: 'x',
       CONNECTORS_GRPC_PROT: '1',
     };

@@ -17,6 +17,11 @@ const TRANSPORT_PATH = { words: /^amqp$/, reason: 'It imports the AMQP 1.0 trans
 /** Where shared code may name a protocol, by the start of its path: the words that it may use, and why. A new protocol needs none of them. */
 const EXCEPTIONS: Readonly<Record<string, { readonly words: RegExp; readonly reason: string }>> = {
   'src/app/connector-list.ts': { words: /./, reason: 'It is the list of connectors.' },
+  'src/app/kubemq/': {
+    words: /./,
+    reason: "It is the list of KubeMQ's variables, which spans its connectors.",
+  },
+  'src/app/read-config.ts': { words: /^kubemq$/, reason: 'It applies that list.' },
   'src/app/cli/messages/publish.ts': {
     words: /^amqp$/,
     reason: '`--to exchange` and `--vhost` exist for AMQP alone.',

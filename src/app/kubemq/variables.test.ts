@@ -1,0 +1,173 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { KUBEMQ_PAGE_FILE, kubemqPage } from '../../../scripts/kubemq-page.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.js';
+import { readConfig, unknownVariables, type ConfigInput } from '../read-config.js';
+import { SETTINGS } from '../settings.js';
+import { KUBEMQ_VARIABLES } from './variables.js';
+
+type Variables = Record<string, string>;
+
+const ROWS = Object.values(KUBEMQ_VARIABLES).flat();
+const KEY = { accessKeyId: 'shop', secretAccessKey: 'hunter2' };
+const USERS = { AUTHENTICATION_ENABLE: 'true', AUTHENTICATION_USERS: '[{"name":"a","password":"password"}]' };
+
+function read(environment: Variables, input: Partial<ConfigInput> = {}) {
+  return readConfig({ flags: new Map(), environment, all: true, ...input });
+}
+
+function written(text: string): string {
+  const folder = temporaryFolder();
+  onTestFinished(() => folder.remove());
+  const file = join(folder.path, 'config.yaml');
+  writeFileSync(file, text);
+  return file;
+}
+
+describe("the table of KubeMQ's variables", () => {
+  it('is documented as it is (`npm run generate -- settings`)', async () => {
+    expect(readFileSync(KUBEMQ_PAGE_FILE, 'utf8')).toBe(await kubemqPage());
+  });
+
+  it('refers only to settings that exist, and calls none of them unsupported', () => {
+    const own = SETTINGS.flatMap((one) => [one.environment, ...one.otherEnvironments]);
+    const referred = ROWS.flatMap((row) => {
+      if (row.kind === 'unsupported') return row.advice.match(/(?<=`)[A-Z][A-Z\d_]+(?=[`=])/g) ?? [];
+      return row.kind === 'same' ? row.names : [row.to];
+    });
+    expect(referred.filter((name) => !own.includes(name))).toEqual([]);
+    const ignored = ROWS.flatMap((row) => (row.kind === 'unsupported' && !row.countsEmpty ? row.names : []));
+    expect(ignored.filter((name) => own.includes(name))).toEqual([]);
+  });
+
+  it('explains each unsupported variable once, without its value', async () => {
+    const names = ROWS.flatMap((row) => (row.kind === 'unsupported' && !row.isSilent ? row.names : []));
+    const environment = Object.fromEntries(names.map((name) => [name.replaceAll('*', 'X'), 'hunter2']));
+    const { warnings } = await read({ ...environment, ...USERS });
+    expect(warnings.map((line) => line.split(' ')[2])).toEqual(Object.keys(environment));
+    expect(warnings.join()).not.toContain('hunter2');
+    expect(unknownVariables(environment)).toEqual([]);
+  });
+});
+
+describe("KubeMQ's aliases", () => {
+  it('take the values that its operator writes', async () => {
+    const { config, warnings } = await read({
+      LOG_LEVEL: '3',
+      STORE_ENGINE: 'next',
+      AUTHENTICATION_ENABLE: 'true',
+      AUTHENTICATION_TYPE: 'oidc',
+      AUTHENTICATION_CONFIG: btoa('{"issuer":"https://id.invalid","clientID":"mq","skipExpiryCheck":false}'),
+      AUTHORIZATION_POLICY_DATA: btoa('[]'),
+      API_BIND_ADDRESS: '0.0.0.0',
+      CONNECTORS_HTTP_CORS_ALLOW_ORIGINS: 'https://shop.invalid',
+      CONNECTORSCE_ENABLE: 'false',
+      CONNECTORS_AWS_CREDENTIALS_DATA: JSON.stringify(KEY),
+      CONNECTORS_SERVICE_BUS_ENABLE: 'false',
+      CONNECTORS_AWS_BODY_LIMIT: '2M',
+      CONNECTORS_GCP_PORT: '8086',
+      CONNECTORS_AMQP_FRAME_MAX: '65536',
+      CONNECTORS_KAFKA_MAX_CONNECTIONS: '0',
+      CONNECTORS_KAFKA_OFFSETS_RETENTION_MINUTES: '2',
+      CONNECTORS_KAFKA_DEFAULT_USER: 'ann',
+      CONNECTORS_KAFKA_DEFAULT_PASS: 'a,b=c',
+    });
+    expect(warnings).toEqual([]);
+    expect(config).toMatchObject({
+      log: { level: 'warn' },
+      store: { engine: 'disk' },
+      authentication: { oidc: { issuer: 'https://id.invalid' }, jwtAudience: 'mq' },
+      authorization: { policyData: '[]' },
+      rest: { corsAllowOrigins: 'https://shop.invalid' },
+      connectors: {
+        ce: { enable: false },
+        aws: { bodyBytesMax: 2_097_152 },
+        pubSub: { port: 8086 },
+        amqp: { maxFrameSize: 65_536 },
+        kafka: {
+          maxConnections: 1_000_000,
+          offsetsRetentionMs: 120_000,
+          users: [{ name: 'ann', password: 'a,b=c' }],
+        },
+      },
+    });
+  });
+
+  it("give way to Polymq's names and bounds, with a warning", async () => {
+    const { config, warnings } = await read(
+      { CONNECTORS_GCP_PORT: '1', CONNECTORS_AMQP_FRAME_MAX: '4096', LOG_LEVEL: '0' },
+      { file: written('connectors: { pubSub: { port: 2 } }'), flags: new Map([['log.level', 'warn']]) },
+    );
+    expect(config).toMatchObject({ log: { level: 'warn' }, connectors: { pubSub: { port: 2 } } });
+    expect(warnings).toEqual([
+      expect.stringMatching(/GCP_PORT .* is set/),
+      expect.stringMatching(/FRAME_MAX .*8192/),
+    ]);
+  });
+
+  it.each([
+    JSON.stringify(KEY),
+    JSON.stringify([KEY]),
+    btoa(JSON.stringify([KEY])).replace(/.{20}/g, '$&\n'),
+    '\ufeff[{"AccessKeyID":"shop","SecretAccessKey":"hunter2"}]\r\n',
+  ])('read the AWS keys %j, even beside an empty list in the file', async (text) => {
+    const file = written('connectors: { aws: { credentials: [] } }');
+    const { config } = await read({ CONNECTORS_AWS_CREDENTIALS_DATA: text }, { file });
+    expect(config.connectors.aws.credentials).toEqual([KEY]);
+  });
+});
+
+describe('a variable that guards a port in KubeMQ', () => {
+  it.each<[string, string, Variables?]>([
+    ['CONNECTORS_AWS_CREDENTIALS_DATA', 'shop:hunter2'],
+    ['CONNECTORS_AWS_CREDENTIALS_DATA', '{"shop":"hunter2"}'],
+    ['CONNECTORS_AWS_CREDENTIALS_DATA', JSON.stringify({ ...KEY, accessKeyId: 'a hunter2' })],
+    ['CONNECTORS_AWS_CREDENTIALS_DATA', 'null'],
+    ['CONNECTORS_AMQP_CREDENTIALS_DATA', 'hunter2'],
+    ['CONNECTORS_KAFKA_DEFAULT_PASS', 'hunter2'],
+    ['CONNECTORS_KAFKA_SASL_MECHANISMS', 'PLAIN'],
+    ['CONNECTORS_KAFKAO_AUTH_BEARER_ISSUER', 'https://id.invalid'],
+    ['CONNECTORS_KAFKA_OAUTH_BEARER_ISSUER', 'https://id.invalid'],
+    ['CONNECTORSCE_ENABLE', 'never'],
+    ['AUTHENTICATION_CONFIG', '{"issuer":"https://id.invalid"}'],
+    ['AUTHORIZATION_URL', 'https://rules.invalid', { AUTHORIZATION_ENABLE: 'true' }],
+    ['API_AUTH_ENABLE', 'true'],
+    ['API_AUTH_ENABLE', 'true', { POLYMQ_PROFILE: 'dev', POLYMQ_HOST: '0.0.0.0' }],
+    ['API_ENABLE', 'false'],
+    ['API_BIND_ADDRESS', '127.0.0.1'],
+    ['CONFIG', btoa('authentication:\n  enable: true\n')],
+    ['CONFIG', btoa('[[Connectors.Kafka.Credentials]]\n')],
+    ['CONFIG', 'not-mounted.toml'],
+  ])('%s=%s stops the start, but no offline command', async (name, value, others = {}) => {
+    const environment = { [name]: value, ...others };
+    const reading = read(environment);
+    await expect(reading).rejects.toThrow(new RegExp(`^${name}: `));
+    await expect(reading).rejects.not.toThrow('hunter2');
+    await read(environment, { isOffline: true });
+  });
+
+  it.each<Variables>([
+    { API_AUTH_ENABLE: 'true', ...USERS },
+    { API_AUTH_ENABLE: 'false', API_ENABLE: 'true', CONFIG: 'Release', REST_CORS_ALLOW_CREDENTIALS: 'true' },
+    { API_BIND_ADDRESS: '127.0.0.1', POLYMQ_HOST: 'localhost' },
+    { API_ENABLE: 'false', CONFIG: 'app.yaml', POLYMQ_PROFILE: 'dev' },
+    { CONNECTORS_KAFKA_SASL_MECHANISMS: 'PLAIN', CONNECTORS_KAFKA_ENABLE: 'false' },
+    { CONNECTORS_KAFKA_SASL_MECHANISMS: 'PLAIN', CONNECTORS_KAFKA_USERS: 'a=b' },
+    { CONNECTORS_AWS_CREDENTIALS: 'a=b', CONNECTORS_REST_CORS_ALLOW_CREDENTIALS: 'true' },
+  ])('does not stop it with %j', async (environment) => {
+    await expect(read(environment)).resolves.toBeDefined();
+  });
+
+  it("tells KubeMQ's file in CONFIG from Polymq's own and from another program's", async () => {
+    const file = written('api:\n  port: 1\n');
+    await expect(read({ CONFIG: file })).rejects.toThrow(/^CONFIG: /);
+    expect((await read({ CONFIG: file }, { file })).warnings).toEqual([]);
+    expect((await read({ CONFIG: written('theme: dark') })).warnings).toEqual([]);
+  });
+
+  it('warns that an empty MQTT port stays open', async () => {
+    const { warnings } = await read({ CONNECTORSMQTT_WS_PORT: '', CONNECTORSMQTT_PORT: '1' });
+    expect(warnings).toEqual([expect.stringMatching(/WS_PORT .* does not close/)]);
+  });
+});
