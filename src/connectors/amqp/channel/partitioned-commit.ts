@@ -43,7 +43,7 @@ async function requireRoom(broker: BrokerView, messages: readonly OutgoingMessag
   const limited = [...new Set(messages.map(({ channel }) => channel))].filter((one) =>
     hasLengthLimit(broker, one),
   );
-  await broker.refresh(limited, { waitsForLeader: true });
+  await broker.refresh(limited, { waitsForLeader: true, skipsWrites: true });
   const rooms = new Map(limited.map((channel) => [channel, roomIn(broker, channel)]));
   for (const { channel, body } of messages) {
     const room = rooms.get(channel);

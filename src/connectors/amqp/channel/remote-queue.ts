@@ -31,10 +31,10 @@ export function isRemote({ placement }: ChannelHost, { type, channel }: Queue): 
 
 /**
  * Like `Broker.refresh`, but ignores a failure. Use it where the last known counts are better than
- * failing the operation.
+ * failing the operation. Deliveries use it, so it does not wait for writes.
  */
 export function recount(broker: BrokerView, channels: readonly ChannelName[]): Promise<void> | undefined {
-  return broker.refresh(channels)?.catch(() => undefined);
+  return broker.refresh(channels, { waitsForLeader: false, skipsWrites: true })?.catch(() => undefined);
 }
 
 /** `Broker.sequenceAt` for a remote log: a binary search within the stats of the last `refresh`. */

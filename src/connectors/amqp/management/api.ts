@@ -3,7 +3,6 @@ import { principalIn } from '../access/access-policy.js';
 import type { Identity, ListedClient, Wants, Suffice } from '../model/clients.js';
 import { isImported } from '../access/imported-users.js';
 import type { LocalAccess } from '../access/local-access.js';
-import { recount } from '../channel/remote-queue.js';
 import type { Binding } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { notAuthorised, notFound } from './http-error.js';
@@ -125,7 +124,7 @@ export class Api {
     return this.context.topology.vhosts.all.filter((vhost) => this.sees(vhost, identity));
   }
 
-  /** Fetches from other nodes the counts that the answer for a path shows. */
+  /** Brings up to date the counts that the answer for a path shows. */
   async recount([first = '', vhostName, queueName]: readonly string[], identity: Identity): Promise<void> {
     const { broker, remoteStats, shovels } = this.context;
     if (first === 'exchanges' || first === 'vhosts') await remoteStats?.clients(new URLSearchParams(), {});
@@ -137,7 +136,7 @@ export class Api {
         queueName === undefined ? [...queues.values()] : (queues.get(queueName) ?? []),
       )
       .map(({ channel }) => channel);
-    await recount(broker, channels);
+    await broker.refresh(channels)?.catch(() => undefined);
   }
 
   sees(vhost: Vhost, identity: Identity): boolean {

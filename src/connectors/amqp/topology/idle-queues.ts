@@ -27,7 +27,7 @@ export function lastUseOf(broker: BrokerView, queue: Queue): number | Promise<nu
   const ask = (): number => (queue.consumers > 0 ? Infinity : lastUsedAt(broker, queue.channel, Infinity));
   return (
     broker
-      .refresh([queue.channel])
+      .refresh([queue.channel], { waitsForLeader: false, skipsWrites: true })
       ?.then(ask)
       .catch(() => Infinity) ?? ask()
   );
