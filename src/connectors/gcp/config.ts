@@ -49,7 +49,7 @@ export const gcpConfigSchema = v.object({
   defaultAckDeadlineSeconds: wholeSetting(
     [10, 600],
     10,
-    'Ack deadline in seconds for subscriptions that are created without one.',
+    'Ack deadline in seconds for subscriptions that are created without one. With exactly-once delivery, it is at least 60.',
   ),
   maxOutstandingMessages: count(
     1000,
