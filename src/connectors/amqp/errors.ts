@@ -46,8 +46,10 @@ export function isTransient({ code }: ReplyError): boolean {
 }
 
 /** Closes a channel whose deliveries a leader has taken back, so that no acknowledgement is ignored in silence. */
-export function deliveriesLost(cause: BrokerError): ReplyError {
+export function deliveriesLost(cause: BrokerError, isTransactional: boolean): ReplyError {
   const text =
     "unacknowledged messages were requeued, because this node lost contact with their queue's leader; they will be delivered again";
-  return new ReplyError(406, text, { cause });
+  return new ReplyError(406, isTransactional ? `${text}, and the open transaction was rolled back` : text, {
+    cause,
+  });
 }

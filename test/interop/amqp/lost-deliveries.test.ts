@@ -1,9 +1,11 @@
+import { once } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { BrokerError } from '../../../src/core/errors.js';
 import { QueueService } from '../../../src/core/queue/queue-service.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { startServer } from '../../support/broker/server.js';
 import { RawAmqp } from '../../support/clients/raw-amqp.js';
+import { clientOf, transactional } from '../../support/cluster/amqp-nodes.js';
 
 it('answers a running commit before it closes a channel whose deliveries were requeued', async () => {
   const journal = new MemoryJournal();
@@ -23,4 +25,18 @@ it('answers a running commit before it closes a channel whose deliveries were re
   journal.commit();
   expect(await raw.answer()).toContain('commit-ok');
   expect(await raw.answer()).toContain('406');
+});
+
+it('says that a transaction is rolled back, because its commit may be on its way', async () => {
+  const server = await startServer({ connectors: ['amqp'], journal: new MemoryJournal() });
+  onTestFinished(() => server.stop(0));
+  const client = await clientOf({ port: (name) => server.address(name).port });
+  const { channel } = await transactional(client);
+  await channel.assertQueue('in');
+  const consume = vi.spyOn(QueueService.prototype, 'consume');
+  await channel.consume('in', () => undefined);
+  const closed = once(channel, 'error');
+  consume.mock.lastCall![0].onCancel(new BrokerError('lease-lost', 'The leader has given up on this node'));
+  expect(String(await closed)).toContain('the open transaction was rolled back');
+  await client.connection.close();
 });

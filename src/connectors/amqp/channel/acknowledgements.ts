@@ -13,6 +13,7 @@ import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
 import { AMQP_POINTS } from '../strict-points.js';
 import { requeuesAtTail, retryOf } from '../mapping/delayed-retry.js';
 import { countsOf, type MessageCounts } from '../model/message-counts.js';
+import type { BrokerError } from '../../../core/errors.js';
 
 /** The channel whose deliveries are acknowledged. */
 export interface AckedChannel {
@@ -24,6 +25,7 @@ export interface AckedChannel {
   readonly publishes: PendingPublishes;
   /** Removes a consumer. Returns false if it was already removed. */
   dropConsumer(consumer: Consumer): boolean;
+  onDeliveriesLost(reason: BrokerError): void;
   fail(error: ReplyError): void;
 }
 

@@ -172,9 +172,7 @@ export class AmqpChannel implements AckedChannel {
   }
 
   onCancel(consumer: Consumer, reason: BrokerError): void {
-    if (reason.kind === 'lease-lost' && this.runningCommit !== undefined)
-      this.runningCommit.loss = deliveriesLost(reason);
-    else if (reason.kind === 'lease-lost') this.fail(deliveriesLost(reason));
+    if (reason.kind === 'lease-lost') this.onDeliveriesLost(reason);
     else if (consumer.trial !== undefined) consumer.trial.refusal = reason;
     // A consumer that has started gets this refusal from a queue on another node, or after a pause.
     else if (reason.kind === 'forbidden')
@@ -198,6 +196,12 @@ export class AmqpChannel implements AckedChannel {
 
   dropConsumer({ options: { tag } }: Consumer): boolean {
     return this.removeConsumer(tag) !== undefined;
+  }
+
+  onDeliveriesLost(reason: BrokerError): void {
+    const error = deliveriesLost(reason, this.transaction !== undefined);
+    if (this.runningCommit === undefined) this.fail(error);
+    else this.runningCommit.loss = error;
   }
 
   fail(error: ReplyError): void {

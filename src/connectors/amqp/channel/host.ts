@@ -126,7 +126,7 @@ export type SettleHow = 'ack' | 'requeue' | 'return' | 'return-uncounted' | 'rej
 
 export interface SettledToken extends LeaseToken {
   /** The channel that has passed the delivery to its client, if one has. */
-  readonly owner?: Pick<AmqpChannel, 'fail'>;
+  readonly owner?: Pick<AmqpChannel, 'onDeliveriesLost'>;
   /** The connection's `translatedPublishes` at the time of the delivery. */
   readonly publishesBefore?: number | undefined;
 }

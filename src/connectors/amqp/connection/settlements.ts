@@ -2,7 +2,6 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import { type SettledToken, type SettleHow, settlementOf, type ChannelHost } from '../channel/host.js';
 import type { Retry } from '../mapping/delayed-retry.js';
-import { deliveriesLost } from '../errors.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 
 const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return', 'return-uncounted'];
@@ -127,7 +126,7 @@ export class Settlements {
       const answered = broker.settle({ tokens, settlement: settlementOf(how) }).catch((caught: unknown) => {
         const error = BrokerError.from(caught);
         if (error.kind !== 'lease-lost') this.#onFailure(caught);
-        else for (const owner of new Set(tokens.map((one) => one.owner))) owner?.fail(deliveriesLost(error));
+        else for (const owner of new Set(tokens.map((one) => one.owner))) owner?.onDeliveriesLost(error);
       });
       if (how !== 'return-uncounted' && !isPartitioned) continue;
       this.#unanswered.set(answered, tokens);
