@@ -1,6 +1,8 @@
 import type { MemoryLimits } from '../base/memory/account.js';
 import { heapLimitBytes } from '../base/memory/process-limit.js';
 import { DEFAULT_CORE_LIMITS, type CoreLimits } from '../core/core-context.js';
+import { selectPoints } from '../core/strict/selection.js';
+import { DESCRIPTORS } from './serving/connectors.js';
 import { withinMemory } from './process/memory-limit.js';
 import type { Config } from './settings.js';
 import { EVENT_MEMORY_BYTES } from '../core/log/event-index.js';
@@ -9,9 +11,13 @@ import { EVENT_MEMORY_BYTES } from '../core/log/event-index.js';
 const BACKLOG_PART = 1 / 8;
 
 /** The core's limits for this machine, scaled down for a small heap. */
-export function coreLimits({ store }: Config): Partial<CoreLimits> {
+export function coreLimits({ store, strict }: Config): Partial<CoreLimits> {
   const heapBytes = heapLimitBytes();
+  const enforces = selectPoints(strict.enable, strict.points);
+  const strictLimits: Partial<CoreLimits> = {};
+  for (const descriptor of DESCRIPTORS) Object.assign(strictLimits, descriptor.strictLimits?.(enforces));
   return {
+    ...strictLimits,
     memoryBytesMax: store.memoryMaxBytes || Infinity,
     ...indexLimits(store.memoryMaxBytes || Infinity),
     logRetention: {

@@ -81,6 +81,10 @@ export interface CoreLimits {
   readonly outboxMessagesMax: number;
   /** Retention of logs that were created without settings. */
   readonly logRetention: LogSettings;
+  /** With `DeadLetterSettings.inOrder` and a channel as the target: a dead letter from outside an ordered group keeps its enqueue time. */
+  readonly redriveKeepsAge: boolean;
+  /** In the same queues: a message is dead-lettered at its next dispatch, and not when its last delivery ends. */
+  readonly redriveWaitsForDispatch: boolean;
   /** Events of all logs whose index entries stay in memory. Above it, the longest tails are written to the journal as pages. */
   readonly indexTailEventsMax: number;
   /** Events in a full index page. */
@@ -114,6 +118,8 @@ export const DEFAULT_CORE_LIMITS: CoreLimits = {
   deliveriesPerTurnMax: 1_000,
   outboxMessagesMax: 100_000,
   logRetention: DEFAULT_LOG_SETTINGS,
+  redriveKeepsAge: false,
+  redriveWaitsForDispatch: false,
   indexTailEventsMax: 250_000,
   indexPageEvents: 8192,
   indexCacheBytesMax: 16 * 1024 * 1024,

@@ -21,7 +21,7 @@ export interface DeadLetterSettings {
   /**
    * Messages of an ordered group that reached their delivery limit are dead-lettered in order: once their
    * whole batch is requeued, or else at the next dispatch. With a channel as the target, SQS's other rules
-   * apply too: a dead letter's `attempt` continues there, and a `late` acknowledgement still removes it. Such a
+   * apply too: a dead letter's `attempt` and `firstReceivedAt` continue there, and a `late` acknowledgement still removes it. Such a
    * target is never created: while it is missing, messages stay and are delivered beyond their limit.
    */
   readonly inOrder?: boolean;
@@ -76,6 +76,8 @@ export interface QueueSettings {
   readonly retentionMs: number;
   /** Longest delay in an ordered group, from enqueue time, also for waiting messages. Absent: no limit. */
   readonly orderedDelayMsMax?: number;
+  /** Unix ms. Undelivered messages of ordered groups that were enqueued until then wait the whole of `orderedDelayMsMax`. */
+  readonly orderedDelayRaisedAt?: number;
   readonly deadLetter: DeadLetterSettings | undefined;
   /** Where an expired lease requeues its message. `origin` and ordered groups keep the old position. */
   readonly expiredLeaseTo: 'tail' | 'origin';
@@ -413,7 +415,8 @@ export interface SettleRequest extends Numbered {
   readonly durable?: boolean;
   /**
    * With `ack`: also removes a message that went back to the tail of its queue and is not in flight, or that was dead-lettered
-   * within this partition (see `DeadLetterSettings.inOrder`) and not delivered since. A restart forgets these messages.
+   * within this partition (see `DeadLetterSettings.inOrder`) and not delivered since. With `nack` or `extend`: applies to the
+   * current lease of a message that went back to the tail and was delivered again. A restart forgets these messages.
    */
   readonly late?: boolean;
   /**

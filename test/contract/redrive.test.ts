@@ -63,6 +63,53 @@ it.each(['crash', 'clean stop'])(
   },
 );
 
+it.each([
+  ['crash', false],
+  ['crash', true],
+  ['clean stop', false],
+  ['clean stop', true],
+])("a dead letter's times survive a %s (it keeps its age: %s)", async (end, redriveKeepsAge) => {
+  const journal = new MemoryJournal();
+  const clock = new ManualClock();
+  const before = await openBroker({ journal, clock, log: silentLog, limits: { redriveKeepsAge } });
+  const tokens = await lastDelivery(before);
+  const { firstReceivedAt, enqueuedAt } = tokens[0]!;
+  clock.advance(5_000);
+  await before.settle({ tokens, settlement: release, durable: true });
+  if (end === 'clean stop') await before.close();
+  const after = await open(new MemoryJournal({ image: journal.crash(0) }));
+  const letters = await receive(after, dead, 0);
+  expect(letters).toMatchObject([
+    { firstReceivedAt, enqueuedAt: enqueuedAt + (redriveKeepsAge ? 0 : 5_000) },
+  ]);
+  await after.close();
+});
+
+it.each(['crash', 'clean stop'])(
+  'a raised delay survives a %s, and no undelayed message overtakes it',
+  async (end) => {
+    const journal = new MemoryJournal();
+    const clock = new ManualClock();
+    const before = await open(journal);
+    const send = () => before.send([{ channel: channelName('source.g.a'), body }]);
+    await before.change([{ do: 'create-queue', channel: source, settings: { subChannelMarks: ['.g.'] } }]);
+    await send();
+    const settings = { orderedDelayMsMax: 5_000, orderedDelayRaisedAt: clock.now() };
+    await before.change([{ do: 'update-queue', channel: source, settings }]);
+    await send();
+    if (end === 'clean stop') await before.close();
+    const after = await openBroker({
+      journal: new MemoryJournal({ image: journal.crash(0) }),
+      clock,
+      log: silentLog,
+    });
+    expect(await receive(after, source, 0)).toEqual([]);
+    clock.advance(5_100);
+    expect(await receive(after, source, 0)).toMatchObject([{ sequence: 1 }, { sequence: 2 }]);
+    await after.close();
+  },
+);
+
 describe('in a cluster', { timeout: 120_000 }, () => {
   let cluster: MemoryCluster;
   afterEach(() => void cluster.crash());
@@ -71,9 +118,11 @@ describe('in a cluster', { timeout: 120_000 }, () => {
     cluster = new MemoryCluster({ partitions: 3 });
     await cluster.join();
     const { broker } = await cluster.join();
-    await broker.settle({ tokens: await lastDelivery(broker), settlement: release });
+    const tokens = await lastDelivery(broker);
+    const { firstReceivedAt } = tokens[0]!;
+    await broker.settle({ tokens, settlement: release });
     expect(cluster.ledPartitionOf({ queue: source })).not.toBe(cluster.ledPartitionOf({ queue: dead }));
-    expect(await receive(broker, dead)).toMatchObject([{ attempt: 4, receiveCount: 1 }]);
+    expect(await receive(broker, dead)).toMatchObject([{ attempt: 4, receiveCount: 1, firstReceivedAt }]);
   });
 
   it('200 simultaneous updates of one entry through three nodes lose none', async () => {

@@ -6,6 +6,7 @@ import { awsConfigSchema } from './config/config.js';
 import { EVENT_PREFIXES, EVENTBRIDGE } from './events/descriptor.js';
 import { namespaceSettings } from '../kit/access/namespaces.js';
 import { triggerProblems, triggerSettings } from './config/triggers-schema.js';
+import { SQS_POINTS } from './sqs/strict-points.js';
 import { NO_REGION } from './config/namespace-schema.js';
 import { parseAllowList } from '../../transport/outgoing/allow-list.js';
 
@@ -161,6 +162,10 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       secrets: { ...keys, AWS_SESSION_TOKEN: undefined, AWS_PROFILE: undefined },
     };
   },
+  strictLimits: (enforces) => ({
+    redriveKeepsAge: enforces(SQS_POINTS['sqs-dead-letter-retention']),
+    redriveWaitsForDispatch: enforces(SQS_POINTS['sqs-dead-letter-at-receive']),
+  }),
   login: {
     listed: ({ connectors }) =>
       connectors.aws.credentials.map((one) => ({ name: one.accessKeyId, password: one.secretAccessKey })),

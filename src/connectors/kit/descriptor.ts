@@ -17,6 +17,8 @@ import type { ConnectorResources } from './resources/resources.js';
 import type { BridgePlan, InboxReader } from './topic-bridge.js';
 import type { ListedUser } from './access/secrets.js';
 import type { Log } from '../../base/log.js';
+import type { CoreLimits } from '../../core/core-context.js';
+import type { PointSelection } from '../../core/strict/selection.js';
 import type { OwnBroker } from '../../core/own-broker.js';
 import type { RightSpellings } from './access/right-patterns.js';
 
@@ -97,6 +99,8 @@ export interface ConnectorDescriptor<
   bridge?(settings: Settings): BridgePlan | undefined;
   /** For the connector that has that exchange: imports the reader of the messages that it leaves for the topics. */
   readonly loadInboxReader?: (plan: BridgePlan | undefined) => Promise<InboxReader>;
+  /** The limits of the core that its strict points decide. */
+  strictLimits?(enforces: PointSelection): Partial<CoreLimits>;
   /** The channel names that belong to the connector. Of two prefixes that overlap, the longer one comes first. */
   readonly channels: readonly ChannelPrefix[];
   /**

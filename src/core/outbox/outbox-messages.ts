@@ -48,6 +48,8 @@ export function sealed({ to, toLog, incarnation, createMissing }: Address, handl
     expiresAt: expiresAt === 0 ? undefined : expiresAt,
     reRoutedFrom,
     deliveries: deliveries === 0 ? undefined : deliveries,
+    enqueuedAt: handling.enqueuedAt,
+    firstReceivedAt: handling.firstReceivedAt,
     refusable,
     provenance,
     routing: handling.routing,

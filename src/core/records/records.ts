@@ -83,7 +83,7 @@ export function writeEnqueueRecord(w: ByteWriter, a: EnqueueRecord): void {
     (a.expiresAt === 0 ? 0 : HAS_EXPIRY) |
     (a.delayedTo === 0 ? 0 : HAS_DELAY) |
     (a.priority === 0 ? 0 : HAS_PRIORITY) |
-    (a.maxReceiveCount === 0 ? 0 : HAS_LIMIT) |
+    (a.maxReceiveCount === 0 && a.maxReceiveQueue === '' ? 0 : HAS_LIMIT) |
     (a.dedupId === '' ? 0 : HAS_DEDUP) |
     (a.reRoutedFrom === '' ? 0 : HAS_SOURCE);
   w.u32(a.queue);
@@ -94,7 +94,7 @@ export function writeEnqueueRecord(w: ByteWriter, a: EnqueueRecord): void {
   if (a.expiresAt !== 0) w.u64(a.expiresAt);
   if (a.delayedTo !== 0) w.u64(a.delayedTo);
   if (a.priority !== 0) w.u8(a.priority);
-  if (a.maxReceiveCount !== 0) {
+  if ((flags & HAS_LIMIT) !== 0) {
     w.varint(a.maxReceiveCount);
     w.text(a.maxReceiveQueue);
   }

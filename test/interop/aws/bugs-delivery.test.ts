@@ -39,7 +39,7 @@ const VISIBILITY: readonly Bug[] = [
   },
   {
     reports: 'floci-io/floci#902',
-    behaviour: 'an expired handle hides nothing from its next receiver',
+    behaviour: 'an expired handle does not hide a visible message',
     run: async () => {
       const queue = await sqs.make({ VisibilityTimeout: '2' });
       await sqs.send(queue, 'x');
@@ -47,9 +47,6 @@ const VISIBILITY: readonly Bug[] = [
       await pass(clock, 3_000);
       const change = { QueueUrl: queue, ReceiptHandle, VisibilityTimeout: 60 };
       expect((await sqs.json('ChangeMessageVisibility', change)).status).toBe(200);
-      expect(bodiesOf(await sqs.receive(queue))).toEqual(['x']);
-      await sqs.json('ChangeMessageVisibility', change);
-      await pass(clock, 3_000);
       expect(bodiesOf(await sqs.receive(queue))).toEqual(['x']);
     },
   },

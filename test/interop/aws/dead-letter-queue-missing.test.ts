@@ -68,7 +68,7 @@ describe.each([
     for (const source of sources) await fail(sqs, source);
     await pass(clock, 61_000);
     await queues.create(type, 'dead');
-    for (const source of sources) await fail(sqs, source);
+    for (const source of sources) expect(await fail(sqs, source)).toEqual([]);
     await expect
       .poll(async () => bodies(await queues.receive(dead, { VisibilityTimeout: 0 })).toSorted())
       .toEqual(sources);

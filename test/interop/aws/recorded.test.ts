@@ -20,13 +20,14 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 
 describe('a receipt handle from a receive with a visibility timeout of 0', () => {
-  it('has expired, and does not affect a later delivery (terminate_visibility_timeout_after_receive)', async () => {
+  it('ends the timeout of a later delivery (terminate_visibility_timeout_after_receive)', async () => {
     const queue = await sqs.make();
     await sqs.send(queue, 'x');
     const ReceiptHandle = handleOf(await sqs.receive(queue, { VisibilityTimeout: 0 }));
     await sqs.receive(queue, { VisibilityTimeout: 3 });
     const change = { QueueUrl: queue, ReceiptHandle, VisibilityTimeout: 0 };
     expect((await sqs.json('ChangeMessageVisibility', change)).status).toBe(200);
+    expect(bodiesOf(await sqs.receive(queue))).toEqual(['x']);
   });
 
   it('deletes from a standard queue, but not from a FIFO queue', async () => {

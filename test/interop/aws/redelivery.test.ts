@@ -1,4 +1,4 @@
-import { ChangeMessageVisibilityCommand, type Message } from '@aws-sdk/client-sqs';
+import { ChangeMessageVisibilityCommand, DeleteQueueCommand, type Message } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { bodies, pass, Queues, startAwsServer, type AwsServer } from './aws-server.js';
@@ -62,6 +62,25 @@ describe('a FIFO group with a batch in flight', () => {
     await queues.delete(url, held[0]!);
     expect(bodies(await queues.receive(url))).toEqual(['2']);
   });
+});
+
+it.each([0, 1])(
+  'FIFO groups return in their order after a visibility timeout of %i s',
+  async (VisibilityTimeout) => {
+    const url = await queues.create(FIFO);
+    for (const body of ['a1', 'b1', 'c1', 'a2']) await queues.send(url, body, { MessageGroupId: body[0] });
+    expect(bodies(await queues.receive(url, { VisibilityTimeout }))).toEqual(['a1', 'a2', 'b1', 'c1']);
+    await pass(clock, 2_000);
+    expect(bodies(await queues.receive(url))).toEqual(['a1', 'a2', 'b1', 'c1']);
+  },
+);
+
+it('a long poll fails when its queue is deleted', async () => {
+  const QueueUrl = await queues.create();
+  const polling = queues.receive(QueueUrl, { WaitTimeSeconds: 20 }).catch((error: unknown) => error);
+  await queues.receive(QueueUrl);
+  await server.sqs.send(new DeleteQueueCommand({ QueueUrl }));
+  expect(await polling).toMatchObject({ name: 'QueueDoesNotExist' });
 });
 
 describe('after the last allowed delivery', () => {

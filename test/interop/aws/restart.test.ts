@@ -9,6 +9,7 @@ import {
   CreateQueueCommand,
   DeleteMessageCommand,
   GetQueueAttributesCommand,
+  PurgeQueueCommand,
   ReceiveMessageCommand,
   SendMessageCommand,
   SQSClient,
@@ -45,6 +46,31 @@ afterEach(async () => {
 });
 
 describe('after a restart', () => {
+  it('a receive attempt and the wait between purges are forgotten', async () => {
+    const QueueUrl = 'q.fifo';
+    const receive = new ReceiveMessageCommand({
+      QueueUrl,
+      ReceiveRequestAttemptId: 'a',
+      VisibilityTimeout: 600,
+    });
+    const before = (await start()).sqs;
+    await before.send(new CreateQueueCommand({ QueueName: QueueUrl, Attributes: { FifoQueue: 'true' } }));
+    await before.send(new PurgeQueueCommand({ QueueUrl }));
+    await before.send(
+      new SendMessageCommand({
+        QueueUrl,
+        MessageBody: 'x',
+        MessageGroupId: 'g',
+        MessageDeduplicationId: 'x',
+      }),
+    );
+    expect((await before.send(receive)).Messages).toHaveLength(1);
+    await stop();
+    const { sqs } = await start();
+    expect((await sqs.send(receive)).Messages).toBeUndefined();
+    await sqs.send(new PurgeQueueCommand({ QueueUrl }));
+  });
+
   it('queues, topics, subscriptions, messages, receive counts, duplicates and handles are as before', async () => {
     const before = await start();
     const fifo = { FifoQueue: 'true', VisibilityTimeout: '600' };

@@ -1,4 +1,8 @@
-import { GetQueueAttributesCommand } from '@aws-sdk/client-sqs';
+import {
+  ChangeMessageVisibilityCommand,
+  GetQueueAttributesCommand,
+  SetQueueAttributesCommand,
+} from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { isBalanced } from '../../support/cluster/test-cluster.js';
 import { ManualClock } from '../../../src/base/clock.js';
@@ -35,7 +39,7 @@ it('messages expire after the retention period from their send, or when their le
 });
 
 it.each([{}, { FifoQueue: 'true', ContentBasedDeduplication: 'true' }])(
-  "dead letters expire after their own queue's retention period, from their arrival there: %j",
+  "dead letters keep their first receive time, and expire after their own queue's retention period, from their arrival there: %j",
   async (type) => {
     const name = `kept-${Object.keys(type).length}`;
     const dead = await queues.create({ ...type, MessageRetentionPeriod: '60' }, `${name}-dead`);
@@ -44,11 +48,71 @@ it.each([{}, { FifoQueue: 'true', ContentBasedDeduplication: 'true' }])(
     const url = await queues.create({ ...type, RedrivePolicy, VisibilityTimeout: '1' }, name);
     await queues.send(url, 'x', 'FifoQueue' in type ? { MessageGroupId: 'g' } : {});
     await pass(clock, 50_000);
-    expect(await queues.receive(url)).toHaveLength(1);
+    const [first] = await queues.receive(url);
+    const { ApproximateFirstReceiveTimestamp } = first!.Attributes!;
     await pass(clock, 50_000);
-    expect(bodies(await queues.receive(dead, { VisibilityTimeout: 0, WaitTimeSeconds: 20 }))).toEqual(['x']);
+    expect(await queues.receive(dead, { VisibilityTimeout: 0, WaitTimeSeconds: 20 })).toMatchObject([
+      { Body: 'x', Attributes: { ApproximateFirstReceiveTimestamp } },
+    ]);
     await pass(clock, 20_000);
     expect(await queues.receive(dead)).toEqual([]);
+  },
+);
+
+it('a message whose delay outlasts the retention period counts as delayed, and is never delivered', async () => {
+  const QueueUrl = await queues.create({ MessageRetentionPeriod: '60', DelaySeconds: '70' });
+  await queues.send(QueueUrl, 'x');
+  await pass(clock, 65_000);
+  const { Attributes } = await server.sqs.send(
+    new GetQueueAttributesCommand({ QueueUrl, AttributeNames: ['All'] }),
+  );
+  expect(Attributes?.ApproximateNumberOfMessagesDelayed).toBe('1');
+  await pass(clock, 10_000);
+  expect(await queues.receive(QueueUrl)).toEqual([]);
+});
+
+it.each(['0', '5'])(
+  "raising a FIFO queue's delay from %s s delays the messages that it has",
+  async (DelaySeconds) => {
+    const QueueUrl = await queues.create({
+      FifoQueue: 'true',
+      ContentBasedDeduplication: 'true',
+      DelaySeconds,
+    });
+    await queues.send(QueueUrl, 'old', { MessageGroupId: 'g' });
+    await pass(clock, 25_000);
+    for (const body of 'ab') await queues.send(QueueUrl, body, { MessageGroupId: 'g' });
+    await server.sqs.send(new SetQueueAttributesCommand({ QueueUrl, Attributes: { DelaySeconds: '20' } }));
+    await queues.send(QueueUrl, 'c', { MessageGroupId: 'g' });
+    await pass(clock, 10_000);
+    expect(bodies(await queues.receive(QueueUrl, { VisibilityTimeout: 0 }))).toEqual(['old']);
+    await pass(clock, 11_000);
+    expect(bodies(await queues.receive(QueueUrl))).toEqual(['old', 'a', 'b', 'c']);
+  },
+);
+
+it.each([{}, { MessageGroupId: 'g' }])(
+  'an earlier handle changes the visibility timeout that runs now: %j',
+  async (group) => {
+    const QueueUrl = await queues.create({ VisibilityTimeout: '5' });
+    await queues.send(QueueUrl, 'x', group);
+    const [first] = await queues.receive(QueueUrl, { VisibilityTimeout: 0 });
+    const change = (VisibilityTimeout: number) =>
+      server.sqs.send(
+        new ChangeMessageVisibilityCommand({
+          QueueUrl,
+          ReceiptHandle: first?.ReceiptHandle,
+          VisibilityTimeout,
+        }),
+      );
+    // None runs, so the message stays visible.
+    await change(60);
+    expect(bodies(await queues.receive(QueueUrl))).toEqual(['x']);
+    await change(60);
+    await pass(clock, 10_000);
+    expect(await queues.receive(QueueUrl)).toEqual([]);
+    await change(0);
+    expect(bodies(await queues.receive(QueueUrl))).toEqual(['x']);
   },
 );
 

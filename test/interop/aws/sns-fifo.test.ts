@@ -32,6 +32,17 @@ async function pair(
 }
 
 describe('a FIFO topic', () => {
+  it('has other sequence numbers than its queue', async () => {
+    const { topic, url } = await pair({}, {});
+    const { SequenceNumber } = await topics.publish(topic, 'x', {
+      MessageGroupId: 'g',
+      MessageDeduplicationId: 'x',
+    });
+    const [message] = await queues.receive(url, { WaitTimeSeconds: 20 });
+    expect(JSON.parse(message!.Body!)).toMatchObject({ SequenceNumber });
+    expect(message!.Attributes!.SequenceNumber).not.toBe(SequenceNumber);
+  });
+
   it('keeps the order of each group into its queues, with rising sequence numbers', async () => {
     const { topic, url } = await pair();
     const numbers: string[] = [];

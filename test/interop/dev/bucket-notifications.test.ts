@@ -293,7 +293,58 @@ describe('bucket notifications', () => {
     expect(await received(dev, 20)).toMatchObject([
       { 'detail-type': 'Object Deleted', detail: { 'deletion-type': 'Permanently Deleted' } },
     ]);
+    await call(dev, 'PUT /photos/a?tagging', S3);
+    expect(await received(dev, 20)).toMatchObject([{ 'detail-type': 'Object Tags Added' }]);
   });
+
+  it('follow changes of tags and ACLs', async () => {
+    const dev = await start();
+    await configure(dev, toQueue('<Event>s3:ObjectTagging:*</Event><Event>s3:ObjectAcl:Put</Event>'));
+    await received(dev);
+    for (const line of [
+      'PUT /photos/a?tagging',
+      'GET /photos/a?tagging',
+      'PUT /photos?tagging',
+      'DELETE /photos/a?tagging',
+      'PUT /photos/a?acl',
+    ])
+      await call(dev, line, S3);
+    const records = (await received(dev)).map(({ Records: [one] }) => [
+      one.eventName,
+      one.eventVersion,
+      one.s3.object,
+    ]);
+    expect(records).toEqual(
+      ['ObjectTagging:Put', 'ObjectTagging:Delete', 'ObjectAcl:Put'].map((name) => [
+        name,
+        '2.3',
+        { key: 'a', eTag: 'e2' },
+      ]),
+    );
+  });
+
+  it.each([
+    ['all', 400, 0],
+    ['', 200, 1],
+  ])(
+    "with STRICT_POINTS='%s', answer overlapping filters with %i, and send %i events for a plain filter",
+    async (STRICT_POINTS, status, events) => {
+      const dev = await start({ STRICT_POINTS });
+      const below = (prefix: string, event = 'Created:*'): string =>
+        toQueue(
+          `<Event>s3:Object${event}</Event><Filter><S3Key>${filter('Prefix', prefix)}</S3Key></Filter>`,
+        ).replace('<Id>one</Id>', '');
+      expect(await configure(dev, below('a') + below('ab', 'Created:Put'))).toMatchObject({ status });
+      expect(await configure(dev, below('a=') + below('b%3D') + below('a', 'Removed:*'))).toMatchObject({
+        status: 200,
+      });
+      await received(dev);
+      await call(dev, 'PUT /photos/a%3D1', S3);
+      expect(await received(dev)).toHaveLength(events);
+      await call(dev, 'PUT /photos/b%3D1', S3);
+      expect(await received(dev)).toHaveLength(1);
+    },
+  );
 
   it('need a destination that exists in strict mode, and otherwise get a warning', async () => {
     const xml = toQueue(ALL, `${QUEUE}2`);
@@ -330,8 +381,8 @@ describe('bucket notifications', () => {
     expect((await call(dev, 'GET /photos?notification', S3)).body).toContain(toQueue());
 
     const unchecked = { ...S3, 'x-amz-skip-destination-validation': 'true' };
-    const later = toQueue('<Event>s3:ObjectTagging:*</Event>', `${QUEUE}2`);
+    const later = toQueue('<Event>s3:ObjectRestore:*</Event>', `${QUEUE}2`);
     expect((await configure(dev, later, 'photos', unchecked)).status).toBe(200);
-    expect(dev.logged).toContainEqual(expect.stringContaining('asks for s3:ObjectTagging:*'));
+    expect(dev.logged).toContainEqual(expect.stringContaining('asks for s3:ObjectRestore:*'));
   });
 });

@@ -11,7 +11,8 @@ const PAGE_ITEMS = 100;
 export function snsPage<T>(listing: Listing<T>, input: Input): Page<T> {
   const page = pageOf(listing, { token: optionalText(input, 'NextToken'), max: PAGE_ITEMS });
   if (page === undefined) throw invalidSnsParameter('NextToken');
-  return page;
+  // SNS's tokens are whole groups of base64. `A` pads the key with zero bytes, which keep its place and which every release accepts.
+  return { ...page, nextToken: page.nextToken?.padEnd(Math.ceil(page.nextToken.length / 4) * 4, 'A') };
 }
 
 /** A page of the registry entries of a kind whose keys start with `prefix`. Throws InvalidParameter. */

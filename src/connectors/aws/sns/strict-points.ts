@@ -37,6 +37,12 @@ export const SNS_POINTS = strictPoints('SNS', {
     otherwise: 'The last value counts.',
     source: '[Publish](https://docs.aws.amazon.com/sns/latest/api/API_Publish.html)',
   },
+  'sns-unsubscribe-confirmation': {
+    level: 'optional',
+    rule: 'An endpoint gets an `UnsubscribeConfirmation` only after an unsigned request, such as its `UnsubscribeURL`.',
+    otherwise: 'It also gets one after a signed `Unsubscribe`.',
+    source: '[Unsubscribe](https://docs.aws.amazon.com/sns/latest/api/API_Unsubscribe.html)',
+  },
   'sns-raw-characters': {
     rule: "A raw message with characters that SQS forbids does not reach a queue. It goes to the subscription's dead-letter queue, or is dropped.",
     otherwise: 'It arrives in base64.',

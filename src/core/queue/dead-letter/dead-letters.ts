@@ -146,6 +146,16 @@ export class DeadLetters {
     return needed === undefined || (this.#channels.exists(needed) && !this.#channels.isBeingDeleted(needed));
   }
 
+  /** Whether a message that has reached its delivery limit stays in this queue until its next dispatch. */
+  waitsForDispatch(queue: Queue): boolean {
+    return this.#core.limits.redriveWaitsForDispatch && neededTarget(queue) !== undefined;
+  }
+
+  /** Whether a ready message must be dead-lettered instead of being dispatched. */
+  isDueAtDispatch(queue: Queue, slot: number): boolean {
+    return (queue.deadLettersInOrder || neededTarget(queue) !== undefined) && this.overLimit(queue, slot);
+  }
+
   /**
    * Dead-letters a message from any state, or drops it if there is no target. Returns a promise if its body
    * has to be read first.

@@ -1,7 +1,38 @@
 import type { ByteWriter } from '../../../base/bytes.js';
 import { RecordType, writeRequeue, writeSequences } from '../../records/records.js';
 import type { Queue } from '../state/grouped-queue.js';
-import type { MessageTable } from '../state/message-table.js';
+import type { MutableEnqueueRecord } from '../enqueue/enqueue-record.js';
+import type { Handling } from '../enqueue/outbox-port.js';
+import type { Extras, MessageTable } from '../state/message-table.js';
+
+/**
+ * The table has no time before a message's enqueue time. So a dead letter stores its first receive time after this prefix in
+ * `maxReceiveQueue`, which every release reads, and ignores while `maxReceiveCount` is 0. No channel name has a space.
+ */
+const FIRST_RECEIVE_PREFIX = ' ';
+
+export type EarlierTimes = Pick<Handling, 'enqueuedAt' | 'firstReceivedAt'>;
+
+/** Puts the times that a dead letter keeps into its record. It has no delivery limit of its own. */
+export function setEarlierTimes(
+  record: MutableEnqueueRecord,
+  { enqueuedAt, firstReceivedAt }: EarlierTimes,
+): void {
+  if (enqueuedAt !== undefined) record.enqueuedAt = enqueuedAt;
+  if (firstReceivedAt !== undefined) record.maxReceiveQueue = `${FIRST_RECEIVE_PREFIX}${firstReceivedAt}`;
+}
+
+/** Unix ms of a message's first delivery, also if that was in a queue that dead-lettered it; 0 = none. */
+export function firstReceiveTime(table: MessageTable, slot: number, extras: Extras | undefined): number {
+  if (
+    extras !== undefined &&
+    extras.reRoutedFrom !== '' &&
+    extras.maxReceiveQueue.startsWith(FIRST_RECEIVE_PREFIX)
+  )
+    return Number(extras.maxReceiveQueue);
+  const afterMs = table.chunk(slot).firstReceived[table.index(slot)] as number;
+  return afterMs === 0 ? 0 : table.enqueuedAt(slot) + afterMs;
+}
 
 /** The deliveries of a message so far, including those in the queues that dead-lettered it. */
 export function totalDeliveries(table: MessageTable, slot: number): number {

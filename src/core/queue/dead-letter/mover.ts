@@ -16,7 +16,13 @@ import { TAKEN_SUFFIX } from '../../group-names.js';
 import { newEnqueueRecord, setExtras } from '../enqueue/enqueue-record.js';
 import type { Bodies } from '../state/bodies.js';
 import type { Channels } from '../state/channels.js';
-import { addEarlierDeliveries, totalDeliveries } from './earlier-deliveries.js';
+import {
+  addEarlierDeliveries,
+  firstReceiveTime,
+  setEarlierTimes,
+  totalDeliveries,
+  type EarlierTimes,
+} from './earlier-deliveries.js';
 import type { Effects } from '../state/effects.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { LapsedLeases } from '../settle/lapsed-leases.js';
@@ -37,7 +43,7 @@ export interface MoveOrder extends Pick<TakeOrder, 'replacement' | 'priority' | 
   /** Whether the message keeps its own delivery limit. */
   readonly keepLimit: boolean;
   readonly createMissing: boolean;
-  /** The message keeps the number of its deliveries, and a late acknowledgement still finds it. */
+  /** The message keeps the number of its deliveries and the time of the first, and a late acknowledgement still finds it. */
   readonly redrive?: boolean;
   /** For message events: why it is dead-lettered, or else who moves it. */
   readonly cause: DeadLetterReason | SettleReport | undefined;
@@ -197,7 +203,19 @@ export class Mover {
       policy: order.limit ?? (order.keepLimit && maxReceiveCount > 0 ? limit : undefined),
       reRoutedFrom: order.reRoutedFrom,
       deliveries: order.redrive === true ? totalDeliveries(table, slot) : 0,
+      ...this.#earlierTimes(slot, order),
       provenance: order.provenance,
+    };
+  }
+
+  #earlierTimes(slot: number, { redrive }: Move): EarlierTimes {
+    if (redrive !== true) return {};
+    const { queues, limits } = this.#core;
+    const { table } = queues;
+    const keepsAge = limits.redriveKeepsAge && !queues.queueOf(slot).isOrdered;
+    return {
+      enqueuedAt: keepsAge ? table.enqueuedAt(slot) : undefined,
+      firstReceivedAt: firstReceiveTime(table, slot, table.extras.get(slot)),
     };
   }
 
@@ -217,9 +235,9 @@ export class Mover {
     const { table } = this.#core.queues;
     const extras = table.extras.get(slot);
     const expiresAt = order.keepExpiry ? (extras?.expiresAt ?? 0) : 0;
-    const limit = order.limit ?? (order.keepLimit ? extras : undefined);
+    const limit = order.limit ?? (order.keepLimit && extras?.maxReceiveCount !== 0 ? extras : undefined);
     const fresh = newEnqueueRecord(target, NO_MESSAGE, this.#core.clock.now());
-    return {
+    const enqueued = {
       ...fresh,
       expiresAt: expiresAt > 0 ? expiresAt : fresh.expiresAt,
       priority: levelOf(target.groupedQueue.settings, this.#priorityOf(slot, order)),
@@ -227,6 +245,8 @@ export class Mover {
       maxReceiveQueue: limit?.maxReceiveQueue ?? '',
       reRoutedFrom: order.reRoutedFrom,
     };
+    setEarlierTimes(enqueued, this.#earlierTimes(slot, order));
+    return enqueued;
   }
 
   #transfer(queue: Queue, slot: number, target: Queue, order: Move): void {

@@ -2,6 +2,7 @@ import type { ChannelName } from '../../channel-name.js';
 import type { StoredMessage } from '../../message.js';
 import type { Translators } from '../../message-codec.js';
 import { MessageView } from '../../message-codec.js';
+import { firstReceiveTime } from '../dead-letter/earlier-deliveries.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { MessageTable } from '../state/message-table.js';
 import type { Delivery, PeekedMessage } from '../../queue-types.js';
@@ -28,7 +29,6 @@ export class MessageOut implements Delivery, PeekedMessage {
     const c = table.chunk(slot);
     const i = table.index(slot);
     const count = c.count[i] as number;
-    const first = c.firstReceived[i] as number;
     const extras = table.extras.size > 0 ? table.extras.get(slot) : undefined;
     this.channel = queue.name;
     this.sequence = c.sequence[i] as number;
@@ -36,7 +36,7 @@ export class MessageOut implements Delivery, PeekedMessage {
     this.enqueuedAt = c.enqueuedAt[i] as number;
     this.receiveCount = count - (extras === undefined ? 0 : extras.uncounted);
     this.redelivered = this.receiveCount > 1 || extras?.wasInterrupted === true;
-    this.firstReceivedAt = first === 0 ? 0 : this.enqueuedAt + first;
+    this.firstReceivedAt = firstReceiveTime(table, slot, extras);
     this.expiresAt = extras === undefined ? 0 : extras.expiresAt;
     this.delayedTo = extras === undefined ? 0 : extras.delayedTo;
     this.reRoutedFrom = extras === undefined ? '' : extras.reRoutedFrom;

@@ -149,7 +149,7 @@ export class Picker {
           continue;
         }
       }
-      if (queue.deadLettersInOrder && this.#deadLetters.overLimit(queue, slot)) {
+      if (this.#deadLetters.isDueAtDispatch(queue, slot)) {
         void this.#deadLetters.moveToDeadLetter(queue, slot, 'max-receives');
         continue;
       }

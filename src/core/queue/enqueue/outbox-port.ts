@@ -29,6 +29,9 @@ export interface Handling {
   readonly reRoutedFrom?: string | undefined;
   /** See `addEarlierDeliveries`. */
   readonly deliveries?: number | undefined;
+  /** Unix ms. The times that a dead letter keeps; see `setEarlierTimes`. */
+  readonly enqueuedAt?: number | undefined;
+  readonly firstReceivedAt?: number | undefined;
   /** A full queue may reject it, like a sent message. Moves and copies are otherwise never rejected. */
   readonly refusable?: true | undefined;
   readonly provenance?: Provenance | undefined;

@@ -19,7 +19,7 @@ interface Lapsed {
 
 /**
  * Maps the old sequences of messages that were requeued at the tail or dead-lettered to their slots. A former
- * holder can then still acknowledge them while they are not in flight. A restart forgets this.
+ * holder can then still acknowledge them while they are not in flight, or change their current lease. A restart forgets this.
  */
 export class LapsedLeases {
   readonly #store: QueueStore;
@@ -71,6 +71,14 @@ export class LapsedLeases {
     const slot = this.#find(groupedQueue, token);
     const state = slot < 0 ? undefined : this.#store.table.state(slot);
     return state === State.ready || state === State.delayed ? slot : -1;
+  }
+
+  /** The slot of the token's message if it is in flight again in the same queue, or -1. A lease without a deadline belongs to its holder alone. */
+  leasedSlotOf(groupedQueue: GroupedQueue, token: LeaseToken): number {
+    const { table, deadlines } = this.#store;
+    const slot = this.#find(groupedQueue, token);
+    if (slot < 0 || groupedQueue.inFlight.get(table.sequence(slot)) !== slot) return -1;
+    return deadlines.of(slot) === undefined ? -1 : slot;
   }
 
   /** Whether one of the messages is a dead letter whose transfer is not durable yet. It can be removed only after that. */

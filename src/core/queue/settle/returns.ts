@@ -6,6 +6,7 @@ import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { Admission } from '../enqueue/admission.js';
 import type { Effects } from '../state/effects.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import type { MessageTable } from '../state/message-table.js';
 import { REQUEUED_LEVEL } from '../state/priority-levels.js';
 import type { LapsedLeases } from './lapsed-leases.js';
 import { recallBatches } from '../dispatch/ordered-batches.js';
@@ -55,7 +56,8 @@ export class Returns {
       if (how.uncounted !== true && this.#isLeftToNextStart(queue, slot)) continue;
       if (how.wasInterrupted === true) store.table.extrasOf(slot).wasInterrupted = true;
       const isParked = store.isParked(slot);
-      if (queue.deadLettersInOrder && !isParked) {
+      if (this.#deadLetters.waitsForDispatch(queue) && !isParked) back.push(slot);
+      else if (queue.deadLettersInOrder && !isParked) {
         (ordered ??= new Set()).add(queue);
         back.push(slot);
       } else if (how.uncounted !== true && this.#deadLetters.overLimit(queue, slot)) {
@@ -210,15 +212,23 @@ export function note(later: Promise<void>[], done: Promise<void> | undefined): v
   if (done !== undefined) later.push(done);
 }
 
+/**
+ * For messages that keep their sequences. The group with the oldest message comes first, so that it is served first. Within a group the
+ * highest sequence comes first, so that each insertion is at the head.
+ */
+function insertionOrder(table: MessageTable, slots: readonly number[]): readonly number[] {
+  const falling = slots.toSorted((a, b) => table.sequence(b) - table.sequence(a));
+  const oldest = new Map<number, number>();
+  for (const slot of falling) oldest.set(table.queue(slot), table.sequence(slot));
+  if (oldest.size === 1) return falling;
+  return falling.sort((a, b) => (oldest.get(table.queue(a)) ?? 0) - (oldest.get(table.queue(b)) ?? 0));
+}
+
 /** Applies a requeue record in memory, to slots in any state. Replay uses this too. */
 export function placeBack(core: Pick<CoreContext, 'queues'>, slots: readonly number[], back: Place): void {
   const store = core.queues;
   const { table } = store;
-  // When sequences are kept, insert the highest first, so that each insertion is at the head.
-  const order =
-    back.newSequence === 0 && slots.length > 1
-      ? [...slots].sort((a, b) => table.sequence(b) - table.sequence(a))
-      : slots;
+  const order = back.newSequence === 0 && slots.length > 1 ? insertionOrder(table, slots) : slots;
   let next = back.newSequence;
   for (const slot of order) {
     const queue = store.byId.get(table.queue(slot));

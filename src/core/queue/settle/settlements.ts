@@ -95,7 +95,6 @@ export class Settlements {
     const { tokens, settlement } = request;
     // Only extensions can be repeated without end, so only they are rejected when the journal lags.
     if (settlement.kind === 'extend') refuseWhenFarBehind(this.#core);
-    const late = request.late === true && settlement.kind === 'ack';
     const isDurableAck = request.durable === true && settlement.kind === 'ack';
     const refused: number[] = [];
     const later: Promise<void>[] = [];
@@ -111,8 +110,8 @@ export class Settlements {
       }
       let slot = groupedQueue === undefined ? -1 : this.#slotIn(groupedQueue, token);
       let holder = groupedQueue;
-      if (slot < 0 && groupedQueue !== undefined && late) {
-        slot = this.#lapsed.slotOf(groupedQueue, token);
+      if (slot < 0 && groupedQueue !== undefined && request.late === true) {
+        slot = this.#lateSlot(groupedQueue, token, request);
         // The message may be in the dead-letter queue by now.
         if (slot >= 0) holder = this.#core.queues.queueOf(slot).groupedQueue;
         if (slot >= 0 && this.#core.queues.table.sequence(slot) < (holder?.rewoundBelow ?? 0)) slot = -1;
@@ -146,6 +145,11 @@ export class Settlements {
     if (!durable && refused.length === 0) return Promise.resolve(result);
     if (later.length === 0) return this.#whenDurable(result);
     return Promise.all(later).then(() => this.#whenDurable(result));
+  }
+
+  #lateSlot(groupedQueue: GroupedQueue, token: LeaseToken, { settlement: { kind } }: SettleRequest): number {
+    if (kind === 'ack') return this.#lapsed.slotOf(groupedQueue, token);
+    return kind === 'nack' || kind === 'extend' ? this.#lapsed.leasedSlotOf(groupedQueue, token) : -1;
   }
 
   #refusal(

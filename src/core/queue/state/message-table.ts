@@ -86,6 +86,7 @@ export interface Extras {
   expiresAt: number;
   delayedTo: number;
   maxReceiveCount: number;
+  /** Without a `maxReceiveCount`, see `setEarlierTimes`. */
   maxReceiveQueue: string;
   reRoutedFrom: string;
   /** Deliveries that do not count towards the delivery limit. */

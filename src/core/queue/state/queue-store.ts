@@ -16,7 +16,7 @@ import type { GroupedQueue, Queue } from './grouped-queue.js';
 import { deathOf, HeldDeadLetters, isHeld } from '../dead-letter/held-dead-letters.js';
 import { MessageTable, State } from './message-table.js';
 import { TrackedMessages } from '../reports/tracked-messages.js';
-import type { SlotList } from './slot-list.js';
+import { slotsOf, type SlotList } from './slot-list.js';
 import type { QueueSettings } from '../../queue-types.js';
 import type { OnViolation } from '../../ports/invariants.js';
 
@@ -79,7 +79,11 @@ export class QueueStore {
   }
 
   updateSettings(groupedQueue: GroupedQueue, settings: QueueSettings): void {
+    const isDelayRaised =
+      settings.orderedDelayRaisedAt !== undefined &&
+      (settings.orderedDelayMsMax ?? 0) > (groupedQueue.settings.orderedDelayMsMax ?? 0);
     this.directory.setSettings(groupedQueue, settings);
+    if (isDelayRaised) this.#raiseDelays(groupedQueue);
     // A lowered length limit also applies to existing messages.
     for (const member of groupedQueue.members) this.#noteGrown(member);
     // Check retention soon, whatever the previous period was.
@@ -91,6 +95,30 @@ export class QueueStore {
       next = this.table.next(slot);
       this.#boundDelay(this.queueOf(slot), slot);
     }
+  }
+
+  #raiseDelays(groupedQueue: GroupedQueue): void {
+    const { table } = this;
+    const { orderedDelayRaisedAt = 0, orderedDelayMsMax = 0 } = groupedQueue.settings;
+    const slots = [...slotsOf(table, groupedQueue.delayed)];
+    for (const list of [...groupedQueue.members].flatMap(({ lists }) => lists)) {
+      for (let slot = list.head; slot >= 0; slot = table.next(slot))
+        if (table.enqueuedAt(slot) + orderedDelayMsMax > orderedDelayRaisedAt) slots.push(slot);
+    }
+    for (const slot of slots) {
+      const queue = this.queueOf(slot);
+      if (!queue.isOrdered || this.wasOut(slot)) continue;
+      this.pick(queue, slot);
+      this.putDelayed(queue, slot, this.#raisedDelayEnd(queue, slot));
+    }
+  }
+
+  /** See `QueueSettings.orderedDelayRaisedAt`. A later message waits as long as the last of those, which it must not overtake. */
+  #raisedDelayEnd({ groupedQueue }: Queue, slot: number): number {
+    const { orderedDelayRaisedAt = 0, orderedDelayMsMax = 0 } = groupedQueue.settings;
+    const enqueuedAt = this.table.enqueuedAt(slot);
+    const ownEnd = this.table.extras.get(slot)?.delayedTo ?? 0;
+    return Math.max(Math.min(enqueuedAt, orderedDelayRaisedAt) + orderedDelayMsMax, enqueuedAt, ownEnd);
   }
 
   #boundDelay(queue: Queue, slot: number): void {
@@ -252,6 +280,10 @@ export class QueueStore {
   arrive(queue: Queue, slot: number): void {
     queue.arriving--;
     queue.arrivingBytes -= this.table.bodyBytes(slot);
+    const followsRaise =
+      queue.delayedCount > 0 && queue.groupedQueue.settings.orderedDelayRaisedAt !== undefined;
+    if (followsRaise && queue.isOrdered && !this.wasOut(slot))
+      this.table.extrasOf(slot).delayedTo = this.#raisedDelayEnd(queue, slot);
     const delayedTo = this.table.extras.size > 0 ? (this.table.extras.get(slot)?.delayedTo ?? 0) : 0;
     if (delayedTo > 0) {
       this.#delay(queue, slot, delayedTo);

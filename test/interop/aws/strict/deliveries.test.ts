@@ -3,7 +3,13 @@ import { arnOf } from '../../eventbridge/rig.js';
 import { at, schedule } from '../../scheduler/rig.js';
 import { HOUR, MINUTE, RoleArn, useBroker, type Rig } from './rig.js';
 
-const [strict, lenient] = [await useBroker(true), await useBroker(false)];
+const OPTIONAL = [
+  'sqs-dead-letter-retention',
+  'sqs-dead-letter-at-receive',
+  'sqs-deduplication-scope',
+  'sns-unsubscribe-confirmation',
+];
+const [strict, lenient] = [await useBroker(true, {}, OPTIONAL), await useBroker(false)];
 
 const SHOP = { source: ['shop'] };
 const DEAD = { DeadLetterConfig: { Arn: arnOf('sqs', 'dead') } };
@@ -154,4 +160,93 @@ describe('strict mode', () => {
     });
     expect(results).toEqual({ strict: 'none', lenient: 'b' });
   });
+});
+
+describe.each(['', '.fifo'])('a dead letter of the queue source%s', (suffix) => {
+  const [source, parked] = [`source${suffix}`, `parked${suffix}`];
+
+  /** Its only allowed delivery has timed out, 50 minutes after its send. */
+  async function fail({ sqs, advance }: Rig): Promise<void> {
+    const type = suffix === '' ? {} : { FifoQueue: 'true', ContentBasedDeduplication: 'true' };
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: arnOf('sqs', parked), maxReceiveCount: 1 });
+    await sqs.createQueue({ QueueName: parked, Attributes: { ...type, MessageRetentionPeriod: '3600' } });
+    await sqs.createQueue({ QueueName: source, Attributes: { ...type, RedrivePolicy } });
+    await sqs.sendMessage({ QueueUrl: source, MessageBody: 'x', MessageGroupId: 'g' });
+    await sqs.receiveMessage({ QueueUrl: source, VisibilityTimeout: 3000 });
+    await advance(51 * MINUTE);
+  }
+
+  it('waits for the next receive in strict mode', async () => {
+    for (const rig of [strict, lenient]) await fail(rig);
+    await expect.poll(() => lenient.bodies(parked), PATIENT).toEqual(['x']);
+    expect([await strict.counts(source), await strict.bodies(parked)]).toEqual([[1, 0], []]);
+    expect(await strict.bodies(source)).toEqual([]);
+    await expect.poll(() => strict.bodies(parked), PATIENT).toEqual(['x']);
+  });
+
+  it('keeps its age in strict mode, unless the queue is FIFO', async () => {
+    for (const rig of [strict, lenient]) {
+      await fail(rig);
+      await rig.bodies(source);
+      await expect.poll(() => rig.counts(parked), PATIENT).toEqual([1, 0]);
+      await rig.advance(20 * MINUTE);
+    }
+    expect(await strict.bodies(parked)).toEqual(suffix === '' ? [] : ['x']);
+    expect(await lenient.bodies(parked)).toEqual(['x']);
+    expect(lenient.warnings).toEqual(
+      suffix === '' ? [expect.stringContaining('(sqs-dead-letter-retention)')] : [],
+    );
+  });
+});
+
+it('a new DeduplicationScope applies after a minute in strict mode', async () => {
+  const results = await inBothModes('sqs-deduplication-scope', async ({ sqs, advance, bodies }) => {
+    const { QueueUrl } = await sqs.createQueue({ QueueName: 'q.fifo', Attributes: { FifoQueue: 'true' } });
+    const send = (group: string) =>
+      sqs.sendMessage({
+        QueueUrl,
+        MessageBody: group,
+        MessageGroupId: group,
+        MessageDeduplicationId: 'same',
+      });
+    await send('a');
+    await sqs.setQueueAttributes({ QueueUrl, Attributes: { DeduplicationScope: 'messageGroup' } });
+    await send('b');
+    await advance(MINUTE);
+    await send('c');
+    return bodies('q.fifo');
+  });
+  expect(results).toEqual({ strict: ['a', 'c'], lenient: ['a', 'b', 'c'] });
+});
+
+it('a signed Unsubscribe sends no confirmation in strict mode', async () => {
+  await inBothModes('sns-unsubscribe-confirmation', async (rig) => {
+    const { sns, receiver } = rig;
+    const types = () => receiver.requests.map(({ headers }) => headers['x-amz-sns-message-type']).toSorted();
+    const TopicArn = await subscribe(rig, 'http', receiver.url, {});
+    await expect.poll(types, PATIENT).toHaveLength(1);
+    const { Token } = JSON.parse(receiver.requests[0]!.body) as { Token: string };
+    const { SubscriptionArn } = await sns.confirmSubscription({ TopicArn, Token });
+    await sns.unsubscribe({ SubscriptionArn });
+    await subscribe(rig, 'http', receiver.url, {});
+    const farewell = rig === strict ? [] : ['UnsubscribeConfirmation'];
+    await expect
+      .poll(types, PATIENT)
+      .toEqual(['SubscriptionConfirmation', 'SubscriptionConfirmation', ...farewell]);
+  });
+});
+
+it('an OAuth connection is authorized without a request, also in strict mode', async () => {
+  const { events, receiver } = strict;
+  const OAuthParameters = {
+    AuthorizationEndpoint: `${receiver.url}/token`,
+    HttpMethod: 'POST',
+    ClientParameters: { ClientID: 'id', ClientSecret: 'secret' },
+  } as const;
+  const { ConnectionState } = await events.createConnection({
+    Name: 'c',
+    AuthorizationType: 'OAUTH_CLIENT_CREDENTIALS',
+    AuthParameters: { OAuthParameters },
+  });
+  expect([ConnectionState, receiver.requests]).toEqual(['AUTHORIZED', []]);
 });

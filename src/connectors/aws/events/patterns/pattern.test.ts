@@ -39,6 +39,18 @@ const CASES: readonly (readonly [pattern: object, matched: object, missed: objec
   [{ a: [{ 'anything-but': ['x', 'y'] }] }, { a: null }, {}],
   [{ a: [{ 'anything-but': { wildcard: ['*/lib/*'] } }] }, { a: 7 }, { a: 'x/lib/y' }],
   [{ a: [{ numeric: ['>', 0, '<=', 5] }] }, { a: 5 }, { a: '5' }],
+  [{ a: [{ 'equals-ignore-case': 'Maß' }] }, { a: 'MAß' }, { a: 'MASS' }],
+  [
+    {
+      $or: [
+        { a: [1], b: [2] },
+        { a: [1], c: [3] },
+      ],
+    },
+    { a: 1, c: 3 },
+    { a: 1, c: 2 },
+  ],
+  [{ a: [{ 'anything-but': { wildcard: 'x*' } }, { prefix: 'xy' }] }, { a: 'xyz' }, { a: 'xz' }],
   [{ a: [{ cidr: '10.0.0.0/24' }] }, { a: '10.0.0.9' }, { a: '10.0.1.9' }],
   [{ a: [{ exists: true }] }, { a: '' }, { a: { b: 1 } }],
   [{ a: [{ exists: true }] }, { a: null }, { a: [] }],

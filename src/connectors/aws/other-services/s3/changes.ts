@@ -25,8 +25,13 @@ export interface ChangeReader {
 
 /** A PUT or DELETE with one of these parameters changes something other than the object's content. */
 const SUBRESOURCES = ['acl', 'tagging', 'retention', 'legal-hold', 'uploadId', 'renameObject', 'encryption'];
+const SUBRESOURCE_EVENTS = new Map([
+  ['PUT tagging', 'ObjectTagging:Put'],
+  ['DELETE tagging', 'ObjectTagging:Delete'],
+  ['PUT acl', 'ObjectAcl:Put'],
+]);
 
-/** Undefined for a request that creates and removes no object. */
+/** Undefined for a request that causes no event. */
 export function changeReaderOf(request: RequestLine, { key, query }: S3Address): ChangeReader | undefined {
   const { method } = request;
   const { documentBytesMax, formStartBytesMax } = OTHER_SERVICES_LIMITS;
@@ -43,7 +48,12 @@ export function changeReaderOf(request: RequestLine, { key, query }: S3Address):
   }
   if (method === 'POST' && query.has('uploadId'))
     return reader((seen) => assembled('CompleteMultipartUpload', key, seen));
-  if (SUBRESOURCES.some((name) => query.has(name))) return undefined;
+  const subresource = SUBRESOURCES.find((name) => query.has(name));
+  if (subresource !== undefined) {
+    const event = SUBRESOURCE_EVENTS.get(`${method} ${subresource}`);
+    if (event === undefined) return undefined;
+    return reader(({ headers }) => [{ event, key, versionId: query.get('versionId') ?? versionOf(headers) }]);
+  }
   if (method === 'DELETE')
     return reader(({ headers }) => {
       const isMarker = headers['x-amz-delete-marker'] === 'true';

@@ -17,9 +17,9 @@ export const BUCKET_KIND = 'aws.bucket-notifications';
 const ARN_ELEMENTS = { sns: 'Topic', sqs: 'Queue', lambda: 'CloudFunction' } as const;
 type Service = keyof typeof ARN_ELEMENTS;
 
-/** The events of other families, such as `s3:ObjectTagging:Put`, are accepted but never sent. */
+/** The events of other families, such as `s3:ObjectRestore:Post`, are accepted but never sent. */
 const SENT_EVENT =
-  /^s3:(ObjectCreated:(\*|Put|Post|Copy|CompleteMultipartUpload)|ObjectRemoved:(\*|Delete|DeleteMarkerCreated))$/;
+  /^s3:(ObjectCreated:(\*|Put|Post|Copy|CompleteMultipartUpload)|ObjectRemoved:(\*|Delete|DeleteMarkerCreated)|ObjectTagging:(\*|Put|Delete)|ObjectAcl:Put)$/;
 const OTHER_EVENT = /^s3:(?!ObjectCreated|ObjectRemoved)[A-Z]\w+(:(\*|\w+))?$/;
 
 export interface Destination {
@@ -122,15 +122,6 @@ export function unsentEvents({ destinations }: NotificationConfiguration): reado
   return [
     ...new Set(destinations.flatMap(({ events }) => events.filter((event) => !SENT_EVENT.test(event)))),
   ];
-}
-
-/** Whether a destination wants an event, such as `ObjectCreated:Put`, of the object with this key. */
-export function wants({ events, filter }: Destination, event: string, key: string): boolean {
-  if (!events.includes(`s3:${event}`) && !events.includes(`s3:${event.replace(/:.*/, ':*')}`)) return false;
-  // AWS wants special characters in a filter to be encoded as in its events. Emulators compare the plain key.
-  return [key, encodedKey(key)].some(
-    (one) => one.startsWith(filter['Prefix'] ?? '') && one.endsWith(filter['Suffix'] ?? ''),
-  );
 }
 
 /** A key as S3's event records have it: encoded as in a form, except for its slashes. */

@@ -16,6 +16,17 @@ export interface Cause {
 /** `sequencer` rises with each event, so that a consumer can order the events of one key. */
 export type ObjectEvent = ObjectChange & { readonly sequencer: string };
 
+/** EventBridge's names for the events that leave an object's content alone. They have no size, sequencer or reason. */
+const METADATA_EVENTS = new Map([
+  ['ObjectTagging:Put', 'Object Tags Added'],
+  ['ObjectTagging:Delete', 'Object Tags Deleted'],
+  ['ObjectAcl:Put', 'Object ACL Updated'],
+]);
+
+function shownFields(change: ObjectEvent): ObjectChange & { readonly sequencer: string | undefined } {
+  return METADATA_EVENTS.has(change.event) ? { ...change, size: undefined, sequencer: undefined } : change;
+}
+
 export function bucketArn(bucket: string): string {
   return `arn:aws:s3:::${bucket}`;
 }
@@ -23,9 +34,9 @@ export function bucketArn(bucket: string): string {
 /** The message for a queue, a topic or a function, in S3's event message structure. */
 export function eventMessage(cause: Cause, change: ObjectEvent, configurationId: string): string {
   const { bucket, record } = cause;
-  const { key, size, eTag, versionId, sequencer } = change;
+  const { key, size, eTag, versionId, sequencer } = shownFields(change);
   const event = {
-    eventVersion: '2.1',
+    eventVersion: METADATA_EVENTS.has(change.event) ? '2.3' : '2.1',
     eventSource: 'aws:s3',
     awsRegion: record.region,
     eventTime: new Date(cause.at).toISOString(),
@@ -58,8 +69,9 @@ export function testMessage({ bucket, at, requestId, hostId }: Cause): string {
 /** The event for EventBridge. Its key is not encoded. */
 export function busEvent(
   cause: Cause,
-  { event, key, size, eTag, versionId, sequencer }: ObjectEvent,
+  change: ObjectEvent,
 ): { source: string; detailType: string; resources: string[]; detail: Record<string, unknown> } {
+  const { event, key, size, eTag, versionId, sequencer } = shownFields(change);
   const [family, how = ''] = event.split(':');
   const isCreated = family === 'ObjectCreated';
   const reason = isCreated
@@ -71,7 +83,7 @@ export function busEvent(
   const object = Object.entries({ key, size, etag: eTag, 'version-id': versionId, sequencer });
   return {
     source: 'aws.s3',
-    detailType: isCreated ? 'Object Created' : 'Object Deleted',
+    detailType: METADATA_EVENTS.get(event) ?? (isCreated ? 'Object Created' : 'Object Deleted'),
     resources: [bucketArn(cause.bucket)],
     detail: {
       version: '0',
@@ -80,7 +92,7 @@ export function busEvent(
       'request-id': cause.requestId,
       requester: cause.record.accountId,
       'source-ip-address': cause.sourceAddress,
-      ...reason,
+      ...(!METADATA_EVENTS.has(event) && reason),
     },
   };
 }

@@ -15,11 +15,11 @@ import {
   BUCKET_KIND,
   readConfiguration,
   unsentEvents,
-  wants,
   writeConfiguration,
   type BucketRecord,
 } from './configuration.js';
 import type { Cause, ObjectEvent } from './events.js';
+import { checkOverlaps, wants } from './filters.js';
 import { lookUp, type Signer } from './look-up.js';
 import { checkDestination, sendEvents, sendTestEvents } from './sending.js';
 import { elements, malformedXml, S3Error } from './xml.js';
@@ -166,12 +166,13 @@ export class BucketNotifications {
         await broker.change([{ do: 'remove', kind: BUCKET_KIND, key: bucket }]);
       return;
     }
+    checkOverlaps(services, bucket, configuration.destinations);
     const isValidated = head.header('x-amz-skip-destination-validation')?.toLowerCase() !== 'true';
     if (isValidated) for (const one of configuration.destinations) checkDestination(services, one, bucket);
     const unsent = unsentEvents(configuration);
     if (unsent.length > 0)
       log.warn(
-        `The bucket '${bucket}' asks for ${unsent.join(', ')}, but Polymq sends only ObjectCreated and ObjectRemoved events`,
+        `The bucket '${bucket}' asks for ${unsent.join(', ')}, but Polymq sends only ObjectCreated, ObjectRemoved, ObjectTagging and ObjectAcl events`,
       );
     const { accountId } = callerConfig(services.config, { exchange: head });
     const record: BucketRecord = { ...configuration, region, accountId };
@@ -187,8 +188,9 @@ export class BucketNotifications {
     const wanted = reader
       .read(observed)
       .filter(
-        ({ event, key }) =>
-          record.hasEventBridge || record.destinations.some((one) => wants(one, event, key)),
+        (change) =>
+          record.hasEventBridge ||
+          record.destinations.some((one) => wants(this.#services, request.bucket, one, change)),
       )
       .map((change) => ({ ...change, sequencer: this.#nextSequencer() }));
     if (wanted.length === 0) return;
@@ -206,13 +208,13 @@ export class BucketNotifications {
     this.#counters.bucket_events += events.length;
   }
 
-  /** The size and ETag of a new object. What the request and its response do not give is looked up. */
+  /** The size and ETag of an object. What the request and its response do not give is looked up. */
   async #contentOf(
     request: S3Request,
     { region }: BucketRecord,
     change: ObjectChange,
   ): Promise<Pick<ObjectChange, 'size' | 'eTag'>> {
-    if (!change.event.startsWith('ObjectCreated')) return {};
+    if (change.event.startsWith('ObjectRemoved')) return {};
     const { bucket } = request;
     let { size, eTag } = change;
     try {

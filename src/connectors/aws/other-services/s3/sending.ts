@@ -3,7 +3,8 @@ import { destinationOf, type HandOver } from '../../event-model/target.js';
 import { refuseUnlessLenient } from '../../shared/lenience.js';
 import { BUCKET_EVENTS_CHANNEL, FIFO_SUFFIX } from '../../shared/names.js';
 import { configFor } from '../../shared/namespaces.js';
-import { wants, type Destination } from './configuration.js';
+import type { Destination } from './configuration.js';
+import { wants } from './filters.js';
 import { busEvent, eventMessage, testMessage, type Cause, type ObjectEvent } from './events.js';
 import { invalidArgument } from './xml.js';
 import { S3_POINTS } from './strict-points.js';
@@ -62,7 +63,7 @@ export async function sendEvents(
   const own = servicesOf(services, cause);
   const handOvers = events.flatMap((event) =>
     cause.record.destinations
-      .filter((destination) => wants(destination, event.event, event.key))
+      .filter((destination) => wants(services, cause.bucket, destination, event))
       .map((destination) =>
         toHandOver(services, cause, destination, eventMessage(cause, event, destination.id)),
       ),

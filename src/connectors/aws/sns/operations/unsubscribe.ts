@@ -1,7 +1,9 @@
 import type { Change } from '../../../../core/registry/types.js';
 import { SNS_ERRORS } from '../../shared/errors.js';
+import { topicResource } from '../../shared/access/requirements.js';
 import { deliveryChannel } from '../../shared/names.js';
-import { retriedOperation } from '../../shared/calls/operation.js';
+import { isFromAwsClient } from '../../shared/lenience.js';
+import { retriedOperation, type Call } from '../../shared/calls/operation.js';
 import { AwsError } from '../../wire/error.js';
 import { scalars } from '../../wire/shape.js';
 import { isUnsubscribeLink, TO_UNSUBSCRIBE } from '../access.js';
@@ -10,6 +12,7 @@ import { replayChanges } from '../archive/replay-progress.js';
 import { isPosted, isWebhook } from '../subscriptions/subscription.js';
 import { newToken, tokenChange } from '../subscriptions/tokens.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
+import { SNS_POINTS } from '../strict-points.js';
 import type { SnsContext } from '../context.js';
 
 /**
@@ -48,7 +51,7 @@ export const unsubscribe = retriedOperation<SnsContext>({
     const changes: Change[] = [{ do: 'remove', kind: SUBSCRIPTION_KIND, key, expected: version }];
     if (record.replay !== undefined) changes.push(...replayChanges(key, false));
     if (isPosted(record.protocol)) changes.push({ do: 'delete-queue', channel: deliveryChannel(key) });
-    if (!isWebhook(record.protocol) || !confirmed) {
+    if (!isWebhook(record.protocol) || !confirmed || isSilent(call, record.topic)) {
       await broker.change(changes);
       return;
     }
@@ -58,3 +61,13 @@ export const unsubscribe = retriedOperation<SnsContext>({
     await webhooks.askToConfirm(record, { token, ended: key });
   },
 });
+
+function isSilent(call: Call, topic: string): boolean {
+  if (!call.signed || !isFromAwsClient(call)) return false;
+  const problem = `AWS sends no UnsubscribeConfirmation when its owner ends a subscription to '${topic}'.`;
+  return call.services.strict.applies(
+    SNS_POINTS['sns-unsubscribe-confirmation'],
+    topicResource(topic),
+    problem,
+  );
+}

@@ -5,6 +5,12 @@ import { TOPIC_KIND, type Topic, type TopicRecord, LEDGER_SETTINGS } from './top
 import { routeSubscriptionChanges } from './route-subscriptions.js';
 import type { AwsContext } from '../../shared/context.js';
 
+/**
+ * Keeps a FIFO topic's sequence numbers apart from those of the queues that are created with it. It is stored as a part of `createdAt`, so
+ * that the numbers still rise when an earlier release takes the topic over.
+ */
+const SEQUENCE_OFFSET_SECONDS = 1_000_000;
+
 /** Creates a topic with its internal channels, or defines an `implied` one. Throws `precondition` on a concurrent change. */
 export async function storeTopic(
   services: AwsContext,
@@ -17,7 +23,7 @@ export async function storeTopic(
   const before = implied?.record;
   const attributes = { ...before?.attributes, ...given.attributes };
   const record: TopicRecord = {
-    createdAt: Math.floor(now / 1000),
+    createdAt: Math.floor(now / 1000) + (name.endsWith(FIFO_SUFFIX) ? SEQUENCE_OFFSET_SECONDS : 0),
     ...given,
     attributes,
     tags: { ...before?.tags, ...given.tags },

@@ -26,7 +26,7 @@ export const SUBSCRIPTION_KIND = 'aws.subscription';
 
 /** A topic's registry entry, keyed by its name. */
 export interface TopicRecord {
-  /** Unix seconds. */
+  /** Unix seconds, with the offset of `storeTopic`. It serves only as the base of sequence numbers. */
   readonly createdAt: number;
   readonly attributes: Readonly<Record<string, string>>;
   readonly tags: Readonly<Record<string, string>>;

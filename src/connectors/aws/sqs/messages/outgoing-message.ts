@@ -23,6 +23,7 @@ import { groupPlace } from './message-group-channel.js';
 import { readMessageAttributes, readTraceHeader } from './message-attributes.js';
 import { QUEUE_ATTRIBUTES } from '../../config/queue-attribute-table.js';
 import type { Queue, QueueContext } from '../queues/queue-registry.js';
+import { isDedupPerGroup } from '../queues/strict-checks.js';
 import { sequenceNumber } from './sequence-number.js';
 import type { AwsContext } from '../../shared/context.js';
 
@@ -177,7 +178,7 @@ function readBody(input: Input, isPlain: boolean): Buffer {
 
 /** Chooses the channel and deduplication id. A message with a group id goes to its group's channel. */
 export function placeOf(
-  { services }: { readonly services: Pick<AwsContext, 'broker'> },
+  { services }: { readonly services: Pick<AwsContext, 'broker' | 'clock'> },
   queue: Queue,
   groupId: string | undefined,
   dedupId: string | undefined,
@@ -187,7 +188,8 @@ export function placeOf(
   const channel = groupPlace(broker, broker.resolve(queue.channel), groupId);
   if (!queue.fifo) return { channel, dedupId: undefined };
   // Neither id can contain a space, so ids of different groups cannot collide.
-  const scoped = queue.dedupPerGroup && dedupId !== undefined ? `${groupId} ${dedupId}` : dedupId;
+  const scoped =
+    isDedupPerGroup(queue, services.clock.now()) && dedupId !== undefined ? `${groupId} ${dedupId}` : dedupId;
   return { channel, dedupId: scoped };
 }
 

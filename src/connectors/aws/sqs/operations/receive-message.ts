@@ -14,6 +14,7 @@ import { queueOf, RECEIVED_MAX, type Queue } from '../queues/queue-registry.js';
 import type { Received } from '../receiving/receive-attempts.js';
 import { ReceivedMessage, writeReceivedMessage } from '../receiving/received-message.js';
 import { readRange, readVisibilitySeconds, mayLeavePartition } from '../receiving/visibility.js';
+import { warnOfDeadLetter } from '../redrive/strict-warnings.js';
 import { messageAttributes } from '../shapes.js';
 import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 import type { SqsContext } from '../context.js';
@@ -73,6 +74,7 @@ export const receiveMessage = operation<SqsContext, { readonly Messages?: readon
         : await receiveAgain(call, queue, attemptId, want);
     const { deliveries } = received;
     if (deliveries.length === 0) return {};
+    for (const delivery of deliveries) warnOfDeadLetter(services, queue, delivery);
     const channel = services.broker.resolve(queue.channel);
     const { config } = services;
     const view = { config, queue, channel, leaseMs: received.leaseMs, system, attributes };

@@ -22,6 +22,8 @@ export interface QueueRecord {
   readonly tags: Readonly<Record<string, string>>;
   /** The region that its creator signed for. Absent: not known, or not of interest. */
   readonly region?: string;
+  /** The deduplication scope that still applies until this time, in Unix ms. Only `sqs-deduplication-scope` sets it. */
+  readonly formerScope?: { readonly isPerGroup: boolean; readonly until: number };
 }
 
 /** A queue with the attributes that its operations need already parsed. */

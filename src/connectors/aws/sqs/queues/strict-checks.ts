@@ -5,12 +5,17 @@ import { queueChannel } from '../../shared/names.js';
 import { AwsError } from '../../wire/error.js';
 import { SQS_POINTS } from '../strict-points.js';
 import type { AwsContext } from '../../shared/context.js';
-import type { QueueContext } from './queue-registry.js';
+import type { Call } from '../../shared/calls/operation.js';
+import { isFromAwsClient } from '../../shared/lenience.js';
+import type { QueueAttributes } from './queue-attributes.js';
+import type { Queue, QueueContext, QueueRecord } from './queue-registry.js';
 
 const PRINCIPALS_MAX = 50;
 const CONDITIONS_MAX = 10;
 /** AWS's wait between two purges of a queue, and before the name of a deleted queue can be used again. */
 const WAIT_MS = 60_000;
+/** The longest that AWS takes to apply a changed attribute. */
+const PROPAGATION_MS = 60_000;
 /** The queues whose last purge or deletion is remembered. */
 const RECENT_MAX = 10_000;
 
@@ -27,6 +32,25 @@ export function checkPolicyQuotas({ strict }: AwsContext, queue: string, policy:
         (problem) => new AwsError(SQS_ERRORS.overLimit, problem),
       );
   }
+}
+
+/** What a queue's record needs to keep its deduplication scope for a while after it gets these attributes. */
+export function formerScopeOf(
+  call: Call,
+  queue: Queue,
+  attributes: QueueAttributes,
+): Pick<QueueRecord, 'formerScope'> {
+  const { strict, clock } = call.services;
+  const isChanged = (attributes['DeduplicationScope'] === 'messageGroup') !== queue.dedupPerGroup;
+  if (!isChanged || !isFromAwsClient(call)) return {};
+  const problem = `On AWS, the new DeduplicationScope of '${queue.name}' can take 60 seconds to apply.`;
+  if (!strict.applies(SQS_POINTS['sqs-deduplication-scope'], queue.channel, problem)) return {};
+  const now = clock.now();
+  return { formerScope: { isPerGroup: isDedupPerGroup(queue, now), until: now + PROPAGATION_MS } };
+}
+
+export function isDedupPerGroup({ record: { formerScope }, dedupPerGroup }: Queue, now: number): boolean {
+  return formerScope !== undefined && now < formerScope.until ? formerScope.isPerGroup : dedupPerGroup;
 }
 
 function valuesOf(value: unknown): readonly unknown[] {

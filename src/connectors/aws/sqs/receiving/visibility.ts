@@ -35,7 +35,7 @@ export function readVisibilityChange(call: Call, queue: Queue, input: Input): Vi
 /**
  * Changes the visibility of messages and returns their errors by index. A timeout of 0 requeues a message at once: at
  * the tail of a standard queue, or at its original position in a FIFO group. On a standard queue, an expired receipt
- * succeeds and changes nothing.
+ * changes the timeout of a later receive. If there is none, it succeeds and changes nothing.
  */
 export async function changeAll(
   call: Call<SqsContext>,
@@ -59,6 +59,8 @@ export async function changeAll(
     const { refused } = await call.services.broker.settle({
       tokens,
       settlement: settlementOf(queue, seconds),
+      // A repeated request could end the lease of a receive that followed its first attempt.
+      late: !queue.fifo && call.isRepeat !== true,
       durable: runsAtLeader || (seconds === 0 && mayLeavePartition(call.services, queue, tokens)),
     });
     // The first attempt may have ended these leases.
