@@ -1,4 +1,4 @@
-// `npm run test:localstack -- CLONE [pytest's arguments]`: runs LocalStack's AWS-recorded EventBridge and Scheduler tests against Polymq.
+// `npm run test:localstack -- CLONE [pytest's arguments]`: runs LocalStack's AWS-recorded tests against Polymq, with every strict point.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -6,11 +6,14 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { startHostedBroker } from '../src/app/testing/hosted-broker.js';
 
-/** The tests of this commit were read for outside hosts. They name only `OUTSIDE_URL`. Read them again before you change it. */
+/** The tests of this commit were read for outside hosts. Those that run use only `OUTSIDE_HOST` and `AWS_URL`. Read them again before you change it. */
 const COMMIT = '8b9a79f05846835cf4dff63ab7eefdde9df83783';
-const OUTSIDE_URL = 'https://example.com';
-const TESTS = ['tests/aws/services/events', 'tests/aws/services/scheduler'];
-const HELPERS = ['localstack-core/localstack/testing', 'localstack-core/localstack/utils'];
+const OUTSIDE_HOST = '://example.com';
+const AWS_URL = 'https://queue.amazonaws.com';
+const TESTS = ['sqs', 'sns', 'events', 'scheduler'].map((service) => `tests/aws/services/${service}`);
+const HELPERS = ['testing', 'utils', 'aws/data', 'services/sqs'].map(
+  (path) => `localstack-core/localstack/${path}`,
+);
 const OWN_FILES = join(import.meta.dirname, 'localstack');
 const VENV = resolve(import.meta.dirname, '../.cache/sdks/python-localstack');
 const PYTHON = join(VENV, 'bin/python');
@@ -21,7 +24,7 @@ function install(): void {
   execFileSync(PYTHON, [...pip, '-r', join(OWN_FILES, 'requirements.txt')], { stdio: 'inherit' });
 }
 
-/** Copies the tests, with the broker's own address in place of the outside one. */
+/** Copies the tests, with the broker's own address in place of the outside ones. */
 function extract(clone: string, folder: string, port: number): void {
   const archive = join(folder, 'tests.tar');
   execFileSync('git', ['-C', clone, 'archive', '--output', archive, COMMIT, ...TESTS, ...HELPERS]);
@@ -29,7 +32,8 @@ function extract(clone: string, folder: string, port: number): void {
   for (const tests of TESTS) {
     for (const name of readdirSync(join(folder, tests)).filter((one) => /\.(py|json)$/.test(one))) {
       const file = join(folder, tests, name);
-      writeFileSync(file, readFileSync(file, 'utf8').replaceAll(OUTSIDE_URL, `https://127.0.0.1:${port}`));
+      const text = readFileSync(file, 'utf8').replaceAll(AWS_URL, `http${OUTSIDE_HOST}`);
+      writeFileSync(file, text.replaceAll(OUTSIDE_HOST, `://127.0.0.1:${port}`));
     }
   }
   copyFileSync(join(OWN_FILES, 'conftest.py'), join(folder, 'conftest.py'));
@@ -43,6 +47,8 @@ if (clone === undefined) {
 }
 install();
 const { ports, methods } = await startHostedBroker({
+  strict: true,
+  strictPoints: ['all'],
   config: { namespaces: { enable: true }, connectors: { aws: { webhookAllow: '127.0.0.1/32' } } },
 });
 const folder = mkdtempSync(join(tmpdir(), 'polymq-localstack-'));
@@ -51,7 +57,7 @@ try {
   if (port === undefined) throw new Error('The broker has no AWS port');
   extract(clone, folder, port);
   const env = { POLYMQ_AWS_PORT: String(port), AWS_EC2_METADATA_DISABLED: 'true', NO_PROXY: '*' };
-  const args = ['-m', 'pytest', '--quiet', '--tb=short', '-rfEs', ...options];
+  const args = ['-m', 'pytest', '--quiet', '--tb=short', '-rfEsx', ...options];
   const [code] = (await once(
     spawn(PYTHON, args, { cwd: folder, env, stdio: 'inherit' }),
     'exit',
