@@ -10,7 +10,7 @@ import type { OutgoingMessage, Translator } from '../../core/message.js';
 import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { DeadLetterRouter } from '../../core/dead-letter-types.js';
-import type { QueueStats } from '../../core/queue-stats-types.js';
+import type { QueueStats, RefreshOptions } from '../../core/queue-stats-types.js';
 import type * as queues from '../../core/queue-types.js';
 import type { Change, RegistryView } from '../../core/registry/types.js';
 import type { Catalog } from '../catalog/catalog.js';
@@ -276,11 +276,8 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
       : own.broker.pendingDeadLetters(channel);
   }
 
-  refresh(
-    channels: readonly ChannelName[],
-    options?: { readonly waitsForLeader: boolean },
-  ): Promise<void> | undefined {
-    return this.#counts.refresh(channels, options?.waitsForLeader);
+  refresh(channels: readonly ChannelName[], options?: RefreshOptions): Promise<void> | undefined {
+    return this.#counts.refresh(channels, options);
   }
 
   queueStats(channel: ChannelName, withActivity?: boolean): QueueStats | undefined {

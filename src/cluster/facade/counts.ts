@@ -1,7 +1,7 @@
 import { LinkedMap } from '../../base/linked-map.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { LogStats } from '../../core/log-types.js';
-import type { QueueStats } from '../../core/queue-stats-types.js';
+import type { QueueStats, RefreshOptions } from '../../core/queue-stats-types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import { CHANNEL_KINDS, type ChannelKind } from '../catalog/records.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
@@ -78,7 +78,18 @@ export class Counts {
   }
 
   /** See `Broker.refresh`. */
-  refresh(names: readonly ChannelName[], waitsForLeader = false): Promise<void> | undefined {
+  refresh(names: readonly ChannelName[], options?: RefreshOptions): Promise<void> | undefined {
+    const asking = this.#askLeaders(names, options?.waitsForLeader);
+    if (options?.skipsWrites === true) return asking;
+    const { ledPartitionOf } = this.#parts;
+    const led = new Set(
+      names.flatMap((name) => ledPartitionOf('queue', name) ?? ledPartitionOf('log', name) ?? []),
+    );
+    const writes = [...led].flatMap(({ broker }) => broker.refresh(names) ?? []);
+    return writes.length === 0 ? asking : Promise.all([asking, Promise.all(writes)]).then(() => undefined);
+  }
+
+  #askLeaders(names: readonly ChannelName[], waitsForLeader = false): Promise<void> | undefined {
     const { access } = this.#parts;
     if (access.isCurrent && this.#elsewhere(names).size === 0) return undefined;
     const options = waitsForLeader ? REPEATABLE : { ...REPEATABLE, ...BRIEFLY };

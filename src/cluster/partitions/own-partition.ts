@@ -354,7 +354,7 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
   stats(channels: readonly ChannelName[]): Promise<ChannelStats> {
     const { broker } = this;
     const read = async (): Promise<ChannelStats> => {
-      await Promise.all(channels.flatMap((name) => broker.pendingDeadLetters(name) ?? []));
+      await broker.refresh(channels);
       if (!this.leadership.held) throw notLeader();
       return {
         queues: channels.flatMap((name) => broker.queueStats(name, true) ?? []),

@@ -98,7 +98,9 @@ async function deliverInOrder(
   if (grant.queueStats(ledger) === undefined) await services.topics.restoreLedger(topic.name);
   const limited = limitedQueues(services, services.topics.subscriptionsOf(topic.name));
   const refreshing =
-    limited.length === 0 ? undefined : services.broker.refresh(limited, { waitsForLeader: true });
+    limited.length === 0
+      ? undefined
+      : services.broker.refresh(limited, { waitsForLeader: true, skipsWrites: true });
   if (refreshing !== undefined) await refreshing;
   const { heldPublishes } = services.topics;
   while (heldPublishes.has(topic.name)) await heldPublishes.get(topic.name);

@@ -172,7 +172,7 @@ async function receive(
           return [];
         });
   if (deliveries.length === 0 && waitMs === 0 && !queue.fifo) {
-    const counting = broker.refresh([queue.channel], { waitsForLeader: true });
+    const counting = broker.refresh([queue.channel], { waitsForLeader: true, skipsWrites: true });
     if (counting !== undefined) await counting;
     refuseAtInFlightMax(call, queue);
   }
