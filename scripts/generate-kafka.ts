@@ -14,7 +14,7 @@ const API_NAMES = `
   ExpireDelegationToken DescribeDelegationToken ElectLeaders AlterPartitionReassignments ListPartitionReassignments
   DescribeClientQuotas AlterClientQuotas DescribeUserScramCredentials AlterUserScramCredentials DescribeQuorum UpdateFeatures
   UnregisterBroker ListConfigResources ShareGroupHeartbeat ShareGroupDescribe AddRaftVoter RemoveRaftVoter StreamsGroupDescribe
-  DescribeShareGroupOffsets AlterShareGroupOffsets DeleteShareGroupOffsets UnregisterController`
+  ShareFetch ShareAcknowledge DescribeShareGroupOffsets AlterShareGroupOffsets DeleteShareGroupOffsets UnregisterController`
   .trim()
   .split(/\s+/);
 /** Messages that travel inside a bytes field of another. */

@@ -114,6 +114,8 @@ export const KAFKA_RIGHTS: Readonly<Record<ApiName, RequestRights>> = {
   WriteTxnMarkers: REFUSED,
   ShareGroupHeartbeat: REFUSED,
   ShareGroupDescribe: REFUSED,
+  ShareFetch: REFUSED,
+  ShareAcknowledge: REFUSED,
   DescribeShareGroupOffsets: REFUSED,
   AlterShareGroupOffsets: REFUSED,
   DeleteShareGroupOffsets: REFUSED,

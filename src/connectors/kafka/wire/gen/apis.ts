@@ -1804,6 +1804,113 @@ export const APIS: { readonly [Name in ApiName]: Api<Name> } = {
       ] },
     ],
   },
+  ShareFetch: {
+    key: 78, name: 'ShareFetch', minVersion: 0, maxVersion: 2, flexibleFrom: 0,
+    request: [
+      { name: 'groupId', nullableFrom: 0, default: null, type: 'string' },
+      { name: 'memberId', nullableFrom: 0, type: 'string' },
+      { name: 'shareSessionEpoch', type: 'int32' },
+      { name: 'maxWaitMs', type: 'int32' },
+      { name: 'minBytes', type: 'int32' },
+      { name: 'maxBytes', default: 2147483647, type: 'int32' },
+      { name: 'maxRecords', from: 1, type: 'int32' },
+      { name: 'batchSize', from: 1, type: 'int32' },
+      { name: 'shareAcquireMode', from: 2, default: 0, type: 'int8' },
+      { name: 'isRenewAck', from: 2, default: false, type: 'bool' },
+      { name: 'topics', isArray: true, type: [
+        { name: 'topicId', type: 'uuid' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+          { name: 'partitionMaxBytes', to: 0, type: 'int32' },
+          { name: 'acknowledgementBatches', isArray: true, type: [
+            { name: 'firstOffset', type: 'int64' },
+            { name: 'lastOffset', type: 'int64' },
+            { name: 'acknowledgeTypes', isArray: true, type: 'int8' },
+          ] },
+        ] },
+      ] },
+      { name: 'forgottenTopicsData', isArray: true, type: [
+        { name: 'topicId', type: 'uuid' },
+        { name: 'partitions', isArray: true, type: 'int32' },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+      { name: 'acquisitionLockTimeoutMs', from: 1, type: 'int32' },
+      { name: 'responses', isArray: true, type: [
+        { name: 'topicId', type: 'uuid' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+          { name: 'errorCode', type: 'int16' },
+          { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+          { name: 'acknowledgeErrorCode', type: 'int16' },
+          { name: 'acknowledgeErrorMessage', nullableFrom: 0, default: null, type: 'string' },
+          { name: 'currentLeader', type: [
+            { name: 'leaderId', type: 'int32' },
+            { name: 'leaderEpoch', type: 'int32' },
+          ] },
+          { name: 'records', nullableFrom: 0, type: 'records' },
+          { name: 'acquiredRecords', isArray: true, type: [
+            { name: 'firstOffset', type: 'int64' },
+            { name: 'lastOffset', type: 'int64' },
+            { name: 'deliveryCount', type: 'int16' },
+          ] },
+        ] },
+      ] },
+      { name: 'nodeEndpoints', isArray: true, type: [
+        { name: 'nodeId', type: 'int32' },
+        { name: 'host', type: 'string' },
+        { name: 'port', type: 'int32' },
+        { name: 'rack', nullableFrom: 0, default: null, type: 'string' },
+      ] },
+    ],
+  },
+  ShareAcknowledge: {
+    key: 79, name: 'ShareAcknowledge', minVersion: 0, maxVersion: 2, flexibleFrom: 0,
+    request: [
+      { name: 'groupId', nullableFrom: 0, default: null, type: 'string' },
+      { name: 'memberId', nullableFrom: 0, type: 'string' },
+      { name: 'shareSessionEpoch', type: 'int32' },
+      { name: 'isRenewAck', from: 2, default: false, type: 'bool' },
+      { name: 'topics', isArray: true, type: [
+        { name: 'topicId', type: 'uuid' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+          { name: 'acknowledgementBatches', isArray: true, type: [
+            { name: 'firstOffset', type: 'int64' },
+            { name: 'lastOffset', type: 'int64' },
+            { name: 'acknowledgeTypes', isArray: true, type: 'int8' },
+          ] },
+        ] },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+      { name: 'acquisitionLockTimeoutMs', from: 2, type: 'int32' },
+      { name: 'responses', isArray: true, type: [
+        { name: 'topicId', type: 'uuid' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+          { name: 'errorCode', type: 'int16' },
+          { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+          { name: 'currentLeader', type: [
+            { name: 'leaderId', type: 'int32' },
+            { name: 'leaderEpoch', type: 'int32' },
+          ] },
+        ] },
+      ] },
+      { name: 'nodeEndpoints', isArray: true, type: [
+        { name: 'nodeId', type: 'int32' },
+        { name: 'host', type: 'string' },
+        { name: 'port', type: 'int32' },
+        { name: 'rack', nullableFrom: 0, default: null, type: 'string' },
+      ] },
+    ],
+  },
   DescribeShareGroupOffsets: {
     key: 90, name: 'DescribeShareGroupOffsets', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
     request: [

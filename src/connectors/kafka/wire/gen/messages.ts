@@ -65,6 +65,8 @@ export interface Requests {
   AddRaftVoter: AddRaftVoterRequest;
   RemoveRaftVoter: RemoveRaftVoterRequest;
   StreamsGroupDescribe: StreamsGroupDescribeRequest;
+  ShareFetch: ShareFetchRequest;
+  ShareAcknowledge: ShareAcknowledgeRequest;
   DescribeShareGroupOffsets: DescribeShareGroupOffsetsRequest;
   AlterShareGroupOffsets: AlterShareGroupOffsetsRequest;
   DeleteShareGroupOffsets: DeleteShareGroupOffsetsRequest;
@@ -136,6 +138,8 @@ export interface Responses {
   AddRaftVoter: AddRaftVoterResponse;
   RemoveRaftVoter: RemoveRaftVoterResponse;
   StreamsGroupDescribe: StreamsGroupDescribeResponse;
+  ShareFetch: ShareFetchResponse;
+  ShareAcknowledge: ShareAcknowledgeResponse;
   DescribeShareGroupOffsets: DescribeShareGroupOffsetsResponse;
   AlterShareGroupOffsets: AlterShareGroupOffsetsResponse;
   DeleteShareGroupOffsets: DeleteShareGroupOffsetsResponse;
@@ -2579,6 +2583,161 @@ export interface StreamsGroupDescribeResponseTopicInfo {
 export interface StreamsGroupDescribeResponseKeyValue {
   readonly key?: string | undefined;
   readonly value?: string | undefined;
+}
+
+export interface ShareFetchRequest {
+  /** Default null. */
+  readonly groupId: string | null;
+  readonly memberId: string | null;
+  readonly shareSessionEpoch: number;
+  readonly maxWaitMs: number;
+  readonly minBytes: number;
+  /** Default 2147483647. */
+  readonly maxBytes: number;
+  /** Versions 1+. */
+  readonly maxRecords: number;
+  /** Versions 1+. */
+  readonly batchSize: number;
+  /** Versions 2+. Default 0. */
+  readonly shareAcquireMode: number;
+  /** Versions 2+. Default false. */
+  readonly isRenewAck: boolean;
+  readonly topics: readonly ShareFetchRequestFetchTopic[];
+  readonly forgottenTopicsData: readonly ShareFetchRequestForgottenTopic[];
+}
+
+export interface ShareFetchRequestForgottenTopic {
+  readonly topicId: string;
+  readonly partitions: readonly number[];
+}
+
+export interface ShareFetchRequestFetchTopic {
+  readonly topicId: string;
+  readonly partitions: readonly ShareFetchRequestFetchPartition[];
+}
+
+export interface ShareFetchRequestFetchPartition {
+  readonly partitionIndex: number;
+  /** Versions 0. */
+  readonly partitionMaxBytes: number;
+  readonly acknowledgementBatches: readonly ShareFetchRequestAcknowledgementBatch[];
+}
+
+export interface ShareFetchRequestAcknowledgementBatch {
+  readonly firstOffset: number;
+  readonly lastOffset: number;
+  readonly acknowledgeTypes: readonly number[];
+}
+
+export interface ShareFetchResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+  /** Versions 1+. */
+  readonly acquisitionLockTimeoutMs?: number | undefined;
+  readonly responses?: readonly ShareFetchResponseShareFetchableTopicResponse[] | undefined;
+  readonly nodeEndpoints?: readonly ShareFetchResponseNodeEndpoint[] | undefined;
+}
+
+export interface ShareFetchResponseNodeEndpoint {
+  readonly nodeId?: number | undefined;
+  readonly host?: string | undefined;
+  readonly port?: number | undefined;
+  /** Default null. */
+  readonly rack?: string | null | undefined;
+}
+
+export interface ShareFetchResponseShareFetchableTopicResponse {
+  readonly topicId?: string | undefined;
+  readonly partitions?: readonly ShareFetchResponsePartitionData[] | undefined;
+}
+
+export interface ShareFetchResponsePartitionData {
+  readonly partitionIndex?: number | undefined;
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+  readonly acknowledgeErrorCode?: number | undefined;
+  /** Default null. */
+  readonly acknowledgeErrorMessage?: string | null | undefined;
+  readonly currentLeader?: ShareFetchResponseLeaderIdAndEpoch | undefined;
+  readonly records?: Uint8Array | readonly Uint8Array[] | null | undefined;
+  readonly acquiredRecords?: readonly ShareFetchResponseAcquiredRecords[] | undefined;
+}
+
+export interface ShareFetchResponseAcquiredRecords {
+  readonly firstOffset?: number | undefined;
+  readonly lastOffset?: number | undefined;
+  readonly deliveryCount?: number | undefined;
+}
+
+export interface ShareFetchResponseLeaderIdAndEpoch {
+  readonly leaderId?: number | undefined;
+  readonly leaderEpoch?: number | undefined;
+}
+
+export interface ShareAcknowledgeRequest {
+  /** Default null. */
+  readonly groupId: string | null;
+  readonly memberId: string | null;
+  readonly shareSessionEpoch: number;
+  /** Versions 2+. Default false. */
+  readonly isRenewAck: boolean;
+  readonly topics: readonly ShareAcknowledgeRequestAcknowledgeTopic[];
+}
+
+export interface ShareAcknowledgeRequestAcknowledgeTopic {
+  readonly topicId: string;
+  readonly partitions: readonly ShareAcknowledgeRequestAcknowledgePartition[];
+}
+
+export interface ShareAcknowledgeRequestAcknowledgePartition {
+  readonly partitionIndex: number;
+  readonly acknowledgementBatches: readonly ShareAcknowledgeRequestAcknowledgementBatch[];
+}
+
+export interface ShareAcknowledgeRequestAcknowledgementBatch {
+  readonly firstOffset: number;
+  readonly lastOffset: number;
+  readonly acknowledgeTypes: readonly number[];
+}
+
+export interface ShareAcknowledgeResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+  /** Versions 2+. */
+  readonly acquisitionLockTimeoutMs?: number | undefined;
+  readonly responses?: readonly ShareAcknowledgeResponseShareAcknowledgeTopicResponse[] | undefined;
+  readonly nodeEndpoints?: readonly ShareAcknowledgeResponseNodeEndpoint[] | undefined;
+}
+
+export interface ShareAcknowledgeResponseNodeEndpoint {
+  readonly nodeId?: number | undefined;
+  readonly host?: string | undefined;
+  readonly port?: number | undefined;
+  /** Default null. */
+  readonly rack?: string | null | undefined;
+}
+
+export interface ShareAcknowledgeResponseShareAcknowledgeTopicResponse {
+  readonly topicId?: string | undefined;
+  readonly partitions?: readonly ShareAcknowledgeResponsePartitionData[] | undefined;
+}
+
+export interface ShareAcknowledgeResponsePartitionData {
+  readonly partitionIndex?: number | undefined;
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+  readonly currentLeader?: ShareAcknowledgeResponseLeaderIdAndEpoch | undefined;
+}
+
+export interface ShareAcknowledgeResponseLeaderIdAndEpoch {
+  readonly leaderId?: number | undefined;
+  readonly leaderEpoch?: number | undefined;
 }
 
 export interface DescribeShareGroupOffsetsRequest {
