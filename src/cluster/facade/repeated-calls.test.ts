@@ -309,6 +309,34 @@ it.each([true, false])(
   },
 );
 
+it.each<[string, (world: World) => Promise<unknown>]>([
+  [
+    'a requeue',
+    async (w) => w.broker.settle({ tokens: await w.get(), settlement: { kind: 'nack', to: 'tail' } }),
+  ],
+  ['the end of its lease', (w) => w.get(1)],
+])(
+  'lets a client keep a message that got a new sequence by %s just before a crash',
+  async (_how, requeue) => {
+    const world = await start();
+    const { broker, cluster, own, faults, crash, ready } = world;
+    faults.holdCommits = true;
+    await requeue(world);
+    await vi.waitUntil(() => own.broker.queueStats(channel)?.lastSequence === 2, PATIENTLY);
+    const receiving = broker.receive({
+      channel,
+      max: 1,
+      waitMs: WAIT_MS,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+    });
+    await cluster.arrived();
+    crash();
+    const tokens = await receiving;
+    expect(await broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
+    expect([texts(tokens), await ready()]).toEqual([['old'], []]);
+  },
+);
+
 it("does not let a node that was given up requeue another node's delivery with the same token", async () => {
   const { broker, gateway, successor, clock, faults, get, crash, ready } = await start();
   faults.holdCommits = true;

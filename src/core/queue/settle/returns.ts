@@ -13,6 +13,7 @@ import { recallBatches } from '../dispatch/ordered-batches.js';
 import { INTERRUPTED, type BackoffSettings, type Settlement } from '../../queue-types.js';
 import { reportLeasesEnded } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
+import { UNCONTESTED } from '../../ports/leadership.js';
 
 /** Where and when requeued messages become ready; see `Requeue`. */
 type Place = Omit<Requeue, 'queue' | 'sequences'>;
@@ -200,6 +201,19 @@ export class Returns {
     const sequences = slots.map((slot) => this.#core.queues.table.sequence(slot));
     this.#effects.requeue(groupedQueue, { sequences, ...place });
     placeBack(this.#core, slots, place);
+    if (place.newSequence > 0 && groupedQueue.settings.durable && this.#core.leadership !== UNCONTESTED)
+      this.#holdUntilWritten(slots);
+  }
+
+  #holdUntilWritten(slots: readonly number[]): void {
+    const { pipeline, queues } = this.#core;
+    const written = new Promise((end) =>
+      pipeline.whenDurable({ position: -1, commit: () => end(undefined), lose: end }),
+    );
+    for (const slot of slots) queues.renumbering.set(slot, written);
+    void written.then(() => {
+      for (const slot of slots) if (queues.renumbering.get(slot) === written) queues.renumbering.delete(slot);
+    });
   }
 }
 

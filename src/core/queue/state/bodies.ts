@@ -31,8 +31,10 @@ export class Bodies {
     return this.peek(slot) ?? readStored(this.#core, table.position(slot), table.length(slot));
   }
 
-  /** The bytes of all these messages, or undefined if any of them is not in memory. */
+  /** For a delivery: the bytes of all these messages, or undefined if any of them is not in memory or is being renumbered. */
   peekAll(slots: readonly number[]): Uint8Array[] | undefined {
+    const { renumbering } = this.#core.queues;
+    if (renumbering.size > 0 && slots.some((slot) => renumbering.has(slot))) return undefined;
     const out: Uint8Array[] = [];
     for (const slot of slots) {
       const bytes = this.peek(slot);
@@ -45,9 +47,10 @@ export class Bodies {
   /** Reads one by one, since the journal's read-ahead serves most. May reject with `DamagedSlots`. */
   async readAll(slots: readonly number[]): Promise<Uint8Array[]> {
     const out: Uint8Array[] = [];
-    const { table } = this.#core.queues;
+    const { table, renumbering } = this.#core.queues;
     let damaged: DamagedSlots | undefined;
     for (const slot of slots) {
+      if (renumbering.has(slot)) await renumbering.get(slot);
       // Bypasses `read`, which would repeat the lookup in memory.
       const body =
         this.peek(slot) ?? (await readOrDamage(this.#core, table.position(slot), table.length(slot)));

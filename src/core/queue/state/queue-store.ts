@@ -49,6 +49,8 @@ export class QueueStore {
   readonly groupStates: GroupStates;
   /** By slot: content that a commit has put in place and that is not durable yet. The journal cannot return it after a failed write. */
   readonly unwritten = new NumberMap<Uint8Array>();
+  /** By slot, in a cluster: resolves when the write of its new sequence has ended. The next leader must know the sequence of a delivery. */
+  readonly renumbering = new NumberMap<Promise<unknown>>();
   /** Queues that may have something new to dispatch. */
   dirty: GroupedQueue[] = [];
   /**
