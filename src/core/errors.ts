@@ -21,6 +21,7 @@ export type ErrorKind =
 /**
  * Tells apart errors of one kind, where a caller acts on the difference. Codes travel between nodes, so never rename one.
  *
+ * - `fenced`: see `CONTROLLER_FENCE` (`unavailable`).
  * - `message-too-large`: one message exceeds the store's limit, in whatever batch it is sent.
  * - `missing-channel`: the message may suggest other names. `detail` is the message without them.
  * - `missing-service`: the other node has no such service, because it is older or still starting.
@@ -34,6 +35,7 @@ export type ErrorKind =
  * - `version-conflict`: a compare-and-set of the registry failed. `detail` names the entry.
  */
 export type ErrorCode =
+  | 'fenced'
   | 'message-too-large'
   | 'missing-channel'
   | 'missing-service'

@@ -340,6 +340,8 @@ export interface ConsumeRequest extends Receiver {
   readonly early?: boolean;
   /** Gets at least one delivery. It runs in the broker's tick, so it must be fast and must not throw. */
   readonly onDeliveries: (deliveries: readonly Delivery[]) => void;
+  /** In a cluster: it has lost its leader or its link. Calls can overtake it until `sent` resolves, which never rejects. */
+  readonly onReattach?: (sent: Promise<void>) => void;
   /** Called when the queue is deleted. No deliveries follow. */
   readonly onCancel: (reason: BrokerError) => void;
 }

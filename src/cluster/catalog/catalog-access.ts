@@ -18,6 +18,7 @@ import { CatalogFollower, type CatalogFollowerParts } from './catalog-follower.j
 import { ChangeRoute, NO_CONTROLLER } from './change-route.js';
 import { storedFacts } from './stored-catalog.js';
 import { asUnknown } from '../partitions/partition.js';
+import { CONTROLLER_FENCE } from '../../core/ports/placement.js';
 
 /** How often the controller's leader rechecks an unconfirmed node lease while calls wait for it. */
 const POLL_MS = 50;
@@ -138,7 +139,15 @@ export class CatalogAccess {
     return this.pass(() => this.#changes.run(() => this.#change(changes)));
   }
 
-  async #change(changes: readonly Change[]): Promise<readonly number[]> {
+  async #change(batch: readonly Change[]): Promise<readonly number[]> {
+    const leader = this.isController ? this.#parts.coordinator.self : this.#follower.controller;
+    const changes = batch.filter((one) => {
+      if (one.do !== 'remove' || one.kind !== CONTROLLER_FENCE) return true;
+      if (one.key === leader?.id) return false;
+      throw new BrokerError('unavailable', "The controller's leader has changed. Try again", {
+        errorCode: 'fenced',
+      });
+    });
     if (this.#controller !== undefined) return this.#controller.catalogLeader.change(changes);
     // The catalog leader checks this too, unless it is itself the older node.
     requireOnAllNodes(this.#parts.coordinator, newFeaturesIn(changes, this.catalog.registry));

@@ -141,7 +141,7 @@ export class ClusterPlacement implements Placement {
       try {
         stream = await this.#parts.bus.open(leader, SERVICE);
         await stream.write(encode(service, this.#sent(target), new Uint8Array(0)));
-        if ((await stream.read())?.[0] === ACCEPTED[0]) return stream;
+        if ((await stream.read())?.[0] === ACCEPTED[0]) return Object.assign(stream, { leader: leader.id });
       } catch (error) {
         this.#parts.log.debug('Failed to open a stream to a routing target', { error: String(error) });
       }

@@ -7,7 +7,7 @@ import { silentLog } from '../../base/log.js';
 import { NO_PRODUCER } from '../../core/batch-types.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
-import { ON_CONTROLLER, type NodeStream } from '../../core/ports/placement.js';
+import { CONTROLLER_FENCE, ON_CONTROLLER, type NodeStream } from '../../core/ports/placement.js';
 import { BATCH_LOGS, COMMITS, useStoreFeature } from '../../core/ports/store-features.js';
 import type { Delivery } from '../../core/queue-types.js';
 import { Balancer } from '../partitions/balancer.js';
@@ -426,4 +426,38 @@ it('ends the wait of a forwarded call for the catalog when its signal fires', as
   caller.abort();
   await cluster.arrived();
   expect(failed.mock.calls).toMatchObject([[{ kind: 'unavailable' }]]);
+});
+
+it("applies a fenced change only while that node is the controller's leader", async () => {
+  const { successor, broker, gateway, leader } = await start();
+  successor.node.takePartitions();
+  successor.node.placement.serve('locks', { stream: async () => undefined });
+  const stream = (await gateway.node.placement.open('locks', ON_CONTROLLER)) as NodeStream;
+  const put = (key: string) =>
+    broker.change([
+      { do: 'put', kind: 'test', key, value: 1 },
+      { do: 'remove', kind: CONTROLLER_FENCE, key },
+    ]);
+  await put(stream.leader!);
+  await expect(put(leader.id)).rejects.toMatchObject({ kind: 'unavailable', errorCode: 'fenced' });
+  expect(broker.registry.list('test').map(({ key }) => key)).toEqual([stream.leader]);
+});
+
+it('lets a caller wait for the refusal of a consumer whose link has broken', async () => {
+  const { broker, leader, gateway, interrupted } = await start();
+  const onCancel = vi.fn();
+  const request = {
+    channel,
+    dispatchMode: { kind: 'auto' },
+    credit: 0,
+    exclusive: true,
+    onDeliveries: vi.fn(),
+    onCancel,
+  } as const;
+  leader.broker.consume(request);
+  const reattaching = () =>
+    new Promise<void>((onReattach) => void broker.consume({ ...request, onReattach }));
+  await interrupted(reattaching, () => gateway.bus.cut());
+  await broker.refresh([channel], { waitsForLeader: true });
+  expect(onCancel.mock.calls).toMatchObject([[{ kind: 'forbidden' }]]);
 });

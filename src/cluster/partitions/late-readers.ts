@@ -32,7 +32,7 @@ export class LateConsumer implements Consumer {
     this.#credit = request.credit;
     this.#creditBytes = request.creditBytes;
     this.#wasActive = beginsActive(request);
-    this.#attach();
+    void this.#attach();
   }
 
   get isAttached(): boolean {
@@ -59,8 +59,8 @@ export class LateConsumer implements Consumer {
     this.#parts.onEnd?.();
   }
 
-  #attach(): void {
-    this.#parts
+  #attach(): Promise<void> {
+    return this.#parts
       .reach((consume) => {
         if (!this.#isCancelled) this.#begin(consume);
       })
@@ -88,7 +88,8 @@ export class LateConsumer implements Consumer {
     if (this.#isCancelled) return;
     if (this.#parts.goesOn(reason)) {
       // Defer, or the lookup would find the same source that is shutting down.
-      queueMicrotask(() => this.#attach());
+      const sent = Promise.resolve().then(() => this.#attach());
+      this.request.onReattach?.(sent);
     } else this.fail(reason);
   }
 

@@ -18,8 +18,16 @@ export type ChannelTarget =
 /** A key always selects the same partition, which is never the controller if there are others. */
 export type RoutingTarget = ChannelTarget | { readonly key: string } | { readonly partition: number };
 
+/**
+ * A registry kind without entries. A batch that removes a key of it is applied only if the node with that id leads the controller. Otherwise it
+ * fails without effect, with the code `fenced`. The removal has no entry in the batch's results.
+ */
+export const CONTROLLER_FENCE = 'polymq.controller-fence';
+
 /** A two-way stream of chunks between two nodes, with credit-based flow control in each direction. */
 export interface NodeStream {
+  /** The id of the serving node, on a stream that `Placement.open` has returned. */
+  readonly leader?: string;
   /** Resolves when the peer has credit for the chunk. Boundaries are kept, and a chunk is at most 16 MiB. */
   write(chunk: Uint8Array): Promise<void>;
   /** Resolves to undefined when the peer has ended the stream. Rejects if the stream broke. */

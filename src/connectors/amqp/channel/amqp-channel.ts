@@ -167,6 +167,9 @@ export class AmqpChannel implements AckedChannel {
       takesOver: isQuorum && rulesOf(this.host.config).takesOverByPriority,
       rejoinsLast: isQuorum,
       early: true,
+      onReattach: (sent) => {
+        if (consumer.trial !== undefined) consumer.trial.reattachment = sent;
+      },
       ...this.selector,
     });
   }

@@ -1,8 +1,11 @@
 import { BrokerError } from '../../../core/errors.js';
-import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
+import { CONTROLLER_FENCE, ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
 import { LeaderPermits } from '../../kit/delivery/leader-permits.js';
-import { NameLocks, type Names, type Locks } from '../topology/name-locks.js';
+import { NameLocks, type Names, type Locked, type Locks } from '../topology/name-locks.js';
 import { decodeJson, encodeJson } from './nodes.js';
+
+/** How many leaders in a row may grant the locks for one change. */
+const GRANTS_MAX = 5;
 
 /** The topology's locks, which the controller's leader grants. A change is confirmed once every node has it, so the next holder sees it. */
 export class ClusterLocks implements Locks {
@@ -25,16 +28,21 @@ export class ClusterLocks implements Locks {
     this.close = this.#permits.close;
   }
 
-  async run<T>({ exclusive, shared = [] }: Names, change: () => Promise<T>): Promise<T> {
+  async run<T>({ exclusive, shared = [] }: Names, change: Locked<T>): Promise<T> {
     const names = encodeJson({ exclusive: [...exclusive], shared: [...shared] });
-    const release = await this.#permits.take(new AbortController().signal, names);
-    if (release === undefined)
-      throw new BrokerError('unavailable', "The controller's leader has changed. Try again");
-    try {
-      await this.#placement.current();
-      return await change();
-    } finally {
-      release();
+    for (let grants = 0; grants < GRANTS_MAX; grants++) {
+      const release = await this.#permits.take(new AbortController().signal, names);
+      if (release === undefined) break;
+      const key = release.leader ?? this.#placement.node ?? '';
+      try {
+        await this.#placement.current();
+        return await change([{ do: 'remove', kind: CONTROLLER_FENCE, key }]);
+      } catch (caught) {
+        if (BrokerError.from(caught).errorCode !== 'fenced') throw caught;
+      } finally {
+        release();
+      }
     }
+    throw new BrokerError('unavailable', "The controller's leader has changed. Try again");
   }
 }

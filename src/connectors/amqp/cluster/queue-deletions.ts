@@ -129,6 +129,7 @@ export class QueueDeletions implements QueueLifetimes {
     const spared = new Set<Queue>();
     const where: Where = (queue) => !spared.has(queue) && deletion.where(queue);
     const prepare: QueueDeletion['prepare'] = async () => {
+      for (const earlier of holds.splice(0)) await earlier.release();
       await refresh();
       const queues = names.flatMap((name) => vhost.queues.get(name) ?? []);
       for (const queue of queues) if (!where(queue)) spared.add(queue);

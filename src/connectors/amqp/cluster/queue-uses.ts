@@ -132,8 +132,8 @@ export class QueueUses implements RemoteUses {
     if (broker.registry.get(CONSUMED, key) !== undefined) return;
     this.#noting.add(queue);
     void retries.inBackground(() =>
-      topology.sharing.locks.run({ exclusive: [], shared: [queueLock(vhost, name)] }, async () => {
-        if (queue.alive) await broker.change([{ do: 'put', kind: CONSUMED, key, value }]);
+      topology.sharing.locks.run({ exclusive: [], shared: [queueLock(vhost, name)] }, async (fence) => {
+        if (queue.alive) await broker.change([{ do: 'put', kind: CONSUMED, key, value }, ...fence]);
         this.#noting.delete(queue);
       }),
     );

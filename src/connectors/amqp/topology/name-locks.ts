@@ -1,3 +1,5 @@
+import type { Change } from '../../../core/registry/types.js';
+
 /** The locks that a change holds while it runs. */
 export interface Names {
   /** No other change may hold these at the same time. */
@@ -6,11 +8,14 @@ export interface Names {
   readonly shared?: Iterable<string>;
 }
 
+/** Work under locks. A batch that includes `fence` is refused if the locks have ended with their leader, and the work then begins again. */
+export type Locked<T> = (fence: readonly Change[]) => Promise<T>;
+
 export interface Locks {
-  run<T>(names: Names, change: () => Promise<T>): Promise<T>;
+  run<T>(names: Names, change: Locked<T>): Promise<T>;
 }
 
-export const NO_LOCKS: Locks = { run: (_names, change) => change() };
+export const NO_LOCKS: Locks = { run: (_names, change) => change([]) };
 
 /** The changes that hold a name or wait for it. */
 interface Holders {
@@ -33,7 +38,7 @@ export class NameLocks {
   }
 
   /** Runs `change` once all earlier changes with conflicting locks have ended. */
-  async run<T>({ exclusive, shared = [] }: Names, change: () => Promise<T>): Promise<T> {
+  async run<T>({ exclusive, shared = [] }: Names, change: Locked<T>): Promise<T> {
     const [exclusiveNames, sharedNames] = [new Set(exclusive), new Set(shared)];
     for (const name of exclusiveNames) sharedNames.delete(name);
     const before = [...exclusiveNames].flatMap((name) => this.#all(name));

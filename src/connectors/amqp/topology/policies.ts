@@ -99,7 +99,7 @@ export class Policies {
     record: Change,
     next: { readonly side: PolicySide; readonly name: string; readonly policy: Policy | undefined },
   ): Promise<void> {
-    await this.#locks.run({ exclusive: [policyLock(vhost)] }, async () => {
+    await this.#locks.run({ exclusive: [policyLock(vhost)] }, async (fence) => {
       const set = (policy: Policy | undefined): readonly Queue[] =>
         this.#set(vhost, next.side, next.name, policy);
       const changes = set(next.policy).flatMap((queue) => updateOf(this.#options.broker, vhost.name, queue));
@@ -108,7 +108,7 @@ export class Policies {
           await this.#options.broker.change(changes.slice(i, i + QUEUES_PER_CHANGE));
         }
         const rest = changes.length % QUEUES_PER_CHANGE || Math.min(changes.length, QUEUES_PER_CHANGE);
-        await this.#options.broker.change([...changes.slice(changes.length - rest), record]);
+        await this.#options.broker.change([...changes.slice(changes.length - rest), record, ...fence]);
       } catch (caught) {
         // In a cluster, a change can fail after it was stored.
         const stored = this.#options.broker.registry.get<PolicyRecord>(

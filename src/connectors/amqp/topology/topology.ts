@@ -191,13 +191,13 @@ export class Topology {
     try {
       return await this.#locks.run(
         { exclusive: [queueLock(vhost, name)], shared: [policyLock(vhost)] },
-        async () => {
+        async (fence) => {
           const known = vhost.queues.get(name);
           if (known !== undefined) return known;
           const definition = define(vhost.queueCount);
           this.mapping.noteNew(vhost.name, name);
           const release = vhost.expectQueue(name);
-          return this.#makeQueue(vhost, definition).finally(release);
+          return this.#makeQueue(vhost, definition, fence).finally(release);
         },
       );
     } finally {
@@ -205,10 +205,10 @@ export class Topology {
     }
   }
 
-  async #makeQueue(vhost: Vhost, definition: QueueDefinition): Promise<Queue> {
+  async #makeQueue(vhost: Vhost, definition: QueueDefinition, fence: readonly Change[]): Promise<Queue> {
     const made = vhost.resolve(definition);
     const { sharing } = this;
-    // A cluster's locks end with the controller's leader, and two connections must never both own an exclusive queue.
+    // A cluster's locks end with a broken link, and two connections must never both own an exclusive queue.
     const record = {
       ...queueChange(vhost.name, definition, sharing.node),
       ...(sharing.isShared && { expected: 0 }),
@@ -220,6 +220,7 @@ export class Topology {
         quorumOrdering: this.#parts.quorumOrdering,
       }),
       ...recorded(sharing, isDurable(definition), record),
+      ...fence,
     ]);
     const queue = this.#putQueue(vhost, definition);
     vhost.churn.queuesCreated++;
@@ -307,7 +308,7 @@ export class Topology {
     { isRestored = false } = {},
   ): Promise<void> {
     const internalSubscriptions = isRestored ? undefined : this.#internalSubscriptions;
-    await this.#locks.run({ exclusive: [exchangeLock(vhost, exchange.name)] }, async () => {
+    await this.#locks.run({ exclusive: [exchangeLock(vhost, exchange.name)] }, async (fence) => {
       if (vhost.exchanges.has(exchange.name)) return;
       const awaited = isRestored ? [] : (this.#parts.awaitedBindings?.(vhost, exchange) ?? []);
       const record = recorded(this.sharing, exchange.durable, exchangeChange(vhost.name, exchange));
@@ -316,6 +317,7 @@ export class Topology {
           ...record,
           ...(internalSubscriptions?.changesFor(vhost, exchange) ?? []),
           ...awaited.flatMap((one) => recorded(this.sharing, one.durable, bindingChange(vhost.name, one))),
+          ...fence,
         ]);
       } else {
         const attaching = internalSubscriptions?.attachTransient(vhost, exchange);
@@ -366,13 +368,14 @@ export class Topology {
   async bind(vhost: Vhost, define: () => Binding): Promise<void> {
     const wanted = define();
     const names = bindingNames(vhost, wanted);
-    const create = async (): Promise<void> => {
+    const create = async (fence: readonly Change[]): Promise<void> => {
       const binding = define();
       if (vhost.findBinding(binding) !== undefined) return;
       if (binding.durable || this.sharing.isShared)
-        await this.#broker.change(
-          recorded(this.sharing, binding.durable, bindingChange(vhost.name, binding)),
-        );
+        await this.#broker.change([
+          ...recorded(this.sharing, binding.durable, bindingChange(vhost.name, binding)),
+          ...fence,
+        ]);
       vhost.putBinding(binding);
     };
     // A client that reconnects repeats its bindings, and must not wait for the controller's locks to do so.
@@ -403,7 +406,7 @@ export class Topology {
       return removalOf(vhost, known === undefined ? [] : [known], this.sharing);
     };
     await this.#remove(vhost, bindingNames(vhost, wanted), removal, async (gone) => {
-      if (gone.changes.length > 0) await this.#broker.change(gone.changes);
+      if (gone.sources.size > 0 && gone.changes.length > 0) await this.#broker.change(gone.changes);
       gone.apply();
     });
   }
@@ -420,11 +423,11 @@ export class Topology {
   ): Promise<void> {
     const held = removalNames(vhost, own, removal());
     let retry: Promise<void> | undefined;
-    await this.#locks.run(held, async () => {
+    await this.#locks.run(held, async (fence) => {
       const prepared = own.prepare === undefined ? [] : await own.prepare();
       const gone = removal();
       if (covers(held, removalNames(vhost, own, gone))) {
-        await remove({ ...gone, changes: [...gone.changes, ...prepared] });
+        await remove({ ...gone, changes: [...gone.changes, ...prepared, ...fence] });
         if (gone.exchanges.some(isDelayed)) await this.#reportDelays(vhost);
       } else retry = this.#remove(vhost, own, removal, remove);
     });

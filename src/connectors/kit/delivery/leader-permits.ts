@@ -3,7 +3,10 @@ import type { NodeStream, Placement, RoutingTarget } from '../../../core/ports/p
 const GRANTED = Uint8Array.of(1);
 const NO_REQUEST = new Uint8Array(0);
 
-type Release = () => void;
+type Release = (() => void) & {
+  /** The id of the other node that has granted the permit. */
+  readonly leader?: string | undefined;
+};
 
 interface PermitService {
   /** It must stay the same in every release. */
@@ -41,7 +44,7 @@ export class LeaderPermits {
     if (hasRequest) await stream.write(request).catch(release);
     const answer = signal.aborted ? undefined : await readFrom(stream);
     signal.removeEventListener('abort', release);
-    if (answer !== undefined) return release;
+    if (answer !== undefined) return Object.assign(release, { leader: stream.leader });
     release();
     return undefined;
   }

@@ -153,7 +153,7 @@ export class Faults {
       () => this.#rebalance(process),
     ];
     const failures = [() => this.#crash(process), () => this.#silence(process), () => this.#cutOff(process)];
-    await world.pick(world.isPlanned || world.random.chance(0.2) ? planned : failures)();
+    await world.pick(world.isPlanned || world.random.chance(0.3) ? planned : failures)();
   }
 
   async #restart(process: PartitionedProcess): Promise<void> {
@@ -242,7 +242,7 @@ export class Faults {
     const world = this.#world;
     const { random, calls } = world;
     if (world.isPlanned || !random.chance(process.isStopping ? 0.7 : 0.3)) return;
-    await calls.pause(random.below(150));
+    await calls.pause(random.below(random.chance(0.5) ? 150 : 20));
     if (process.clock.ended) return;
     this.#fail(process, `meets ${state}`);
     world.reach(state);

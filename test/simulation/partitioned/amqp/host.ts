@@ -23,7 +23,10 @@ const SETTINGS = {
   'connectors.amqp.amqp10Enable': false,
   'connectors.amqp.spreadVhosts': '*',
 };
-const { config } = loadConfig(settingsSchema, [valuesSource('file', new Map(Object.entries(SETTINGS)))]);
+/** RabbitMQ 4's quorum queues give a requeued message a new sequence. */
+const CONFIGS = [SETTINGS, { ...SETTINGS, 'connectors.amqp.rabbitmqVersion': '4.2' }].map(
+  (settings) => loadConfig(settingsSchema, [valuesSource('file', new Map(Object.entries(settings)))]).config,
+);
 
 /** One member of the cluster with the product's AMQP connector, which it starts and stops as `ClusterRoot` does. */
 export class Host implements Connectors {
@@ -50,6 +53,7 @@ export class Host implements Connectors {
     const { node, process } = member;
     const { clock } = process;
     const log = world.logOf(coordinator.self.id);
+    const config = CONFIGS[world.seed % 11 < 4 ? 1 : 0]!;
     const serving = new Serving({ config, clock, ids: new SeededIds(world.random.below(2 ** 32)), log });
     // Clients connect only where they are served, so no connection is forwarded.
     // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- only its cluster is used

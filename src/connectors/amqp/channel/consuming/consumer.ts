@@ -65,7 +65,7 @@ export class Consumer {
   /** With the test API: stops injected faults from disconnecting it. */
   stopListening: (() => void) | undefined;
   /** Set until a remote leader has accepted it. It has no credit meanwhile, and a refusal is noted here. */
-  trial: { refusal?: BrokerError } | undefined;
+  trial: { refusal?: BrokerError; reattachment?: Promise<void> } | undefined;
   readonly #start: StartDispatch;
   #brokerConsumer: BrokerConsumer | undefined;
   #credit = 0;

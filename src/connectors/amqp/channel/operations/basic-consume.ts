@@ -88,7 +88,12 @@ async function consumeRemote(channel: AmqpChannel, asked: Asked, { nowait }: Arg
   const { grant, queue, tag } = asked;
   try {
     const consumer = channel.addConsumer({ ...asked, streamSequence: 0 }, {});
-    await grant.refresh([queue.channel], { waitsForLeader: true });
+    let awaited: Promise<void> | undefined;
+    do {
+      awaited = consumer.trial?.reattachment;
+      if (awaited !== undefined) await awaited;
+      await grant.refresh([queue.channel], { waitsForLeader: true });
+    } while (awaited !== consumer.trial?.reattachment);
     if (!queue.alive) throw noQueue(channel, queue.name);
     if (consumer.trial?.refusal !== undefined) throw consumer.trial.refusal;
     consumer.trial = undefined;
