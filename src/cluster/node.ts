@@ -403,6 +403,9 @@ export class ClusterNode {
       isBeingDeleted: (name) => this.#heldNames.ended(name) !== undefined,
       routesAgain: () => isOnAllNodes(this.#parts.coordinator, 'outbox.routing'),
       isStale: () => !access.isCurrent,
+      hasNode: (id) =>
+        id === this.#parts.coordinator.self.id ||
+        this.#parts.coordinator.members().some((one) => one.id === id),
       deliver: (target, batch) => this.#routes.run(target, (one) => one.acceptOutboxMessages(batch), BRIEFLY),
       createOnController: async (queues) => {
         await access.change(

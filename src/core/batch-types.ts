@@ -1,6 +1,15 @@
 import type { ChannelName } from './channel-name.js';
 import type { AppendedMessage } from './message.js';
 import type { Numbered } from './call-types.js';
+import type {
+  DeliveredRange,
+  WindowDescription,
+  WindowLeaseRequest,
+  WindowName,
+  WindowRefusal,
+  WindowSetRequest,
+  WindowSettleRequest,
+} from './window-types.js';
 
 /**
  * A batch log is a log with `LogSettings.batchFormat`. It stores each batch of records as one event and numbers the records with offsets
@@ -30,6 +39,21 @@ export interface BatchLogs {
    * Rejects with `precondition` if the log is another one by now.
    */
   rewrite(request: BatchRewriteRequest): Promise<void>;
+  /** Durably creates, restarts or removes a window. Its pending dead letters are stored first. */
+  setWindow(request: WindowSetRequest): Promise<void>;
+  describeWindow(
+    request: WindowName & { readonly withRuns?: boolean },
+  ): Promise<WindowDescription | undefined>;
+  /** Does not wait for records. Undefined if the window does not exist. */
+  lease(request: WindowLeaseRequest): Promise<LeasedBatches | undefined>;
+  /** Applies all settlements or none, and resolves when they are durable. */
+  settle(request: WindowSettleRequest): Promise<WindowRefusal | undefined>;
+}
+
+export interface LeasedBatches {
+  readonly ranges: readonly DeliveredRange[];
+  /** They may hold other records too. Absent if a new leader has answered from its journal: the caller then reads them. */
+  readonly batches?: readonly StoredBatch[];
 }
 
 /** `commit` and `abort` are markers: they end their producer's transaction in one log, take one offset and have no body. */
@@ -94,6 +118,8 @@ export interface BatchReadRequest {
   readonly channel: ChannelName;
   /** The page starts with the batch that holds this offset, or with the next one. It is empty for an offset outside the log. */
   readonly offset: number;
+  /** The page ends with the first batch that reaches this offset. */
+  readonly before?: number;
   readonly maxBytes: number;
   /** Return the first batch even if it is larger than `maxBytes`. */
   readonly atLeastOne: boolean;
@@ -135,6 +161,8 @@ export interface BatchPosition {
 export interface BatchWaitRequest {
   readonly positions: readonly BatchPosition[];
   readonly committedOnly: boolean;
+  /** Wait until this window of a log has records to lease, whatever the offsets are. */
+  readonly window?: string;
   /** In real time. */
   readonly waitMs: number;
   readonly signal?: AbortSignal | undefined;

@@ -109,6 +109,7 @@ export class BrokerLife {
     this.queues.admission.otherBytes = () =>
       this.registry.memoryBytes +
       this.logs.pages.memoryBytes +
+      this.logs.windows.memoryBytes +
       this.queues.channels.aliases.size * ALIAS_BYTES +
       (this.#outboxPort?.memoryBytes ?? 0);
     this.live = new LiveService({
@@ -185,7 +186,10 @@ export class BrokerLife {
     this.queues.heldLeases.markInterrupted();
     if (!this.#inheritsLeases) this.queues.heldLeases.requeueRest();
     this.#outboxPort?.poll();
-    for (const log of this.logs.byId.values()) this.logs.retain(log);
+    for (const log of this.logs.byId.values()) {
+      this.logs.retain(log);
+      this.logs.windows.resume(log, this.#inheritsLeases);
+    }
     // Wait a tick: this may dead-letter messages, and routers register only once the broker is open.
     this.core.timeouts.set(this.core.clock.now(), () => {
       this.queues.dispatcher.serveDirty();
@@ -335,6 +339,7 @@ export class BrokerLife {
     // All purges start in this tick, so no message can move from a queue that is still full to one that is already empty.
     const purges = this.queues.names('').map((name) => this.queues.purge(name, scope, true));
     for (const log of this.logs.byId.values()) this.logs.dropBefore(log, log.endKey);
+    this.logs.windows.empty();
     for (const groupedQueue of this.#groupedQueues()) this.queues.locks.markUnused(groupedQueue);
     this.queues.commits.clearStates();
     this.live.clearCache();

@@ -1,4 +1,5 @@
 import type { ChannelName } from './channel-name.js';
+import type { DeadLetterTarget, WindowEvent, WindowRules, WindowRun } from './window-types.js';
 
 /** String map of a message. A Map, because keys come from users and `__proto__` is a legal one. */
 export type Tags = ReadonlyMap<string, string>;
@@ -114,6 +115,34 @@ export interface Translator {
   ) => Iterable<UnpackedRecord>;
   /** For those logs too: throws BrokerError if the log's own rules refuse a message that a client of another protocol appends. */
   readonly admit?: (log: ChannelName, message: AppendedMessage, body: Uint8Array) => void;
+  /** For the windows of those logs. */
+  readonly windows?: WindowHooks;
+}
+
+/** What a log's leader asks the log's protocol, because leases also end while no request is under way. */
+export interface WindowHooks {
+  rulesOf(window: string): WindowRules;
+  deadLetterTarget(log: ChannelName, window: string): DeadLetterTarget;
+  /** One message for each offset of the runs before `end`, and at least one. The batches lack the records that were deleted. */
+  deadLetters(request: {
+    readonly log: ChannelName;
+    readonly window: string;
+    readonly target: ChannelName;
+    readonly runs: readonly WindowRun[];
+    readonly batches: readonly BatchContent[];
+  }): { readonly messages: readonly OutgoingMessage[]; readonly end: number };
+  /** Called only while message events are observed. The events are in the order of their offsets. */
+  report(log: ChannelName, window: string, events: readonly WindowEvent[]): void;
+  /** Resolves when the events so far are traced. */
+  reported(log: ChannelName): Promise<void>;
+}
+
+/** The fields of a `StoredBatch` that hold its records. A marker has neither a body nor a message. */
+export interface BatchContent {
+  readonly offset: number;
+  readonly storedAt: number;
+  readonly body: Uint8Array;
+  readonly message?: AppendedMessage | undefined;
 }
 
 /** A single message in a batch log. */

@@ -5,7 +5,13 @@ import { callBatches, routedBatches, type BatchMethod } from '../partitions/rout
 import { LOGS, numbered, repeatable } from './batches.js';
 import type { Dispatcher, Scope } from './dispatcher.js';
 
-const SCOPES: Partial<Record<BatchMethod, Scope>> = { append: numbered(LOGS), rewrite: LOGS };
+const SCOPES: Partial<Record<BatchMethod, Scope>> = {
+  append: numbered(LOGS),
+  rewrite: LOGS,
+  setWindow: numbered(LOGS),
+  lease: numbered(LOGS),
+  settle: numbered(LOGS),
+};
 
 /** Implements `Broker.batches` across partitions. */
 export function clusterBatches(access: CatalogAccess, dispatcher: Dispatcher): BatchLogs {

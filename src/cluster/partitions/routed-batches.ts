@@ -24,6 +24,10 @@ export function routedBatches(
     describe: routed('describe'),
     trim: routed('trim'),
     rewrite: routed('rewrite'),
+    setWindow: routed('setWindow'),
+    describeWindow: routed('describeWindow'),
+    lease: routed('lease'),
+    settle: routed('settle'),
     wait,
   };
 }

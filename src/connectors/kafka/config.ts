@@ -107,7 +107,11 @@ const kafka = v.object({
     7 * 24 * 3_600_000,
     'How long records are kept, for topics without their own `retention.ms`. -1: for ever.',
   ),
-  maxGroups: wholeSetting([1], 10_000, 'Consumer groups, with the empty ones that still have offsets.'),
+  maxGroups: wholeSetting(
+    [1],
+    10_000,
+    'Consumer groups and share groups, with the empty ones that still have offsets.',
+  ),
   groupInitialRebalanceDelayMs: inDev(
     wholeSetting(
       [0, 300_000],
@@ -130,14 +134,14 @@ const kafka = v.object({
     wholeSetting(
       [1, 60_000],
       5_000,
-      'How often a member with `group.protocol=consumer` sends a heartbeat, by which it learns of its partitions.',
+      'How often a member of a share group or with `group.protocol=consumer` sends a heartbeat, by which it learns of its partitions.',
     ),
     200,
   ),
   groupConsumerSessionTimeoutMs: wholeSetting(
     [1, 2 ** 31 - 1],
     45_000,
-    'How long a member with `group.protocol=consumer` stays without a heartbeat.',
+    'How long a member of a share group or with `group.protocol=consumer` stays without a heartbeat.',
   ),
   offsetsRetentionMs: wholeSetting(
     [1],
@@ -165,6 +169,10 @@ const kafka = v.object({
     'How long an unused transactional id is remembered.',
   ),
   topics: declarationsSetting(topicDefinition, 'Topics to create at every start.'),
+  groups: declarationsSetting(
+    structure({ name: filledText, configs: tableOf(configValue) }),
+    'Settings to give to share groups and consumer groups at every start.',
+  ),
   ...registrySettings,
 });
 

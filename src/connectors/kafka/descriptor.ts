@@ -140,7 +140,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
   runsOn: 'every-node',
   code: {
     hasDeclarations: ({ connectors }) =>
-      connectors.kafka.topics.length + connectors.kafka.subjects.length > 0,
+      connectors.kafka.topics.length + connectors.kafka.groups.length + connectors.kafka.subjects.length > 0,
     connections: ({ connectors }, listener) => ({
       ...(listener === REGISTRY_LISTENER ? HTTP_CONNECTIONS : {}),
       max: connectors.kafka.maxConnections,

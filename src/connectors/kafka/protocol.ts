@@ -29,6 +29,9 @@ import { TRANSACTION_KIND } from './transactions/transaction.js';
 import { RecordTraces } from './tracing/record-traces.js';
 import { Logins } from '../kit/access/logins.js';
 import { ErrorCode } from './wire/errors.js';
+import { GroupSettings } from './groups/group-settings.js';
+import { Shares } from './share/shares.js';
+import { windowHooks } from './share/window-hooks.js';
 
 const HOOKS: Omit<CoreHooks, 'channels' | 'translators'> = {
   registryRules: { [TOPIC_KIND]: (name) => [{ kind: 'log', access: 'manage', channel: channelOf(name) }] },
@@ -93,6 +96,8 @@ function createShared(config: KafkaConfig, context: ServerContext, coordinators:
     leaderWaits: new LeaderWaits(context.clock, context.placement.isPartitioned ? context.nodes : undefined),
     topics: new Topics(config, context),
     groups: groupCalls,
+    groupSettings: new GroupSettings(config, context.ownBroker),
+    shares: new Shares(context, groupCalls),
     transactions: partitioned?.transactions ?? whileLeading(context, transactionOperations(transactions)),
     partitioned,
     traces,
@@ -118,12 +123,15 @@ function createServer(
     logFaultKinds: TOPIC_FAULT_KINDS,
     findConsumers: (query) => shared.faults.fetchers.findConsumers(groups, query),
   };
+  const windows = windowHooks(shared.groupSettings, context, traces);
   const resources = runningResources(context, shared);
   return {
     hooks: {
       ...HOOKS,
       channels: { [PREFIX]: topicHooks },
-      translators: { [FORMAT]: admittingTranslator(context.ownBroker.registry, config) },
+      translators: {
+        [FORMAT]: Object.assign(admittingTranslator(context.ownBroker.registry, config), { windows }),
+      },
     },
     loadResources: async () => resources,
     slowMetrics: async () => [
@@ -133,6 +141,7 @@ function createServer(
     join: async () => partitioned?.start(traces.observe.bind(traces)),
     async declare() {
       await applyDeclarations(resources, declaredTopics(config, context));
+      await shared.groupSettings.declare();
       await shared.schemaRegistry.declare();
     },
     shared,

@@ -12,6 +12,8 @@ import type { Logins } from '../kit/access/logins.js';
 import type { Quotas } from '../kit/quotas/quota.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
 import type { PartitionedCoordinators } from './partitioned/coordinators.js';
+import type { GroupSettings } from './groups/group-settings.js';
+import type { Shares } from './share/shares.js';
 
 /** What all sessions have in common. Nothing here checks access rules, so a request's handler does that first. */
 export interface Shared {
@@ -24,6 +26,8 @@ export interface Shared {
   readonly quotas: Quotas | undefined;
   readonly strict: StrictMode;
   readonly groups: GroupOperations;
+  readonly groupSettings: GroupSettings;
+  readonly shares: Shares;
   readonly transactions: TransactionOperations;
   /** Only with several partitions. Otherwise this node's registry has all groups and transactions. */
   readonly partitioned: PartitionedCoordinators | undefined;

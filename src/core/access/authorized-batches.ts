@@ -28,6 +28,10 @@ export function authorizedBatches(
       return result;
     }),
     rewrite: checked('manage', (request) => batches.rewrite(request)),
+    setWindow: checked('manage', (request) => batches.setWindow(request)),
+    describeWindow: checked('read', (request) => batches.describeWindow(request)),
+    lease: checked('read', (request) => batches.lease(request)),
+    settle: checked('read', (request) => batches.settle(request)),
     async describe(request) {
       client.requireSight('log', request.channel);
       return batches.describe(request);

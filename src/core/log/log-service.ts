@@ -36,6 +36,7 @@ import { keyAtTime, readEvents } from './event-reads.js';
 import { IndexPages } from './pages/index-pages.js';
 import { PageWriter } from './pages/page-writer.js';
 import { Retention } from './retention.js';
+import { WindowService } from './windows/window-service.js';
 
 const OPENING_ARENA_BYTES = 16 * 1024;
 
@@ -52,6 +53,7 @@ export class LogService {
   readonly #appends: Appends;
   readonly rewinds: Rewinds;
   readonly batches: BatchService;
+  readonly windows: WindowService;
 
   constructor(core: CoreContext, queues: QueueService) {
     this.#core = core;
@@ -60,6 +62,12 @@ export class LogService {
     this.writer = new PageWriter(core, this.pages);
     this.#appends = new Appends(core, queues, this);
     this.rewinds = new Rewinds(core, queues, this);
+    this.windows = new WindowService({
+      core,
+      pages: this.pages,
+      appends: this.#appends,
+      admission: queues.admission,
+    });
     this.batches = new BatchService(core, queues.admission, this);
     queues.channels.logs = this.byName;
     queues.connectLogs(
@@ -147,6 +155,7 @@ export class LogService {
     this.byId.delete(log.id);
     if (this.byName.get(log.name) === log) this.byName.delete(log.name);
     this.#retention.forget(log);
+    this.windows.forget(log);
     for (const subscription of log.subscriptions) subscription.wake();
     log.batches?.wake();
   }

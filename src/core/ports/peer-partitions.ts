@@ -28,6 +28,8 @@ export interface PeerPartitions {
   routesAgain?(): boolean;
   /** Whether this view may lack a confirmed change, such as a deletion or its hold. */
   isStale?(): boolean;
+  /** Whether a node is still a member of the cluster. */
+  hasNode?(id: string): boolean;
   /** The lowest id for a new channel. Imported messages may have ids derived from lower channel ids. */
   firstChannelId(): number;
   /** Calls `acceptOutboxMessages` on a partition, possibly this one. Rejects unless known to be durable there. */

@@ -36,6 +36,9 @@ export const NUMBERED_CALLS = 'numbered-calls';
 /** The features of a cluster with several partitions. They mean nothing to another store, so an export leaves them out. */
 export const CLUSTER_FEATURES: readonly string[] = [INDEPENDENT_PARTITIONS, NUMBERED_CALLS];
 
+/** The feature for windows over batch logs. Users see this name, and know them as Kafka's share groups. */
+export const LOG_WINDOWS = 'share-groups';
+
 /** The feature that keeps the old part of a log's index in the journal. */
 export const INDEX_PAGES = 'index-pages';
 
@@ -55,6 +58,7 @@ export const STORE_FEATURES = new Map<string, number>([
   [OWN_GROUPS, 12],
   [INDEPENDENT_PARTITIONS, 13],
   [NUMBERED_CALLS, 14],
+  [LOG_WINDOWS, 15],
 ]);
 
 /** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */

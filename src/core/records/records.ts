@@ -46,6 +46,8 @@ export const RecordType = {
   pagedBytes: 30,
   /** Needs the store feature `NUMBERED_CALLS`. */
   callOutcome: 31,
+  /** Needs the store feature `LOG_WINDOWS`. */
+  window: 32,
 } as const;
 
 export const ChannelKind = { queue: 1, log: 2 } as const;
@@ -185,6 +187,8 @@ export interface RecordVisitor {
   logTrim(log: number, firstSequence: number): void;
   batchTrim(log: number, startOffset: number): void;
   batchRewrite(log: number, edits: readonly BatchEdit[]): void;
+  /** `change` is JSON. */
+  window(log: number, name: string, change: string): void;
   indexPage(log: number, page: PageRecord): void;
   registryPut(kind: string, key: string, version: number, value: string): void;
   registryRemove(kind: string, key: string): void;
@@ -338,6 +342,9 @@ function visitRecord(position: number, r: ByteReader, v: RecordVisitor): void {
       return;
     case RecordType.pagedBytes:
       r.skip(r.u32());
+      return;
+    case RecordType.window:
+      v.window(r.u32(), r.text(), r.text());
       return;
     default:
       visitRareRecord(type, position, r, v);

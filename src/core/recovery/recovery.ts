@@ -33,6 +33,7 @@ import type {
 import { ChannelKind } from '../records/records.js';
 import type { PageRecord } from '../records/page-records.js';
 import type { ByteReader } from '../../base/bytes.js';
+import type { WindowChange } from '../log/windows/window.js';
 
 interface Parts {
   readonly core: CoreContext;
@@ -320,6 +321,10 @@ export class Recovery implements RecordVisitor {
   batchRewrite(id: number, edits: readonly BatchEdit[]): void {
     const log = this.#parts.logs.byId.get(id);
     if (log !== undefined && isBatchLog(log)) applyRewrite(this.#parts.core, log, edits);
+  }
+
+  window(id: number, name: string, change: string): void {
+    this.#parts.logs.byId.get(id)?.batches?.changeWindow(name, JSON.parse(change) as WindowChange | null);
   }
 
   indexPage(id: number, page: PageRecord): void {

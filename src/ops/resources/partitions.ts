@@ -1,5 +1,10 @@
 // The details of topics with partitions, and of their readers.
-import { lagOf, type ReaderMember, type TopicPartition } from '../../connectors/kit/resources/partitions.js';
+import {
+  lagOf,
+  type ReaderMember,
+  type ReaderOffset,
+  type TopicPartition,
+} from '../../connectors/kit/resources/partitions.js';
 import { isVisible } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { ChannelName } from '../../core/channel-name.js';
@@ -8,6 +13,7 @@ import type { ResourceView } from './view.js';
 
 /** Most partitions in the details of a reader. Those with the most lag are kept. */
 const READER_OFFSETS_MAX = 5_000;
+const READER_LOCKS_MAX = 1_000;
 
 type Detail = Json<'ResourceDetail'>;
 type OffsetJson = NonNullable<Detail['offsets']>[number];
@@ -31,7 +37,7 @@ export async function partitionDetails(
       const { offsets = [], memberCount = 0 } = reader.progress?.() ?? {};
       const lags = offsets
         .filter((one) => one.kind === topic.kind && one.id === topic.id)
-        .map(({ offset, log }) => lagOf(offset, broker.logStats(log)));
+        .map(({ offset, log, finished }) => lagOf(offset, broker.logStats(log), finished));
       const lag = lags.length === 0 ? undefined : lags.reduce((sum, one) => sum + one);
       return { kind, id, type, name, lag, consumers: memberCount };
     }),
@@ -42,9 +48,9 @@ export async function partitionDetails(
 export async function readerDetails(
   view: ResourceView,
   reader: Resource,
-): Promise<Pick<Detail, 'state' | 'members' | 'offsets' | 'offsetsTotal'>> {
+): Promise<Pick<Detail, 'state' | 'members' | 'offsets' | 'offsetsTotal' | 'locks'>> {
   const { manager, client, parts } = view;
-  const { state, members } = (await manager.collection(reader.kind).readers?.inspect(reader)) ?? {};
+  const { state, members, locks } = (await manager.collection(reader.kind).readers?.inspect(reader)) ?? {};
   const known = new Map<string, readonly ChannelName[]>();
   const logOf = ({ kind, id, partition }: TopicPartition): ChannelName | undefined => {
     const key = `${kind}:${id}`;
@@ -56,19 +62,20 @@ export async function readerDetails(
   };
   const rows = new Map<
     ChannelName,
-    TopicPartition & Pick<OffsetJson, 'committed' | 'committedAt' | 'member'>
+    TopicPartition & Pick<OffsetJson, 'committed' | 'committedAt' | 'member'> & Pick<ReaderOffset, 'finished'>
   >();
   for (const { log, offset: committed, ...rest } of view.offsetsOf(reader))
     rows.set(log, { ...rest, committed });
   for (const { id: member, assignment } of members ?? [])
     for (const one of assignment) {
       const log = logOf(one);
-      if (log !== undefined) rows.set(log, { ...one, ...rows.get(log), member });
+      if (log !== undefined)
+        rows.set(log, { ...one, ...rows.get(log), member: locks === undefined ? member : undefined });
     }
   await parts.broker.refresh([...rows.keys()]);
-  const offsets = [...rows].map(([log, { kind, id: topic, ...row }]): OffsetJson => {
+  const offsets = [...rows].map(([log, { kind, id: topic, finished, ...row }]): OffsetJson => {
     const stats = parts.broker.logStats(log);
-    const lag = row.committed === undefined ? undefined : lagOf(row.committed, stats);
+    const lag = row.committed === undefined ? undefined : lagOf(row.committed, stats, finished);
     return { kind, topic, ...row, end: stats?.lastSequence ?? 0, lag };
   });
   return {
@@ -79,6 +86,10 @@ export async function readerDetails(
       .slice(0, READER_OFFSETS_MAX)
       .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1)),
     offsetsTotal: offsets.length,
+    locks: locks
+      ?.filter((one) => logOf(one) !== undefined)
+      .slice(0, READER_LOCKS_MAX)
+      .map(({ id: topic, ...lock }) => ({ topic, ...lock })),
   };
 }
 

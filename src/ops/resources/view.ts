@@ -205,7 +205,10 @@ export class ResourceView {
     const offsets = this.offsetsOf(reader);
     const lastCommit = offsets.reduce((latest, { committedAt }) => Math.max(latest, committedAt), 0);
     return {
-      lag: offsets.reduce((sum, { offset, log }) => sum + lagOf(offset, broker.logStats(log)), 0),
+      lag: offsets.reduce(
+        (sum, { offset, log, finished }) => sum + lagOf(offset, broker.logStats(log), finished),
+        0,
+      ),
       consumers: reader.progress?.().memberCount ?? 0,
       idleMs: lastCommit === 0 ? undefined : Math.max(0, clock.now() - lastCommit),
     };

@@ -184,29 +184,16 @@ it.each([
   },
 );
 
-it('refuses a share consumer, and logs once what it has asked for', async () => {
-  const { wire, warnings } = await start();
-  const { apiKeys } = await wire.call('ApiVersions', 0, {});
-  expect(apiKeys).toContainEqual({ apiKey: APIS.ShareGroupHeartbeat.key, minVersion: 1, maxVersion: 1 });
-  for (let i = 0; i < 2; i++)
-    expect(
-      await wire.call('ShareGroupHeartbeat', 1, { groupId: 'workers', subscribedTopicNames: ['orders'] }),
-    ).toMatchObject({ errorCode: ErrorCode.UNSUPPORTED_VERSION });
-  expect(warnings.filter((text) => text.includes('share group'))).toEqual([
-    expect.stringContaining("share group 'workers' for 'orders'"),
-  ]);
-});
-
 it('logs once each request and version that it does not have', async () => {
   const { server, warnings } = await start();
-  const [shareFetch, newFetch, otherProtocol] = ['004e0001', '00010063', '47450000'];
-  for (const keyAndVersion of [shareFetch, shareFetch, newFetch, newFetch, otherProtocol]) {
+  const [streams, newFetch, otherProtocol] = ['00580000', '00010063', '47450000'];
+  for (const keyAndVersion of [streams, streams, newFetch, newFetch, otherProtocol]) {
     const wire = await wireOf(server);
     wire.socket.write(Buffer.from(`0000000b${keyAndVersion}00000001ffff00`, 'hex'));
     await wire.closed;
   }
   expect(warnings.filter((text) => text.startsWith('The Kafka client'))).toEqual([
-    expect.stringContaining('API key 78'),
+    expect.stringContaining('API key 88'),
     expect.stringContaining('version 99 of Fetch'),
   ]);
 });

@@ -70,8 +70,50 @@ export function TopicTables({ resource: { kind, id, partitions, readers } }: Pro
   );
 }
 
-export function GroupTables({ resource: { members, offsets = [], offsetsTotal = 0 } }: Props) {
+function LockTable({ resource: { members, locks } }: Props) {
   const clientIds = new Map(members?.map(({ id, clientId }) => [id, clientId]));
+  return (
+    <TableCard
+      title="Acquired records"
+      rows={locks}
+      ifEmpty="No member holds a record."
+      columns={[
+        {
+          title: 'Member',
+          look: 'main',
+          show: ({ member }) => (
+            <>
+              {clientIds.get(member) ?? 'Has left'} <small>{member}</small>
+            </>
+          ),
+        },
+        { title: 'Topic', show: (row) => row.topic },
+        { title: 'Partition', look: 'number', show: (row) => row.partition },
+        {
+          title: 'Offsets',
+          look: 'number',
+          show: ({ kind, topic, partition, first, last }) => (
+            <a href={linkTo(kind, topic, { tab: 'messages', partition, offset: first })}>
+              {first === last ? first : `${first}–${last}`}
+            </a>
+          ),
+        },
+        countColumn('Delivery', 'deliveries'),
+        { title: 'Locked until', look: 'minor', show: (row) => moment(row.lockedUntil) },
+      ]}
+    />
+  );
+}
+
+export function GroupTables({ resource }: Props) {
+  const { members, offsets = [], offsetsTotal = 0 } = resource;
+  const isShared = resource.locks !== undefined;
+  const clientIds = new Map(members?.map(({ id, clientId }) => [id, clientId]));
+  const owner: Column<(typeof offsets)[number]> = {
+    title: 'Member',
+    look: 'minor',
+    show: (row) => clientIds.get(row.member ?? ''),
+  };
   return (
     <>
       <TableCard
@@ -101,6 +143,7 @@ export function GroupTables({ resource: { members, offsets = [], offsetsTotal = 
           },
         ]}
       />
+      <LockTable resource={resource} />
       <TableCard
         title={
           offsetsTotal > offsets.length
@@ -108,7 +151,9 @@ export function GroupTables({ resource: { members, offsets = [], offsetsTotal = 
             : 'Offsets'
         }
         rows={offsets}
-        ifEmpty="The group has not committed an offset."
+        ifEmpty={
+          isShared ? 'The group has not fetched a partition.' : 'The group has not committed an offset.'
+        }
         columns={[
           {
             title: 'Topic',
@@ -118,11 +163,15 @@ export function GroupTables({ resource: { members, offsets = [], offsetsTotal = 
             ),
           },
           { title: 'Partition', look: 'number', show: (row) => row.partition },
-          countColumn('Committed', 'committed'),
+          countColumn(isShared ? 'Start' : 'Committed', 'committed'),
           countColumn('End', 'end'),
           countColumn('Lag', 'lag'),
-          { title: 'Last commit', look: 'minor', show: (row) => moment(row.committedAt) },
-          { title: 'Member', look: 'minor', show: (row) => clientIds.get(row.member ?? '') },
+          {
+            title: isShared ? 'Last change' : 'Last commit',
+            look: 'minor',
+            show: (row) => moment(row.committedAt),
+          },
+          ...(isShared ? [] : [owner]),
         ]}
       />
     </>

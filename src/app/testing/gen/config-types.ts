@@ -1176,6 +1176,12 @@ export interface TestBrokerConfig {
                       }
                   )[]
                 | undefined;
+              readonly groups?:
+                | readonly {
+                    readonly name?: string | undefined;
+                    readonly configs?: Readonly<Record<string, unknown>> | undefined;
+                  }[]
+                | undefined;
               readonly schemaRegistryEnable?: boolean | undefined;
               readonly schemaRegistryPort?: number | undefined;
               readonly maxSchemas?: number | undefined;

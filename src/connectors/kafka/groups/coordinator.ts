@@ -35,12 +35,14 @@ import { RegistryWriter, type Batch, type EntryChange } from './writer.js';
 import { AbsentMembers } from './absent-members.js';
 import { ActiveGroups } from './active-groups.js';
 import { runInTurns, type Steps } from '../../../base/slices.js';
+import { ShareGroup } from './share/share-group.js';
+import { removeWindows } from './share/windows.js';
 
 /** As Kafka's `offsets.retention.check.interval.ms`. An empty group without offsets also stays this long. */
 const EXPIRY_PERIOD_MS = 10 * 60_000;
 
 export type CoordinatorContext = Pick<ServerContext, 'clock' | 'ids' | 'log' | 'faults'> & {
-  readonly ownBroker: Pick<PartitionStore, 'registry' | 'change'>;
+  readonly ownBroker: Pick<PartitionStore, 'registry' | 'change'> & Pick<GroupContext, 'batches'>;
   /** Present if it holds only the groups of one of a cluster's partitions. */
   readonly cluster?: { otherGroups(): number; readonly caughtUp: () => Promise<void> };
 };
@@ -50,6 +52,8 @@ export interface CommitEvent extends CommittedOffset {
   /** Undefined for the group's first commit in this partition. */
   readonly previous: number | undefined;
 }
+
+const GROUP_CLASSES = { classic: ClassicGroup, consumer: ConsumerGroup, share: ShareGroup };
 
 const OFFSETS_PER_TURN = 2_000;
 
@@ -155,6 +159,7 @@ export class GroupCoordinator {
       clock,
       ids,
       registry: this.#registry,
+      batches: ownBroker.batches,
       save: (groupId, group) => this.#save(groupId, (batch) => putGroup(batch, groupId, group)),
       saveMember: (groupId, member) => this.#save(groupId, (batch) => putMember(batch, groupId, member)),
       topicsVersion: () => this.#topicsVersion,
@@ -196,6 +201,7 @@ export class GroupCoordinator {
     if (this.#state !== 'leading') return;
     const registry = this.#registry;
     this.active?.clear();
+    const removals: Promise<void>[] = [];
     for (const [id, group] of this.#groups) {
       this.absent.drop(group);
       this.active?.note(group);
@@ -207,8 +213,11 @@ export class GroupCoordinator {
         )
         .some((topic) => !findTopic(registry, topic));
       if (hasLostTopic) this.absent.noteRemoved(group.describe().members);
-      if (group.summary.memberCount === 0 || hasLostTopic) void this.#remove(id);
+      if (group.summary.memberCount > 0 && !hasLostTopic) continue;
+      if (group instanceof ShareGroup) removals.push(removeWindows(this.context.batches, id, group.topics));
+      void this.#remove(id);
     }
+    await Promise.all(removals);
     await this.write((batch) => {
       for (const id of storedGroupIds(registry)) if (!this.#groups.has(id)) removeGroup(batch, id);
       batch.remove(OFFSETS_KIND, batch.keys(OFFSETS_KIND, ''));
@@ -315,11 +324,7 @@ export class GroupCoordinator {
 
   #install(groupId: string, stored: StoredGroup): Group {
     this.#groups.get(groupId)?.close();
-    const group = new (stored.record.type === 'classic' ? ClassicGroup : ConsumerGroup)(
-      groupId,
-      this.context,
-      stored,
-    );
+    const group = new GROUP_CLASSES[stored.record.type](groupId, this.context, stored);
     this.#groups.set(groupId, group);
     this.active?.note(group);
     this.#scheduleExpiry();
@@ -379,6 +384,8 @@ export class GroupCoordinator {
     const now = expiryTime(this.context.clock);
     const oldest = now - this.context.config.offsetsRetentionMs;
     for (const [id, { isUnused, record }] of this.#groups) {
+      // As in Kafka, a share group stays until it is deleted.
+      if (record.type === 'share') continue;
       if (!isUnused || this.#committing.has(id) || this.pendingOffsets(id).length > 0) continue;
       const keys = [...batch.keys(OFFSETS_KIND, keyPrefixOf(id))];
       const expired = keys.filter((key) => {

@@ -5,6 +5,7 @@ import type { KafkaConfig } from '../config.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type { NewOffset } from './offsets.js';
 import type { GroupRecord, GroupType, StoredGroup } from './stored-groups.js';
+import type { BatchLogs } from '../../../core/batch-types.js';
 
 /** Kafka's names. `Reconciling` is the rebalance of a group of the type `consumer`. */
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Reconciling' | 'Stable';
@@ -22,7 +23,8 @@ export interface GroupSummary {
   readonly memberCount: number;
 }
 
-export interface GroupDescription extends GroupSummary, Pick<GroupRecord, 'protocol' | 'generation'> {
+export interface GroupDescription
+  extends GroupSummary, Pick<GroupRecord, 'protocol' | 'generation' | 'sharedTopics'> {
   readonly members: readonly MemberDescription[];
 }
 
@@ -36,7 +38,7 @@ export interface MemberDescription {
   readonly assignment: readonly TopicPartitions[];
   /** In a classic group: the bytes that the clients have exchanged. */
   readonly classic?: { readonly metadata: Uint8Array; readonly assignment: Uint8Array };
-  /** In a group of the type `consumer`. */
+  /** In a group of the type `consumer` or `share`. */
   readonly consumer?: {
     readonly epoch: number;
     readonly rackId: string | null;
@@ -67,6 +69,7 @@ export interface GroupContext {
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly registry: RegistryView;
+  readonly batches: BatchLogs;
   /** Resolves when the group, and every commit before it, is durable. The caller need not handle a failure. */
   save(groupId: string, group: StoredGroup): Promise<void>;
   saveMember(groupId: string, member: { readonly id: string }): Promise<void>;
@@ -74,7 +77,7 @@ export interface GroupContext {
   topicsVersion(): number;
 }
 
-/** What the coordinator needs of a group of either type. */
+/** What the coordinator needs of a group of any type. */
 export interface Group {
   readonly summary: GroupSummary;
   readonly record: GroupRecord;
@@ -113,6 +116,10 @@ export function fencedInstance({ groupId }: Pick<Membership, 'groupId'>): KafkaE
 
 export function groupNotFound(groupId: string): KafkaError {
   return new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`);
+}
+
+export function notOfType(groupId: string, type: GroupType): KafkaError {
+  return new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a ${type} group.`);
 }
 
 /** The client looks for the coordinator again, and repeats its request. */

@@ -18,6 +18,15 @@ export const GROUP_LIMITS = {
   offsetMetadataCharsMax: 4_096,
   /** The offsets of one commit, with their keys and metadata. */
   commitCharsMax: 8 * 2 ** 20,
+  /** As Kafka's `group.share.max.size`. */
+  shareMembersMax: 200,
+  shareMemberIdCharsMax: 36,
+  /** Of one connection. */
+  shareSessionsMax: 100,
+  /** The highest settings of a share group that a Kafka broker can be configured to allow. */
+  deliveriesMax: 25,
+  recordLocksMax: 10_000,
+  lockMsMax: 3_600_000,
   /** A longer client id or rack is cut. */
   labelCharsMax: 255,
 } as const;

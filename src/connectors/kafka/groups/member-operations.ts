@@ -52,7 +52,8 @@ export function memberOperations(coordinator: GroupCoordinator): MemberOperation
           `The session time-out must be between ${min} and ${max} ms.`,
         );
       const group = coordinator.find(groupId);
-      const isOfOtherType = group instanceof ConsumerGroup && !group.isUnused;
+      const isOfOtherType =
+        (group instanceof ConsumerGroup && !group.isUnused) || group?.record.type === 'share';
       if (memberId === '' || isOfOtherType) prepareGroup(coordinator, groupId, 'classic');
       return untilAborted(classic(request).join(request, signal), signal);
     },
@@ -78,6 +79,11 @@ function prepareGroup(coordinator: GroupCoordinator, groupId: string, type: Grou
   const group = coordinator.find(groupId);
   coordinator.absent.makeRoom(group);
   if (group?.record.type === type) return;
+  if (group?.record.type === 'share')
+    throw new KafkaError(
+      type === 'classic' ? ErrorCode.INCONSISTENT_GROUP_PROTOCOL : ErrorCode.GROUP_ID_NOT_FOUND,
+      `Group '${groupId}' is a share group. Delete it, or choose another group.id.`,
+    );
   // These are Kafka's codes when online migration is turned off.
   if (group !== undefined && group.summary.state !== 'Empty')
     throw new KafkaError(

@@ -5,6 +5,7 @@ import { ConsumerGroup } from './consumer/consumer-group.js';
 import type { GroupCoordinator } from './coordinator.js';
 import {
   groupNotFound,
+  notOfType,
   topicsOf,
   type Group,
   type GroupDescription,
@@ -23,6 +24,9 @@ import {
   type TopicPartition,
 } from './offsets.js';
 import { isReset } from './offset-resets.js';
+import { shareOperations, type ShareOperations } from './share/operations.js';
+import { ShareGroup } from './share/share-group.js';
+import { removeWindows } from './share/windows.js';
 
 /** What an offset's entry holds besides the texts that clients choose. */
 const OFFSET_ENTRY_CHARS = 256;
@@ -54,7 +58,7 @@ export interface ActiveGroup extends GroupSummary {
 }
 
 /** What any node can ask of the coordinator. Nothing here checks access rules. Refusals are KafkaErrors. */
-export interface GroupOperations extends MemberOperations {
+export interface GroupOperations extends MemberOperations, ShareOperations {
   /** With `findsReset`, it returns whether the commit counts as a reset. */
   readonly commitOffsets: (
     request: Membership & GroupCommit & { readonly version: number; readonly findsReset?: boolean },
@@ -85,6 +89,7 @@ export interface GroupOperations extends MemberOperations {
 export function groupOperations(coordinator: GroupCoordinator): GroupOperations {
   return {
     ...memberOperations(coordinator),
+    ...shareOperations(coordinator),
     ...offsetOperations(coordinator),
     ...adminOperations(coordinator),
   };
@@ -157,6 +162,7 @@ function offsetOperations(
     async deleteOffsets({ groupId, partitions }) {
       requireGroupId(groupId);
       const group = requireGroup(coordinator, groupId);
+      if (group instanceof ShareGroup) throw notOfType(groupId, 'consumer');
       // Only consumers say which topics they use.
       if (group.record.protocolType !== CONSUMER) requireEmpty(group);
       const description = group.describe();
@@ -191,8 +197,13 @@ function adminOperations(
         .sort((a, b) => (a.groupId < b.groupId ? -1 : 1)),
     describe: async ({ groupId }) => coordinator.find(groupId)?.describe(),
     async delete({ groupId }) {
-      requireEmpty(requireGroup(coordinator, groupId));
-      await coordinator.delete(groupId);
+      const group = requireGroup(coordinator, groupId);
+      requireEmpty(group);
+      if (!(group instanceof ShareGroup)) return coordinator.delete(groupId);
+      return group.whileEmpty(async () => {
+        await removeWindows(coordinator.context.batches, groupId, group.topics);
+        await coordinator.delete(groupId);
+      });
     },
     activeGroups: async () =>
       active().map((group) => ({

@@ -7,7 +7,7 @@ export const GROUP_KIND = 'kafka.group';
 export const MEMBER_KIND = 'kafka.group-member';
 
 /** `consumer` is the protocol of KIP-848, in which the broker assigns the partitions. */
-export type GroupType = 'classic' | 'consumer';
+export type GroupType = 'classic' | 'consumer' | 'share';
 
 export interface GroupRecord {
   readonly type: GroupType;
@@ -20,6 +20,8 @@ export interface GroupRecord {
   readonly leaderId: string;
   /** When its last member left, in message time. 0 if it has never had one. */
   readonly emptySince: number;
+  /** Of a share group: the numbers of partitions of the topics in which it may have windows, by topic id. */
+  readonly sharedTopics?: Readonly<Record<string, number>> | undefined;
 }
 
 export interface StoredGroup<Member extends { readonly id: string } = { readonly id: string }> {

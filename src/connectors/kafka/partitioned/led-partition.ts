@@ -57,7 +57,7 @@ export class LedPartition {
     this.#parts = parts;
     this.#groups = new GroupCoordinator(config, {
       ...context,
-      ownBroker: { registry, change: (changes) => store.change(changes) },
+      ownBroker: { registry, batches: broker.batches, change: (changes) => store.change(changes) },
       cluster: {
         otherGroups: () => clusterCounts.outside(store.partition, 'groups'),
         caughtUp: () => placement.state.caughtUp(),
@@ -141,6 +141,8 @@ export class LedPartition {
       ...groups,
       join: this.#counted(groups.join),
       consumerHeartbeat: this.#counted(groups.consumerHeartbeat),
+      shareHeartbeat: this.#counted(groups.shareHeartbeat),
+      setShareOffsets: this.#counted(groups.setShareOffsets),
       commitOffsets: this.#counted(groups.commitOffsets),
       setOffsets: this.#counted(groups.setOffsets),
     };

@@ -10,6 +10,7 @@ import { offsetForLeaderEpoch } from './offset-for-leader-epoch.js';
 import { inOrder } from './produce-order.js';
 import { produce } from './produce.js';
 import { SASL_HANDLERS } from './sasl/index.js';
+import { SHARE_HANDLERS } from './share/index.js';
 import { TRANSACTION_HANDLERS } from './transactions/index.js';
 
 /** Every request that is served. ApiVersions offers exactly these. */
@@ -25,4 +26,5 @@ export const HANDLERS: Handlers = {
   OffsetForLeaderEpoch: offsetForLeaderEpoch,
   ...TRANSACTION_HANDLERS,
   ...GROUP_HANDLERS,
+  ...SHARE_HANDLERS,
 };

@@ -3,6 +3,8 @@ import { CONSUMER, type StoredMember } from '../groups/classic/member.js';
 import { keyPrefixOf, OFFSETS_KIND, offsetsOfGroup, type CommittedOffset } from '../groups/offsets.js';
 import { GROUP_KIND, storedGroup, type GroupRecord, type StoredGroup } from '../groups/stored-groups.js';
 import { decodeAssignment } from '../wire/consumer-protocol.js';
+import type { Broker } from '../../../core/broker-api.js';
+import { describeWindows, sharedTopicsOf } from '../groups/share/windows.js';
 
 /** What the admin API shows of a stored group. */
 export interface GroupStats {
@@ -10,7 +12,9 @@ export interface GroupStats {
   readonly record: GroupRecord;
   readonly memberCount: number;
   readonly assignedTopics: readonly string[];
-  readonly offsets: readonly Pick<CommittedOffset, 'topic' | 'partition' | 'offset' | 'committedAt'>[];
+  readonly offsets: readonly (Pick<CommittedOffset, 'topic' | 'partition' | 'offset' | 'committedAt'> & {
+    readonly finished?: number;
+  })[];
 }
 
 export function isStored(registry: RegistryView, id: string): boolean {
@@ -29,12 +33,37 @@ export function readGroupStats(registry: RegistryView, id: string): GroupStats {
       return storedGroup(registry, id).members.length;
     },
     get assignedTopics() {
-      return assignedTopics(storedGroup(registry, id));
+      const group = storedGroup(registry, id);
+      return [...assignedTopics(group), ...sharedTopicsOf(registry, group.record).map(({ name }) => name)];
     },
     get offsets() {
       return offsetsOfGroup(registry, id);
     },
   };
+}
+
+/** A share group's offsets are the starts of its windows, which the leaders of the logs have. */
+export async function withShareOffsets(
+  { batches, registry }: Broker,
+  group: GroupStats,
+  source?: string,
+): Promise<GroupStats> {
+  const topics = sharedTopicsOf(registry, group.record).filter(({ name }) => name === (source ?? name));
+  const windows = await describeWindows(batches, group.id, topics);
+  const offsets = windows.map(({ topic, partition, start, changedAt, finished }) => ({
+    topic,
+    partition,
+    offset: start,
+    committedAt: changedAt,
+    finished,
+  }));
+  return { ...group, offsets };
+}
+
+export function shareGroupsIn(registry: RegistryView): GroupStats[] {
+  return registry
+    .list<GroupRecord>(GROUP_KIND)
+    .flatMap(({ key, value }) => (value.type === 'share' ? readGroupStats(registry, key) : []));
 }
 
 /** The topics of a classic group that has not committed yet. */

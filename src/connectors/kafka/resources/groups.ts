@@ -1,17 +1,26 @@
-// Consumer groups as resources. Their offsets and links are read from the store, and their members' state from the coordinator.
+// Consumer groups and share groups as resources. Their offsets and links are read from the store, and their members' state from the coordinator.
 import { BrokerError } from '../../../core/errors.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 import * as v from 'valibot';
-import type { ReaderOperations } from '../../kit/resources/partitions.js';
+import type {
+  ReaderLock,
+  ReaderOperations,
+  ReaderQuery,
+  ReaderState,
+} from '../../kit/resources/partitions.js';
 import type { Resource, ResourceCollection, ResourceOperations } from '../../kit/resources/resources.js';
 import { storedGroupIds } from '../groups/stored-groups.js';
 import type { Shared } from '../shared.js';
 import { groupChannelOf, requireRight } from '../session/rights.js';
 import { channelOf } from '../topics/names.js';
 import { findTopic } from '../topics/topics.js';
-import { readGroupStats, isStored, type GroupStats } from './group-stats.js';
+import { readGroupStats, shareGroupsIn, withShareOffsets, isStored, type GroupStats } from './group-stats.js';
 import { brokerErrorOf } from './errors.js';
 import { KAFKA_RIGHTS } from '../session/declarations.js';
+import type { Broker } from '../../../core/broker-api.js';
+import { groupConfigs } from '../groups/group-settings.js';
+import { describeWindows, sharedTopicsOf } from '../groups/share/windows.js';
+import { mapInSlices } from '../session/lists.js';
 
 const KIND = 'kafka-group';
 const TYPE = 'Kafka consumer group';
@@ -54,7 +63,9 @@ function resourceOf(registry: RegistryView, group: GroupStats): Resource {
   return {
     kind: KIND,
     id,
-    type: TYPE,
+    get type() {
+      return group.record.type === 'share' ? 'Kafka share group' : TYPE;
+    },
     name: id,
     channel,
     role: 'reader',
@@ -63,7 +74,9 @@ function resourceOf(registry: RegistryView, group: GroupStats): Resource {
     // The links are not part of the details, which would name topics that the client may not see.
     describe() {
       const { type, protocolType, protocol } = group.record;
-      return { definition: { name: id, type, protocolType, assignor: protocol }, links: [] };
+      const configs = groupConfigs(registry, id);
+      const settings = Object.keys(configs).length === 0 ? {} : { configs };
+      return { definition: { name: id, type, protocolType, assignor: protocol, ...settings }, links: [] };
     },
     routing() {
       const committed = group.offsets.map(({ topic }) => topic);
@@ -73,13 +86,14 @@ function resourceOf(registry: RegistryView, group: GroupStats): Resource {
     },
     progress: () => ({
       memberCount: group.memberCount,
-      offsets: group.offsets.map(({ topic, partition, offset, committedAt }) => ({
+      offsets: group.offsets.map(({ topic, partition, offset, committedAt, finished }) => ({
         kind: SOURCE,
         id: topic,
         partition,
         log: channelOf(topic, partition),
         offset,
         committedAt,
+        finished,
       })),
     }),
   };
@@ -89,29 +103,79 @@ function converted(caught: unknown): never {
   throw brokerErrorOf(caught);
 }
 
+async function inspectGroup(
+  { groups }: Shared,
+  { batches, registry }: Broker,
+  groupId: string,
+): Promise<ReaderState> {
+  const group = await groups.describe({ groupId });
+  const members = (group?.members ?? []).map(({ memberId, clientId, host, instanceId, assignment }) => ({
+    id: memberId,
+    clientId,
+    host: host.replace(/^\//, ''),
+    instanceId: instanceId ?? undefined,
+    assignment: assignment.flatMap(({ topic, partitions }) =>
+      partitions.map((partition) => ({ kind: SOURCE, id: topic, partition })),
+    ),
+  }));
+  if (group?.type !== 'share') return { state: group?.state ?? 'Empty', members };
+  const windows = await describeWindows(batches, groupId, sharedTopicsOf(registry, group), true);
+  const locks = windows.flatMap(({ topic: id, partition, runs }) =>
+    runs.flatMap(({ first, end, deliveries, lease }): ReaderLock | [] =>
+      lease === undefined
+        ? []
+        : {
+            kind: SOURCE,
+            id,
+            partition,
+            member: lease.holder,
+            first,
+            last: end - 1,
+            deliveries,
+            lockedUntil: lease.endsAt,
+          },
+    ),
+  );
+  return { state: group.state, members, locks };
+}
+
+async function fetchGroups(
+  { partitioned, shares }: Shared,
+  broker: Broker,
+  query: ReaderQuery,
+): ReturnType<ReaderOperations['fetch']> {
+  const { registry } = broker;
+  const remote = await partitioned?.storedGroups(query);
+  if (remote === undefined && !shares.isInUse) return undefined;
+  const byId = new Map(remote?.map((group) => [group.id, group]));
+  const wanted = (remote ?? shareGroupsIn(registry)).filter(
+    ({ id, record }) => record.type === 'share' && id === (query.id ?? id) && query.isForCount !== true,
+  );
+  await mapInSlices(wanted, async (group) =>
+    byId.set(group.id, await withShareOffsets(broker, group, query.source)),
+  );
+  if (remote !== undefined)
+    return reading(
+      registry,
+      () => [...byId.keys()].sort(),
+      (id) => byId.get(id),
+    );
+  return reading(
+    registry,
+    () => storedGroupIds(registry),
+    (id) => (isStored(registry, id) ? (byId.get(id) ?? readGroupStats(registry, id)) : undefined),
+  );
+}
+
 /** As for Kafka's own requests, changing a group needs Read for the group, and for each topic whose offsets change. */
 export function groupActions(
-  { groups, partitioned }: Shared,
-  registry: RegistryView,
+  shared: Shared,
+  broker: Broker,
 ): {
   operations: ResourceOperations;
   readers: ReaderOperations;
 } {
-  const inspect: ReaderOperations['inspect'] = async ({ id: groupId }) => {
-    const { state = 'Empty', members = [] } = (await groups.describe({ groupId }).catch(converted)) ?? {};
-    return {
-      state,
-      members: members.map(({ memberId, clientId, host, instanceId, assignment }) => ({
-        id: memberId,
-        clientId,
-        host: host.replace(/^\//, ''),
-        instanceId: instanceId ?? undefined,
-        assignment: assignment.flatMap(({ topic, partitions }) =>
-          partitions.map((partition) => ({ kind: SOURCE, id: topic, partition })),
-        ),
-      })),
-    };
-  };
+  const { groups } = shared;
   return {
     operations: {
       schema: v.looseObject({}),
@@ -129,31 +193,22 @@ export function groupActions(
       },
     },
     readers: {
-      inspect,
-      async fetch(query) {
-        const found = await partitioned?.storedGroups(query).catch(converted);
-        const byId = new Map(found?.map((group) => [group.id, group]));
-        return (
-          found &&
-          reading(
-            registry,
-            () => [...byId.keys()].sort(),
-            (id) => byId.get(id),
-          )
-        );
-      },
+      inspect: ({ id }) => inspectGroup(shared, broker, id).catch(converted),
+      fetch: (query) => fetchGroups(shared, broker, query).catch(converted),
       async setOffsets({ client }, group, { offsets, dryRun }) {
         requireRight({ client, rights: KAFKA_RIGHTS.OffsetCommit }, 'group', group.id);
         for (const { id } of offsets)
           requireRight({ client, rights: KAFKA_RIGHTS.OffsetCommit }, 'topic', id);
-        const { length } = (await inspect(group)).members;
+        const { type, memberCount: length = 0 } =
+          (await groups.describe({ groupId: group.id }).catch(converted)) ?? {};
         if (length > 0)
           throw new BrokerError(
             'precondition',
-            `Cannot reset the offsets of ${TYPE} '${group.id}': it has ${length === 1 ? '1 member' : `${length} members`}, whose next commit would undo the reset. Stop its consumers first.`,
+            `Cannot reset the offsets of ${group.type} '${group.id}': it has ${length === 1 ? '1 member' : `${length} members`}, whose next commit would undo the reset. Stop its consumers first.`,
           );
         const wanted = offsets.map(({ id: topic, partition, offset }) => ({ topic, partition, offset }));
-        if (!dryRun) await groups.setOffsets({ groupId: group.id, offsets: wanted }).catch(converted);
+        const set = type === 'share' ? groups.setShareOffsets : groups.setOffsets;
+        if (!dryRun) await set({ groupId: group.id, offsets: wanted }).catch(converted);
       },
     },
   };

@@ -11,11 +11,17 @@ import { channelOf } from '../topics/names.js';
 import { allTopics } from '../topics/topics.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 import type { ChannelName } from '../../../core/channel-name.js';
+import { realTime } from '../../../base/clock.js';
+import { within } from '../../../base/within.js';
+import { mapInSlices } from '../session/lists.js';
+import { shareGroupsIn, withShareOffsets, type GroupStats } from './group-stats.js';
 
 /** Each metric has at most this many series: those with the highest values. */
 const SERIES_MAX = 1_000;
+/** A share group whose partitions do not all answer in this time has no lag in the scrape. */
+const SHARE_WAIT_MS = 1_000;
 
-interface Sources extends Pick<ServerContext, 'ownBroker' | 'placement'> {
+interface Sources extends Pick<ServerContext, 'ownBroker' | 'placement' | 'clock'> {
   /** With several partitions: the registries of the groups that this node coordinates. */
   readonly coordinated?: readonly RegistryView[] | undefined;
 }
@@ -23,7 +29,7 @@ interface Sources extends Pick<ServerContext, 'ownBroker' | 'placement'> {
 type Samples = Record<'records' | 'bytes' | 'partitionLag' | 'groupLag' | 'members', MetricSample[]>;
 
 /** The controller's leader reports the topics, and each coordinator its groups, so that a sum over the nodes is right. */
-async function readSamples({ ownBroker: broker, placement, coordinated }: Sources): Promise<Samples> {
+async function readSamples({ ownBroker: broker, placement, clock, coordinated }: Sources): Promise<Samples> {
   const topics = (!placement.isHere(ON_CONTROLLER) ? [] : allTopics(broker.registry)).map(
     ({ name, partitions }) => ({
       topic: name,
@@ -33,9 +39,17 @@ async function readSamples({ ownBroker: broker, placement, coordinated }: Source
   const groups = (coordinated ?? [broker.registry]).flatMap((registry) =>
     storedGroupIds(registry).map((group) => ({ group, registry })),
   );
+  const sharing = (coordinated ?? [broker.registry]).flatMap(shareGroupsIn);
+  const shared = new Map<string, GroupStats | undefined>(sharing.map(({ id }) => [id, undefined]));
+  const asking = mapInSlices(sharing, async (group) =>
+    shared.set(group.id, await withShareOffsets(broker, group).catch(() => undefined)),
+  );
+  await within(realTime(clock), SHARE_WAIT_MS, asking);
+  const offsetsOf = (registry: RegistryView, group: string): GroupStats['offsets'] =>
+    shared.get(group)?.offsets ?? offsetsOfGroup(registry, group);
   const read = new Set<ChannelName>(topics.flatMap(({ logs }) => logs));
   await inSlices(topics.length > 0 ? [] : groups, ({ group, registry }) => {
-    for (const { topic, partition } of offsetsOfGroup(registry, group)) read.add(channelOf(topic, partition));
+    for (const { topic, partition } of offsetsOf(registry, group)) read.add(channelOf(topic, partition));
   });
   // While a partition has no leader, its last known stats are better than a failed scrape.
   await Promise.resolve(broker.refresh([...read])).catch((error: unknown) => {
@@ -48,9 +62,10 @@ async function readSamples({ ownBroker: broker, placement, coordinated }: Source
     samples.bytes.push({ labels: { topic }, value: sum(stats.map((one) => one?.bytes ?? 0)) });
   });
   await inSlices(groups, ({ group, registry }) => {
-    const lags = offsetsOfGroup(registry, group).map(({ topic, partition, offset }) => ({
+    if (shared.has(group) && shared.get(group) === undefined) return;
+    const lags = offsetsOf(registry, group).map(({ topic, partition, offset, finished }) => ({
       labels: { group, topic, partition: String(partition) },
-      value: lagOf(offset, broker.logStats(channelOf(topic, partition))),
+      value: lagOf(offset, broker.logStats(channelOf(topic, partition)), finished),
     }));
     for (const lag of lags) samples.partitionLag.push(lag);
     samples.groupLag.push({ labels: { group }, value: sum(lags.map(({ value }) => value)) });

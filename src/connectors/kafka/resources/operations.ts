@@ -73,7 +73,7 @@ export function runningResources(
         writer: async (request) => portableWriter(shared, { clock, ids }, request, turn++),
       },
     },
-    'kafka-group': groupActions(shared, own.registry),
+    'kafka-group': groupActions(shared, own),
   });
 }
 

@@ -22,6 +22,8 @@ export class Connection {
   consumes: readonly string[] = [];
   /** Further requests are not read, and the socket closes once the running ones are answered. */
   isClosing = false;
+  /** It closes because the broker stops. */
+  isDraining = false;
   /** An outage or an injected fault is closing it. The reason of `signal` is then a `CutOff`. */
   isCutOff = false;
   readonly slice = new Slice();

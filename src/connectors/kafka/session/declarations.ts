@@ -40,6 +40,10 @@ const LIST: RequestRights = { needs: FILTERED, each: {}, audit: 'none' };
 const REFUSED = open('It is refused to everyone');
 const DESCRIBE_TOPIC = each({ topic: topic('any') });
 const MANAGE_TOPIC = each({ topic: topic('manage') }, 'effects');
+const ALTER_CONFIGS = each(
+  { topic: topic('manage'), group: group('manage'), deadLetterTopic: topic('write') },
+  'effects',
+);
 
 export const KAFKA_RIGHTS: Readonly<Record<ApiName, RequestRights>> = {
   ApiVersions: open('It comes before the login'),
@@ -62,7 +66,7 @@ export const KAFKA_RIGHTS: Readonly<Record<ApiName, RequestRights>> = {
   ListOffsets: each({ topic: topic('any'), records: topic('read') }),
   OffsetForLeaderEpoch: DESCRIBE_TOPIC,
   DescribeTopicPartitions: DESCRIBE_TOPIC,
-  DescribeConfigs: DESCRIBE_TOPIC,
+  DescribeConfigs: each({ topic: topic('any'), group: group('any') }),
   AlterPartitionReassignments: DESCRIBE_TOPIC,
   ElectLeaders: DESCRIBE_TOPIC,
   AlterReplicaLogDirs: DESCRIBE_TOPIC,
@@ -70,8 +74,8 @@ export const KAFKA_RIGHTS: Readonly<Record<ApiName, RequestRights>> = {
   DeleteTopics: MANAGE_TOPIC,
   CreatePartitions: MANAGE_TOPIC,
   DeleteRecords: MANAGE_TOPIC,
-  AlterConfigs: MANAGE_TOPIC,
-  IncrementalAlterConfigs: MANAGE_TOPIC,
+  AlterConfigs: ALTER_CONFIGS,
+  IncrementalAlterConfigs: ALTER_CONFIGS,
 
   // Groups
   FindCoordinator: each({ group: group('any'), transaction: transaction('any') }),
@@ -86,6 +90,15 @@ export const KAFKA_RIGHTS: Readonly<Record<ApiName, RequestRights>> = {
   OffsetCommit: each({ group: group('read'), topic: topic('read') }, 'effects'),
   OffsetDelete: each({ group: group('read'), topic: topic('read') }, 'effects'),
   DeleteGroups: each({ group: group('read') }, 'effects'),
+
+  // Share groups
+  ShareGroupHeartbeat: each({ group: group('read'), topic: topic('any') }),
+  ShareGroupDescribe: each({ group: group('any'), topic: topic('any') }),
+  ShareFetch: each({ group: group('read'), topic: topic('read') }),
+  ShareAcknowledge: each({ group: group('read'), topic: topic('read') }),
+  DescribeShareGroupOffsets: each({ group: group('any'), topic: topic('any') }),
+  AlterShareGroupOffsets: each({ group: group('read'), topic: topic('read') }, 'effects'),
+  DeleteShareGroupOffsets: each({ group: group('read'), topic: topic('read') }, 'effects'),
 
   // Transactions
   InitProducerId: each({ transaction: transaction('write') }),
@@ -112,12 +125,5 @@ export const KAFKA_RIGHTS: Readonly<Record<ApiName, RequestRights>> = {
   UnregisterController: REFUSED,
   UpdateFeatures: REFUSED,
   WriteTxnMarkers: REFUSED,
-  ShareGroupHeartbeat: REFUSED,
-  ShareGroupDescribe: REFUSED,
-  ShareFetch: REFUSED,
-  ShareAcknowledge: REFUSED,
-  DescribeShareGroupOffsets: REFUSED,
-  AlterShareGroupOffsets: REFUSED,
-  DeleteShareGroupOffsets: REFUSED,
   StreamsGroupDescribe: REFUSED,
 };

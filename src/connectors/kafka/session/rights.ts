@@ -9,7 +9,7 @@ import { requireNeeds, type Declaration, type Needs } from '../../kit/access/dec
 /** No topic has this name, so in practice only a rule for all of `kafka.` covers it. */
 export const CLUSTER_CHANNEL = `${PREFIX}~cluster` as ChannelName;
 
-type Item = 'topic' | 'newTopic' | 'records' | 'group' | 'transaction' | 'cluster';
+type Item = 'topic' | 'newTopic' | 'records' | 'deadLetterTopic' | 'group' | 'transaction' | 'cluster';
 
 /** A response has no place for a refusal or a success of the whole request. */
 export interface RequestRights extends Declaration<never, never> {

@@ -83,6 +83,7 @@ export class KafkaSession implements Session {
   }
 
   drain(): void {
+    this.#connection.isDraining = true;
     this.#connection.isClosing = true;
     this.#connection.endWaits();
     this.#advance();

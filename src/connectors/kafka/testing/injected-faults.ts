@@ -149,6 +149,11 @@ export class InjectedFaults {
     }
   }
 
+  /** Runs a share group's acknowledgements in one partition, unless a fault refuses them. */
+  acknowledge<T>(log: ChannelName, settle: () => Promise<T>): Promise<T> {
+    return this.#active?.calls.run({ operation: 'ack', subjects: [subjectOf(log)] }, settle) ?? settle();
+  }
+
   /** Stores records again, as a producer does that retries without idempotence. A transaction promises that this never happens. */
   async #duplicate(faults: Faults, batch: NewBatch, stored: BatchPlace, { client }: Call): Promise<void> {
     const { channel } = batch;
@@ -195,8 +200,8 @@ export class InjectedFaults {
     const faults = this.#faults;
     if (faults?.has('rebalance') !== true) return;
     try {
-      for (const { groupId, state, partitions } of await this.#groups.activeGroups(undefined)) {
-        if (state !== 'Stable') continue;
+      for (const { groupId, type, state, partitions } of await this.#groups.activeGroups(undefined)) {
+        if (state !== 'Stable' || type === 'share') continue;
         for (const subject of subjectsOfTopics(partitions.map(({ topic }) => channelOf(topic)))) {
           const { resource: channel } = subject;
           if (topics?.has(channel) === false) continue;

@@ -13,6 +13,7 @@ import { realTime } from '../../../base/clock.js';
 import { nextTurn } from '../../../base/turn.js';
 import { RESET_POINTS } from '../../kit/strict-points.js';
 import { GROUP_KIND, MEMBER_KIND } from '../groups/stored-groups.js';
+import { GROUP_CONFIG_KIND } from '../groups/group-settings.js';
 
 /** The topics that are remembered for one connection. */
 const NOTED_TOPICS_MAX = 10_000;
@@ -92,7 +93,10 @@ export class Resets {
         warnings = [];
         topics.leftovers.clear();
       },
-      revise(kind, key, { saved, current }) {
+      revise: (kind, key, { saved, current }) => {
+        // Running members carry on with the settings that they were started with.
+        if (kind === GROUP_CONFIG_KIND && this.#coordinator.find(key)?.isUnused === false)
+          return saved ?? current;
         if (kind !== TOPIC_KIND || saved !== undefined || !(consumed.has(key) || isSpared(key))) return saved;
         topics.leftovers.add(key);
         return current;
@@ -135,7 +139,8 @@ export class Resets {
         starts.set(channel, { topic, topicId, partition, offset, leaderEpoch: -1, metadata: '' });
       }
     this.#starts = starts;
-    const commits = this.#coordinator.all().map((group) => {
+    const consumerGroups = this.#coordinator.all().filter(({ record }) => record.type !== 'share');
+    const commits = consumerGroups.map((group) => {
       const topics = topicsOf(group.describe());
       const offsets = [...starts.values()].filter(({ topic }) => topics.has(topic));
       return { groupId: group.summary.groupId, clientId: '', offsets };

@@ -1,9 +1,15 @@
 import type { KafkaConfig } from '../config.js';
 import type { DescribedListener } from '../network/described-listener.js';
-import { defaultOf, TOPIC_SETTINGS, type SettingType, type TopicConfigs } from './topic-settings.js';
+import {
+  defaultOf,
+  TOPIC_SETTINGS,
+  TOPIC_TABLE,
+  type SettingType,
+  type TopicConfigs,
+} from './topic-settings.js';
 
 /** Kafka's numbers for where a value comes from, and for its type. */
-const FROM_TOPIC = 1;
+const FROM_OWNER = { topic: 1, group: 8 };
 const FROM_BROKER = 4;
 const FROM_DEFAULT = 5;
 const TYPES: Readonly<Record<SettingType, number>> = {
@@ -60,11 +66,15 @@ function described(
   };
 }
 
-export function describeTopicSettings(configs: TopicConfigs, config: KafkaConfig): DescribedSetting[] {
-  return Array.from(TOPIC_SETTINGS, ([name, { type, brokerName, default: fallback }]) => {
-    const [own, inherited] = [configs[name], defaultOf(name, config)];
+export function describeSettings(
+  configs: TopicConfigs,
+  config: KafkaConfig,
+  table = TOPIC_TABLE,
+): DescribedSetting[] {
+  return Array.from(table.settings, ([name, { type, brokerName, default: fallback }]) => {
+    const [own, inherited] = [configs[name], table.defaultOf(name, config)];
     return described(name, type, own ?? inherited, [
-      ...(own === undefined ? [] : [{ name, value: own, source: FROM_TOPIC }]),
+      ...(own === undefined ? [] : [{ name, value: own, source: FROM_OWNER[table.owner] }]),
       ...(brokerName === undefined ? [] : synonymsOf(brokerName, inherited, fallback)),
     ]);
   });

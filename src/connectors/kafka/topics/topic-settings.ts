@@ -7,7 +7,7 @@ export type TopicConfigs = Readonly<Record<string, string>>;
 
 export type SettingType = 'boolean' | 'string' | 'int' | 'long' | 'double' | 'list';
 
-interface ValueRule {
+export interface ValueRule {
   readonly type: SettingType;
   /** Completes the sentence "It must be …". */
   readonly expected: string;
@@ -18,6 +18,13 @@ export interface TopicSetting extends ValueRule {
   readonly default: string;
   /** The broker setting that gives its default in Kafka. */
   readonly brokerName: string | undefined;
+}
+
+/** The settings of topics, or those of groups. */
+export interface SettingTable {
+  readonly owner: 'topic' | 'group';
+  readonly settings: ReadonlyMap<string, TopicSetting>;
+  defaultOf(name: string, config: KafkaConfig): string;
 }
 
 /** The names and values of one topic's settings together. */
@@ -34,14 +41,14 @@ function whole(type: SettingType, min: bigint, max: bigint): ValueRule {
   };
 }
 
-const int = (min: number, max = Number(INT_MAX)): ValueRule => whole('int', BigInt(min), BigInt(max));
+export const int = (min: number, max = Number(INT_MAX)): ValueRule => whole('int', BigInt(min), BigInt(max));
 const long = (min: number): ValueRule => whole('long', BigInt(min), LONG_MAX);
-const oneOf = (...choices: string[]): ValueRule => ({
+export const oneOf = (...choices: string[]): ValueRule => ({
   type: 'string',
   expected: `one of ${choices.join(', ')}`,
   accepts: (value) => choices.includes(value),
 });
-const BOOLEAN: ValueRule = {
+export const BOOLEAN: ValueRule = {
   type: 'boolean',
   expected: 'true or false',
   accepts: (value) => /^(true|false)$/i.test(value),
@@ -123,6 +130,8 @@ export const TOPIC_SETTINGS: ReadonlyMap<string, TopicSetting> = new Map(
   ROWS.map(([name, rule, fallback, brokerName]) => [name, { ...rule, default: fallback, brokerName }]),
 );
 
+export const TOPIC_TABLE: SettingTable = { owner: 'topic', settings: TOPIC_SETTINGS, defaultOf };
+
 export function itemsOf(list: string): string[] {
   return list.trim() === '' ? [] : list.split(',').map((one) => one.trim());
 }
@@ -135,23 +144,28 @@ export function defaultOf(name: string, config: KafkaConfig): string {
 }
 
 /** Throws INVALID_CONFIG for an unknown name. */
-export function settingOf(name: string): TopicSetting {
-  const setting = TOPIC_SETTINGS.get(name);
+export function settingOf(name: string, { owner, settings } = TOPIC_TABLE): TopicSetting {
+  const setting = settings.get(name);
   if (setting !== undefined) return setting;
-  const closest = closestName(name.slice(0, 100), TOPIC_SETTINGS.keys());
+  const closest = closestName(name.slice(0, 100), settings.keys());
   const hint = closest === undefined ? '' : ` Did you mean ${closest}?`;
-  throw invalidConfig(`Unknown topic config name: ${quoted(name)}.${hint}`);
+  throw invalidConfig(`Unknown ${owner} config name: ${quoted(name)}.${hint}`);
 }
 
 /** The settings as they are stored: without surrounding spaces, and with booleans in lower case. Throws INVALID_CONFIG. */
-export function checkedConfigs(entries: Iterable<readonly [name: string, value: string]>): TopicConfigs {
+export function checkedConfigs(
+  entries: Iterable<readonly [name: string, value: string]>,
+  table = TOPIC_TABLE,
+): TopicConfigs {
   const configs: Record<string, string> = {};
   let chars = 0;
   for (const [name, given] of entries) {
-    const setting = settingOf(name);
+    const setting = settingOf(name, table);
     chars += name.length + given.length;
     if (chars > CONFIGS_CHARS_MAX)
-      throw invalidConfig(`The settings of a topic may have at most ${CONFIGS_CHARS_MAX} characters.`);
+      throw invalidConfig(
+        `The settings of a ${table.owner} may have at most ${CONFIGS_CHARS_MAX} characters.`,
+      );
     const value = given.trim();
     if (!setting.accepts(value))
       throw invalidConfig(

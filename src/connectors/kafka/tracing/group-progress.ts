@@ -16,6 +16,9 @@ import { pageAt, recordsOf, visibleBatchesOf } from './traced-records.js';
 import { producersOf } from '../transactions/markers.js';
 import { transactionalIdOf } from '../transactions/transaction.js';
 import { countBlockedRecords } from '../../../core/log/batches/blocked-records.js';
+import type { WindowDescription } from '../../../core/window-types.js';
+import { groupSetting } from '../groups/group-settings.js';
+import { hasFinished, shareWaitOf } from './share-waits.js';
 
 /** Most groups that the reasons of one record name. */
 const GROUPS_NAMED_MAX = 5;
@@ -44,6 +47,8 @@ interface Position {
   readonly committed: number | undefined;
   /** See `GroupStarts.startOf`. */
   readonly start: number | undefined;
+  /** A share group has this in place of the two offsets. */
+  readonly window?: WindowDescription | undefined;
 }
 
 interface TopicReaders {
@@ -139,14 +144,30 @@ export class GroupProgress implements LogReaders, ProgressSources {
     const absence = isStopped ? ', and its consumer has stopped or is restarting' : '';
     const lags: ReaderLag[] = [];
     for (let partition = 0; partition < partitions; partition++) {
+      const log = channelOf(topic, partition);
       const position =
         committedOffset(this.#broker.registry, groupId, { topic, partition })?.offset ??
         this.#starts.startOf(groupId, { topicId, partition });
-      const messages = await this.#lagFrom(channelOf(topic, partition), position ?? 0);
+      const messages = await (group?.type === 'share'
+        ? this.#shareLag(groupId, log, isStopped)
+        : this.#lagFrom(log, position ?? 0));
       const sentence = `${groupNameOf(groupId)} has a lag of ${messages} in partition ${partition}${absence}`;
       if (messages > 0) lags.push({ resource: channelOf(topic), messages, sentence, isStopped });
     }
     return lags;
+  }
+
+  /** A running member acknowledges markers too, and with `read_uncommitted` the records of every transaction. */
+  async #shareLag(groupId: string, channel: ChannelName, isStopped: boolean): Promise<number> {
+    const { context } = this.#coordinator;
+    const window = await this.#broker.batches.describeWindow({ channel, window: groupId });
+    if (window === undefined)
+      return groupSetting(context, groupId, 'share.auto.offset.reset') === 'latest'
+        ? 0
+        : this.#lagFrom(channel, 0);
+    const readsAll =
+      !isStopped && groupSetting(context, groupId, 'share.isolation.level') !== 'read_committed';
+    return readsAll ? window.lag : Math.min(window.lag, await this.#lagFrom(channel, window.start));
   }
 
   /** For each partition in which one of these records is held back, the id of its oldest open transaction. */
@@ -177,19 +198,40 @@ export class GroupProgress implements LogReaders, ProgressSources {
 
   async readersOf({ topic, partitions }: Parameters<ProgressSources['readersOf']>[0]): Promise<TopicReaders> {
     const { registry } = this.#coordinator.context;
-    const groups = this.#coordinator
-      .all()
-      .map((one) => ({ group: one.summary, topics: topicsOf(one.describe()) }));
+    const groups = this.#coordinator.all().map((one) => ({
+      group: one.summary,
+      topics: topicsOf(one.describe()),
+      isShared: one.record.sharedTopics?.[topic.id] !== undefined,
+    }));
     const positionsIn = (partition: number): Position[] =>
-      groups.flatMap(({ group, topics }) => {
+      groups.flatMap(({ group, topics, isShared }) => {
         const isSubscribed = topics.has(topic.name);
         const committed = committedOffset(registry, group.groupId, { topic: topic.name, partition })?.offset;
         const start = this.#starts.startOf(group.groupId, { topicId: topic.id, partition });
-        return isSubscribed || committed !== undefined ? { group, isSubscribed, committed, start } : [];
+        return isSubscribed || isShared || committed !== undefined
+          ? { group, isSubscribed, committed, start }
+          : [];
       });
+    const positions = new Map<number, Position[]>();
+    for (const partition of partitions) {
+      const channel = channelOf(topic.name, partition);
+      positions.set(
+        partition,
+        await Promise.all(positionsIn(partition).map((one) => this.#withWindow(one, channel))),
+      );
+    }
     return {
       consumed: [...new Set(groups.flatMap(({ topics }) => [...topics]))],
-      positions: new Map(partitions.map((one) => [one, positionsIn(one)])),
+      positions,
+    };
+  }
+
+  async #withWindow(position: Position, channel: ChannelName): Promise<Position> {
+    const { type, groupId } = position.group;
+    if (type !== 'share') return position;
+    return {
+      ...position,
+      window: await this.#broker.batches.describeWindow({ channel, window: groupId, withRuns: true }),
     };
   }
 
@@ -219,7 +261,9 @@ function reasonsOf(
   { fault, fetches, transaction }: Circumstances,
 ): Reason[] {
   const { offset, stable } = place;
-  const others = positions.filter(({ committed = 0, start = 0 }) => committed <= offset || offset < start);
+  const others = positions.filter(({ committed = 0, start = 0, window }) =>
+    window === undefined ? committed <= offset || offset < start : !hasFinished(window, offset),
+  );
   const isDone = others.length < positions.length;
   if (offset >= stable && !isDone) {
     const id = transaction === undefined ? '' : ` '${transaction}'`;
@@ -253,28 +297,25 @@ function failureOf(
 ): Reason | undefined {
   const consumer = groupNameOf(group.groupId);
   const count = fetches.get(consumer) ?? 0;
-  if (count < FAILING_FETCHES_MIN) return undefined;
+  // A share group gets past such a record by its delivery limit.
+  if (count < FAILING_FETCHES_MIN || group.type === 'share') return undefined;
   const from = committed ?? start ?? offset;
   const culprit = from < offset ? `the record at offset ${from}` : 'it';
   const sentence = `${consumer} has fetched it ${count} times without committing it, so its handler probably fails on ${culprit}`;
   return { code: 'in-line', consumer, sentence, ahead: Math.max(0, offset - from), isStuck: true };
 }
 
-function reasonOf({ partition, offset }: RecordPlace, position: Position, fault: string | undefined): Reason {
-  const { group, isSubscribed, committed, start } = position;
+function reasonOf(place: RecordPlace, position: Position, fault: string | undefined): Reason {
+  const { partition, offset } = place;
+  const { group, committed, start } = position;
   const name = groupNameOf(group.groupId);
+  const obstacle = obstacleOf(position, fault);
+  if (group.type === 'share') return shareWaitOf(place, name, position.window, obstacle);
   if (start !== undefined && offset < start) {
     const sentence = `${name} started after it, at offset ${start}, as a group without offsets does with auto.offset.reset=latest`;
     return { code: 'skipped', sentence, isStuck: true };
   }
-  if (!isSubscribed) {
-    const why = group.memberCount === 0 ? 'has no members' : 'has no member that subscribes to the topic';
-    return { code: 'no-consumer', sentence: `${name} ${why}`, isStuck: true };
-  }
-  if (group.state !== 'Stable')
-    return { code: 'rebalancing', sentence: `${name} is rebalancing`, isStuck: false };
-  if (fault !== undefined)
-    return { code: 'fault', sentence: `${name} cannot fetch it: ${fault}`, isStuck: true };
+  if (obstacle !== undefined) return obstacle;
   const from = committed ?? start;
   if (from === undefined) {
     const sentence = `${name} has not committed an offset in partition ${partition} yet`;
@@ -286,4 +327,18 @@ function reasonOf({ partition, offset }: RecordPlace, position: Position, fault:
       ? `it is the next record that ${name} has to commit in partition ${partition}`
       : `${name} is ${ahead} ${ahead === 1 ? 'record' : 'records'} behind it in partition ${partition}`;
   return { code: 'in-line', sentence, ahead, isStuck: false };
+}
+
+/** Why a group gets no record of the topic at the moment. */
+function obstacleOf({ group, isSubscribed }: Position, fault: string | undefined): Reason | undefined {
+  const name = groupNameOf(group.groupId);
+  if (!isSubscribed) {
+    const why = group.memberCount === 0 ? 'has no members' : 'has no member that subscribes to the topic';
+    return { code: 'no-consumer', sentence: `${name} ${why}`, isStuck: true };
+  }
+  if (group.state !== 'Stable')
+    return { code: 'rebalancing', sentence: `${name} is rebalancing`, isStuck: false };
+  if (fault !== undefined)
+    return { code: 'fault', sentence: `${name} cannot fetch it: ${fault}`, isStuck: true };
+  return undefined;
 }

@@ -86,6 +86,7 @@ export class GroupStarts {
   #assignedTo({ clientId, host }: FirstFetch): Map<string, Candidate[]> {
     const assigned = new Map<string, Candidate[]>();
     for (const group of this.#coordinator.all()) {
+      if (group.record.type === 'share') continue;
       const { groupId, members } = group.describe();
       for (const { memberId, assignment, ...member } of members) {
         if (member.clientId !== clientId || member.host !== host) continue;

@@ -8,6 +8,7 @@ import type { ServerContext } from '../../kit/hosting/protocol.js';
 import { channelOf, topicOfChannel } from '../topics/names.js';
 import type { EndReason, TransactionEnd } from '../transactions/transaction.js';
 import { pageAt, recordsOf, visibleBatchesOf, type TracedRecord } from './traced-records.js';
+import { firstIndexWhere } from '../../../base/binary-search.js';
 
 /** The limits for one batch, one partition of a Fetch, one commit and one transaction. An event without an id stands for the rest. */
 export const TRACED_LIMITS = { records: 10_000, pagesRead: 256 } as const;
@@ -15,7 +16,7 @@ export const TRACED_LIMITS = { records: 10_000, pagesRead: 256 } as const;
 const PENDING_MAX = 1_000;
 
 /** One event that each record of a range gets. */
-type Step = EventDetails & { readonly at: number } & (
+export type Step = EventDetails & { readonly at: number } & (
     | { readonly event: PlainEventKind }
     | { readonly drop: DropReason }
   );
@@ -26,6 +27,15 @@ interface Range {
   readonly from: number;
   readonly to: number;
 }
+
+interface SharedRange extends Omit<Range, 'log'> {
+  readonly steps: readonly Step[];
+  /** See `WindowEvent.ids`. */
+  readonly ids: readonly string[] | undefined;
+}
+
+/** The events of the record at an offset. */
+type StepsAt = (offset: number) => readonly Step[];
 
 const ABORTS: Readonly<Record<EndReason, string>> = {
   requested: 'its transaction was aborted',
@@ -88,7 +98,7 @@ export class RecordEvents {
   /** `from` is the offset that the consumer has asked for. It skips the earlier records of the first batch. */
   async delivered(
     { log, from }: Omit<Range, 'to'>,
-    pages: readonly BatchPage[],
+    pages: readonly Pick<BatchPage, 'batches' | 'aborted'>[],
     consumer: Pick<Step, 'consumer' | 'connection'>,
   ): Promise<void> {
     await this.#ending.get(log);
@@ -103,7 +113,7 @@ export class RecordEvents {
       consumer: groupNameOf(groupId),
       reason: `the group committed offset ${range.to}`,
     };
-    void this.#readLater(range, visibleBatchesOf, step);
+    void this.#readLater(range, visibleBatchesOf, () => [step]);
   }
 
   /** Call it as soon as the markers are durable, so that the deliveries of the records come after it. */
@@ -117,29 +127,53 @@ export class RecordEvents {
       batches.filter((batch) => batch.kind === 'transactional' && batch.producerId === producerId);
     for (const { topic, partition, firstOffset: from, markerOffset: to } of partitions) {
       const log = channelOf(topic, partition);
-      if (from >= 0) keepUntilDone(this.#ending, log, this.#readLater({ log, from, to }, ownBatchesOf, step));
+      if (from >= 0)
+        keepUntilDone(
+          this.#ending,
+          log,
+          this.#readLater({ log, from, to }, ownBatchesOf, () => [step]),
+        );
     }
   }
 
-  /** Resolves when everything that has happened so far is reported. */
-  async settled(): Promise<void> {
-    await Promise.all(this.#reading.values());
+  /** Reports what a share group has done with these ranges, which are in order. */
+  shared(log: ChannelName, all: readonly SharedRange[]): void {
+    for (const { ids = [], steps } of all) for (const id of ids) this.#emit(log, { id }, steps);
+    const ranges = all.filter(({ ids }) => ids === undefined);
+    const from = ranges[0]?.from;
+    if (from === undefined) return;
+    // A waiting member is woken before the Produce or the transaction that has woken it reports its records.
+    if (!this.#reading.has(log)) keepUntilDone(this.#reading, log, nextTurn());
+    const reported = this.#readLater(
+      { log, from, to: ranges.at(-1)?.to ?? from },
+      ({ batches }) => [...batches],
+      (offset) => {
+        const range = ranges[firstIndexWhere(ranges, ({ to }) => to > offset)];
+        return range !== undefined && range.from <= offset ? range.steps : [];
+      },
+    );
+    this.#context.clock.track?.(reported);
   }
 
-  #readLater(range: Range, batchesOf: (page: BatchPage) => StoredBatch[], step: Step): Promise<void> {
-    const { log } = range;
+  /** Resolves when everything that has happened so far is reported, in one log or in all. */
+  async settled(log?: ChannelName): Promise<void> {
+    await (log === undefined ? Promise.all(this.#reading.values()) : this.#reading.get(log));
+  }
+
+  #readLater(range: Range, batchesOf: (page: BatchPage) => StoredBatch[], stepsAt: StepsAt): Promise<void> {
+    const { log, from } = range;
     if (this.#pending >= PENDING_MAX) {
-      this.#emitRest(log, [step]);
+      this.#emitRest(log, stepsAt(from));
       return Promise.resolve();
     }
     this.#pending++;
     const done = (this.#reading.get(log) ?? Promise.resolve())
-      .then(() => this.#read(range, batchesOf, step))
+      .then(() => this.#read(range, batchesOf, stepsAt))
       .catch((error: unknown) => {
         const { kind } = BrokerError.from(error);
         if (kind === 'internal')
           this.#context.log.error('Internal error while tracing Kafka records', { error });
-        if (kind !== 'not-found') this.#emitRest(log, [step]);
+        if (kind !== 'not-found') this.#emitRest(log, stepsAt(from));
       })
       .finally(() => this.#pending--);
     keepUntilDone(this.#reading, log, done);
@@ -149,7 +183,7 @@ export class RecordEvents {
   async #read(
     { log, from, to }: Range,
     batchesOf: (page: BatchPage) => StoredBatch[],
-    step: Step,
+    stepsAt: StepsAt,
   ): Promise<void> {
     let recordsLeft: number = TRACED_LIMITS.records;
     let offset = from;
@@ -160,15 +194,15 @@ export class RecordEvents {
         for (const record of recordsOf(log, batch, Math.max(offset, page.offsets.start))) {
           if (record.offset >= to) return;
           if (recordsLeft-- === 0) {
-            this.#emitRest(log, [step]);
+            this.#emitRest(log, stepsAt(from));
             return;
           }
-          this.#emit(log, record, [step]);
+          this.#emit(log, record, stepsAt(record.offset));
         }
       if (page.next >= page.offsets.end) return;
       offset = page.next;
     }
-    if (offset < to) this.#emitRest(log, [step]);
+    if (offset < to) this.#emitRest(log, stepsAt(from));
   }
 
   #emitAll(log: ChannelName, records: Iterable<TracedRecord>, steps: readonly Step[]): void {
@@ -226,7 +260,7 @@ export function resourceOf(log: ChannelName): ChannelName {
 /** The records that a consumer gets from the pages of a Fetch at the offset `from`. */
 export function* recordsIn(
   log: ChannelName,
-  pages: readonly BatchPage[],
+  pages: readonly Pick<BatchPage, 'batches' | 'aborted'>[],
   from: number,
 ): Generator<TracedRecord> {
   for (const page of pages) for (const batch of visibleBatchesOf(page)) yield* recordsOf(log, batch, from);

@@ -19,6 +19,8 @@ import { GroupStarts, type FirstFetch } from './group-starts.js';
 import { groupNameOf, RecordEvents, resourceOf } from './record-events.js';
 import { contentOfMessage } from './traced-records.js';
 import type { Shared } from '../shared.js';
+import type { WindowEvent } from '../../../core/window-types.js';
+import { shareSteps } from './share-steps.js';
 
 /** The partitions that are remembered for one connection. */
 const PARTITIONS_MAX = 10_000;
@@ -28,7 +30,7 @@ export interface Fetched {
   readonly log: ChannelName;
   /** The offset that the client has asked for. */
   readonly from: number;
-  readonly pages: readonly BatchPage[];
+  readonly pages: readonly Pick<BatchPage, 'batches' | 'aborted'>[];
 }
 
 /** What is known of a connection that fetches a partition. */
@@ -48,6 +50,7 @@ export class RecordTraces {
   readonly view: ProtocolView;
   readonly reports: RecordEvents;
   readonly #events: MessageEvents;
+  readonly #clock: ServerContext['clock'];
   readonly #operations: Operations;
   readonly #fetchers = new WeakMap<Connection, Map<ChannelName, Fetcher>>();
 
@@ -61,6 +64,7 @@ export class RecordTraces {
     const progress = new GroupProgress(context, coordinator, starts);
     this.reports = new RecordEvents(context);
     this.#events = context.events;
+    this.#clock = context.clock;
     this.#operations =
       partitioned === undefined
         ? whileLeading<Operations>(context, {
@@ -139,6 +143,21 @@ export class RecordTraces {
     }
   }
 
+  /** See `WindowHooks.report`. */
+  shared(log: ChannelName, groupId: string, events: readonly WindowEvent[]): void {
+    const at = this.#clock.now();
+    const ranges = events.map((one) => ({
+      from: one.first,
+      to: one.end,
+      ids: one.ids,
+      steps: shareSteps(groupId, one, at),
+    }));
+    this.reports.shared(
+      log,
+      ranges.filter(({ steps }) => steps.length > 0),
+    );
+  }
+
   async stop(): Promise<void> {
     await this.reports.settled();
   }
@@ -152,6 +171,6 @@ export class RecordTraces {
   }
 }
 
-function consumerOf({ connection }: Call): ReturnType<typeof connectionOf> {
+export function consumerOf({ connection }: Call): ReturnType<typeof connectionOf> {
   return connectionOf(connection.socket, () => ({ name: connection.clientId, library: connection.library }));
 }

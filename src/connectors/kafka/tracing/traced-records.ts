@@ -126,7 +126,10 @@ export function* recordsOf(log: ChannelName, batch: TracedBatch, from = 0): Gene
 }
 
 /** The batches of a page that a consumer passes on to its application. A page lists aborted transactions only for `read_committed`. */
-export function visibleBatchesOf({ batches, aborted }: BatchPage): StoredBatch[] {
+export function visibleBatchesOf({
+  batches,
+  aborted,
+}: Pick<BatchPage, 'batches' | 'aborted'>): StoredBatch[] {
   return batches.filter((batch) => isCommitted(batch, aborted));
 }
 

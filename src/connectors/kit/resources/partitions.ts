@@ -39,6 +39,8 @@ export interface ReaderOffset extends TopicPartition {
   readonly offset: number;
   /** In message time. */
   readonly committedAt: number;
+  /** The later offsets that it has finished out of order. */
+  readonly finished?: number | undefined;
 }
 
 /** What the store knows of a reader. Its `source` links name the topics that it reads. */
@@ -56,10 +58,21 @@ export interface ReaderMember {
   readonly assignment: readonly TopicPartition[];
 }
 
+/** Consecutive records that one member holds. */
+export interface ReaderLock extends TopicPartition {
+  readonly member: string;
+  readonly first: number;
+  readonly last: number;
+  readonly deliveries: number;
+  readonly lockedUntil: number;
+}
+
 export interface ReaderState {
   /** In the protocol's words. */
   readonly state: string;
   readonly members: readonly ReaderMember[];
+  /** Present if its members share partitions. */
+  readonly locks?: readonly ReaderLock[];
 }
 
 /** Selects readers. Without any field, it selects all. */
@@ -73,7 +86,7 @@ export interface ReaderQuery {
 
 /** What a running connector can do with its readers, on any node. The methods reject with BrokerError. */
 export interface ReaderOperations {
-  /** Gets readers that a cluster stores in its partitions. Undefined if the collection has them all. Checks no permissions. */
+  /** Gets readers whose state is outside this node's registry. Undefined if the collection has them all. Checks no permissions. */
   fetch(query: ReaderQuery): Promise<Pick<ResourceCollection, 'list' | 'get'> | undefined>;
   /** Checks no permissions. */
   inspect(reader: Resource): Promise<ReaderState>;
@@ -92,6 +105,9 @@ export interface ReaderOperations {
 export function lagOf(
   offset: number,
   log: Pick<LogStats, 'firstSequence' | 'lastSequence'> | undefined,
+  finished = 0,
 ): number {
-  return log === undefined ? 0 : Math.max(0, log.lastSequence - Math.max(offset, log.firstSequence - 1));
+  return log === undefined
+    ? 0
+    : Math.max(0, log.lastSequence - Math.max(offset, log.firstSequence - 1) - finished);
 }

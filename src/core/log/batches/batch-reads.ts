@@ -31,6 +31,7 @@ function plan({ index, first, last, page }: IndexPart, request: BatchReadRequest
   let [end, bytes, count, next] = [first, 0, 0, request.offset];
   for (; end <= last && index.endOffset(end) <= limit; end++) {
     const length = index.length(end);
+    if (count > 0 && next >= (request.before ?? Infinity)) return { first, end, bytes, next };
     const isFull = bytes + length > request.maxBytes || count >= PAGE_BATCHES_MAX;
     if (length > 0 && isFull && (count > 0 || !request.atLeastOne)) return { first, end, bytes, next };
     if (length > 0) count++;

@@ -11,6 +11,7 @@ import type {
   BatchSpan,
   BatchTimeRequest,
   BatchWaitRequest,
+  LeasedBatches,
   LogOffsets,
   NewBatch,
 } from '../../batch-types.js';
@@ -28,11 +29,20 @@ import { requireIndexRoom } from './message-admission.js';
 import { isMarker } from './producers.js';
 import type { IndexPages } from '../pages/index-pages.js';
 import type { PageWriter } from '../pages/page-writer.js';
+import type {
+  WindowDescription,
+  WindowLeaseRequest,
+  WindowRefusal,
+  WindowSetRequest,
+  WindowSettleRequest,
+} from '../../window-types.js';
+import type { WindowService } from '../windows/window-service.js';
 
 /** What batch logs need from the log service. */
 interface BatchHost {
   readonly pages: IndexPages;
   readonly writer: PageWriter;
+  readonly windows: WindowService;
   retain(log: EventLog): void;
   find(name: ChannelName): EventLog | undefined;
   appended(log: EventLog): void;
@@ -91,12 +101,14 @@ export class BatchService implements BatchLogs {
     return page;
   }
 
-  async wait({ positions, committedOnly, waitMs, signal }: BatchWaitRequest): Promise<void> {
+  async wait({ positions, committedOnly, window, waitMs, signal }: BatchWaitRequest): Promise<void> {
     const watched = positions.map(({ channel, offset }) => ({ log: this.#require(channel), offset }));
     const isOver = ({ log, offset }: (typeof watched)[number]): boolean =>
       log.deleted ||
       this.#admission.draining ||
-      (committedOnly ? log.batches.stable : log.batches.end) > offset;
+      (window === undefined
+        ? (committedOnly ? log.batches.stable : log.batches.end) > offset
+        : this.#host.windows.canLease(log, window));
     if (signal?.aborted === true || watched.some(isOver)) return;
     await new Promise<void>((resolve) => {
       const end = (): void => {
@@ -147,6 +159,26 @@ export class BatchService implements BatchLogs {
     const log = this.#require(request.channel);
     this.#admission.checkChange(false);
     await this.#rewrites.rewrite(log, request);
+  }
+
+  async setWindow(request: WindowSetRequest): Promise<void> {
+    await this.#host.windows.set(this.#require(request.channel), request);
+  }
+
+  async describeWindow({
+    channel,
+    window,
+    withRuns = false,
+  }: Parameters<BatchLogs['describeWindow']>[0]): Promise<WindowDescription | undefined> {
+    return this.#host.windows.describe(this.#require(channel), window, withRuns);
+  }
+
+  async lease(request: WindowLeaseRequest): Promise<LeasedBatches | undefined> {
+    return this.#host.windows.lease(this.#require(request.channel), request);
+  }
+
+  async settle(request: WindowSettleRequest): Promise<WindowRefusal | undefined> {
+    return this.#host.windows.settle(this.#require(request.channel), request);
   }
 }
 

@@ -6,6 +6,7 @@ import {
 } from '../../batch-types.js';
 import type { EventIndex } from '../event-index.js';
 import { isMarker, Producers, type ProducerState } from './producers.js';
+import { Window, type WindowChange } from '../windows/window.js';
 
 interface Aborted extends AbortedTransaction {
   /** No transaction that ends later starts before this offset, so a search can stop here. */
@@ -19,6 +20,7 @@ export interface SavedBatchState {
   readonly producers: readonly (readonly [number, ProducerState])[];
   readonly open: readonly (readonly [number, number])[];
   readonly aborted: readonly Aborted[];
+  readonly windows?: readonly (readonly [string, WindowChange])[] | undefined;
 }
 
 /**
@@ -39,6 +41,8 @@ export class BatchState {
   readonly waiters = new Set<() => void>();
   /** The records that each open transaction has stored through this leader, by producer. An abort counts them as dropped. */
   readonly openRecords = new Map<number, number>();
+  /** By name. Most logs have none. */
+  windows: Map<string, Window> | undefined;
   /** In the order of their markers. */
   #aborted: Aborted[] = [];
   /** The transactions whose markers are not yet durable, in the order of their markers. */
@@ -152,10 +156,20 @@ export class BatchState {
     return low;
   }
 
+  /** Null removes the window. */
+  changeWindow(name: string, change: WindowChange | null): void {
+    const windows = this.windows ?? new Map<string, Window>();
+    if (change?.origin !== undefined) windows.set(name, new Window(change.origin));
+    if (change === null) windows.delete(name);
+    else windows.get(name)?.apply(change);
+    this.windows = windows.size > 0 ? windows : undefined;
+  }
+
   save(): SavedBatchState {
     const { states, open } = this.producers;
     const { start, next } = this;
-    return { start, next, producers: [...states], open: [...open], aborted: [...this.#aborted] };
+    const windows = this.windows && Array.from(this.windows, ([name, one]) => [name, one.save()] as const);
+    return { start, next, producers: [...states], open: [...open], aborted: [...this.#aborted], windows };
   }
 
   restore(saved: SavedBatchState): void {
@@ -164,5 +178,6 @@ export class BatchState {
     for (const [id, state] of saved.producers) this.producers.states.set(id, state);
     for (const [id, offset] of saved.open) this.producers.open.set(id, offset);
     this.#aborted = [...saved.aborted];
+    for (const [name, window] of saved.windows ?? []) this.changeWindow(name, window);
   }
 }

@@ -127,6 +127,17 @@ const READER_MEMBER = object({
   assignment: list(object({ topic: text(), partitions: list(integer()) })),
 });
 
+const READER_LOCK = object({
+  member: text('The id of the member that holds the records. It may have left the group.'),
+  kind: text(),
+  topic: text(),
+  partition: integer(),
+  first: integer('The first offset.'),
+  last: integer('The last offset.'),
+  deliveries: integer('With this one.'),
+  lockedUntil: time('When the lock expires.'),
+});
+
 const PARTITION_DETAILS = {
   partitions: v.optional(list(PARTITION, 'Of a topic that has partitions.')),
   readers: v.optional(
@@ -145,6 +156,7 @@ const PARTITION_DETAILS = {
   offsets: v.optional(
     list(READER_OFFSET, 'Of a reader: the partitions that it has committed or is assigned.'),
   ),
+  locks: v.optional(list(READER_LOCK, 'Of a share group: the first 1,000 ranges of acquired records.')),
   offsetsTotal: v.optional(integer('Their number before the list was cut.')),
 };
 

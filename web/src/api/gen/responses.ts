@@ -734,6 +734,16 @@ export type ResourceDetail = {
     readonly lag?: number;
     /** The id of the member that reads it. */ readonly member?: string;
   }>;
+  /** Of a share group: the first 1,000 ranges of acquired records. */ readonly locks?: ReadonlyArray<{
+    /** The id of the member that holds the records. It may have left the group. */ readonly member: string;
+    readonly kind: string;
+    readonly topic: string;
+    readonly partition: number;
+    /** The first offset. */ readonly first: number;
+    /** The last offset. */ readonly last: number;
+    /** With this one. */ readonly deliveries: number;
+    /** When the lock expires. Unix time in milliseconds. */ readonly lockedUntil: number;
+  }>;
   /** Their number before the list was cut. */ readonly offsetsTotal?: number;
   /** Of a queue with sessions that the caller may read: first the held ones, then the longest. */ readonly sessions?: ReadonlyArray<{
     readonly id: string;

@@ -36,6 +36,7 @@ import type { RegistryView } from '../../../../core/registry/types.js';
 import { findTopic, type Topic } from '../../topics/topics.js';
 import { GROUP_LIMITS } from '../limits.js';
 import { ASSIGNORS } from './assignors.js';
+import { groupSetting } from '../group-settings.js';
 
 /**
  * A group of the protocol of KIP-848. Each change of its members or topics begins a group epoch with a new target assignment, and each
@@ -263,7 +264,8 @@ export class ConsumerGroup implements Group {
 
   #renewSession(member: Member): void {
     member.session?.cancel();
-    member.session = this.#evictAfter(member, this.#context.config.groupConsumerSessionTimeoutMs);
+    const timeoutMs = Number(groupSetting(this.#context, this.#id, 'consumer.session.timeout.ms'));
+    member.session = this.#evictAfter(member, timeoutMs);
   }
 
   /** A member that does not give up its partitions in time is removed, although it sends heartbeats. */
@@ -304,8 +306,10 @@ function electAssignor(members: readonly Member[]): string {
   return [...ASSIGNORS.keys()].reduce((best, name) => (votes(name) > votes(best) ? name : best));
 }
 
+type Subscription = Pick<Profile, 'topicNames' | 'regexTopics'>;
+
 /** Throws GROUP_MAX_SIZE_REACHED if members with these subscriptions would be too many or too large for one group. */
-function requireRoom(registry: RegistryView, profiles: readonly Profile[]): void {
+export function requireRoom(registry: RegistryView, profiles: readonly Subscription[]): void {
   const { membersMax, subscribedTopicsMax, subscribedPartitionsMax } = GROUP_LIMITS;
   const names = namesOf(profiles);
   const partitions = existing(registry, names).reduce((sum, topic) => sum + topic.partitions, 0);
@@ -338,7 +342,7 @@ function assignTargets(registry: RegistryView, members: readonly Member[], assig
   return hasChanged;
 }
 
-function namesOf(profiles: readonly Profile[]): Set<string> {
+function namesOf(profiles: readonly Subscription[]): Set<string> {
   return new Set(profiles.flatMap(({ topicNames, regexTopics }) => [...topicNames, ...regexTopics]));
 }
 

@@ -1,17 +1,27 @@
 import type { Call, Handler } from '../../session/handler.js';
 import { repeatedKeys } from '../../session/lists.js';
-import { requireTopic } from '../../session/rights.js';
+import { requireRight, requireTopic } from '../../session/rights.js';
 import {
   defaultOf,
   invalidConfig,
   itemsOf,
   settingOf,
+  TOPIC_TABLE,
   type TopicConfigs,
 } from '../../topics/topic-settings.js';
 import { quoted } from '../../wire/errors.js';
 import type { AlterConfigsResponse } from '../../wire/gen/messages.js';
-import { BROKER, BY_RESOURCE, TOPIC, unsupportedType, type ConfigResource } from './config-resources.js';
+import {
+  BROKER,
+  BY_RESOURCE,
+  GROUP,
+  requireGroupResource,
+  TOPIC,
+  unsupportedType,
+  type ConfigResource,
+} from './config-resources.js';
 import { changeEach, invalidRequest } from './outcomes.js';
+import { DEAD_LETTER_TOPIC, GROUP_SETTINGS } from '../../groups/group-settings.js';
 
 const SET = 0;
 const DELETE = 1;
@@ -33,7 +43,7 @@ interface AlterRequest {
   readonly validateOnly: boolean;
 }
 
-/** Replaces all of a topic's settings. */
+/** Replaces all settings of a topic or a group. */
 export const alterConfigs: Handler<'AlterConfigs'> = {
   versions: [0, 2],
   handle: (request, call) => alter(request, call, () => ({})),
@@ -61,11 +71,21 @@ async function alter(
         throw invalidRequest(
           "Broker settings are read-only. Change connectors.kafka in Polymq's configuration instead.",
         );
-      if (resourceType !== TOPIC) throw unsupportedType(resourceType);
-      requireTopic(call, resourceName);
+      if (resourceType === GROUP) requireGroupResource(call, resourceName);
+      else if (resourceType === TOPIC) requireTopic(call, resourceName);
+      else throw unsupportedType(resourceType);
       const [repeated] = repeatedKeys(edits, ({ name }) => name);
       if (repeated !== undefined)
         throw invalidRequest(`The request names the setting ${quoted(repeated)} more than once.`);
+      if (resourceType === GROUP) {
+        await shared.groupSettings.update(
+          resourceName,
+          (old) => editedGroup(keptOf(old), edits, call),
+          validateOnly,
+        );
+        if (!validateOnly) client.noteChange('AlterGroupConfigs', resourceName);
+        return;
+      }
       await shared.topics.update(
         client.broker,
         resourceName,
@@ -77,7 +97,20 @@ async function alter(
   return { responses };
 }
 
-function edited(kept: TopicConfigs, edits: readonly Edit[], { shared }: Call): TopicConfigs {
+/** The broker writes a group's dead letters, so whoever chooses their topic must be allowed to write to it. */
+function editedGroup(kept: TopicConfigs, edits: readonly Edit[], call: Call): TopicConfigs {
+  const configs = edited(kept, edits, call, GROUP_SETTINGS);
+  const target = configs[DEAD_LETTER_TOPIC]?.trim() ?? '';
+  if (target !== '' && target !== kept[DEAD_LETTER_TOPIC]) requireRight(call, 'deadLetterTopic', target);
+  return configs;
+}
+
+function edited(
+  kept: TopicConfigs,
+  edits: readonly Edit[],
+  { shared }: Call,
+  table = TOPIC_TABLE,
+): TopicConfigs {
   const configs = new Map(Object.entries(kept));
   for (const { name, value, configOperation = SET } of edits) {
     if (configOperation === DELETE) {
@@ -85,7 +118,7 @@ function edited(kept: TopicConfigs, edits: readonly Edit[], { shared }: Call): T
       continue;
     }
     if (value === null) throw invalidRequest(`Null value not supported for ${quoted(name)}.`);
-    const { type } = settingOf(name);
+    const { type } = settingOf(name, table);
     if (configOperation === SET) configs.set(name, value);
     else if (configOperation !== APPEND && configOperation !== SUBTRACT)
       throw invalidRequest(`The operation ${configOperation} on ${name} is unknown.`);

@@ -1,6 +1,6 @@
 import type { Handler } from '../../session/handler.js';
 import { requireRight } from '../../session/rights.js';
-import { describeTopicSettings } from '../../topics/described-settings.js';
+import { describeSettings } from '../../topics/described-settings.js';
 import { invalidConfig, type TopicConfigs } from '../../topics/topic-settings.js';
 import { NO_TOPIC_ID } from '../../topics/topics.js';
 import { ErrorCode, KafkaError, quoted } from '../../wire/errors.js';
@@ -24,7 +24,7 @@ export const createTopics: Handler<'CreateTopics'> = {
         numPartitions: topic.partitions,
         // Metadata shows one replica too, however many copies the store keeps.
         replicationFactor: 1,
-        configs: describeTopicSettings(topic.configs, shared.config),
+        configs: describeSettings(topic.configs, shared.config),
       };
     };
     return { topics: await changeEach(topics, call, BY_NAME, create) };

@@ -5,13 +5,22 @@ import { distinct, mapInSlices } from '../../session/lists.js';
 import { requireRight, requireTopic } from '../../session/rights.js';
 import {
   describeBrokerSettings,
-  describeTopicSettings,
+  describeSettings,
   type DescribedSetting,
 } from '../../topics/described-settings.js';
 import { requireTopicName } from '../../topics/topics.js';
 import { quoted } from '../../wire/errors.js';
-import { BROKER, BY_RESOURCE, TOPIC, unsupportedType, type ConfigResource } from './config-resources.js';
+import {
+  BROKER,
+  BY_RESOURCE,
+  GROUP,
+  requireGroupResource,
+  TOPIC,
+  unsupportedType,
+  type ConfigResource,
+} from './config-resources.js';
 import { invalidRequest } from './outcomes.js';
+import { GROUP_SETTINGS, groupConfigs } from '../../groups/group-settings.js';
 
 export const describeConfigs: Handler<'DescribeConfigs'> = {
   versions: [0, 4],
@@ -37,7 +46,11 @@ function settingsOf({ resourceType, resourceName: name }: ConfigResource, call: 
   if (resourceType === TOPIC) {
     requireRight(call, 'topic', name);
     requireTopicName(name);
-    return describeTopicSettings(requireTopic(call, name).configs, shared.config);
+    return describeSettings(requireTopic(call, name).configs, shared.config);
+  }
+  if (resourceType === GROUP) {
+    requireGroupResource(call, name);
+    return describeSettings(groupConfigs(shared.groupSettings.registry, name), shared.config, GROUP_SETTINGS);
   }
   if (resourceType !== BROKER) throw unsupportedType(resourceType);
   // The empty name stands for the defaults that were changed at run time, and there are none.

@@ -2,11 +2,13 @@ import type { Handler } from '../../session/handler.js';
 import { channelOf } from '../../topics/names.js';
 import { allTopics } from '../../topics/topics.js';
 import { ErrorCode } from '../../wire/errors.js';
-import { BROKER, TOPIC } from './config-resources.js';
+import { BROKER, GROUP, TOPIC } from './config-resources.js';
+import { GROUP_CONFIG_KIND } from '../../groups/group-settings.js';
+import { groupChannelOf } from '../../session/rights.js';
 
-/** Loggers, client metrics and groups have no settings here, so none are listed. */
-const TYPES_WITHOUT_SETTINGS = [8, 16, 32];
-const TYPES = new Set([TOPIC, BROKER, ...TYPES_WITHOUT_SETTINGS]);
+/** Loggers and client metrics have no settings here, so none are listed. */
+const TYPES_WITHOUT_SETTINGS = [8, 16];
+const TYPES = new Set([TOPIC, BROKER, GROUP, ...TYPES_WITHOUT_SETTINGS]);
 
 /** Version 0 asks only for client metrics. In later versions, an empty list stands for every type. */
 export const listConfigResources: Handler<'ListConfigResources'> = {
@@ -17,8 +19,12 @@ export const listConfigResources: Handler<'ListConfigResources'> = {
       version > 0 && (resourceTypes.length === 0 || resourceTypes.includes(type));
     const brokers = isAsked(BROKER) ? shared.brokers.viewOf(connection).brokers : [];
     const topics = isAsked(TOPIC) ? allTopics(client.broker.registry) : [];
+    const groups = isAsked(GROUP) ? shared.groupSettings.registry.list(GROUP_CONFIG_KIND) : [];
     return {
       configResources: [
+        ...groups
+          .filter(({ key }) => client.sees('log', groupChannelOf(key)))
+          .map(({ key }) => ({ resourceType: GROUP, resourceName: key })),
         ...brokers.map(({ nodeId }) => ({ resourceType: BROKER, resourceName: String(nodeId) })),
         ...topics
           .filter(({ name }) => client.sees('log', channelOf(name)))

@@ -1,9 +1,17 @@
-import { groupNotFound, topicsOf, type GroupDescription, type TopicPartitions } from '../../groups/group.js';
+import {
+  groupNotFound,
+  notOfType,
+  topicsOf,
+  type GroupDescription,
+  type TopicPartitions,
+} from '../../groups/group.js';
 import { requireGroupId } from '../../groups/limits.js';
 import type { Call, Handler } from '../../session/handler.js';
 import { findTopic } from '../../topics/topics.js';
 import { ErrorCode, KafkaError } from '../../wire/errors.js';
 import type {
+  ConsumerGroupDescribeRequest,
+  ConsumerGroupDescribeResponse,
   ConsumerGroupDescribeResponseAssignment,
   ConsumerGroupDescribeResponseDescribedGroup,
 } from '../../wire/gen/messages.js';
@@ -15,31 +23,34 @@ const CONSUMER_MEMBER = 1;
 
 export const consumerGroupDescribe: Handler<'ConsumerGroupDescribe'> = {
   versions: [0, 1],
-  async handle({ groupIds, includeAuthorizedOperations }, call) {
-    const groups = [];
-    for (const groupId of new Set(groupIds)) {
-      const result = await withGroup(call, groupId, async () => {
-        requireGroupId(groupId);
-        const group = await call.shared.groups.describe({ groupId });
-        if (group === undefined) throw groupNotFound(groupId);
-        // After this error, clients ask again with DescribeGroups.
-        if (group.type !== 'consumer')
-          throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a consumer group.`);
-        if ([...topicsOf(group)].some((topic) => isRefused(call, 'topic', topic)))
-          throw new KafkaError(
-            ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-            'The group uses a topic to which the client has no access.',
-          );
-        const authorizedOperations = includeAuthorizedOperations
-          ? groupOperationsOf(call, groupId)
-          : undefined;
-        return { ...described(group, call), authorizedOperations };
-      });
-      groups.push({ groupId, ...result });
-    }
-    return { groups };
-  },
+  handle: (request, call) => describeOfType('consumer', request, call),
 };
+
+export async function describeOfType(
+  type: 'consumer' | 'share',
+  { groupIds, includeAuthorizedOperations }: ConsumerGroupDescribeRequest,
+  call: Call,
+): Promise<ConsumerGroupDescribeResponse> {
+  const groups = [];
+  for (const groupId of new Set(groupIds)) {
+    const result = await withGroup(call, groupId, async () => {
+      requireGroupId(groupId);
+      const group = await call.shared.groups.describe({ groupId });
+      if (group === undefined) throw groupNotFound(groupId);
+      // After this error, clients ask again with DescribeGroups.
+      if (group.type !== type) throw notOfType(groupId, type);
+      if ([...topicsOf(group)].some((topic) => isRefused(call, 'topic', topic)))
+        throw new KafkaError(
+          ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+          'The group uses a topic to which the client has no access.',
+        );
+      const authorizedOperations = includeAuthorizedOperations ? groupOperationsOf(call, groupId) : undefined;
+      return { ...described(group, call), authorizedOperations };
+    });
+    groups.push({ groupId, ...result });
+  }
+  return { groups };
+}
 
 function described(
   { state, generation, protocol, members }: GroupDescription,

@@ -9,6 +9,7 @@ import { channelOf, TOPIC_KIND, topicNameProblem } from '../../topics/names.js';
 import { ErrorCode, KafkaError, quoted, refusalWith } from '../../wire/errors.js';
 import { hostOf, withGroup } from './group-call.js';
 import { isRefused } from '../../session/rights.js';
+import { groupSetting } from '../../groups/group-settings.js';
 
 export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = {
   versions: [0, 1],
@@ -41,7 +42,10 @@ export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = {
       return {
         memberId,
         memberEpoch,
-        heartbeatIntervalMs: memberEpoch < JOINING ? 0 : shared.config.groupConsumerHeartbeatIntervalMs,
+        heartbeatIntervalMs:
+          memberEpoch < JOINING
+            ? 0
+            : Number(groupSetting(shared.groupSettings, fields.groupId, 'consumer.heartbeat.interval.ms')),
         assignment: assignment && { topicPartitions: assignment },
       };
     }),

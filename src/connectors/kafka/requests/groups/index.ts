@@ -10,7 +10,7 @@ import { listGroups } from './list-groups.js';
 import { offsetCommit } from './offset-commit.js';
 import { offsetDelete } from './offset-delete.js';
 import { offsetFetch } from './offset-fetch.js';
-import { OTHER_GROUP_TYPE_HANDLERS } from './other-group-types.js';
+import { streamsGroupDescribe } from './streams-group-describe.js';
 import { syncGroup } from './sync-group.js';
 
 export const GROUP_HANDLERS: Handlers = {
@@ -26,5 +26,5 @@ export const GROUP_HANDLERS: Handlers = {
   DescribeGroups: describeGroups,
   ListGroups: listGroups,
   DeleteGroups: deleteGroups,
-  ...OTHER_GROUP_TYPE_HANDLERS,
+  StreamsGroupDescribe: streamsGroupDescribe,
 };

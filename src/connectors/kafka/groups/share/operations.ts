@@ -1,0 +1,113 @@
+import { realTime } from '../../../../base/clock.js';
+import type { ChannelName } from '../../../../core/channel-name.js';
+import { offsetsOf, recordAtTime } from '../../records/offsets.js';
+import { mapInSlices } from '../../session/lists.js';
+import { channelOf } from '../../topics/names.js';
+import { findTopic, unknownTopic } from '../../topics/topics.js';
+import { JOINING } from '../consumer/member.js';
+import type { GroupCoordinator } from '../coordinator.js';
+import { groupSetting, resetDurationMs } from '../group-settings.js';
+import { groupNotFound, notOfType, unknownMember, type GroupContext } from '../group.js';
+import { requireGroupId } from '../limits.js';
+import type { TopicPartition } from '../offsets.js';
+import { NEW_GROUP, type StoredGroup } from '../stored-groups.js';
+import { ShareGroup, type ShareHeartbeat, type ShareHeartbeatResult } from './share-group.js';
+import { removeWindows } from './windows.js';
+
+const NEW_SHARE_GROUP: StoredGroup = {
+  record: { ...NEW_GROUP.record, type: 'share', protocolType: 'share', protocol: 'simple', generation: 1 },
+  members: [],
+};
+
+/** Only the coordinator creates and removes windows, so a deleted group leaves none. Those that create a group need the store feature. */
+export interface ShareOperations {
+  readonly shareHeartbeat: (request: ShareHeartbeat, signal?: AbortSignal) => Promise<ShareHeartbeatResult>;
+  /** Creates the missing windows at `share.auto.offset.reset`, except in topics to which no member has ever subscribed. */
+  readonly openShares: (request: {
+    readonly groupId: string;
+    readonly partitions: readonly TopicPartition[];
+  }) => Promise<void>;
+  /** Restarts windows of a group without members, and creates the group if it is missing. A negative offset removes one. */
+  readonly setShareOffsets: (request: {
+    readonly groupId: string;
+    readonly offsets: readonly (TopicPartition & { readonly offset: number })[];
+  }) => Promise<void>;
+  /** Returns those of the topics that the group has had. */
+  readonly deleteShareOffsets: (request: {
+    readonly groupId: string;
+    readonly topics: readonly string[];
+  }) => Promise<string[]>;
+}
+
+export function shareOperations(coordinator: GroupCoordinator): ShareOperations {
+  const { context } = coordinator;
+  const { batches, registry } = context;
+  const requireGroup = (groupId: string, creates: boolean): ShareGroup => {
+    requireGroupId(groupId);
+    const group =
+      coordinator.find(groupId) ?? (creates ? coordinator.create(groupId, NEW_SHARE_GROUP) : undefined);
+    if (group instanceof ShareGroup) return group;
+    throw group === undefined ? groupNotFound(groupId) : notOfType(groupId, 'share');
+  };
+  return {
+    async shareHeartbeat(request, signal) {
+      const { groupId, memberEpoch } = request;
+      // As for a consumer group: Kafka's GROUP_ID_NOT_FOUND would stop a consumer whose broker has lost its store.
+      if (memberEpoch > JOINING && coordinator.find(groupId) === undefined) throw unknownMember(request);
+      const group = requireGroup(groupId, memberEpoch === JOINING);
+      if (memberEpoch === JOINING) coordinator.absent.makeRoom(group);
+      return group.heartbeat(request, signal);
+    },
+    async openShares({ groupId, partitions }) {
+      const group = coordinator.find(groupId);
+      if (!(group instanceof ShareGroup)) return;
+      await group.inTurn(async () => {
+        const known = new Set(group.topics.map(({ name }) => name));
+        await mapInSlices(partitions, async ({ topic, partition }) => {
+          if (!known.has(topic)) return;
+          const channel = channelOf(topic, partition);
+          const start = await firstOffset(context, groupId, channel);
+          await batches.setWindow({ channel, window: groupId, start, ifMissing: true });
+        });
+      });
+    },
+    async setShareOffsets({ groupId, offsets }) {
+      const topics = [...new Set(offsets.map(({ topic }) => topic))].map((name) => {
+        const topic = findTopic(registry, name);
+        if (topic === undefined) throw unknownTopic(name);
+        return topic;
+      });
+      const group = requireGroup(groupId, true);
+      await group.whileEmpty(async () => {
+        await group.setTopics([...group.topics, ...topics]);
+        await mapInSlices(offsets, ({ topic, partition, offset }) =>
+          batches.setWindow({
+            channel: channelOf(topic, partition),
+            window: groupId,
+            start: offset < 0 ? null : offset,
+          }),
+        );
+      });
+    },
+    async deleteShareOffsets({ groupId, topics }) {
+      const group = requireGroup(groupId, false);
+      const names = new Set(topics);
+      return group.whileEmpty(async () => {
+        const going = group.topics.filter(({ name }) => names.has(name));
+        await removeWindows(batches, groupId, going);
+        await group.setTopics(group.topics.filter(({ name }) => !names.has(name)));
+        return going.map(({ name }) => name);
+      });
+    },
+  };
+}
+
+async function firstOffset(context: GroupContext, groupId: string, log: ChannelName): Promise<number> {
+  const reset = groupSetting(context, groupId, 'share.auto.offset.reset');
+  const durationMs = resetDurationMs(reset);
+  const { start, end } = await offsetsOf(context.batches, log);
+  if (durationMs === undefined) return reset === 'earliest' ? start : end;
+  // Producers set the timestamps, and the test API does not move their clocks.
+  const time = Math.max(realTime(context.clock).now() - durationMs, 0);
+  return (await recordAtTime(context.batches, log, time))?.offset ?? end;
+}

@@ -1,0 +1,56 @@
+// A share group has one window in each partition that it has read. The window's name is the group id.
+import type { BatchLogs } from '../../../../core/batch-types.js';
+import { BrokerError } from '../../../../core/errors.js';
+import type { RegistryView } from '../../../../core/registry/types.js';
+import type { WindowDescription } from '../../../../core/window-types.js';
+import { mapInSlices } from '../../session/lists.js';
+import { channelOf } from '../../topics/names.js';
+import { findTopicById, type Topic } from '../../topics/topics.js';
+import type { TopicPartition } from '../offsets.js';
+import type { GroupRecord } from '../stored-groups.js';
+
+export type SharedPartition = TopicPartition & WindowDescription;
+
+/** The existing topics in which a group may have windows. */
+export function sharedTopicsOf(
+  registry: RegistryView,
+  { sharedTopics = {} }: Pick<GroupRecord, 'sharedTopics'>,
+): Topic[] {
+  return Object.keys(sharedTopics).flatMap((id) => findTopicById(registry, id) ?? []);
+}
+
+export async function describeWindows(
+  batches: BatchLogs,
+  groupId: string,
+  topics: readonly Topic[],
+  withRuns = false,
+): Promise<SharedPartition[]> {
+  const found = await mapInSlices(partitionsOf(topics), async ({ topic, partition }) => {
+    const channel = channelOf(topic, partition);
+    const window = await batches.describeWindow({ channel, window: groupId, withRuns }).catch(unlessDeleted);
+    return window === undefined ? [] : [{ topic, partition, ...window }];
+  });
+  return found.flat();
+}
+
+export async function removeWindows(
+  batches: BatchLogs,
+  groupId: string,
+  topics: readonly Topic[],
+): Promise<void> {
+  await mapInSlices(partitionsOf(topics), ({ topic, partition }) =>
+    batches
+      .setWindow({ channel: channelOf(topic, partition), window: groupId, start: null })
+      .catch(unlessDeleted),
+  );
+}
+
+function partitionsOf(topics: readonly Topic[]): TopicPartition[] {
+  return topics.flatMap(({ name, partitions }) =>
+    Array.from({ length: partitions }, (_, partition) => ({ topic: name, partition })),
+  );
+}
+
+function unlessDeleted(caught: unknown): undefined {
+  if (BrokerError.from(caught).kind !== 'not-found') throw caught;
+}

@@ -1,0 +1,16 @@
+import type { Handler } from '../../session/handler.js';
+import { acknowledge, byTopic, lockDurationMs, requireSessionName } from '../../share/acknowledgements.js';
+import { CLOSING } from '../../share/sessions.js';
+import { withGroup } from '../groups/group-call.js';
+
+export const shareAcknowledge: Handler<'ShareAcknowledge'> = {
+  versions: [1, 2],
+  handle: (request, call) =>
+    withGroup(call, request.groupId ?? '', async () => {
+      const { sessions } = call.shared.shares;
+      const session = sessions.advance(requireSessionName(request), request.shareSessionEpoch);
+      const results = await acknowledge(session, request, call);
+      if (request.shareSessionEpoch === CLOSING) await sessions.close(session);
+      return { acquisitionLockTimeoutMs: lockDurationMs(session, call), responses: byTopic(results) };
+    }),
+};

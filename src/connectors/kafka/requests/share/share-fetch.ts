@@ -1,0 +1,77 @@
+import { nextTurn } from '../../../../base/turn.js';
+import { partitionKey } from '../../groups/consumer/partitions.js';
+import type { Call, Handler } from '../../session/handler.js';
+import {
+  acknowledge,
+  byTopic,
+  lockDurationMs,
+  requireSessionName,
+  type PartitionResult,
+} from '../../share/acknowledgements.js';
+import { Acquisition, type FetchedShare } from '../../share/acquisition.js';
+import { CLOSING, OPENING, type ShareSession } from '../../share/sessions.js';
+import type { ShareFetchRequest } from '../../wire/gen/messages.js';
+import { invalidRequest } from '../admin/outcomes.js';
+import { withGroup } from '../groups/group-call.js';
+
+export const shareFetch: Handler<'ShareFetch'> = {
+  versions: [1, 2],
+  handle: (request, call) =>
+    withGroup(call, request.groupId ?? '', async () => {
+      const isClosing = request.shareSessionEpoch === CLOSING;
+      const hasAcks = request.topics.some(({ partitions }) =>
+        partitions.some((one) => one.acknowledgementBatches.length > 0),
+      );
+      const session = sessionOf(request, hasAcks, call);
+      const fetch = async (): Promise<FetchedShare[]> => {
+        // The members that are waiting come first for what the acknowledgements free.
+        if (hasAcks) await nextTurn();
+        return new Acquisition(session, request, call).run();
+      };
+      // The records are read while the acknowledgements are on their way to the disk.
+      const [acknowledged, fetched] = await Promise.all([
+        hasAcks ? acknowledge(session, request, call) : [],
+        isClosing || request.isRenewAck ? [] : fetch(),
+      ]);
+      if (isClosing) await call.shared.shares.sessions.close(session);
+      return {
+        acquisitionLockTimeoutMs: lockDurationMs(session, call),
+        responses: byTopic(joined(fetched, acknowledged)),
+      };
+    }),
+};
+
+function sessionOf(request: ShareFetchRequest, hasAcks: boolean, { shared, connection }: Call): ShareSession {
+  const { shareSessionEpoch: epoch, maxBytes, minBytes, maxRecords, maxWaitMs } = request;
+  const { sessions } = shared.shares;
+  const name = requireSessionName(request);
+  if (request.isRenewAck && [maxBytes, minBytes, maxRecords, maxWaitMs].some((limit) => limit !== 0))
+    throw invalidRequest(
+      'A fetch that renews locks must have 0 for MaxBytes, MinBytes, MaxRecords and MaxWaitMs.',
+    );
+  if (epoch === OPENING && hasAcks)
+    throw invalidRequest('The fetch that opens a share session cannot acknowledge records.');
+  const session = epoch === OPENING ? sessions.open(name, connection) : sessions.advance(name, epoch);
+  const added = request.topics.map(({ topicId, partitions }) => ({
+    topicId,
+    partitions: partitions.map((one) => one.partitionIndex),
+  }));
+  if (epoch !== CLOSING)
+    sessions.update(session, added, epoch === OPENING ? [] : request.forgottenTopicsData);
+  return session;
+}
+
+function joined(
+  fetched: readonly FetchedShare[],
+  acknowledged: readonly PartitionResult[],
+): Iterable<FetchedShare> {
+  const results = new Map(fetched.map((one) => [partitionKey(one.topicId, one.partitionIndex), one]));
+  for (const { topicId, partitionIndex, errorCode, errorMessage } of acknowledged) {
+    const key = partitionKey(topicId, partitionIndex);
+    const result = results.get(key) ?? { topicId, partitionIndex, records: [] };
+    // The first failure stays if a request repeats a partition.
+    if (result.acknowledgeErrorCode === undefined)
+      results.set(key, { ...result, acknowledgeErrorCode: errorCode, acknowledgeErrorMessage: errorMessage });
+  }
+  return results.values();
+}

@@ -1,0 +1,240 @@
+import { realTime } from '../../../base/clock.js';
+import { holderOf } from '../../../base/memory/holder.js';
+import type { BatchPage, StoredBatch } from '../../../core/batch-types.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { DeliveredRange } from '../../../core/window-types.js';
+import { wireBatchOf } from '../records/wire-batches.js';
+import { failureOf, type Failure } from '../session/failures.js';
+import type { Call } from '../session/handler.js';
+import { mapInSlices } from '../session/lists.js';
+import { requireRight, requireTopicById } from '../session/rights.js';
+import { topicOfChannel } from '../topics/names.js';
+import { partitionLog } from '../topics/topics.js';
+import { resourceOf } from '../tracing/record-events.js';
+import { consumerOf } from '../tracing/record-traces.js';
+import { ErrorCode, KafkaError } from '../wire/errors.js';
+import type { ShareFetchRequest, ShareFetchResponsePartitionData } from '../wire/gen/messages.js';
+import { refusalOf, type PartitionResult } from './acknowledgements.js';
+import type { SessionPartition, ShareSession } from './sessions.js';
+
+const RECORD_LIMIT_MODE = 1;
+/** Unless its first batch is larger. */
+export const SHARE_FETCH_BYTES_MAX = 16 * 2 ** 20;
+const WAIT_MS_MAX = 5 * 60_000;
+
+/** One existing partition of the session, with what has been acquired in it. */
+interface Source {
+  readonly place: SessionPartition;
+  readonly log: ChannelName;
+  ranges: readonly DeliveredRange[];
+  records: Uint8Array[];
+  /** The first acquired offset and the batches, for injected faults. */
+  from: number;
+  pages: Pick<BatchPage, 'batches' | 'aborted'>[];
+}
+
+export type FetchedShare = PartitionResult & Omit<ShareFetchResponsePartitionData, keyof Failure>;
+
+/** Acquires the records of one ShareFetch. */
+export class Acquisition {
+  readonly #session: ShareSession;
+  readonly #request: ShareFetchRequest;
+  readonly #call: Call;
+  /** Those without a failure. */
+  readonly #sources = new Map<SessionPartition, Source>();
+  readonly #failures = new Map<SessionPartition, Failure>();
+  #records = 0;
+  #bytes = 0;
+
+  constructor(session: ShareSession, request: ShareFetchRequest, call: Call) {
+    this.#session = session;
+    this.#request = request;
+    this.#call = call;
+  }
+
+  async run(): Promise<FetchedShare[]> {
+    const { shared, connection } = this.#call;
+    const places = [...this.#session.partitions.values()];
+    // Each request begins with another partition, so that a busy one cannot starve the others.
+    const turn = this.#request.shareSessionEpoch % places.length;
+    await mapInSlices([...places.slice(turn), ...places.slice(0, turn)], (place) => this.#resolve(place));
+    connection.consumes = [...new Set(this.#all.map(({ log }) => resourceOf(log)))];
+    await this.#openWindows();
+    await shared.faults.fetch(this.#all, this.#call, {
+      read: () => this.#leaseOrWait(),
+      refuse: ({ place }, fault) => this.#fail(place, fault),
+    });
+    for (const source of this.#all)
+      if (source.ranges.length > 0) await shared.traces.reports.settled(source.log);
+    if (this.#isOver) for (const source of this.#all) this.#takeBack(source);
+    shared.counters.fetched_bytes_total += this.#bytes;
+    return places.flatMap((place) => this.#resultOf(place) ?? []);
+  }
+
+  get #all(): Source[] {
+    return [...this.#sources.values()];
+  }
+
+  get #isOver(): boolean {
+    return this.#call.connection.signal.aborted || !this.#call.shared.shares.sessions.isOpen(this.#session);
+  }
+
+  #resolve(place: SessionPartition): void {
+    try {
+      const topic = requireTopicById(this.#call, place.topicId);
+      const log = partitionLog(topic, place.partition);
+      this.#call.shared.resets.fetching(this.#call.connection, topic);
+      this.#sources.set(place, { place, log, ranges: [], records: [], from: 0, pages: [] });
+    } catch (caught) {
+      this.#fail(place, caught);
+    }
+  }
+
+  #fail(place: SessionPartition, caught: unknown): void {
+    const source = this.#sources.get(place);
+    if (source !== undefined) this.#takeBack(source);
+    this.#sources.delete(place);
+    this.#failures.set(place, failureOf(caught, this.#call));
+  }
+
+  #takeBack(source: Source): void {
+    if (source.ranges.length > 0)
+      void this.#call.shared.shares.sessions.takeBack(this.#session, source.log, source.ranges);
+    source.ranges = [];
+    source.records = [];
+    source.pages = [];
+  }
+
+  /** Notes which partitions have a window, and returns those with records. A partition without a leader does not hold up the others. */
+  async #probe(sources: readonly Source[]): Promise<Source[]> {
+    const { shares, leaderWaits } = this.#call.shared;
+    const window = this.#session.groupId;
+    const ready = await mapInSlices(sources, async ({ place, log }) => {
+      try {
+        const found = await leaderWaits.read(log, () => shares.describeWindow({ channel: log, window }));
+        place.log = found && log;
+        return found?.canLease;
+      } catch (caught) {
+        this.#fail(place, caught);
+        return false;
+      }
+    });
+    return sources.filter((_, i) => ready[i] === true);
+  }
+
+  /** Only a group's first fetch of a partition needs the coordinator. */
+  async #openWindows(): Promise<void> {
+    const { shares, groups } = this.#call.shared;
+    const missing = (): Source[] => this.#all.filter(({ place }) => place.log === undefined);
+    let failure: unknown;
+    await this.#probe(missing());
+    const partitions = missing().map(({ log }) => topicOfChannel(log));
+    if (partitions.length > 0 && shares.isInUse) {
+      await groups.openShares({ groupId: this.#session.groupId, partitions }).catch((caught: unknown) => {
+        // A consumer stops at a coordinator's error code in a partition.
+        failure =
+          caught instanceof KafkaError
+            ? new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER, caught.message)
+            : caught;
+      });
+      await this.#probe(missing());
+    }
+    for (const { place } of missing()) this.#fail(place, failure ?? refusalOf('no-window'));
+  }
+
+  /** Any record ends the wait, whatever `minBytes` is. */
+  async #leaseOrWait(): Promise<void> {
+    const { connection, client } = this.#call;
+    const { maxWaitMs, minBytes, maxBytes, maxRecords } = this.#request;
+    const { signal, slice, socket } = connection;
+    const clock = realTime(connection.context.clock);
+    const deadline = clock.now() + Math.min(maxWaitMs, WAIT_MS_MAX);
+    const window = this.#session.groupId;
+    for (let isLastRound = minBytes <= 0; maxRecords > 0 && maxBytes > 0;) {
+      const ready = this.#sources.size > 1 ? await this.#probe(this.#all) : this.#all;
+      await holderOf(socket).readWithin(Math.min(maxBytes, SHARE_FETCH_BYTES_MAX), async (bytesMax) => {
+        for (const source of ready) {
+          if (slice.isSpent()) await slice.next();
+          await this.#lease(source, bytesMax).catch((caught: unknown) => this.#fail(source.place, caught));
+        }
+      });
+      const positions = this.#all.map(({ log }) => ({ channel: log, offset: 0 }));
+      const waitMs = deadline - clock.now();
+      const isUnable = positions.length === 0 || this.#all.some(({ place }) => place.log === undefined);
+      if (this.#records > 0 || isLastRound || waitMs <= 0 || isUnable || this.#isOver) return;
+      // The next round reports an error of the wait for the partitions that it concerns.
+      isLastRound = await client.broker.batches
+        .wait({ positions, window, committedOnly: false, waitMs, signal })
+        .then(
+          () => false,
+          () => true,
+        );
+      if (slice.isSpent()) await slice.next();
+      // The client may have lost its right meanwhile.
+      requireRight(this.#call, 'group', window);
+    }
+  }
+
+  async #lease(source: Source, bytesMax: number): Promise<void> {
+    const { client, shared } = this.#call;
+    const { maxRecords, shareAcquireMode, batchSize } = this.#request;
+    if (this.#isOver || this.#records >= maxRecords || (this.#records > 0 && this.#bytes >= bytesMax)) return;
+    // A topic that was created again during the wait has the same log name.
+    requireTopicById(this.#call, source.place.topicId);
+    const leased = await client.broker.batches.lease({
+      channel: source.log,
+      window: this.#session.groupId,
+      holder: this.#session.memberId,
+      node: shared.shares.node,
+      connection: consumerOf(this.#call),
+      maxRecords: maxRecords - this.#records,
+      isExact: shareAcquireMode === RECORD_LIMIT_MODE,
+      cohortSize: batchSize,
+      maxBytes: bytesMax - this.#bytes,
+      atLeastOne: this.#records === 0,
+    });
+    if (leased === undefined) source.place.log = undefined;
+    if (leased?.ranges[0] === undefined) return;
+    source.ranges = leased.ranges;
+    source.from = leased.ranges[0].first;
+    const batches = leased.batches ?? (await this.#readAgain(source));
+    source.pages = [{ batches, aborted: [] }];
+    source.records = batches.map(wireBatchOf);
+    for (const { first, end } of source.ranges) this.#records += end - first;
+    for (const { length } of source.records) this.#bytes += length;
+  }
+
+  /** A client takes an acquired offset without a record for a gap, so every batch must be there. */
+  async #readAgain({ log: channel, from, ranges }: Source): Promise<StoredBatch[]> {
+    const before = ranges.at(-1)?.end ?? from;
+    const request = {
+      channel,
+      before,
+      maxBytes: SHARE_FETCH_BYTES_MAX,
+      atLeastOne: true,
+      committedOnly: false,
+    };
+    const batches: StoredBatch[] = [];
+    for (let offset = from; offset < before;) {
+      const page = await this.#call.client.broker.batches.read({ ...request, offset });
+      if (page.offsets.end < before) throw refusalOf('no-window');
+      batches.push(...page.batches);
+      offset = Math.max(page.next, page.offsets.start);
+    }
+    return batches;
+  }
+
+  #resultOf(place: SessionPartition): FetchedShare | undefined {
+    const { topicId, partition: partitionIndex, isDue } = place;
+    const failure = this.#failures.get(place);
+    const { ranges = [], records = [] } = this.#sources.get(place) ?? {};
+    place.isDue = failure !== undefined;
+    if (!isDue && failure === undefined && ranges.length === 0) return undefined;
+    const acquiredRecords = ranges.map(({ first, end, deliveries }) => ({
+      firstOffset: first,
+      lastOffset: end - 1,
+      deliveryCount: deliveries,
+    }));
+    return { topicId, partitionIndex, ...failure, records, acquiredRecords };
+  }
+}

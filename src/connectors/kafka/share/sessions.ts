@@ -1,0 +1,159 @@
+import { holderOf } from '../../../base/memory/holder.js';
+import type { Broker } from '../../../core/broker-api.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { OffsetRange } from '../../../core/window-types.js';
+import { partitionKey, type PartitionList } from '../groups/consumer/partitions.js';
+import { GROUP_LIMITS } from '../groups/limits.js';
+import type { Connection } from '../session/connection.js';
+import { mapInSlices } from '../session/lists.js';
+import { ErrorCode, KafkaError } from '../wire/errors.js';
+
+export const OPENING = 0;
+export const CLOSING = -1;
+const EPOCH_MAX = 2 ** 31 - 1;
+/** Estimated memory of a `SessionPartition`. */
+const PARTITION_BYTES = 256;
+
+export interface SessionName {
+  readonly groupId: string;
+  readonly memberId: string;
+}
+
+export interface SessionPartition {
+  readonly topicId: string;
+  readonly partition: number;
+  /** Set while the group is known to have a window in it. */
+  log?: ChannelName | undefined;
+  /** The next response lists it even without records, because it is new or has had an error. */
+  isDue: boolean;
+}
+
+export interface ShareSession extends SessionName {
+  readonly connection: Connection;
+  /** By `partitionKey`. */
+  readonly partitions: Map<string, SessionPartition>;
+  /** That of its next request. */
+  epoch: number;
+}
+
+/** The share sessions of one node. A session remembers a member's partitions, and releases its records when it ends. */
+export class ShareSessions {
+  readonly #broker: Broker;
+  readonly #byName = new Map<string, ShareSession>();
+  readonly #byConnection = new WeakMap<Connection, Set<ShareSession>>();
+
+  constructor(ownBroker: Broker) {
+    this.#broker = ownBroker;
+  }
+
+  /** It replaces the member's open session, whose locks stay. */
+  open({ groupId, memberId }: SessionName, connection: Connection): ShareSession {
+    const session: ShareSession = {
+      groupId,
+      memberId,
+      connection,
+      partitions: new Map(),
+      epoch: OPENING + 1,
+    };
+    if (connection.signal.aborted) throw notFound();
+    const replaced = this.#byName.get(keyOf(session));
+    if (replaced !== undefined) this.#forget(replaced);
+    const siblings = this.#sessionsOf(connection);
+    if (siblings.size >= GROUP_LIMITS.shareSessionsMax) throw limitReached();
+    siblings.add(session);
+    this.#byName.set(keyOf(session), session);
+    return session;
+  }
+
+  /** The session that a request with this epoch continues or closes. */
+  advance(name: SessionName, epoch: number): ShareSession {
+    const session = this.#byName.get(keyOf(name));
+    if (session === undefined && epoch !== OPENING) throw notFound();
+    if (session === undefined || (epoch !== session.epoch && epoch !== CLOSING))
+      throw new KafkaError(
+        ErrorCode.INVALID_SHARE_SESSION_EPOCH,
+        `The share session does not expect the epoch ${epoch}.`,
+      );
+    session.epoch = (session.epoch % EPOCH_MAX) + 1;
+    return session;
+  }
+
+  isOpen(session: ShareSession): boolean {
+    return this.#byName.get(keyOf(session)) === session;
+  }
+
+  update(session: ShareSession, added: PartitionList, forgotten: PartitionList): void {
+    const { partitions: all, connection } = session;
+    const before = all.size;
+    for (const { topicId, partitions } of added)
+      for (const partition of partitions) {
+        const key = partitionKey(topicId, partition);
+        if (!all.has(key)) all.set(key, { topicId, partition, isDue: true });
+      }
+    for (const { topicId, partitions } of forgotten)
+      for (const partition of partitions) all.delete(partitionKey(topicId, partition));
+    if (all.size === before) return;
+    holderOf(connection.socket).charge('unsettled', (all.size - before) * PARTITION_BYTES);
+    const total = [...this.#sessionsOf(connection)].reduce((sum, { partitions }) => sum + partitions.size, 0);
+    if (total <= GROUP_LIMITS.subscribedPartitionsMax) return;
+    void this.close(session);
+    throw limitReached();
+  }
+
+  /** Never rejects: a lock that cannot be released expires. A stop of the broker does not count as a delivery. */
+  async close(session: ShareSession): Promise<void> {
+    if (!this.isOpen(session)) return;
+    const { groupId: window, memberId: holder, connection, partitions } = session;
+    const settlements = connection.isDraining ? 'interrupt' : 'release';
+    const logs = [...partitions.values()].flatMap(({ log }) => log ?? []);
+    this.#forget(session);
+    await mapInSlices(logs, (channel) =>
+      this.#broker.batches.settle({ channel, window, holder, settlements }).catch(() => undefined),
+    );
+  }
+
+  /** Releases records that were never sent to the member. Never rejects. */
+  async takeBack(
+    { groupId: window, memberId: holder }: SessionName,
+    channel: ChannelName,
+    ranges: readonly OffsetRange[],
+  ): Promise<void> {
+    const settlements = ranges.map(({ first, end }) => ({ first, end, outcomes: ['interrupt' as const] }));
+    await this.#broker.batches.settle({ channel, window, holder, settlements }).catch(() => undefined);
+  }
+
+  #sessionsOf(connection: Connection): Set<ShareSession> {
+    const known = this.#byConnection.get(connection);
+    if (known !== undefined) return known;
+    const sessions = new Set<ShareSession>();
+    this.#byConnection.set(connection, sessions);
+    connection.signal.addEventListener('abort', () => sessions.forEach((one) => void this.close(one)));
+    return sessions;
+  }
+
+  #forget(session: ShareSession): void {
+    const { connection, partitions } = session;
+    this.#byName.delete(keyOf(session));
+    this.#sessionsOf(connection).delete(session);
+    holderOf(connection.socket).release('unsettled', partitions.size * PARTITION_BYTES);
+  }
+}
+
+function keyOf({ groupId, memberId }: SessionName): string {
+  return `${memberId.length} ${memberId}${groupId}`;
+}
+
+function notFound(): KafkaError {
+  return new KafkaError(
+    ErrorCode.SHARE_SESSION_NOT_FOUND,
+    'The member has no share session with this broker.',
+  );
+}
+
+function limitReached(): KafkaError {
+  const { shareSessionsMax, subscribedPartitionsMax } = GROUP_LIMITS;
+  return new KafkaError(
+    ErrorCode.SHARE_SESSION_LIMIT_REACHED,
+    `A connection may have ${shareSessionsMax} share sessions, with ${subscribedPartitionsMax} partitions in all.`,
+  );
+}

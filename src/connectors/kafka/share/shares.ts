@@ -1,0 +1,57 @@
+import { BrokerError } from '../../../core/errors.js';
+import { LOG_WINDOWS, STORE_FEATURE_KIND, useStoreFeature } from '../../../core/ports/store-features.js';
+import type { WindowDescription, WindowName } from '../../../core/window-types.js';
+import type { ServerContext } from '../../kit/hosting/protocol.js';
+import { notOfType } from '../groups/group.js';
+import { requireGroupId } from '../groups/limits.js';
+import type { GroupOperations } from '../groups/operations.js';
+import { ErrorCode, KafkaError } from '../wire/errors.js';
+import { ShareSessions } from './sessions.js';
+
+/** What the share requests of one node have in common. */
+export class Shares {
+  readonly sessions: ShareSessions;
+  /** See `WindowLease.node`. */
+  readonly node: string | undefined;
+  readonly #context: ServerContext;
+  readonly #groups: GroupOperations;
+  #raisingFormat: Promise<unknown> | undefined;
+  #hasWarned = false;
+
+  constructor(context: ServerContext, groups: GroupOperations) {
+    this.sessions = new ShareSessions(context.ownBroker);
+    this.node = context.placement.node;
+    this.#context = context;
+    this.#groups = groups;
+  }
+
+  /** Until then there is no window, and another node may not know the calls about them. */
+  get isInUse(): boolean {
+    return this.#context.ownBroker.registry.get(STORE_FEATURE_KIND, LOG_WINDOWS) !== undefined;
+  }
+
+  async describeWindow(name: WindowName): Promise<WindowDescription | undefined> {
+    return this.isInUse ? this.#context.ownBroker.batches.describeWindow(name) : undefined;
+  }
+
+  /** Call it before a share group may be created. The first one raises the store's format. */
+  async prepareFor(groupId: string): Promise<void> {
+    if (this.isInUse) return;
+    requireGroupId(groupId);
+    const { type = 'share' } = (await this.#groups.describe({ groupId })) ?? {};
+    if (type !== 'share') throw notOfType(groupId, 'share');
+    await (this.#raisingFormat ??= this.#context.ownBroker
+      .change([useStoreFeature(LOG_WINDOWS)])
+      .catch((caught: unknown) => this.#refuse(caught))
+      .finally(() => (this.#raisingFormat = undefined)));
+  }
+
+  /** Clients do not show the message, which names the node to upgrade. */
+  #refuse(caught: unknown): never {
+    const { kind, message } = BrokerError.from(caught);
+    if (kind !== 'precondition') throw caught;
+    if (!this.#hasWarned) this.#context.log.warn(message);
+    this.#hasWarned = true;
+    throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, message);
+  }
+}

@@ -1,0 +1,246 @@
+import { afterJump } from '../../../base/clock.js';
+import type { LeasedBatches } from '../../batch-types.js';
+import { BrokerError } from '../../errors.js';
+import type { WindowHooks } from '../../message.js';
+import { notLeader } from '../../ports/leadership.js';
+import type { EntryWriter } from '../../records/entry-writer.js';
+import { RecordType } from '../../records/records.js';
+import type { WindowEvent, WindowLeaseRequest, WindowRules, WindowRun } from '../../window-types.js';
+import { readPage } from '../batches/batch-reads.js';
+import type { BatchLog } from '../event-log.js';
+import { storeDeadLetters, type DeadLetterParts, type DeadLetterSource } from './dead-letters.js';
+import { giveUpCauseOf, interrupted, runAfter, type Ending } from './endings.js';
+import { reachOf, select } from './selection.js';
+import { awaitsDeadLetter, cutRuns, doneRun, type Window, type WindowChange } from './window.js';
+
+/** How often a window repeats work that has failed, and checks that its holders' nodes are still in the cluster. */
+const POLL_MS = 500;
+/** Estimated memory. */
+const WINDOW_BYTES = 768;
+const RUN_BYTES = 192;
+
+const NOTHING_LEASED: LeasedBatches = { ranges: [], batches: [] };
+
+export interface WindowParts extends DeadLetterParts {
+  readonly memory: { bytes: number };
+}
+
+export function writeWindow(w: EntryWriter, log: BatchLog, name: string, change: WindowChange | null): void {
+  w.u8(RecordType.window);
+  w.u32(log.id);
+  w.text(name);
+  w.text(JSON.stringify(change));
+}
+
+/** A window on its leader. As in a queue, leases and settlements take effect at once, and their records follow in the deferred batch. */
+export class ServedWindow implements DeadLetterSource {
+  readonly log: BatchLog;
+  readonly name: string;
+  readonly state: Window;
+  isClosed = false;
+  /** The current attempt to store its dead letters. It never rejects. */
+  deadLettering: Promise<void> | undefined;
+  readonly #parts: WindowParts;
+  #lastLease: Promise<unknown> = Promise.resolve();
+  #timer: { readonly handle: number; readonly at: number } | undefined;
+  #bytes = 0;
+
+  constructor(parts: WindowParts, log: BatchLog, name: string, state: Window) {
+    this.#parts = parts;
+    this.log = log;
+    this.name = name;
+    this.state = state;
+    this.#account();
+  }
+
+  get #loadedHooks(): WindowHooks | undefined {
+    return this.#parts.core.translators.get(this.log.settings.batchFormat ?? '')?.windows;
+  }
+
+  get hooks(): WindowHooks {
+    const hooks = this.#loadedHooks;
+    if (hooks !== undefined) return hooks;
+    throw new BrokerError('unavailable', `Cannot share log '${this.log.name}': its connector is not running`);
+  }
+
+  get rules(): WindowRules {
+    return this.hooks.rulesOf(this.name);
+  }
+
+  get canLease(): boolean {
+    if (this.#loadedHooks === undefined) return false;
+    const { batches } = this.log;
+    const { next, start, end } = this.state;
+    const { committedOnly, sizeMax } = this.rules;
+    if (next >= (committedOnly ? batches.stable : batches.end)) return false;
+    return next < end || next < batches.start || end - start < sizeMax;
+  }
+
+  /** Takes over the stored leases. Those that are kept begin again, because their holders could not reach a leader meanwhile. */
+  resume(keepsLeases: boolean): void {
+    const now = this.#parts.core.clock.now();
+    const runs = this.state.runs.flatMap((run): WindowRun | [] => {
+      const { lease } = run;
+      if (lease === undefined) return [];
+      if (!keepsLeases || lease.node === undefined) return interrupted(run);
+      return { ...run, lease: { ...lease, endsAt: now + lease.durationMs, isInherited: true } };
+    });
+    this.change(runs);
+    this.#schedule();
+  }
+
+  /** Leases run one at a time, or several would read the same batches. */
+  lease(request: WindowLeaseRequest): Promise<LeasedBatches> {
+    const leased = this.#lastLease.then(() => this.#lease(request));
+    const forget = (): void => undefined;
+    this.#lastLease = leased.then(forget, forget);
+    return leased;
+  }
+
+  async #lease(request: WindowLeaseRequest): Promise<LeasedBatches> {
+    const { core } = this.#parts;
+    const { state, log, rules } = this;
+    const { channel, holder, node, connection, maxBytes, atLeastOne } = request;
+    if (!this.#isServing()) return NOTHING_LEASED;
+    this.#passDeleted();
+    if (!this.canLease) return NOTHING_LEASED;
+    const demand = { ...request, rules };
+    const from = state.next;
+    const page = await readPage(this.#parts, log, {
+      channel,
+      offset: from,
+      before: reachOf(state, demand),
+      maxBytes,
+      atLeastOne,
+      committedOnly: rules.committedOnly,
+    });
+    if (!this.#isServing()) return NOTHING_LEASED;
+    const lease = { holder, node, durationMs: rules.leaseMs, endsAt: afterJump(core.clock) + rules.leaseMs };
+    const runs = select(state, { from, page }, demand, lease);
+    const leased = runs.filter((run) => run.lease !== undefined);
+    this.change(runs);
+    if (leased.length === 0) return NOTHING_LEASED;
+    const ranges = leased.map(({ first, end, deliveries }) => ({ first, end, deliveries }));
+    core.calls.record(core.pipeline.deferred(0), request.call, { ranges });
+    this.report(() => ranges.map((range) => ({ ...range, kind: 'deliver', holder, connection })));
+    const batches = page.batches.filter(
+      ({ offset, count }) => cutRuns(leased, offset, offset + count).length > 0,
+    );
+    // A consumer finds out that leased offsets have no records only while it reads a batch.
+    return { ranges, batches: batches.length > 0 ? batches : page.batches.slice(0, 1) };
+  }
+
+  #isServing(): boolean {
+    if (!this.#parts.core.leadership.held) throw notLeader();
+    return !this.isClosed;
+  }
+
+  /** Finishes the records that the log has deleted, once the next one to deliver is among them. */
+  #passDeleted(): void {
+    const { state } = this;
+    const { start } = this.log.batches;
+    if (state.next >= start) return;
+    const known = state.within(0, start).filter((run) => !awaitsDeadLetter(run));
+    this.change([...known, ...(state.end < start ? [{ first: state.end, end: start }] : [])].map(doneRun));
+  }
+
+  endLeases(endings: readonly Ending[]): void {
+    const { clock, events } = this.#parts.core;
+    const { rules } = this;
+    const happened = endings.map((ending): WindowEvent => {
+      const { first, end, deliveries, lease } = ending.run;
+      const cause = rules.hasDeadLetters ? undefined : giveUpCauseOf(ending, rules);
+      if (cause !== undefined) events.countDrops(cause, end - first);
+      return { first, end, deliveries, kind: ending.kind, holder: lease?.holder, cause };
+    });
+    this.report(() => happened);
+    this.change(endings.map((ending) => runAfter(ending, rules, afterJump(clock))));
+    this.beginDeadLetters();
+  }
+
+  report(events: () => readonly WindowEvent[]): void {
+    if (this.#parts.core.events.isObserved) this.hooks.report(this.log.name, this.name, events());
+  }
+
+  change(runs: readonly WindowRun[]): void {
+    if (runs.length === 0) return;
+    this.write(this.#parts.core.pipeline.deferred(0), runs);
+    this.apply(runs);
+  }
+
+  write(w: EntryWriter, runs: readonly WindowRun[]): void {
+    if (!this.isClosed) writeWindow(w, this.log, this.name, this.#changeOf(runs));
+  }
+
+  apply(runs: readonly WindowRun[]): void {
+    if (this.isClosed) return;
+    this.state.apply(this.#changeOf(runs));
+    this.#account();
+    this.#schedule();
+    this.log.batches.wake();
+  }
+
+  #changeOf(runs: readonly WindowRun[]): WindowChange {
+    return { start: this.state.start, at: this.#parts.core.clock.now(), runs };
+  }
+
+  /** After a failure, the records stay in the window and the timer tries again. */
+  beginDeadLetters(): void {
+    const { clock, log } = this.#parts.core;
+    if (this.deadLettering !== undefined || !this.state.runs.some(awaitsDeadLetter)) return;
+    this.deadLettering = storeDeadLetters(this.#parts, this)
+      .catch((error: unknown) => {
+        if (BrokerError.from(error).kind === 'internal')
+          log.error('Internal error while storing dead letters', { log: this.log.name, error });
+      })
+      .finally(() => (this.deadLettering = undefined));
+    clock.track?.(this.deadLettering);
+  }
+
+  #schedule(isPaused = false): void {
+    const { clock, timeouts, scheduler } = this.#parts.core;
+    const soon = afterJump(clock) + POLL_MS;
+    let at = isPaused ? soon : Infinity;
+    for (const run of isPaused ? [] : this.state.runs) {
+      const needsPoll = run.lease?.node !== undefined || awaitsDeadLetter(run);
+      at = Math.min(at, run.lease?.endsAt ?? at, needsPoll ? soon : at);
+    }
+    if (at >= (this.#timer?.at ?? Infinity)) return;
+    this.#cancelTimer();
+    this.#timer = { at, handle: timeouts.set(at, () => this.#expire()) };
+    scheduler.poke();
+  }
+
+  #expire(): void {
+    const { core, admission } = this.#parts;
+    const now = core.clock.now();
+    const isPaused = !core.leadership.held || admission.draining || this.#loadedHooks === undefined;
+    const endings = this.state.runs.flatMap((run): Ending | [] => {
+      const { node, endsAt = Infinity, isInherited = false } = run.lease ?? {};
+      if (node !== undefined && core.peerPartitions?.hasNode?.(node) === false)
+        return { run, kind: 'interrupt' };
+      return endsAt > now ? [] : { run, kind: isInherited ? 'interrupt' : 'expire' };
+    });
+    this.#timer = undefined;
+    if (!isPaused) this.endLeases(endings);
+    this.#schedule(isPaused);
+  }
+
+  #cancelTimer(): void {
+    if (this.#timer !== undefined) this.#parts.core.timeouts.cancel(this.#timer.handle);
+    this.#timer = undefined;
+  }
+
+  #account(): void {
+    const bytes = this.isClosed ? 0 : WINDOW_BYTES + this.name.length + this.state.runs.length * RUN_BYTES;
+    this.#parts.memory.bytes += bytes - this.#bytes;
+    this.#bytes = bytes;
+  }
+
+  /** The window has been removed or replaced. */
+  close(): void {
+    this.isClosed = true;
+    this.#cancelTimer();
+    this.#account();
+  }
+}

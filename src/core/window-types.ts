@@ -1,0 +1,115 @@
+import type { Numbered } from './call-types.js';
+import type { ChannelName } from './channel-name.js';
+import type { ConsumerConnection } from './waiting-types.js';
+
+/**
+ * A window lets several consumers share a batch log as a queue. It has a state for each offset from the first unfinished record to the
+ * last one that was delivered. Call `useStoreFeature(LOG_WINDOWS)` before creating the first one. See docs/adr/0093.
+ */
+export interface WindowName {
+  readonly channel: ChannelName;
+  readonly window: string;
+}
+
+/** The offsets `[first, end)`. */
+export interface OffsetRange {
+  readonly first: number;
+  readonly end: number;
+}
+
+export interface DeliveredRange extends OffsetRange {
+  readonly deliveries: number;
+}
+
+export interface WindowLease {
+  readonly holder: string;
+  /** In a cluster: the holder's node. The lease ends when that leaves. */
+  readonly node?: string | undefined;
+  readonly durationMs: number;
+  readonly endsAt: number;
+  /** An earlier leader gave it, so its expiry is not counted as a delivery. */
+  readonly isInherited?: true;
+}
+
+export type GiveUpCause = 'rejected' | 'delivery-limit';
+
+/** Consecutive offsets in the same state. The journal and checkpoints store this as JSON. */
+export interface WindowRun extends DeliveredRange {
+  /** With a `GiveUpCause`, its dead letters have yet to be stored. */
+  readonly state: 'ready' | 'leased' | 'done' | GiveUpCause;
+  /** The offsets that entered the window together with these, and are delivered again together. Absent when it is done. */
+  readonly cohort?: OffsetRange | undefined;
+  readonly lease?: WindowLease | undefined;
+}
+
+export interface WindowRules {
+  readonly leaseMs: number;
+  readonly deliveryLimit: number;
+  /** No further batch enters a window of this many offsets. */
+  readonly sizeMax: number;
+  readonly committedOnly: boolean;
+  readonly mayRenew: boolean;
+  readonly hasDeadLetters: boolean;
+}
+
+export interface WindowLeaseRequest extends WindowName, Numbered, Pick<WindowLease, 'holder' | 'node'> {
+  readonly maxRecords: number;
+  /** Otherwise `maxRecords` is exceeded to finish a batch or a cohort. */
+  readonly isExact: boolean;
+  /** A new cohort ends with the batch that gives it this size. */
+  readonly cohortSize: number;
+  readonly maxBytes: number;
+  readonly atLeastOne: boolean;
+  readonly connection?: ConsumerConnection | undefined;
+}
+
+/** `skip` is for an offset without a record. `interrupt` is a release that is not counted as a delivery. */
+export type WindowOutcome = 'accept' | 'skip' | 'release' | 'reject' | 'renew' | 'interrupt';
+
+export interface WindowSettlement extends OffsetRange {
+  /** One for the whole range, or one for each offset. */
+  readonly outcomes: readonly WindowOutcome[];
+}
+
+export interface WindowSettleRequest extends WindowName, Numbered {
+  readonly holder: string;
+  /** In the order of their offsets, or one outcome for everything that the holder has. */
+  readonly settlements: readonly WindowSettlement[] | 'release' | 'interrupt';
+}
+
+export type WindowRefusal = 'no-window' | 'not-held' | 'never-delivered' | 'no-renewals';
+
+export interface WindowSetRequest extends WindowName, Numbered {
+  /** Null removes the window. */
+  readonly start: number | null;
+  readonly ifMissing?: boolean;
+}
+
+export interface WindowDescription {
+  /** Where it was created or last set. */
+  readonly origin: number;
+  readonly start: number;
+  /** The unfinished offsets that the log has. */
+  readonly lag: number;
+  /** The finished offsets that the log has after `start`. */
+  readonly finished: number;
+  readonly changedAt: number;
+  readonly canLease: boolean;
+  /** Empty without `withRuns`. */
+  readonly runs: readonly WindowRun[];
+}
+
+/** What has happened to some offsets, for traces. */
+export interface WindowEvent extends DeliveredRange {
+  readonly kind: WindowOutcome | 'deliver' | 'expire' | 'abandon' | 'dead-letter';
+  readonly holder?: string | undefined;
+  readonly connection?: ConsumerConnection | undefined;
+  /** Present if the records have left the window for this cause. */
+  readonly cause?: GiveUpCause | undefined;
+  /** Of a `dead-letter`: its log, or why it has none. */
+  readonly target?: DeadLetterTarget;
+  /** The records' message ids, if they are known. The event is then traced at once, without reading the log. */
+  readonly ids?: readonly string[];
+}
+
+export type DeadLetterTarget = { readonly log: ChannelName } | { readonly problem: string };
