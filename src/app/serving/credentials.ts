@@ -12,11 +12,12 @@ import type { IssuedSecret } from '../../ops/security/users/verifier.js';
 import { bracketed, coversHost, publicHost } from '../../transport/net/certificate-hosts.js';
 import type { TlsSource } from '../../transport/net/tls-gate.js';
 import type { Config } from '../settings.js';
-import { enabledConnectors, listenersOf, type Descriptor } from './connectors.js';
+import { DESCRIPTORS, enabledConnectors, listenersOf, type Descriptor } from './connectors.js';
 import type { ListenerDescription } from '../../connectors/kit/descriptor.js';
 import { ACCESSES, type Access } from '../../core/access/resource.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Rights } from '../../ops/config/users.js';
+import type { NamedResource } from '../../connectors/kit/access/stored-access.js';
 
 const TRUST =
   "Clients must trust the certificate's authority, which is ca.pem after `polymq secure`. Give its path in NODE_EXTRA_CA_CERTS, " +
@@ -64,6 +65,19 @@ export class ConnectorCredentials implements CredentialLists {
       login?.storedKind !== undefined &&
       this.#registry().get(login.storedKind, percentEncode(name)) !== undefined;
     return this.listed.has(name) || this.#enabled.some(isStored);
+  }
+
+  get hasAdministrators(): boolean {
+    return this.#enabled.some(({ login }) => login?.hasAdministrators?.(this.#config));
+  }
+
+  /** A disabled connector counts too, because other protocols still reach its channels. */
+  resourceOf(channel: string): NamedResource | undefined {
+    for (const { rights } of DESCRIPTORS) {
+      const resource = rights?.resourceOf?.(channel);
+      if (resource !== undefined) return resource;
+    }
+    return undefined;
   }
 
   ownChannels(user: string, reaches: (prefix: string) => boolean): readonly string[] {

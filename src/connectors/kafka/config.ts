@@ -158,6 +158,25 @@ const kafka = v.object({
       'client must log in, except on listeners whose `protocol` is PLAINTEXT or SSL. They do not protect the other ports, which reach the same topics; that needs AUTHENTICATION_ENABLE.',
     { secret: true },
   ),
+  authorizer: switchSetting(
+    'Enforce ACLs, and let super users change ACLs, SCRAM users and quotas, on a broker without logins and access rules. A broker with both always does.',
+  ),
+  superUsers: setting(
+    textLike(
+      /^(\s*User:[^;]+(;|$))*$/,
+      'principals with semicolons between them, such as User:admin;User:ANONYMOUS',
+    ),
+    '',
+    'The Kafka clients that may do everything on a broker without access rules, as `User:admin;User:ANONYMOUS`. Empty: with an authorizer that denies by default, the listed users and the clients without a login.',
+  ),
+  allowEveryoneIfNoAclFound: switchSetting(
+    'With the authorizer on a broker without access rules: a resource that no ACL covers is open to every Kafka client.',
+  ),
+  connectionsMaxReauthMs: wholeSetting(
+    [0],
+    0,
+    'How long a SASL login lasts before its client must renew it. 0: until its token expires.',
+  ),
   transactionMaxTimeoutMs: wholeSetting(
     [1, 2 ** 31 - 1],
     900_000,

@@ -3,7 +3,7 @@ import { settings, type KafkaConfig } from './config.js';
 import { listenerProblems, listenersOf } from './network/listeners.js';
 import { REGISTRY_LISTENER, registryListener } from './schema-registry/config.js';
 import { shownAddress } from './schema-registry/records/config.js';
-import { encodeId, PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
+import { encodeId, PREFIX, resourceOfChannel, TOPIC_KIND, topicOfChannel } from './topics/names.js';
 import { encodePattern } from '../kit/access/right-patterns.js';
 
 const LISTENER = { scheme: '', alpn: [], tryAgain: 'close' } as const;
@@ -107,6 +107,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
       listenersOf(connectors.kafka).flatMap(({ name, protocol }) =>
         protocol === 'PLAINTEXT' || protocol === 'SSL' ? name : [],
       ),
+    hasAdministrators: ({ connectors: { kafka } }) => kafka.authorizer || kafka.superUsers !== '',
     ownChannels: (user) => [`kafka.~group.${encodeId(user)}`, `kafka.~transaction.${encodeId(user)}`],
     clientSettings: ({ name, password }, urlOf) => ({
       Kafka:
@@ -116,6 +117,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
     }),
   },
   rights: {
+    resourceOf: resourceOfChannel,
     correct: (pattern) =>
       pattern.startsWith('kafka.~') ? encodePattern(pattern) : pattern.replace(/^kafka\..+\.$/, '$&~0'),
   },

@@ -2,6 +2,7 @@ import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
 import type { ChannelHooks, CoreHooks } from '../kit/core-hooks.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { applyDeclarations, declarationsIn, type Declaration } from '../kit/resources/declarations.js';
+import { Authorizer } from './access/authorizer.js';
 import { Compactor } from './compaction/compactor.js';
 import type { KafkaConfig } from './config.js';
 import { LeaderWaits } from './network/leader-waits.js';
@@ -90,6 +91,7 @@ function createShared(config: KafkaConfig, context: ServerContext, coordinators:
     config,
     counters: newCounters(),
     users: new Logins(context.identity, config.users),
+    authorizer: new Authorizer(config, context),
     quotas: context.identity.quotas,
     strict: context.strict,
     brokers: new Brokers(config, context.nodes),
@@ -162,6 +164,7 @@ function createServer(
       await traces.reports.settled();
     },
     async stop() {
+      shared.authorizer.stop();
       shared.topics.stop();
       shared.faults.stop();
       await Promise.all([

@@ -1,3 +1,4 @@
+import type { Authorizer } from './access/authorizer.js';
 import type { KafkaConfig } from './config.js';
 import type { GroupOperations } from './groups/operations.js';
 import type { Brokers } from './network/brokers.js';
@@ -23,6 +24,7 @@ export interface Shared {
   readonly leaderWaits: LeaderWaits;
   readonly topics: Topics;
   readonly users: Logins;
+  readonly authorizer: Authorizer;
   readonly quotas: Quotas | undefined;
   readonly strict: StrictMode;
   readonly groups: GroupOperations;

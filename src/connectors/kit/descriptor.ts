@@ -132,6 +132,8 @@ interface LoginDescription<Settings> {
   readonly storedKind?: string;
   /** The listeners that its list does not guard. */
   unguarded?(settings: Settings): readonly string[];
+  /** Whether its settings let some clients store users, rules or quotas, even on a broker without access rules. */
+  hasAdministrators?(settings: Settings): boolean;
   /** The channels that belong to a user who has a right to any channel of the connector. */
   ownChannels?(user: string): readonly string[];
   /** What a user's client needs, by label. `patterns` are those of all its rights. `urlOf` gives undefined for a listener that is not open. */

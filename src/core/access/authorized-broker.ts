@@ -27,7 +27,7 @@ import { authorizedBatches } from './authorized-batches.js';
 import { AuthorizedLive } from './authorized-live.js';
 import type { GatedClient, PolicyGate } from './gatekeeper.js';
 import type { Access, ResourceKind } from './resource.js';
-import { ACCESSES, AccessDenied, ADMINISTRATION, RESOURCE_KINDS, USER_KIND } from './resource.js';
+import { ACCESSES, AccessDenied, ADMINISTRATION, RESOURCE_KINDS, SECURITY_KINDS } from './resource.js';
 import { ChannelCalls, type ChannelCall } from '../channel-calls.js';
 import { isOwnChange } from './own-authority.js';
 
@@ -257,8 +257,11 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
     switch (change.do) {
       case 'put':
       case 'remove': {
-        if (change.kind === USER_KIND)
-          throw new BrokerError('forbidden', 'Users can be changed only through the user store');
+        if (SECURITY_KINDS.includes(change.kind))
+          throw new BrokerError(
+            'forbidden',
+            'Users, their rules and their quotas can be changed only through the user store',
+          );
         const value = change.do === 'put' ? change.value : undefined;
         for (const { kind, access, channel } of this.#gate.requirementsOf(change.kind, change.key, value))
           this.#require(kind, access, channel);

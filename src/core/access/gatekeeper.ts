@@ -2,7 +2,7 @@ import type { Broker } from '../broker-api.js';
 import { nameOf } from './principal.js';
 import type { ChannelName } from '../channel-name.js';
 import { AuthorizedBroker } from './authorized-broker.js';
-import { grantBit, type Policy } from './policy.js';
+import { AccessPolicy, ALL_GRANTS, grantBit, type Policy } from './policy.js';
 import {
   ACCESSES,
   AccessDenied,
@@ -73,12 +73,20 @@ export interface AccessObserver {
  */
 export type RegistryRule = (key: string, value: unknown, current: unknown) => readonly Requirement[];
 
+/** Returns a client's grants on a channel, given those that the policy has for it. It must apply the stored rules itself. */
+export type Decision = (channel: ChannelName, granted: number) => number;
+
+/** The grants that stored rules take away from a user who is no administrator. */
+export type Denials = (user: string, origin: Origin | undefined, channel: ChannelName) => number;
+
 /** Where connectors get the broker for one of their clients. */
 export interface Gatekeeper {
   /** False if authorization is off, so that every client may do everything. */
   readonly enabled: boolean;
   /** Clients are cached, so recent calls with the same id may return the same object. */
   clientOf(principal: string, origin?: Origin): Client;
+  /** For a protocol whose operations are finer than the three accesses. This client is checked and audited even if authorization is off. */
+  decidedClient(principal: string, origin: Origin, decide: Decision): Client;
   /**
    * Registers the access rule for changing entries of a registry kind, or of all kinds with a prefix such as `gcp.`.
    * Without a rule, a change needs the right to manage the queue `{kind}.{key}`.
@@ -108,9 +116,15 @@ const CLIENTS_MAX = 10_000;
 export class OpenGate implements Gatekeeper {
   readonly enabled = false;
   readonly #broker: Broker;
+  readonly #checking: PolicyGate;
 
-  constructor(broker: Broker) {
+  constructor(broker: Broker, observer?: AccessObserver) {
     this.#broker = broker;
+    this.#checking = new PolicyGate(broker, new AccessPolicy([]), observer);
+  }
+
+  decidedClient(principal: string, origin: Origin, decide: Decision): Client {
+    return this.#checking.decidedClient(principal, origin, decide);
   }
 
   clientOf(clientId: string): Client {
@@ -134,8 +148,8 @@ export class OpenGate implements Gatekeeper {
     };
   }
 
-  describe(): void {
-    // Without a policy, no rule is ever evaluated.
+  describe(registryKind: string, rule: RegistryRule): void {
+    this.#checking.describe(registryKind, rule);
   }
 }
 
@@ -155,6 +169,8 @@ export class PolicyGate implements Gatekeeper {
 
   readonly observer: AccessObserver | undefined;
   readonly isolatesUsers: boolean;
+  /** Call `replace` when its answers change. */
+  denials: Denials | undefined;
 
   constructor(broker: Broker, policy: Policy, observer?: AccessObserver, isolatesUsers = false) {
     this.isolatesUsers = isolatesUsers;
@@ -193,6 +209,10 @@ export class PolicyGate implements Gatekeeper {
     const client = new GatedClient(this, principal, origin);
     this.#clients.set(key, client);
     return client;
+  }
+
+  decidedClient(principal: string, origin: Origin, decide: Decision): Client {
+    return new GatedClient(this, principal, origin, decide);
   }
 
   describe(registryKind: string, rule: RegistryRule): void {
@@ -239,11 +259,13 @@ export class GatedClient implements Client {
   readonly broker: Broker;
   readonly origin: Origin | undefined;
   readonly #gate: PolicyGate;
+  readonly #decide: Decision | undefined;
   #policy: Policy;
   #grants: ReturnType<Policy['grantsOf']>;
   #notesChanges = true;
 
-  constructor(gate: PolicyGate, principal: string, origin: Origin | undefined) {
+  constructor(gate: PolicyGate, principal: string, origin: Origin | undefined, decide?: Decision) {
+    this.#decide = decide;
     this.isIsolated = gate.isolatesUsers;
     this.origin = origin;
     this.#gate = gate;
@@ -301,7 +323,7 @@ export class GatedClient implements Client {
   }
 
   withoutChangeNotes(): Client {
-    const client = new GatedClient(this.#gate, this.principal, this.origin);
+    const client = new GatedClient(this.#gate, this.principal, this.origin, this.#decide);
     client.#notesChanges = false;
     return client;
   }
@@ -326,6 +348,10 @@ export class GatedClient implements Client {
       this.#grants = gate.policy.grantsOf(this.principal);
     }
     const whole = kind === 'log' ? gate.broker.logStats(channel)?.settings.partOf : undefined;
-    return this.#grants.of(whole ?? gate.broker.baseOf(channel));
+    const real = whole ?? gate.broker.baseOf(channel);
+    const granted = this.#grants.of(real);
+    if (this.#decide !== undefined) return this.#decide(real, granted);
+    const denied = gate.denials?.(this.clientId, this.origin, real) ?? 0;
+    return denied === 0 || this.#grants.of(ADMINISTRATION) === ALL_GRANTS ? granted : granted & ~denied;
   }
 }

@@ -28,6 +28,9 @@ export function grantBit(kind: ResourceKind, access: Access): number {
   return 1 << (RESOURCE_KINDS.indexOf(kind) * ACCESSES.length + ACCESSES.indexOf(access));
 }
 
+/** Every access to every kind. */
+export const ALL_GRANTS = 2 ** (RESOURCE_KINDS.length * ACCESSES.length) - 1;
+
 /** One client's grants, as a cached bit mask for each channel. */
 export class ClientGrants {
   readonly #rules: readonly CompiledRule[];

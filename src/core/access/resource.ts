@@ -15,8 +15,12 @@ export const ANY_ACCESS = 'read or write';
 /** The channel that stands for the whole broker in access rules. */
 export const ADMINISTRATION = 'polymq.admin' as ChannelName;
 
-/** The registry kind of the broker's users, which no access rule opens. */
+/** The registry kind of the broker's users. */
 export const USER_KIND = 'polymq.user';
+export const RULE_KIND = 'polymq.access-rule';
+export const QUOTA_KIND = 'polymq.quota';
+/** No access rule opens these kinds, and a test's reset leaves them alone. */
+export const SECURITY_KINDS: readonly string[] = [USER_KIND, RULE_KIND, QUOTA_KIND];
 
 /** An access that an operation needs. */
 export interface Requirement {

@@ -12,6 +12,9 @@ export const MESSAGE_SECTIONS = 'message-sections';
 /** The feature for stored users. An earlier release would ignore them, and might leave every port open. */
 export const USERS = 'users';
 
+/** The feature for stored access rules, quotas and SCRAM credentials. An earlier release would ignore them, and so allow what a rule denies. */
+export const STORED_ACCESS = 'stored-access';
+
 /** The feature for the options of a route that an earlier release would ignore, and so move the wrong messages. */
 export const ROUTE_OPTIONS = 'route-options';
 
@@ -59,6 +62,7 @@ export const STORE_FEATURES = new Map<string, number>([
   [INDEPENDENT_PARTITIONS, 13],
   [NUMBERED_CALLS, 14],
   [LOG_WINDOWS, 15],
+  [STORED_ACCESS, 16],
 ]);
 
 /** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */

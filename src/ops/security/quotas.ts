@@ -3,12 +3,16 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import {
   QuotaExceeded,
+  type Direction,
+  type RateEntry,
   type Pause,
   type Quota,
   type Quotas,
   type Sent,
 } from '../../connectors/kit/quotas/quota.js';
-import type { QuotasConfig } from '../config/quotas.js';
+import type { Broker } from '../../core/broker-api.js';
+import { hasQuotas, type QuotasConfig } from '../config/quotas.js';
+import { ByteRateTable, type ByteLimit } from './byte-rates.js';
 
 /** A user who has been idle may send this much time's worth at once. */
 const BURST_MS = 1_000;
@@ -24,66 +28,122 @@ const USERS_PER_CONNECTION_MAX = 16;
 const LOG_INTERVAL_MS = 60_000;
 const LOG_LINES_MAX = 50;
 
-type Limits = Omit<QuotasConfig, 'users' | 'storage'>;
+type Limits = Pick<QuotasConfig, 'connections' | 'messagesPerSecond'> & ByteLimit;
 export type QuotaAction = 'slowed' | 'refused_send' | 'refused_connection';
 
-/** The times until which a user's sends have used up each rate. */
-interface UsedUntil {
-  readonly messages: number;
-  readonly bytes: number;
-}
+/** The time until which each sender has used up a rate. A new rate begins without debt. */
+class Usage {
+  readonly #senders = new Map<string, { readonly rate: number; readonly until: number }>();
 
-const UNUSED: UsedUntil = { messages: -Infinity, bytes: -Infinity };
+  until(sender: string, rate: number): number {
+    const used = this.#senders.get(sender);
+    return used?.rate === rate ? used.until : -Infinity;
+  }
+
+  add(sender: string, rate: number, amount: number, now: number): void {
+    if (rate === Infinity) return;
+    const from = Math.max(this.until(sender, rate), now - BURST_MS);
+    this.#senders.delete(sender);
+    this.#senders.set(sender, { rate, until: Math.min(from + (amount / rate) * 1000, now + DEBT_MS_MAX) });
+    if (this.#senders.size > SENDERS_MAX) this.#senders.delete(this.#senders.keys().next().value ?? '');
+  }
+}
 
 /** Counts each user's connections and sends on this node. */
 export class UserQuotas implements Quotas {
   readonly actions: Record<QuotaAction, number> = { slowed: 0, refused_send: 0, refused_connection: 0 };
-  readonly #defaults: Limits;
+  readonly #defaults: QuotasConfig;
   readonly #own: ReadonlyMap<string, QuotasConfig['users'][number]>;
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #sockets = new Map<string, Set<Socket>>();
   readonly #usersOfSockets = new WeakMap<Socket, string[]>();
-  readonly #senders = new Map<string, UsedUntil>();
+  readonly #rates: ByteRateTable;
+  /** Cleared when a stored rate changes. */
+  readonly #quotas = new Map<string, Quota | undefined>();
+  #version = 0;
+  /** By user. */
+  readonly #messages = new Usage();
+  /** By account. */
+  readonly #bytes = new Usage();
   #logged = { until: -Infinity, keys: new Set<string>() };
 
   /** `clock` is real time. */
   constructor(config: QuotasConfig, clock: Clock, log: Log) {
     this.#defaults = config;
+    this.#rates = new ByteRateTable(config);
     this.#own = new Map(config.users.map((one) => [one.name, one]));
     this.#clock = clock;
     this.#log = log;
   }
 
-  byteRates(): ReturnType<Quotas['byteRates']> {
-    return [{ name: null, bytesPerSecond: this.#defaults.bytesPerSecond }, ...this.#own.values()].flatMap(
-      ({ name, bytesPerSecond = 0 }) => (bytesPerSecond > 0 ? { user: name, bytesPerSecond } : []),
-    );
+  get hasLimits(): boolean {
+    return !this.#rates.isEmpty || hasQuotas(this.#defaults);
   }
 
-  of(user: string): Quota | undefined {
-    const limitOf = (name: keyof Limits): number =>
-      (this.#own.get(user)?.[name] ?? this.#defaults[name]) || Infinity;
-    const limits = {
+  /** Until this is called, only the configured limits apply. */
+  follow(broker: Broker): void {
+    this.#rates.follow(broker, () => {
+      this.#quotas.clear();
+      this.#version++;
+    });
+  }
+
+  byteRates(): readonly RateEntry[] {
+    return this.#rates.list();
+  }
+
+  changeRates(change: RateEntry, validateOnly: boolean): Promise<void> {
+    return this.#rates.change(change, validateOnly);
+  }
+
+  of(user: string, application?: string, direction: Direction = 'send'): Quota | undefined {
+    if (!this.hasLimits) return undefined;
+    const key = `${direction} ${application?.length ?? ''} ${application ?? ''}${user}`;
+    if (this.#quotas.size > SENDERS_MAX) this.#quotas.clear();
+    if (!this.#quotas.has(key))
+      this.#quotas.set(
+        key,
+        this.#quotaOf(user, () => this.#limitsOf(user, application, direction)),
+      );
+    return this.#quotas.get(key);
+  }
+
+  #limitsOf(user: string, application: string | undefined, direction: Direction): Limits {
+    const limitOf = (name: 'connections' | 'messagesPerSecond'): number =>
+      (direction === 'send' && (this.#own.get(user)?.[name] ?? this.#defaults[name])) || Infinity;
+    return {
       connections: limitOf('connections'),
       messagesPerSecond: limitOf('messagesPerSecond'),
-      bytesPerSecond: limitOf('bytesPerSecond'),
+      ...this.#rates.limitOf(direction, user, application),
+    };
+  }
+
+  /** A stream keeps its quota, which therefore follows the changes of its rate. */
+  #quotaOf(user: string, readLimits: () => Limits): Quota | undefined {
+    let limits = readLimits();
+    let version = this.#version;
+    const current = (): Limits => {
+      if (version !== this.#version) limits = readLimits();
+      version = this.#version;
+      return limits;
     };
     const hasRate = Math.min(limits.messagesPerSecond, limits.bytesPerSecond) < Infinity;
     if (!hasRate && limits.connections === Infinity) return undefined;
     return {
       hasRate,
       messagesPerSecond: limits.messagesPerSecond,
+      bytesPerSecond: limits.bytesPerSecond,
       connect: (socket, replaced) => this.#connect(user, limits.connections, socket, replaced),
       charge: (sent) => {
-        this.#count(user, limits, sent);
-        const waitMs = this.#waitMs(user);
+        this.#count(user, current(), sent);
+        const waitMs = this.#waitMs(user, limits);
         if (waitMs > 0) this.#report('slowed', user);
         return waitMs;
       },
-      pace: (sent) => this.#pace(user, limits, sent),
+      pace: (sent) => this.#pace(user, current(), sent),
       admit: (sent) => {
-        if (this.#waitMs(user) <= REQUEST_WAIT_MS_MAX) return this.#pace(user, limits, sent);
+        if (this.#waitMs(user, current()) <= REQUEST_WAIT_MS_MAX) return this.#pace(user, limits, sent);
         this.#report('refused_send', user);
         throw new QuotaExceeded(
           `The user '${user}' is over the quota of ${ratesOf(limits)} a second. Try again later`,
@@ -118,29 +178,23 @@ export class UserQuotas implements Quotas {
 
   /** A send waits for the earlier ones only, so one that is larger than the quota still passes. */
   #pace(user: string, limits: Limits, sent: Sent): Pause {
-    const waitMs = this.#waitMs(user);
+    const waitMs = this.#waitMs(user, limits);
     this.#count(user, limits, sent);
     if (waitMs === 0) return undefined;
     this.#report('slowed', user);
     return new Promise((resolve) => this.#clock.after(waitMs, resolve));
   }
 
-  #waitMs(user: string): number {
-    const { messages, bytes } = this.#senders.get(user) ?? UNUSED;
+  #waitMs(user: string, limits: Limits): number {
+    const messages = this.#messages.until(user, limits.messagesPerSecond);
+    const bytes = this.#bytes.until(limits.account, limits.bytesPerSecond);
     return Math.max(0, Math.floor(Math.max(messages, bytes) - this.#clock.now()));
   }
 
   #count(user: string, limits: Limits, sent: Sent): void {
     const now = this.#clock.now();
-    const { messages, bytes } = this.#senders.get(user) ?? UNUSED;
-    const extended = (until: number, seconds: number): number =>
-      Math.min(Math.max(until, now - BURST_MS) + seconds * 1000, now + DEBT_MS_MAX);
-    this.#senders.delete(user);
-    this.#senders.set(user, {
-      messages: extended(messages, sent.messages / limits.messagesPerSecond),
-      bytes: extended(bytes, sent.bytes / limits.bytesPerSecond),
-    });
-    if (this.#senders.size > SENDERS_MAX) this.#senders.delete(this.#senders.keys().next().value ?? '');
+    this.#messages.add(user, limits.messagesPerSecond, sent.messages, now);
+    this.#bytes.add(limits.account, limits.bytesPerSecond, sent.bytes, now);
   }
 
   #report(action: QuotaAction, user: string): void {

@@ -242,7 +242,10 @@ describe('tokens', () => {
 });
 
 describe('security', () => {
-  const broker = { baseOf: (name: ChannelName) => name } as unknown as Broker;
+  const broker = {
+    registry: { list: () => [], watch: () => undefined },
+    baseOf: (name: ChannelName) => name,
+  } as unknown as Broker;
 
   async function secured(policy: string): Promise<{
     readonly security: Security;

@@ -35,11 +35,17 @@ import type { ConnectorRights } from './users/rights.js';
 import { USER_KIND } from '../../core/access/resource.js';
 import type { QuotaAction, UserQuotas } from './quotas.js';
 import { hasQuotas, type QuotasConfig } from '../config/quotas.js';
+import type { NamedResource } from '../../connectors/kit/access/stored-access.js';
+import type { RuleStore } from './rule-store.js';
+import type { UserRecord } from './users/record.js';
+import type { ScramStore } from './users/scram-store.js';
 
 /** The connectors' own lists of credentials. */
 export interface CredentialLists extends ConnectorRights {
   readonly sharedPort?: SharedPortGuard;
+  readonly hasAdministrators?: boolean;
   has(name: string): boolean;
+  resourceOf?(channel: string): NamedResource | undefined;
 }
 
 const NO_LISTS: CredentialLists = {
@@ -63,6 +69,9 @@ export interface SecurityParts {
 
 /** Modules that are imported only when the configuration enables them. */
 interface Loaded {
+  readonly stores:
+    | { readonly RuleStore: typeof RuleStore; readonly ScramStore: typeof ScramStore }
+    | undefined;
   readonly quotas: UserQuotas | undefined;
   readonly verifier: TokenVerifier | undefined;
   readonly provider: OidcProvider | undefined;
@@ -96,10 +105,14 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
     return isLocal;
   };
   const policies = authorization.enable ? await import('./policy-text.js') : undefined;
+  const hasStores = users.length > 0 || authorization.enable || lists.hasAdministrators === true;
   return new Security(parts, {
+    stores: hasStores
+      ? { ...(await import('./rule-store.js')), ...(await import('./users/scram-store.js')) }
+      : undefined,
     provider,
     quotas:
-      quotas !== undefined && hasQuotas(quotas)
+      quotas !== undefined && (hasStores || hasQuotas(quotas))
         ? new (await import('./quotas.js')).UserQuotas(quotas, realTime(clock), log)
         : undefined,
     verifier:
@@ -129,7 +142,8 @@ export interface SecurityStats {
 
 /** Authentication, authorization and TLS. Their files can be reloaded while the broker runs. */
 export class Security {
-  readonly identity: Identity;
+  /** `gateOf` adds its `stored` part. */
+  readonly identity: Identity & { stored?: Identity['stored'] };
   readonly tls: TlsSource | undefined;
   readonly audit: AuditLog;
   /** Undefined unless users are declared. */
@@ -145,6 +159,7 @@ export class Security {
   readonly #problems = new Map<Part, string>();
   readonly #authorization: AuthorizationConfig;
   readonly #readPolicy: Loaded['readPolicy'];
+  readonly #stores: Loaded['stores'];
   #tokensRefused = 0;
   #policyText: string | undefined;
   #policy: AccessPolicy | undefined;
@@ -153,6 +168,7 @@ export class Security {
   constructor({ config, clock, log, lists = NO_LISTS }: SecurityParts, loaded: Loaded) {
     const { users, verifier, quotas } = loaded;
     this.#quotas = quotas;
+    this.#stores = loaded.stores;
     this.#verifier = verifier;
     this.users = users;
     this.provider = loaded.provider;
@@ -222,12 +238,13 @@ export class Security {
       this.#applyPolicy();
     });
     const policy = this.#wholePolicy();
-    if (policy === undefined) return new OpenGate(broker);
+    const rules = this.#openStores(broker);
     const fileSetting =
       this.#authorization.policyData === '' ? 'AUTHORIZATION_FILE_PATH' : 'AUTHORIZATION_POLICY_DATA';
     const observer: AccessObserver = {
       refused: ({ message, clientId, action, requirement: { channel } }, origin) => {
-        this.#logRefusal(this.#policy === undefined ? 'AUTHENTICATION_USERS' : fileSetting, message);
+        if (policy !== undefined)
+          this.#logRefusal(this.#policy === undefined ? 'AUTHENTICATION_USERS' : fileSetting, message);
         this.audit.record('denied', clientId, origin, `${action} ${channel}`);
       },
       changed: ({ clientId, origin }, action, resource, type) =>
@@ -235,13 +252,33 @@ export class Security {
       read: ({ clientId, origin }, action, resource) =>
         this.audit.record('read', clientId, origin, `${action} ${resource}`),
     };
+    if (policy === undefined) return new OpenGate(broker, observer);
     this.#gate = new PolicyGate(broker, policy, observer, this.#authorization.isolateUsers);
+    this.#gate.denials =
+      rules &&
+      ((user, origin, channel) => {
+        const resource = rules.count === 0 ? undefined : this.#lists.resourceOf?.(channel);
+        return resource === undefined ? 0 : rules.denied(user, origin?.address ?? '', resource);
+      });
     return this.#gate;
+  }
+
+  #openStores(broker: Broker): RuleStore | undefined {
+    this.#quotas?.follow(broker);
+    if (this.#stores === undefined) return undefined;
+    const rules = new this.#stores.RuleStore(broker, () => this.#applyPolicy());
+    const scram = new this.#stores.ScramStore(broker, (name) => this.users?.declared.has(name) === true);
+    this.identity.stored = { rules, scram };
+    return rules;
   }
 
   /** Throws if the store has users whom this configuration would ignore, as after a start without the configuration file. */
   requireUsersEnforced({ registry }: Pick<Broker, 'registry'>): void {
-    if (this.users !== undefined || registry.count(USER_KIND) === 0) return;
+    if (
+      this.users !== undefined ||
+      registry.list<UserRecord>(USER_KIND).every(({ value }) => value.isScramOnly)
+    )
+      return;
     throw new Error(
       'The store has users, but the configuration declares none, so their logins and rights would not be checked. ' +
         'Start with the configuration that `polymq secure` wrote, or declare an administrator in AUTHENTICATION_USERS',
@@ -261,7 +298,7 @@ export class Security {
     return {
       tokensRefused: this.identity.required ? this.#tokensRefused : undefined,
       refusals: this.#gate?.refusals ?? [],
-      quotaActions: this.#quotas?.actions,
+      quotaActions: this.#quotas?.hasLimits === true ? this.#quotas.actions : undefined,
     };
   }
 

@@ -6,7 +6,7 @@ import type { LogSettings } from '../../core/log-types.js';
 import { STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
 import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
 import type { Change, RegistryEntry } from '../../core/registry/types.js';
-import { USER_KIND } from '../../core/access/resource.js';
+import { SECURITY_KINDS } from '../../core/access/resource.js';
 import { retryOnConflict } from '../../core/registry/conflicts.js';
 import { ROUTE_KIND } from '../routes/records.js';
 
@@ -145,8 +145,8 @@ export class Baseline {
     const { current } = values;
     // The journal still holds the records of a feature that has been used.
     if (kind === STORE_FEATURE_KIND) return current;
-    // A reset must not bring back a removed user or an old secret.
-    if (kind === USER_KIND) return current;
+    // A reset must not bring back a removed user, an old secret or a revoked right.
+    if (SECURITY_KINDS.includes(kind)) return current;
     let { saved } = values;
     for (const one of this.#ofConnectors)
       if (one.revise !== undefined) saved = one.revise(kind, key, { saved, current });

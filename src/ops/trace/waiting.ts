@@ -4,7 +4,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { ConsumerConnection, MessageEvent } from '../../core/ports/observer.js';
 import { INSPECTED_MAX, type Inspection, type InspectRequest, type Wait } from '../../core/waiting-types.js';
-import { isAdministrator } from '../api/security/administrator.js';
+import { isAdministrator } from '../../connectors/kit/access/administrator.js';
 import type { Json } from '../api/responses/json.js';
 import { similarConsumedQueue } from './similar-queue.js';
 import { isStuck, sentenceOf } from './wait-sentences.js';

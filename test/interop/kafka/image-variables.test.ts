@@ -5,6 +5,7 @@ import { readConfig, unknownVariables } from '../../../src/app/read-config.js';
 import { folderWith, startDev } from '../../support/broker/dev.js';
 import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
 import { connected, kafkaOf, wireOf } from './kafka-server.js';
+import { scramCredential } from '../../support/clients/kafka-logins.js';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -126,7 +127,7 @@ describe("the variables of Kafka's images", () => {
     [{ ...APACHE, KAFKA_SOMETHING_NEW: '1' }, 'KAFKA_SOMETHING_NEW: Polymq has no such setting'],
     [
       { KAFKA_CFG_AUTHORIZER_CLASS_NAME: 'x' },
-      "KAFKA_CFG_AUTHORIZER_CLASS_NAME: Polymq has no such setting, so it has no effect. Kafka's ACLs",
+      "KAFKA_CFG_AUTHORIZER_CLASS_NAME: Polymq has only Kafka's standard authorizer",
     ],
     [{ KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:1,2@b:1' }, 'joins no cluster'],
     [{ KAFKA_LISTENERS: 'localhost:9092' }, 'does not have the form NAME://host:port'],
@@ -231,5 +232,25 @@ describe('a broker with several listeners', () => {
     expect(await metadata('kafka-plaintext')).toMatchObject({ topics: [{ name: 'orders' }] });
     const sasl = { mechanism: 'scram-sha-256', username: 'ann', password: 'secret' } as const;
     expect(await (await connected(kafkaOf(running, { sasl }).admin())).listTopics()).toEqual(['orders']);
+    // Without an authorizer, a fixture may create users.
+    const open = await KafkaWireClient.connect(running.address('kafka-plaintext').port);
+    await open.call('AlterUserScramCredentials', 0, { upsertions: [scramCredential('bob', 'secret')] });
+    await open.close();
+    const asBob = kafkaOf(running, { sasl: { ...sasl, username: 'bob' } });
+    expect(await (await connected(asBob.admin())).listTopics()).toEqual(['orders']);
+  });
+
+  it.each([
+    ['true', 1],
+    ['false', 0],
+  ])('turns the authorizer on, with allow.everyone.if.no.acl.found=%s', async (allowsEveryone, visible) => {
+    const { running } = await startDev({
+      KAFKA_LISTENERS: 'PLAINTEXT://:0',
+      KAFKA_AUTHORIZER_CLASS_NAME: 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      KAFKA_SUPER_USERS: 'User:admin;User:test',
+      KAFKA_ALLOW_EVERYONE_IF_NO_ACL_FOUND: allowsEveryone,
+      KAFKA_CREATE_TOPICS: 'orders',
+    });
+    expect(await (await connected(kafkaOf(running).admin())).listTopics()).toHaveLength(visible);
   });
 });

@@ -16,7 +16,7 @@ const SETTINGS = {
 };
 
 /** The broker's output is kept in memory, so it logs only that it has started. */
-const QUIET = Object.entries({
+export const QUIET = Object.entries({
   kafka: 'off',
   org: 'off',
   state: 'off',

@@ -19,6 +19,7 @@ import {
   type Step,
 } from '../sample.js';
 import { SECRET, type Caller } from '../scene.js';
+import { scramCredential } from '../../support/clients/kafka-logins.js';
 
 async function logIn(caller: Caller): Promise<KafkaWireClient> {
   const client = await KafkaWireClient.connect(caller.port('kafka'));
@@ -129,12 +130,28 @@ const addOffsets = kafka('AddOffsetsToTxn', producer);
 const describeTransaction = kafka('DescribeTransactions', { transactionalIds: ['$c'] });
 
 /** Features that Polymq does not have. Every client gets the same error or an empty answer. */
+const acl = {
+  resourceType: 2,
+  resourceName: '$d',
+  principal: 'User:$d',
+  host: '*',
+  operation: 3,
+  permissionType: 2,
+};
+const aclFilter = {
+  ...acl,
+  resourceTypeFilter: 2,
+  resourceNameFilter: '$d',
+  principalFilter: null,
+  hostFilter: null,
+};
+const createAcl = kafka('CreateAcls', { creations: [acl] });
+const quota = {
+  entity: [{ entityType: 'client-id', entityName: '$d' }],
+  ops: [{ key: 'consumer_byte_rate', value: 1 }],
+};
+
 const ABSENT = [
-  'DescribeAcls',
-  'CreateAcls',
-  'DeleteAcls',
-  'AlterClientQuotas',
-  'AlterUserScramCredentials',
   'CreateDelegationToken',
   'RenewDelegationToken',
   'ExpireDelegationToken',
@@ -171,6 +188,13 @@ export const KAFKA: Protocol = {
         ...committed,
       ),
     ),
+    ...[
+      createAcl,
+      kafka('DeleteAcls', { filters: [aclFilter] }),
+      kafka('AlterClientQuotas', { entries: [quota] }),
+      kafka('AlterUserScramCredentials', { upsertions: [scramCredential('$d', 'password')] }),
+    ].map((request) => audited(guarded('all polymq.admin', request, createAcl))),
+    guarded('manage kafka.~cluster', kafka('DescribeAcls', aclFilter), createAcl),
     guarded('manage kafka.~cluster', kafka('DescribeClientQuotas', {})),
     guarded('manage kafka.~cluster', kafka('DescribeUserScramCredentials', { users: null })),
 

@@ -33,6 +33,17 @@ async function setUp(partitions = 4) {
     NATS_LEASE_MS: String(LEASE_MS),
   };
   return {
+    startWithAuthorizer: async () => {
+      const node = await spawnBroker({
+        folder: '',
+        environment: { ...environment, CONNECTORS_KAFKA_AUTHORIZER: 'true' },
+        nodeFlags: UNOPTIMIZED,
+      });
+      onTestFinished(async () => {
+        await node.kill();
+      });
+      return node;
+    },
     start: () => startKafkaNode({ url: nats.url, partitions, leaseMs: LEASE_MS }),
     startRelease: async (commit: string) => {
       const main = join(builtRelease(commit)!, 'dist/app/main.js');
@@ -59,6 +70,21 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
     await old.kill('SIGTERM');
     await (await start()).stop();
     await startRelease(RELEASE_BEFORE_KAFKA);
+  });
+
+  it('stores no ACL beside 0.6.0, which refuses the store once it has one', async () => {
+    const { startWithAuthorizer, startRelease } = await setUp(2);
+    const node = await startWithAuthorizer();
+    const old = await startRelease(RELEASE);
+    const creations = [
+      { resourceType: 2, resourceName: 'a', principal: 'User:a', host: '*', operation: 3, permissionType: 2 },
+    ];
+    const deny = async () => (await (await wireTo(node)).call('CreateAcls', 3, { creations })).results[0]!;
+    expect((await deny()).errorMessage).toContain('Upgrade that node');
+    await old.kill('SIGTERM');
+    await expect.poll(deny, PATIENTLY).toMatchObject({ errorCode: 0 });
+    await node.kill('SIGTERM');
+    await expect(startRelease(RELEASE)).rejects.toThrow(/format|version/);
   });
 
   it('refuses 0.4.0, migrates once that is killed, and leaves the way back to 0.6.0 open', async () => {

@@ -29,12 +29,20 @@ export function OpenPorts() {
   );
 }
 
-function notesOn({ admin, declared, imported, hasSecret, previousSecretExpiresAt: endsAt }: User): string {
+function notesOn({
+  admin,
+  declared,
+  imported,
+  hasSecret,
+  scramOnly,
+  previousSecretExpiresAt: endsAt,
+}: User): string {
   const overlap = endsAt !== undefined && `Old secret ends ${moment(endsAt)}`;
   return [
     admin && 'Administrator',
     declared && 'Declared in the configuration',
     imported && `Imported ${imported}`,
+    scramOnly && 'SCRAM only',
     !hasSecret && 'No secret',
     overlap,
   ]

@@ -160,6 +160,7 @@ function notesOn({
   declared,
   imported,
   hasSecret,
+  scramOnly,
   previousSecretExpiresAt: endsAt,
 }: Json<'User'>): string {
   const overlap = endsAt !== undefined && `old secret valid until ${new Date(endsAt).toISOString()}`;
@@ -167,6 +168,7 @@ function notesOn({
     admin && 'administrator',
     declared && 'declared',
     imported && `imported ${imported}`,
+    scramOnly && 'SCRAM only',
     !hasSecret && 'no secret',
     overlap,
   ]

@@ -1164,6 +1164,10 @@ export interface TestBrokerConfig {
                     readonly password?: string | undefined;
                   }[]
                 | undefined;
+              readonly authorizer?: boolean | undefined;
+              readonly superUsers?: string | undefined;
+              readonly allowEveryoneIfNoAclFound?: boolean | undefined;
+              readonly connectionsMaxReauthMs?: number | undefined;
               readonly transactionMaxTimeoutMs?: number | undefined;
               readonly transactionalIdExpirationMs?: number | undefined;
               readonly topics?:

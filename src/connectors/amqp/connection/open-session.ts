@@ -66,7 +66,6 @@ export interface SessionLine {
 export class OpenSession extends SessionBase implements ChannelsHost, PublisherHost {
   readonly faults: Faults | undefined;
   readonly strict: StrictMode;
-  readonly quota: Quota | undefined;
   readonly capabilities: ClientCapabilities;
   readonly clientProperties: FieldTable;
   readonly mechanism: string;
@@ -104,7 +103,6 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     this.vhost.churn.connections++;
     this.traffic.connections++;
     this.reports?.sendSoon();
-    this.quota = context.clients.quotas?.of(session.identity.user);
     this.capabilities = session.capabilities;
     this.clientProperties = session.clientProperties;
     this.mechanism = session.mechanism;
@@ -121,6 +119,10 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     this.#settlements = new Settlements(this, (caught) => line.onFailure(caught));
     this.publisher = this.faults === undefined ? new Publisher(this) : new FaultyPublisher(this, this.faults);
     this.channels = new Channels(this);
+  }
+
+  get quota(): Quota | undefined {
+    return this.clients.quotas?.of(this.identity.user);
   }
 
   get slice(): Slice | undefined {

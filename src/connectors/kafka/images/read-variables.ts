@@ -3,8 +3,9 @@ import { MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, type KafkaConfig, type TopicDefin
 import { PARTITIONS_MAX, topicNameProblem } from '../topics/names.js';
 import { readListeners } from './listeners.js';
 import { warnOfUnused } from './unused.js';
-import { readUsers } from './users.js';
+import { readAuthorizer, readUsers } from './users.js';
 import { Variables } from './variables.js';
+import { asBoolean } from '../../../input/files/scalars.js';
 
 const MINUTE_MS = 60_000;
 
@@ -21,6 +22,7 @@ const SETTINGS: readonly (readonly [name: string, setting: keyof KafkaConfig, un
   ['GROUP_MAX_SESSION_TIMEOUT_MS', 'groupMaxSessionTimeoutMs'],
   ['GROUP_CONSUMER_SESSION_TIMEOUT_MS', 'groupConsumerSessionTimeoutMs'],
   ['GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS', 'groupConsumerHeartbeatIntervalMs'],
+  ['CONNECTIONS_MAX_REAUTH_MS', 'connectionsMaxReauthMs'],
   ['TRANSACTION_MAX_TIMEOUT_MS', 'transactionMaxTimeoutMs'],
   ['TRANSACTIONAL_ID_EXPIRATION_MS', 'transactionalIdExpirationMs'],
 ];
@@ -56,8 +58,11 @@ export const readImageVariables: ForeignReader = (environment, given) => {
     if (text !== undefined) variables.set(setting, name, Number(text) > max ? max : text);
   }
   const listeners = readListeners(variables, given);
-  if (listeners.some(({ protocol }) => protocol?.startsWith('SASL')))
-    readUsers(variables, given('connectors.kafka.users') !== '');
+  const hasSasl = listeners.some(({ protocol }) => protocol?.startsWith('SASL'));
+  const users = hasSasl ? readUsers(variables, given('connectors.kafka.users') !== '') : undefined;
+  const hasOwnAdministrators =
+    given('connectors.kafka.superUsers') !== '' || asBoolean(given('connectors.kafka.authorizer')) === true;
+  readAuthorizer(variables, hasOwnAdministrators ? undefined : users);
   readTopics(variables);
   warnOfUnused(variables);
   return variables;

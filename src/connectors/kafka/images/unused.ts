@@ -25,9 +25,7 @@ const HARMLESS = anyOf(
 );
 
 /** Settings that no client has. They get a warning even if nothing else shows that the variables are meant for a broker. */
-const BROKER_ONLY = anyOf(
-  'LOG_(RETENTION|CLEANUP|CLEANER|MESSAGE)_.*|AUTHORIZER_CLASS_NAME|SUPER_USERS|DELETE_TOPIC_ENABLE|LISTENER_NAME_.*',
-);
+const BROKER_ONLY = anyOf('LOG_(RETENTION|CLEANUP|CLEANER|MESSAGE)_.*|DELETE_TOPIC_ENABLE|LISTENER_NAME_.*');
 
 /** The values with which Kafka does what Polymq does. */
 const SAME_AS_HERE = new Map([
@@ -36,13 +34,11 @@ const SAME_AS_HERE = new Map([
   ),
   ['DELETE_TOPIC_ENABLE', 'true'],
   ['LOG_CLEANER_ENABLE', 'true'],
-  ['ALLOW_EVERYONE_IF_NO_ACL_FOUND', 'true'],
   ['SSL_CLIENT_AUTH', 'none'],
 ]);
 
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/SSL|TLS|CERTIFICATE/, ' For TLS, set SECURITY_CERT_FILENAME and SECURITY_KEY_FILENAME to PEM files.'],
-  [/AUTHORIZER|SUPER_USERS|ACL/, " Kafka's ACLs are not supported. Use Polymq's own access rules."],
   [/^LOG_|^COMPRESSION_/, " Give it to each topic as one of the topic's settings."],
 ];
 

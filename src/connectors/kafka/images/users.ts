@@ -4,8 +4,8 @@ import type { Variables } from './variables.js';
 /** Bitnami's image has this login unless it is given others. */
 const BITNAMI_LOGIN = { name: 'user', password: 'bitnami' };
 
-/** Takes the users of all SASL listeners together, from JAAS variables, a JAAS file and Bitnami's lists. */
-export function readUsers(variables: Variables, hasOwnUsers: boolean): void {
+/** Takes the users of all SASL listeners together, from JAAS variables, a JAAS file and Bitnami's lists. Returns their names. */
+export function readUsers(variables: Variables, hasOwnUsers: boolean): readonly string[] {
   const found = [
     ...variables.rest
       .filter((name) => name.endsWith('SASL_JAAS_CONFIG'))
@@ -34,6 +34,32 @@ export function readUsers(variables: Variables, hasOwnUsers: boolean): void {
       'LISTENERS',
       'no SASL user was found, so passwords are not checked. Set CONNECTORS_KAFKA_USERS',
     );
+  return [...users.keys()];
+}
+
+/** `saslUsers` is undefined if no listener has SASL, or if Polymq's own settings choose the administrators. */
+export function readAuthorizer(variables: Variables, saslUsers: readonly string[] | undefined): void {
+  const className = variables.take('AUTHORIZER_CLASS_NAME');
+  const superUsers = variables.takeList('SUPER_USERS', ';');
+  const allowsEveryone = variables.take('ALLOW_EVERYONE_IF_NO_ACL_FOUND');
+  if (className === undefined) {
+    // Without an authorizer, Kafka lets everyone create users and quotas.
+    if (saslUsers === undefined) return;
+    const everyone = ['ANONYMOUS', ...saslUsers].map((name) => `User:${name}`);
+    variables.set('superUsers', 'LISTENERS', [...superUsers, ...everyone].join(';'));
+    return;
+  }
+  if (!/\.(Standard|(Simple)?Acl)Authorizer$/.test(className)) {
+    variables.warn(
+      'AUTHORIZER_CLASS_NAME',
+      "Polymq has only Kafka's standard authorizer, so this one has no effect",
+    );
+    return;
+  }
+  variables.set('authorizer', 'AUTHORIZER_CLASS_NAME', true);
+  if (superUsers.length > 0) variables.set('superUsers', 'SUPER_USERS', superUsers.join(';'));
+  if (allowsEveryone !== undefined)
+    variables.set('allowEveryoneIfNoAclFound', 'ALLOW_EVERYONE_IF_NO_ACL_FOUND', allowsEveryone);
 }
 
 /** A broker's PLAIN module lists its users as `user_alice="secret"`. */

@@ -10,6 +10,7 @@ import { channelOf } from '../topics/names.js';
 import { partitionLog, type Topic } from '../topics/topics.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type { FetchRequest, FetchResponsePartitionData } from '../wire/gen/messages.js';
+import { fetchWithinQuota } from '../session/quota.js';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 export const READ_COMMITTED = 1;
@@ -38,13 +39,17 @@ export const fetch: Handler<'Fetch'> = {
   async handle(request, call) {
     if (request.sessionEpoch > 0) return { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND };
     const topics = readingsOf(request, call);
-    await readObserved(topics.flat(), request, call);
+    const throttleTimeMs = await fetchWithinQuota(call, request.maxBytes, async (maxBytes) => {
+      const readings = topics.flat();
+      await readObserved(readings, maxBytes === request.maxBytes ? request : { ...request, maxBytes }, call);
+      return readings.reduce((sum, { records }) => records.reduce((all, { length }) => all + length, sum), 0);
+    });
     const responses = request.topics.map(({ topic, topicId }, i) => ({
       topic,
       topicId,
       partitions: topics[i]?.map((reading) => responseOf(reading, request.isolationLevel === READ_COMMITTED)),
     }));
-    return { responses };
+    return { responses, throttleTimeMs };
   },
 };
 

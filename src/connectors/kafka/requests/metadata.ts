@@ -36,7 +36,7 @@ export const metadata: Handler<'Metadata'> = {
     const withOperations = (topic: Topic): MetadataResponseTopic => ({
       ...describeTopic(topic, view),
       topicAuthorizedOperations: request.includeTopicAuthorizedOperations
-        ? topicOperationsOf(client, topic.name)
+        ? topicOperationsOf(call, topic.name)
         : undefined,
     });
     const describe = async (one: MetadataRequestTopic): Promise<MetadataResponseTopic> => {
@@ -68,7 +68,7 @@ export const metadata: Handler<'Metadata'> = {
       controllerId: view.controller.nodeId,
       topics,
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
-        ? clusterOperationsOf(client)
+        ? clusterOperationsOf(call)
         : undefined,
     };
   },
@@ -99,7 +99,10 @@ async function topicOf(
       `One request creates at most ${CREATIONS_MAX} topics.`,
     );
   try {
-    const created = await shared.topics.createOnFirstUse(client, name);
+    const created = await shared.topics.createOnFirstUse(
+      call.connection.login.access.clientFor('CreateTopics'),
+      name,
+    );
     const problem = `Topic '${name}' was created on first use. Kafka answers that request with UNKNOWN_TOPIC_OR_PARTITION, so the client must retry.`;
     return shared.strict.applies(KAFKA_POINTS['kafka-auto-creation'], name, problem) ? undefined : created;
   } catch (caught) {
@@ -110,8 +113,11 @@ async function topicOf(
   }
 }
 
-/** A reader that waits for its topic has done nothing wrong, so no refusal is counted. */
-function mayCreate({ client, rights: { each } }: Call, name: string): boolean {
+/** A reader that waits for its topic has done nothing wrong, so no refusal is counted. Where ACLs alone decide, it is refused as in Kafka. */
+function mayCreate({ connection, rights: { each } }: Call, name: string): boolean {
+  const { access } = connection.login;
+  const client = access.clientFor('CreateTopics');
+  if (access.needsAcls) client.require('log', 'manage', channelOf(name));
   return each.newTopic !== undefined && meetsNeeds(client, each.newTopic, name);
 }
 

@@ -17,6 +17,7 @@ import type {
 } from '../wire/gen/messages.js';
 import { appendInTransaction } from './transactions/transactional-batch.js';
 import { InjectedFault } from '../../../core/ports/faults.js';
+import { quotaOf } from '../session/quota.js';
 
 /** Earlier versions carry older record formats. They are offered all the same, because librdkafka looks for them to enable compression. */
 const FIRST_VERSION = 3;
@@ -79,7 +80,8 @@ export const produce: Handler<'Produce'> = {
 async function produceAll(request: ProduceRequest, call: ProduceCall): Promise<ProduceResponsePartition[]> {
   const { slice, produceGate } = call.connection;
   const responses = [];
-  const pause = call.client.quota && call.connection.pauseBeforeProduce(call.client.quota);
+  const quota = quotaOf(call, 'send');
+  const pause = quota && call.connection.pauseBeforeFirst('send', quota);
   let release = pause && produceGate.hold();
   if (pause !== undefined) await pause;
   for (const { name, partitionData } of request.topicData) {
@@ -108,7 +110,7 @@ async function produceTo(
   request: ProduceRequest,
   call: ProduceCall,
 ): Promise<ProduceResponsePartition> {
-  const { client, shared, connection } = call;
+  const { shared, connection } = call;
   try {
     requireSupported(request, call.version);
     const topic = requireTopic(call, name, { isWritten: true });
@@ -123,7 +125,7 @@ async function produceTo(
       throw new KafkaError(CODES.unavailable, 'An earlier batch was not stored.');
     const batch = checkedBatch({ channel, body: records as Uint8Array }, valid, rules, call);
     checkStrictly(name, valid, rules, { strict: shared.strict, clock: connection.context.clock });
-    connection.mute(client.quota?.charge({ messages: batch.count, bytes: batch.body.length }) ?? 0);
+    connection.mute(quotaOf(call, 'send')?.charge({ messages: batch.count, bytes: batch.body.length }) ?? 0);
     const place = { transactionalId: request.transactionalId, topic: name, partition: index };
     const result = await shared.faults.produce(batch, call, () => store(batch, place, call));
     const logAppendTimeMs = rules.usesLogAppendTime ? batch.maxTime : -1;

@@ -5,6 +5,8 @@ import type { Credentials, Logins } from '../../kit/access/logins.js';
 export interface Step {
   readonly reply: string;
   readonly credentials?: Credentials;
+  /** It proves nothing, but says when the client should log in again. */
+  readonly uncheckedToken?: string;
   /** The identity that the client asks to act as. It must be its own. */
   readonly actsAs?: string | undefined;
 }
@@ -16,6 +18,8 @@ export interface Checks {
   readonly users: Logins;
   /** Whether the broker's authentication is on. */
   readonly verifiesTokens: boolean;
+  /** Whether an admin client can create users. */
+  readonly storesUsers: boolean;
 }
 
 export function loginFailed(reason: string): KafkaError {

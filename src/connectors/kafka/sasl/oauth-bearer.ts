@@ -24,6 +24,6 @@ export function oauthBearer({ users, verifiesTokens }: Checks): Exchange {
       );
     const { ClientID, sub } = claimsOf(token);
     const claimedId = [actsAs, ClientID, sub].find((one) => typeof one === 'string');
-    return { reply: '', credentials: { claimedId } };
+    return { reply: '', credentials: { claimedId }, uncheckedToken: token };
   };
 }

@@ -1,7 +1,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { loginFailed, unescapedName, type Checks, type Exchange, type Step } from './mechanism.js';
 import type { Logins } from '../../kit/access/logins.js';
-import { digestOf, hmacOf, SCRAM_ITERATIONS, scramSalt, type ScramHash } from '../../kit/access/secrets.js';
+import { digestOf, hmacOf, type ScramHash } from '../../kit/access/secrets.js';
 
 const CLIENT_FIRST = /^([ny],(?:a=([^,]+))?,)(n=([^,]+),r=([^,]+)(?:,.*)?)$/s;
 const CLIENT_FINAL = /^(c=([^,]+),r=([^,]+)(?:,.*)?),p=([^,]+)$/s;
@@ -18,11 +18,11 @@ interface Challenge {
 }
 
 /** RFC 5802, as in Kafka: without channel binding, and with passwords as plain UTF-8. */
-export function scram(hash: ScramHash, { users }: Checks): Exchange {
+export function scram(hash: ScramHash, { users, storesUsers }: Checks): Exchange {
   let challenge: Challenge | undefined;
   return (message) => {
     if (challenge !== undefined) return verify(message, challenge, hash, users);
-    if (users.isEmpty)
+    if (users.isEmpty && !storesUsers)
       throw loginFailed(
         'SCRAM needs a password that the broker knows. Add the user to CONNECTORS_KAFKA_USERS (name=password), or use PLAIN',
       );
@@ -30,7 +30,8 @@ export function scram(hash: ScramHash, { users }: Checks): Exchange {
     if (header === undefined) throw loginFailed('the first SCRAM message is malformed');
     const name = unescapedName(escaped);
     const nonce = clientNonce + randomBytes(NONCE_BYTES).toString('hex');
-    const reply = `r=${nonce},s=${scramSalt(name).toString('base64')},i=${SCRAM_ITERATIONS}`;
+    const { salt, iterations } = users.scramLoginOf(hash, name);
+    const reply = `r=${nonce},s=${salt.toString('base64')},i=${iterations}`;
     challenge = {
       header,
       name,

@@ -3,10 +3,9 @@ import { ProduceGate } from './produce-gate.js';
 import { Slice } from '../../../base/slices.js';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
 import { CutOff } from '../../../core/faults/cut-off.js';
-import { Login } from './login.js';
-import type { Logins } from '../../kit/access/logins.js';
+import { Login, type LoginParts } from './login.js';
 import { realTime } from '../../../base/clock.js';
-import type { Pause, Quota } from '../../kit/quotas/quota.js';
+import type { Direction, Pause, Quota } from '../../kit/quotas/quota.js';
 
 /** What the handlers of a connection's requests know of it, and keep between requests. */
 export class Connection {
@@ -32,11 +31,11 @@ export class Connection {
   hasFailedBatch = false;
   /** The real time before which no request starts, because the user is over the quota. */
   #mutedUntil = 0;
-  #hasProduced = false;
+  readonly #hasBegun = { send: false, receive: false };
   readonly #over = new AbortController();
 
-  constructor(context: SessionContext, users: Logins) {
-    this.login = new Login(context, users);
+  constructor(context: SessionContext, parts: LoginParts) {
+    this.login = new Login(context, parts);
     this.context = context;
     this.listener = context.listener;
     this.socket = context.socket;
@@ -52,10 +51,10 @@ export class Connection {
     return this.#mutedUntil === 0 ? 0 : Math.max(0, this.#mutedUntil - realTime(this.context.clock).now());
   }
 
-  /** A new connection waits for what its user has sent before, or reconnecting would escape the quota. */
-  pauseBeforeProduce(quota: Quota): Pause {
-    const isFirst = !this.#hasProduced;
-    this.#hasProduced = true;
+  /** A new connection waits for what its user has sent or received before, or reconnecting would escape the quota. */
+  pauseBeforeFirst(direction: Direction, quota: Quota): Pause {
+    const isFirst = !this.#hasBegun[direction];
+    this.#hasBegun[direction] = true;
     return isFirst ? quota.pace({ messages: 0, bytes: 0 }) : undefined;
   }
 

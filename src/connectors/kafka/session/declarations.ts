@@ -7,6 +7,7 @@ import {
   type Needs,
   type Right,
 } from '../../kit/access/declarations.js';
+import { administrator } from '../../kit/access/administrator.js';
 import { cut } from '../../kit/refusals/excerpt.js';
 import { channelOf } from '../topics/names.js';
 import type { ApiName } from '../wire/schema.js';
@@ -38,6 +39,7 @@ function open(reason: string): RequestRights {
 
 const LIST: RequestRights = { needs: FILTERED, each: {}, audit: 'none' };
 const REFUSED = open('It is refused to everyone');
+const ADMINISTER = each({ cluster: administrator }, 'effects');
 const DESCRIBE_TOPIC = each({ topic: topic('any') });
 const MANAGE_TOPIC = each({ topic: topic('manage') }, 'effects');
 const ALTER_CONFIGS = each(
@@ -55,6 +57,13 @@ export const KAFKA_RIGHTS: Readonly<Record<ApiName, RequestRights>> = {
   ListConfigResources: LIST,
   ListGroups: LIST,
   ListTransactions: LIST,
+
+  // Users, ACLs and quotas
+  CreateAcls: ADMINISTER,
+  DeleteAcls: ADMINISTER,
+  AlterClientQuotas: ADMINISTER,
+  AlterUserScramCredentials: ADMINISTER,
+  DescribeAcls: each({ cluster }),
   DescribeClientQuotas: each({ cluster }),
   DescribeUserScramCredentials: each({ cluster }),
 
@@ -109,11 +118,6 @@ export const KAFKA_RIGHTS: Readonly<Record<ApiName, RequestRights>> = {
   DescribeTransactions: each({ transaction: transaction('any') }),
 
   // Features that Polymq does not have
-  DescribeAcls: REFUSED,
-  CreateAcls: REFUSED,
-  DeleteAcls: REFUSED,
-  AlterClientQuotas: REFUSED,
-  AlterUserScramCredentials: REFUSED,
   CreateDelegationToken: REFUSED,
   RenewDelegationToken: REFUSED,
   ExpireDelegationToken: REFUSED,

@@ -56,6 +56,7 @@ export function incomingOf(
       `A ${api.name} request has ${bytes} bytes, and the limit is ${OTHER_REQUEST_BYTES_MAX}`,
     );
   if (version >= minVersion && version <= maxVersion) {
+    if ('handle' in handler) connection.login.requireUnexpired();
     // A login would take several ticks, during which a later request could overtake this one.
     const isPipelined = mayPipeline(handler, shared) && connection.login.client !== undefined;
     const { maxTopics, maxPartitions } = shared.config;
@@ -146,7 +147,8 @@ async function run(
       shared,
     });
   } else {
-    const client = connection.login.client ?? (await connection.login.withoutSasl(clientId));
+    const { login } = connection;
+    if (login.client === undefined) await login.withoutSasl(clientId);
     // A pipelined request must not wait here, so its handler copes with a registry that lags.
     const catchingUp = handler.isPipelined === true ? undefined : shared.current();
     if (catchingUp !== undefined) {
@@ -159,7 +161,7 @@ async function run(
       clientId,
       connection,
       shared,
-      client,
+      client: login.access.clientFor(api.name),
       rights: KAFKA_RIGHTS[api.name],
     });
   }

@@ -9,7 +9,12 @@ import { claimsOf, oauthBearer } from '../sasl/oauth-bearer.js';
 import { plain } from '../sasl/plain.js';
 import { scram } from '../sasl/scram.js';
 import { ErrorCode, KafkaError, MalformedRequest, quoted } from '../wire/errors.js';
-import type { Logins } from '../../kit/access/logins.js';
+import { NO_LOGINS, type Logins } from '../../kit/access/logins.js';
+import { originOfSocket } from '../../../transport/net/consumer-connection.js';
+import type { Authorizer } from '../access/authorizer.js';
+import { ClientAccess } from '../access/client-access.js';
+import type { KafkaConfig } from '../config.js';
+import { listenersOf } from '../network/listeners.js';
 
 export const MECHANISMS = new Map<string, (checks: Checks) => Exchange>([
   ['PLAIN', plain],
@@ -28,27 +33,59 @@ interface Answer {
   readonly sessionLifetimeMs: number;
 }
 
+export interface LoginParts {
+  readonly config: KafkaConfig;
+  readonly users: Logins;
+  readonly authorizer: Authorizer;
+  readonly current: () => Promise<void> | undefined;
+}
+
 /** Who is behind one connection. After any error from its methods, the connection must be closed. */
 export class Login {
   /** Configured users close the port to all others, whether the broker's authentication is on or not. */
   readonly isRequired: boolean;
   readonly #context: SessionContext;
   readonly #users: Logins;
+  readonly #parts: LoginParts;
+  #access: ClientAccess | undefined;
+  /** Real time. */
+  #expiresAt = Infinity;
   #client: ProtocolClient | undefined;
   #mechanism: string | undefined;
   #exchange: Exchange | undefined;
   #isUnframed = false;
 
-  constructor(context: SessionContext, users: Logins) {
+  constructor(context: SessionContext, parts: LoginParts) {
     this.#context = context;
-    this.#users = users;
-    this.isRequired = context.isLoginRequired || !users.isEmpty;
+    this.#parts = parts;
+    const hasSasl = listenersOf(parts.config)
+      .find(({ name }) => name === context.listener)
+      ?.protocol?.startsWith('SASL');
+    // As in Kafka, a listener whose protocol has no SASL asks for no login. The broker's own authentication has no such exception.
+    this.#users = !context.isLoginRequired && hasSasl === false ? NO_LOGINS : parts.users;
+    this.isRequired =
+      context.isLoginRequired || !this.#users.isEmpty || (hasSasl === true && parts.authorizer.standsAlone);
     if (this.isRequired) this.#context.loginDeadline.start();
   }
 
   /** Undefined before the login, and during a SASL exchange. */
   get client(): ProtocolClient | undefined {
     return this.#exchange === undefined ? this.#client : undefined;
+  }
+
+  /** What the ACLs allow the client, once it has logged in. */
+  get access(): ClientAccess {
+    if (this.#access === undefined) throw new Error('The Kafka client has not logged in');
+    return this.#access;
+  }
+
+  /** As in Kafka, an idle connection may outlast its login, but must renew it before its next request. */
+  requireUnexpired(): void {
+    if (this.#expiresAt === Infinity || realTime(this.#context.clock).now() <= this.#expiresAt) return;
+    const reason = 'a Kafka client did not renew its SASL login in time';
+    const { log, clock } = this.#context;
+    logRefusal({ log, clock: realTime(clock) }, 'CONNECTORS_KAFKA_CONNECTIONS_MAX_REAUTH_MS', reason);
+    throw new BrokerError('unauthenticated', reason);
   }
 
   /** Whether the next request is read before anything is known of its sender, or is a SASL message. */
@@ -86,10 +123,15 @@ export class Login {
       throw new KafkaError(ErrorCode.ILLEGAL_SASL_STATE, 'The connection has already begun another login.');
     this.#mechanism = mechanism;
     this.#isUnframed = isUnframed;
-    this.#exchange = exchangeOf({ users: this.#users, verifiesTokens: this.#context.isLoginRequired });
+    const storesUsers = this.#parts.authorizer.scram !== undefined;
+    this.#exchange = exchangeOf({
+      users: this.#users,
+      verifiesTokens: this.#context.isLoginRequired,
+      storesUsers,
+    });
     this.#context.loginDeadline.start();
     // SCRAM's last answer proves that the broker knows the password, so an outage must end the connection before the exchange.
-    if (mechanism.startsWith('SCRAM-')) await this.#users.current();
+    if (mechanism.startsWith('SCRAM-')) await (storesUsers ? this.#parts.current() : this.#users.current());
   }
 
   /** Takes the client's next SASL message. Throws KafkaError. */
@@ -97,17 +139,21 @@ export class Login {
     if (this.#exchange === undefined)
       throw new KafkaError(ErrorCode.ILLEGAL_SASL_STATE, 'SaslAuthenticate must follow SaslHandshake.');
     try {
-      const { reply, credentials, actsAs } = await this.#exchange(Buffer.from(message).toString());
+      const { reply, credentials, actsAs, uncheckedToken } = await this.#exchange(
+        Buffer.from(message).toString(),
+      );
       const authBytes = Buffer.from(reply);
       if (credentials === undefined) return { authBytes, sessionLifetimeMs: 0 };
       const claimedId = cut(credentials.claimedId ?? '');
-      const client = await this.#context.logIn({ ...credentials, claimedId, needsProof: this.isRequired });
-      if (this.isRequired && actsAs !== undefined && actsAs !== client.clientId)
+      // A name that is only claimed would get the rights of a client without a login, which its user would not expect.
+      const needsProof = this.isRequired || this.#parts.authorizer.standsAlone;
+      const client = await this.#context.logIn({ ...credentials, claimedId, needsProof });
+      if (needsProof && actsAs !== undefined && actsAs !== client.clientId)
         throw loginFailed('the authorization id differs from the authenticated one');
       if (this.#client !== undefined && this.#client.clientId !== client.clientId)
         throw loginFailed('a connection cannot change its identity');
       this.#accept(client);
-      return { authBytes, sessionLifetimeMs: this.#lifetimeOf(credentials.token) };
+      return { authBytes, sessionLifetimeMs: this.#beginLifetime(credentials.token ?? uncheckedToken) };
     } catch (caught) {
       const error = isRefusal(caught) ? wrongCredentials() : caught;
       if (error instanceof KafkaError)
@@ -119,14 +165,26 @@ export class Login {
   #accept(client: ProtocolClient): ProtocolClient {
     this.#context.loginDeadline.end();
     this.#exchange = undefined;
+    this.#access = new ClientAccess(this.#parts.authorizer, client, originOfSocket(this.#context.socket));
     return (this.#client = client);
   }
 
-  /** The kit closes the connection when its token expires. */
+  #beginLifetime(token: string | undefined): number {
+    const ofToken = this.#lifetimeOf(token);
+    const { connectionsMaxReauthMs } = this.#parts.config;
+    if (connectionsMaxReauthMs === 0) return ofToken;
+    const lifetimeMs = Math.min(ofToken || Infinity, connectionsMaxReauthMs);
+    this.#expiresAt = realTime(this.#context.clock).now() + lifetimeMs;
+    return lifetimeMs;
+  }
+
+  /** The kit closes the connection when a verified token expires. */
   #lifetimeOf(token: string | undefined): number {
     const { exp } = claimsOf(token ?? '');
     if (typeof exp !== 'number') return 0;
     const leftMs = Math.floor(exp * 1000 - realTime(this.#context.clock).now());
+    // Where tokens are not checked, a client may have a fixed one that expired long ago.
+    if (leftMs <= 0 && !this.#context.isLoginRequired) return 0;
     return Math.min(Math.max(leftMs, LIFETIME_MS_MIN), LIFETIME_MS_MAX);
   }
 

@@ -1,50 +1,84 @@
-import type { Client } from '../../../core/access/gatekeeper.js';
+/** The "authorized operations" of a response, which have one bit for each operation of Kafka's ACLs. */
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { Right } from '../../kit/access/declarations.js';
+import type { NamedResource } from '../../kit/access/stored-access.js';
+import { CLUSTER, operationCode, type Operation } from '../access/acl.js';
 import { channelOf } from '../topics/names.js';
-import { ErrorCode } from '../wire/errors.js';
-import { CLUSTER_CHANNEL } from './rights.js';
+import { ErrorCode, KafkaError } from '../wire/errors.js';
+import type { OpenCall } from './handler.js';
+import { CLUSTER_CHANNEL, groupChannelOf } from './rights.js';
+import type { Failure } from './failures.js';
 
-/* The "authorized operations" of a response have one bit for each operation of Kafka's ACLs. */
-const READ = 1 << 3;
-const WRITE = 1 << 4;
-const CREATE = 1 << 5;
-const DELETE = 1 << 6;
-const ALTER = 1 << 7;
-const DESCRIBE = 1 << 8;
-const CLUSTER_ACTION = 1 << 9;
-const DESCRIBE_CONFIGS = 1 << 10;
-const ALTER_CONFIGS = 1 << 11;
-const IDEMPOTENT_WRITE = 1 << 12;
+/** The right that each operation needs if no ACL decides. */
+type Rights = Partial<Record<Operation, Right | 'none'>>;
 
-/** For a topic that the client may see. */
-export function topicOperationsOf(client: Client, topic: string): number {
-  const channel = channelOf(topic);
-  const reading = client.may({ kind: 'log', access: 'read', channel }) ? READ : 0;
-  const writing = client.may({ kind: 'log', access: 'write', channel }) ? WRITE : 0;
-  const mayManage = client.may({ kind: 'log', access: 'manage', channel });
-  return (
-    DESCRIBE |
-    DESCRIBE_CONFIGS |
-    reading |
-    writing |
-    (mayManage ? CREATE | DELETE | ALTER | ALTER_CONFIGS : 0)
-  );
-}
-
-function mayManageCluster(client: Client): boolean {
-  return client.may({ kind: 'log', access: 'manage', channel: CLUSTER_CHANNEL });
-}
-
-/** The answer to a client without that right, for the requests that show the names of users. */
-export const CLUSTER_DENIED = {
-  errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
-  errorMessage: `This request needs the right to manage ${CLUSTER_CHANNEL}.`,
+const MANAGE: Rights = { Create: 'manage', Alter: 'manage', AlterConfigs: 'manage' };
+const OF_TOPIC: Rights = {
+  ...MANAGE,
+  Delete: 'manage',
+  Read: 'read',
+  Write: 'write',
+  Describe: 'any',
+  DescribeConfigs: 'any',
+};
+const OF_GROUP: Rights = {
+  Read: 'read',
+  Delete: 'read',
+  Describe: 'any',
+  DescribeConfigs: 'any',
+  AlterConfigs: 'manage',
+};
+const OF_CLUSTER: Rights = {
+  ...MANAGE,
+  ClusterAction: 'manage',
+  Describe: 'none',
+  DescribeConfigs: 'none',
+  IdempotentWrite: 'none',
 };
 
-export function clusterOperationsOf(client: Client): number {
-  return (
-    DESCRIBE |
-    DESCRIBE_CONFIGS |
-    IDEMPOTENT_WRITE |
-    (mayManageCluster(client) ? CREATE | ALTER | ALTER_CONFIGS | CLUSTER_ACTION : 0)
-  );
+export const CLUSTER_DENIED = {
+  errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  errorMessage: `This request needs the right to manage ${CLUSTER_CHANNEL}, or an ACL for the cluster.`,
+};
+
+function operationsOf(
+  { connection }: OpenCall,
+  resource: NamedResource,
+  channel: ChannelName,
+  rights: Rights,
+): number {
+  let bits = 0;
+  for (const [operation, access] of Object.entries(rights)) {
+    const isAllowed = connection.login.access.may(operation as Operation, resource, (client) =>
+      access === 'any'
+        ? client.sees('log', channel)
+        : access === 'none' || client.may({ kind: 'log', access, channel }),
+    );
+    if (isAllowed) bits |= 1 << operationCode(operation);
+  }
+  return bits;
+}
+
+export function topicOperationsOf(call: OpenCall, name: string): number {
+  return operationsOf(call, { type: 'topic', name }, channelOf(name), OF_TOPIC);
+}
+
+export function groupOperationsOf(call: OpenCall, name: string): number {
+  return operationsOf(call, { type: 'group', name }, groupChannelOf(name), OF_GROUP);
+}
+
+export function clusterOperationsOf(call: OpenCall): number {
+  const bits = operationsOf(call, CLUSTER, CLUSTER_CHANNEL, OF_CLUSTER);
+  return bits & (1 << operationCode('Describe')) ? bits : 0;
+}
+
+/** For a request that needs no right unless ACLs say so. Returns its refusal, if it gets one. */
+export function clusterRefusal({ connection }: OpenCall, operation: Operation): Failure | undefined {
+  if (!connection.login.access.isRefusedOnCluster(operation)) return undefined;
+  return { ...CLUSTER_DENIED, errorMessage: `The ACLs do not allow ${operation} on the cluster.` };
+}
+
+export function requireOnCluster(call: OpenCall, operation: Operation): void {
+  const refusal = clusterRefusal(call, operation);
+  if (refusal !== undefined) throw new KafkaError(refusal.errorCode, refusal.errorMessage);
 }

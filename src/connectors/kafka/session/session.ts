@@ -4,14 +4,12 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 import { peerAddress } from '../../../transport/net/client-connection.js';
 import { cut } from '../../kit/refusals/excerpt.js';
-import { listenersOf } from '../network/listeners.js';
 import type { Shared } from '../shared.js';
 import { MalformedRequest } from '../wire/errors.js';
 import { Connection } from './connection.js';
 import { incomingOf, refusalOfOversized, type Incoming } from './dispatch.js';
 import { FrameReader } from './frames.js';
 import type { Handlers } from './handler.js';
-import { type Logins, NO_LOGINS } from '../../kit/access/logins.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
 import { writeOutput } from '../../../transport/net/socket-memory.js';
 
@@ -54,7 +52,7 @@ export class KafkaSession implements Session {
     const { socket } = context;
     const input = inputOf(socket);
     this.#input = input;
-    this.#connection = new Connection(context, usersOf(context, shared));
+    this.#connection = new Connection(context, shared);
     this.#shared = shared;
     this.#handlers = handlers;
     this.#frames = new FrameReader(
@@ -238,10 +236,4 @@ export class KafkaSession implements Session {
     } else if (BrokerError.from(caught).kind === 'internal')
       context.log.error('Internal error while serving a Kafka request', { peer, error: caught });
   }
-}
-
-/** As in Kafka, a listener whose protocol has no SASL asks for no login. The broker's own authentication has no such exception. */
-function usersOf({ listener, isLoginRequired }: SessionContext, { config, users }: Shared): Logins {
-  const protocol = listenersOf(config).find(({ name }) => name === listener)?.protocol;
-  return !isLoginRequired && (protocol === 'PLAINTEXT' || protocol === 'SSL') ? NO_LOGINS : users;
 }

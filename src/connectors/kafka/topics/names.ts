@@ -1,4 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
+import { unescape } from 'node:querystring';
+import type { NamedResource } from '../../kit/access/stored-access.js';
 
 export const PREFIX = 'kafka.';
 /** The registry kind of topics, by name. */
@@ -45,4 +47,12 @@ export function encodeId(id: string): string {
   return id.replace(/[\s\p{Cc}%*>;]|\.$/gu, (character) =>
     Buffer.from(character).toString('hex').toUpperCase().replace(/../g, '%$&'),
   );
+}
+
+/** What ACLs call the resource that has this name in access rules. */
+export function resourceOfChannel(channel: string): NamedResource | undefined {
+  if (!channel.startsWith(PREFIX)) return undefined;
+  if (channel[PREFIX.length] !== '~') return { type: 'topic', name: topicOfChannel(channel).topic };
+  const [, type, id = ''] = /^~(group|transaction)\.(.*)$/s.exec(channel.slice(PREFIX.length)) ?? [];
+  return type === undefined ? undefined : { type, name: unescape(id) };
 }

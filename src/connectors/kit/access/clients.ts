@@ -1,4 +1,4 @@
-import type { Client, Gatekeeper } from '../../../core/access/gatekeeper.js';
+import type { Client, Decision, Gatekeeper } from '../../../core/access/gatekeeper.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import { withFaults } from './with-faults.js';
@@ -14,6 +14,8 @@ import type { Identity } from './identity.js';
 export interface ProtocolClient extends Client {
   /** Checks the access rules too. It is for calls that the connector passes through `Faults.calls` itself. */
   readonly brokerWithoutFaults: Broker;
+  /** Set by a login: whether the name was proved, and not only claimed. */
+  readonly isProven?: boolean;
   /** A connector counts each send here, and slows the client in its protocol's way. */
   readonly quota?: Quota | undefined;
   /**
@@ -29,12 +31,14 @@ export interface ProtocolClient extends Client {
 export interface Clients {
   /** False when there are no access rules, so a connector can skip its own checks. */
   readonly hasRules: boolean;
-  /** Absent unless a quota is configured. */
+  /** Absent unless a quota is configured or can be stored. */
   readonly quotas?: Quotas | undefined;
   /** Absent unless a storage quota is configured. */
   readonly storageQuotas?: StorageQuotas | undefined;
   /** With access rules, an id gets the same object for a while. Without them, all clients share one broker. */
   clientOf(principal: string, origin?: Origin): ProtocolClient;
+  /** See `Gatekeeper.decidedClient`. */
+  decidedClient(principal: string, origin: Origin, decide: Decision): ProtocolClient;
   /** Calls `seen` after each change of anybody's rights. Returns the function that stops that. */
   watch(seen: () => void): () => void;
 }
@@ -62,7 +66,9 @@ export function createClients(
     isIsolated: client.isIsolated,
     broker: brokerOf(client.broker),
     brokerWithoutFaults: client.broker,
-    quota: quotas?.of(client.clientId),
+    get quota() {
+      return quotas?.of(client.clientId);
+    },
     may: (requirement) => client.may(requirement),
     require: (kind, access, channel) => client.require(kind, access, channel),
     sees: (kind, channel) => client.sees(kind, channel),
@@ -82,6 +88,7 @@ export function createClients(
     watch: (seen) => gate.watch?.(seen) ?? (() => undefined),
     quotas,
     storageQuotas: parts.storageQuotas,
+    decidedClient: (principal, origin, decide) => wrap(gate.decidedClient(principal, origin, decide)),
     clientOf(principal, origin) {
       const client = gate.clientOf(principal, origin);
       let wrapped = clients.get(client);

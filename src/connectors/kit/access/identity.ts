@@ -10,6 +10,7 @@ export {
   type Shown,
 } from '../../../transport/net/credentials.js';
 import type { Quotas } from '../quotas/quota.js';
+import type { ScramUsers, StoredRules } from './stored-access.js';
 
 /** The users that a connector has taken over from another product. They log in only to that connector. */
 export interface ImportedUserList {
@@ -67,7 +68,9 @@ export interface Identity {
   /** Absent unless users are declared. */
   readonly users?: UserDirectory | undefined;
   readonly attempts?: LoginAttempts;
-  /** Absent unless a quota is configured. */
+  /** Absent on a broker that has neither access rules nor administrators. */
+  readonly stored?: { readonly rules: StoredRules; readonly scram: ScramUsers } | undefined;
+  /** Absent unless a quota is configured or can be stored. */
   readonly quotas?: Quotas | undefined;
   /** Absent with authentication, which guards every dialect anyway. */
   readonly sharedPort?: SharedPortGuard | undefined;

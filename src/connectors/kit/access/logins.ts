@@ -2,7 +2,15 @@ import type { Socket } from 'node:net';
 import type { Origin } from '../../../core/access/resource.js';
 import { BrokerError } from '../../../core/errors.js';
 import { clientIdOf, NO_IDENTITY, passwordToken, type Identity } from './identity.js';
-import { plainSecret, type ListedUser, type ScramHash, type Secret } from './secrets.js';
+import {
+  plainSecret,
+  SCRAM_ITERATIONS,
+  scramSalt,
+  type ListedUser,
+  type ScramHash,
+  type Secret,
+} from './secrets.js';
+import type { ScramLogin } from './stored-access.js';
 
 /** What a session knows of its client. */
 export interface Credentials {
@@ -15,7 +23,7 @@ export interface Credentials {
    */
   readonly verifiedUser?: string | undefined;
   /** What `verifiedUser` has proved to know. The connection ends with it. */
-  readonly secret?: Secret | undefined;
+  readonly secret?: Pick<Secret, 'watch'> | undefined;
   /** The name that came with a wrong password or signature. The login is recorded, slowed and refused. */
   readonly refusedUser?: string | undefined;
   /** `claimedId` is not believed even without authentication. It is for a connector that has users of its own. */
@@ -47,7 +55,8 @@ export class Logins {
   /** The users who have a secret that is valid now. */
   names(): string[] {
     const all = new Set([...this.#listed.keys(), ...(this.#identity.users?.names() ?? [])]);
-    return [...all].filter((name) => this.secretsOf(name).length > 0);
+    const withSecret = [...all].filter((name) => this.secretsOf(name).length > 0);
+    return [...new Set([...withSecret, ...(this.#identity.stored?.scram.names() ?? [])])];
   }
 
   /** Undefined if this node knows the latest state of every user. See `UserDirectory.current`. */
@@ -60,12 +69,18 @@ export class Logins {
     return [...(this.#listed.get(name) ?? []), ...(this.#identity.users?.secretsOf(name) ?? [])];
   }
 
+  /** A stored credential replaces a listed password. An unknown user gets a salt too, but no secret. */
+  scramLoginOf(hash: ScramHash, name: string): ScramLogin {
+    const stored = this.#identity.stored?.scram.loginOf(name, hash);
+    return stored ?? { salt: scramSalt(name), iterations: SCRAM_ITERATIONS, secrets: this.secretsOf(name) };
+  }
+
   /** The first call derives the keys of the whole list, so that its duration says nothing about one name. */
-  async scramSecretsOf(hash: ScramHash, name: string): Promise<readonly Secret[]> {
+  async scramSecretsOf(hash: ScramHash, name: string): Promise<ScramLogin['secrets']> {
     await (this.#derived[hash] ??= Promise.all(
       [...this.#listed.values()].flat().map((one) => one.scramKeys(hash)),
     ));
-    return this.secretsOf(name);
+    return this.scramLoginOf(hash, name).secrets;
   }
 
   /** The password is a user's, or a token. */

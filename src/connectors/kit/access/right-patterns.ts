@@ -1,4 +1,5 @@
 import type { Access } from '../../../core/access/resource.js';
+import type { NamedResource } from './stored-access.js';
 
 /** How a protocol's own spellings are read in a user's rights. Each method is given every pattern, also those of other protocols. */
 export interface RightSpellings<Settings> {
@@ -6,6 +7,8 @@ export interface RightSpellings<Settings> {
   expressionOf?(pattern: string, access: Access): string | undefined;
   /** What to write in place of a pattern that would never match. Any other pattern is returned unchanged. */
   correct(pattern: string, settings: Settings): string;
+  /** What stored rules call a channel, if it is one of this protocol's. */
+  resourceOf?(channel: string): NamedResource | undefined;
 }
 
 /** The regular expression for a pattern in which only `*` is special. */

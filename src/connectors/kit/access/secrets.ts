@@ -39,7 +39,10 @@ export async function deriveScramKeys(hash: ScramHash, name: string, password: s
     promisify(pbkdf2)(password, scramSalt(name), SCRAM_ITERATIONS, digestOf(hash, '').length, hash);
   const derivation = lastDerivation.then(derive, derive);
   lastDerivation = derivation;
-  const salted = await derivation;
+  return scramKeysOf(hash, await derivation);
+}
+
+export function scramKeysOf(hash: ScramHash, salted: Uint8Array): ScramKeys {
   return {
     storedKey: digestOf(hash, hmacOf(hash, salted, 'Client Key')),
     serverKey: hmacOf(hash, salted, 'Server Key'),

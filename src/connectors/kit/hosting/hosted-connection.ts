@@ -133,7 +133,15 @@ export class HostedConnection implements PeerConnection {
     const broker = this.#naming(client.broker, client.clientId);
     const isSame = client.brokerWithoutFaults === client.broker;
     const brokerWithoutFaults = isSame ? broker : this.#naming(client.brokerWithoutFaults, client.clientId);
-    return { ...client, broker, brokerWithoutFaults };
+    return {
+      ...client,
+      broker,
+      brokerWithoutFaults,
+      isProven: proven !== undefined,
+      get quota() {
+        return client.quota;
+      },
+    };
   }
 
   /** The same broker, which names this connection in every request for messages. */

@@ -23,6 +23,7 @@ export interface Quota {
   readonly hasRate: boolean;
   /** Infinity without a limit. */
   readonly messagesPerSecond: number;
+  readonly bytesPerSecond: number;
   /** Counts a connection until it closes. A repeated call does nothing. Throws QuotaExceeded. `replaced` is about to be closed for it. */
   connect(socket: Socket, replaced?: Socket): void;
   /** For a send that has been taken. Returns how many milliseconds the connection must wait before its next one. */
@@ -33,11 +34,29 @@ export interface Quota {
   admit(sent: Sent): Pause;
 }
 
+/** Whom a rate is for. `null` stands for each name without a rate of its own. Clients that differ only in an absent part share the rate. */
+export interface QuotaSubject {
+  readonly user?: string | null | undefined;
+  /** The name that a client gives itself, in a protocol that has quotas for it. */
+  readonly application?: string | null | undefined;
+}
+
+export type Direction = 'send' | 'receive';
+/** In bytes a second. */
+export type ByteRates = { readonly [Name in Direction]?: number | undefined };
+
+export interface RateEntry {
+  readonly subject: QuotaSubject;
+  readonly rates: ByteRates;
+}
+
 export interface Quotas {
-  /** Undefined for a user without limits. */
-  of(user: string): Quota | undefined;
-  /** The configured limits on bytes. The user is null for the default. */
-  byteRates(): readonly { readonly user: string | null; readonly bytesPerSecond: number }[];
+  /** Undefined for a user without limits. The answer changes with the stored rates. */
+  of(user: string, application?: string, direction?: Direction): Quota | undefined;
+  /** The configured and the stored limits on bytes. */
+  byteRates(): readonly RateEntry[];
+  /** Stores the given rates, and removes those that are undefined. Rejects for a configured one. The caller checks the right, and audits. */
+  changeRates(change: RateEntry, validateOnly: boolean): Promise<void>;
 }
 
 export function sentOf<Message>(messages: readonly Message[], bytesOf: (message: Message) => number): Sent {

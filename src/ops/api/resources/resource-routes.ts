@@ -12,7 +12,7 @@ import type { Json } from '../responses/json.js';
 import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import type { Routes } from '../security/declared-routes.js';
 import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
-import { administrator } from '../security/administrator.js';
+import { administrator } from '../../../connectors/kit/access/administrator.js';
 
 /** Most resources in one response. */
 const RESOURCES_PER_ANSWER_MAX = 1000;

@@ -10,6 +10,7 @@ export const User = object({
   manage: list(text()),
   declared: boolean('Comes from the configuration, and can be changed only there.'),
   hasSecret: boolean("False for a user who logs in with a provider's token or a certificate."),
+  scramOnly: v.optional(boolean('Its secret is a SCRAM credential, which no other way to log in accepts.')),
   imported: v.optional(
     text(
       'Describes a user from another broker, who keeps the permissions of that broker in place of rights.',

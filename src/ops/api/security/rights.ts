@@ -14,7 +14,7 @@ import {
 import { toPublish } from '../../../connectors/kit/access/resource-needs.js';
 import type { ResourceKind } from '../../../core/access/resource.js';
 import { channelName } from '../../../core/channel-name.js';
-import { administrator } from './administrator.js';
+import { administrator } from '../../../connectors/kit/access/administrator.js';
 
 /** A request that its handler has not validated yet. */
 export interface AdminCall {

@@ -8,18 +8,7 @@ import type { DeclaredUser, Rights } from '../../config/users.js';
 import { policyWithUsers, type ConnectorRights } from './rights.js';
 import { readVerifier } from './verifier.js';
 import { USER_KIND } from '../../../core/access/resource.js';
-
-export interface StoredSecret {
-  readonly verifier: string;
-  /** Unix ms. It is set on the previous secret during a rotation. */
-  readonly expiresAt?: number;
-}
-
-/** A user in the registry, under its name. The newest secret comes first. */
-export interface UserRecord {
-  readonly rights: Rights;
-  readonly secrets: readonly StoredSecret[];
-}
+import type { StoredSecret, UserRecord } from './record.js';
 
 /** A connection or call that ends with a stored secret. */
 interface Watch {
@@ -38,6 +27,8 @@ export class Directory implements UserDirectory {
   readonly #tokens = new Map<string, Secret>();
   readonly #watches = new Set<Watch>();
   readonly #removalListeners = new Set<(name: string) => void>();
+  /** Removing one of these stored users must not affect another login with its name. */
+  readonly #scramOnly = new Set<string>();
   #registry: RegistryView | undefined;
   #placement: Placement = LOCAL_PLACEMENT;
 
@@ -66,7 +57,9 @@ export class Directory implements UserDirectory {
         this.#tokens.clear();
         onChange();
         for (const watch of this.#watches) if (watch.name === name) this.#check(watch);
-        if (entry === undefined && !this.declared.has(name))
+        const wasScramOnly = this.#scramOnly.delete(name);
+        if ((entry?.value as UserRecord | undefined)?.isScramOnly) this.#scramOnly.add(name);
+        if (entry === undefined && !wasScramOnly && !this.declared.has(name))
           for (const listener of this.#removalListeners) listener(name);
       }),
     );
@@ -112,12 +105,15 @@ export class Directory implements UserDirectory {
   }
 
   onRemoved(listener: (name: string) => void): () => void {
+    for (const { key, value } of this.#registry?.list<UserRecord>(USER_KIND) ?? [])
+      if (value.isScramOnly) this.#scramOnly.add(key);
     this.#removalListeners.add(listener);
     return () => void this.#removalListeners.delete(listener);
   }
 
   #stored(name: string): UserRecord | undefined {
-    return this.#registry?.get<UserRecord>(USER_KIND, name)?.value;
+    const user = this.#registry?.get<UserRecord>(USER_KIND, name)?.value;
+    return user?.isScramOnly ? undefined : user;
   }
 
   #valid(name: string): readonly StoredSecret[] {

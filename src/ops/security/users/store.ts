@@ -7,11 +7,10 @@ import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { Json } from '../../api/responses/json.js';
 import type { Rights } from '../../config/users.js';
-import type { Directory, UserRecord } from './directory.js';
+import type { Directory } from './directory.js';
+import { STORED_USERS_MAX, type UserRecord } from './record.js';
 import { issueSecret, type IssuedSecret } from './verifier.js';
 import { USER_KIND } from '../../../core/access/resource.js';
-
-const STORED_USERS_MAX = 10_000;
 
 /** Lists and changes users. The registry takes each change to every node, checkpoint and backup. */
 export class UserStore {
@@ -49,6 +48,7 @@ export class UserStore {
     const { rights, secrets } = declared ?? this.#entry(name).value;
     const { admin = false, read = [], write = [], manage = [] } = rights;
     const endsAt = declared === undefined ? (this.#entry(name).value.secrets[1]?.expiresAt ?? 0) : 0;
+    const hasScram = declared === undefined && this.#entry(name).value.scram !== undefined;
     return {
       name,
       admin,
@@ -56,7 +56,8 @@ export class UserStore {
       write,
       manage,
       declared: declared !== undefined,
-      hasSecret: secrets.length > 0,
+      hasSecret: secrets.length > 0 || hasScram,
+      ...(hasScram && { scramOnly: true }),
       ...(endsAt > this.#clock.now() && { previousSecretExpiresAt: endsAt }),
     };
   }
@@ -80,10 +81,14 @@ export class UserStore {
   }
 
   changeRights(name: string, change: (rights: Rights) => Rights): Promise<void> {
-    return this.#update(name, (user) => ({ ...user, rights: change(user.rights) }));
+    return this.#update(name, ({ rights, secrets, scram }) => ({
+      rights: change(rights),
+      secrets,
+      ...(scram && { scram }),
+    }));
   }
 
-  /** The current secret stays valid for `overlapMs`. One from an earlier rotation ends at once. */
+  /** The current secret stays valid for `overlapMs`. One from an earlier rotation ends at once, and so do SCRAM credentials. */
   async rotate(name: string, overlapMs: number): Promise<IssuedSecret> {
     const { issued, verifier } = await issueSecret(name);
     await this.#update(name, ({ rights, secrets: [current] }) => {

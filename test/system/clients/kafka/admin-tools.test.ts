@@ -12,14 +12,20 @@ sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule require
 `;
 
 const OTHER_TOOLS = [
-  ['AclCommand', '--list', /SecurityDisabledException/],
+  ['AclCommand', '--add --allow-principal User:bob --producer --topic orders', /Adding ACLs/],
+  ['AclCommand', '--list', /principal=User:bob, host=\*, operation=WRITE, permissionType=ALLOW/],
+  [
+    'ConfigCommand',
+    '--alter --user bob --add-config SCRAM-SHA-512=[iterations=8192,password=b]',
+    /Completed updating/,
+  ],
+  ['ConfigCommand', '--alter --user bob --add-config producer_byte_rate=5', /Completed updating/],
   [
     'ConfigCommand',
     '--describe --entity-type users',
-    /SCRAM credential configs for user-principal 'alice' are/,
+    /'bob' are producer_byte_rate=5[^]*'bob' are SCRAM-SHA-512=iterations=8192/,
   ],
   ['ConfigCommand', '--describe --all --broker 1', /advertised\.listeners=SASL_PLAINTEXT:\/\/127\.0\.0\.1:/],
-  ['ConfigCommand', '--alter --user alice --add-config producer_byte_rate=5', /Quotas are read-only/],
   ['reassign.ReassignPartitionsCommand', '--list', /No partition reassignments found/],
   ['MetadataQuorumCommand', 'describe --status', /UnsupportedVersionException/],
 ] as const;
@@ -28,7 +34,7 @@ it.skipIf(javaWithKafka() === undefined)(
   "serves Kafka's admin tools behind a SCRAM login",
   { timeout: 300_000 },
   async () => {
-    const kafka = { users: [{ name: 'alice', password: 'secret' }] };
+    const kafka = { authorizer: true, users: [{ name: 'alice', password: 'secret' }] };
     const server = await startServer({ connectors: ['kafka'], config: { connectors: { kafka } } });
     const folder = temporaryFolder();
     onTestFinished(async () => {

@@ -1063,6 +1063,7 @@ export type User = {
   readonly manage: ReadonlyArray<string>;
   /** Comes from the configuration, and can be changed only there. */ readonly declared: boolean;
   /** False for a user who logs in with a provider's token or a certificate. */ readonly hasSecret: boolean;
+  /** Its secret is a SCRAM credential, which no other way to log in accepts. */ readonly scramOnly?: boolean;
   /** Describes a user from another broker, who keeps the permissions of that broker in place of rights. */ readonly imported?: string;
   /** The end of the overlap, during a rotation. Unix time in milliseconds. */ readonly previousSecretExpiresAt?: number;
 };

@@ -22,6 +22,7 @@ import {
 } from './config-resources.js';
 import { changeEach, invalidRequest } from './outcomes.js';
 import { DEAD_LETTER_TOPIC, GROUP_SETTINGS } from '../../groups/group-settings.js';
+import { requireOnCluster } from '../../session/operations.js';
 
 const SET = 0;
 const DELETE = 1;
@@ -67,6 +68,7 @@ async function alter(
     BY_RESOURCE,
     async (resource): Promise<undefined> => {
       const { resourceType, resourceName, configs: edits } = resource;
+      if (resourceType === BROKER) requireOnCluster(call, 'AlterConfigs');
       if (resourceType === BROKER)
         throw invalidRequest(
           "Broker settings are read-only. Change connectors.kafka in Polymq's configuration instead.",

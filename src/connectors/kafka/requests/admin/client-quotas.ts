@@ -1,13 +1,26 @@
 import type { Handler, Handlers } from '../../session/handler.js';
 import { CLUSTER_DENIED } from '../../session/operations.js';
 import { ErrorCode, quoted } from '../../wire/errors.js';
-import type { DescribeClientQuotasRequest } from '../../wire/gen/messages.js';
+import type {
+  AlterClientQuotasRequestEntryData as Entry,
+  DescribeClientQuotasRequest,
+} from '../../wire/gen/messages.js';
 import { isRefused } from '../../session/rights.js';
+import type { ByteRates, Direction, QuotaSubject } from '../../../kit/quotas/quota.js';
+import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.js';
+import { QUOTA_NAME_CHARS_MAX } from '../../session/quota.js';
+import { administering, invalidRequest, requireSuperUser } from './outcomes.js';
 
 type Filter = DescribeClientQuotasRequest['components'];
 
 const USER = 'user';
-const ENTITY_TYPES = new Set([USER, 'client-id', 'ip']);
+const CLIENT_ID = 'client-id';
+const IP = 'ip';
+const ENTITY_TYPES = new Set([USER, CLIENT_ID, IP]);
+const RATES = new Map<string, Direction>([
+  ['producer_byte_rate', 'send'],
+  ['consumer_byte_rate', 'receive'],
+]);
 /** How a filter matches the name of an entity. */
 const EXACT = 0;
 const DEFAULT = 1;
@@ -15,24 +28,27 @@ const ANY = 2;
 
 const READ_ONLY = {
   errorCode: ErrorCode.INVALID_REQUEST,
-  errorMessage: "Quotas are read-only. Change them in Polymq's configuration.",
+  errorMessage:
+    'Quotas are read-only, because this broker has no administrator. Use `polymq secure`, or set CONNECTORS_KAFKA_AUTHORIZER=true.',
 };
 
-/** Of Polymq's quotas, only a user's bytes per second has a counterpart in Kafka. */
 const describeClientQuotas: Handler<'DescribeClientQuotas'> = {
   versions: [0, 1],
   handle({ components, strict }, call) {
     const { shared } = call;
     const refusal = isRefused(call, 'cluster') ? CLUSTER_DENIED : refusalOf(components);
     if (refusal !== undefined) return { ...refusal, entries: null };
-    // A strict filter matches only entities whose every part it names.
-    if (strict && components.length === 0) return { errorMessage: null, entries: [] };
     const entries = (shared.quotas?.byteRates() ?? [])
-      .filter(({ user }) => matches(components, user))
-      .map(({ user, bytesPerSecond }) => ({
-        entity: [{ entityType: USER, entityName: user }],
-        values: [{ key: 'producer_byte_rate', value: bytesPerSecond }],
-      }));
+      .map(({ subject, rates }) => ({
+        entity: entityOf(subject),
+        values: [...RATES]
+          .map(([key, direction]) => ({ key, value: rates[direction] }))
+          .filter(({ value }) => value !== undefined),
+      }))
+      // A strict filter matches only entities whose every part it names.
+      .filter(
+        ({ entity }) => matches(components, entity) && (!strict || entity.length === components.length),
+      );
     return { errorMessage: null, entries };
   },
 };
@@ -45,6 +61,7 @@ function refusalOf(filter: Filter): { errorCode: number; errorMessage: string } 
       errorMessage: `The entity type ${quoted(unknown.entityType)} is not supported.`,
     };
   const isValid =
+    (filter.length === 1 || filter.every(({ entityType }) => entityType !== IP)) &&
     new Set(filter.map(({ entityType }) => entityType)).size === filter.length &&
     filter.every(({ matchType, match }) =>
       match === null ? matchType === DEFAULT || matchType === ANY : matchType === EXACT,
@@ -52,20 +69,99 @@ function refusalOf(filter: Filter): { errorCode: number; errorMessage: string } 
   if (isValid) return undefined;
   return {
     errorCode: ErrorCode.INVALID_REQUEST,
-    errorMessage: 'A filter may name each entity type once, and has a name only for an exact match.',
+    errorMessage:
+      'A filter may name each entity type once, and ip only alone. It has a name only for an exact match.',
   };
 }
 
-function matches(filter: Filter, user: string | null): boolean {
-  return filter.every(
-    ({ entityType, matchType, match }) => entityType === USER && (matchType === ANY || match === user),
+function matches(filter: Filter, entity: Entry['entity']): boolean {
+  return filter.every(({ entityType, matchType, match }) =>
+    entity.some((part) => part.entityType === entityType && (matchType === ANY || match === part.entityName)),
   );
+}
+
+function entityOf({ user, application }: QuotaSubject): Entry['entity'] {
+  return Object.entries({ [CLIENT_ID]: application, [USER]: user }).flatMap(([entityType, entityName]) =>
+    entityName === undefined ? [] : { entityType, entityName },
+  );
+}
+
+const alterClientQuotas: Handler<'AlterClientQuotas'> = {
+  versions: [0, 1],
+  async handle({ entries, validateOnly }, call) {
+    const { quotas, authorizer } = call.shared;
+    if (quotas === undefined || authorizer.scram === undefined)
+      return { entries: entries.map(({ entity }) => ({ entity, ...READ_ONLY })) };
+    const repeated = repeatedKeys(entries, formatEntity);
+    const alter = async (entry: Entry): Promise<void> => {
+      if (repeated.has(formatEntity(entry)))
+        throw invalidRequest('The request names this entity more than once.');
+      const subject = subjectOf(entry);
+      const rates = ratesOf(entry);
+      if (authorizer.clients.hasRules && 'send' in rates && subject.application === undefined)
+        requireSuperUser(call, "change a user's producer_byte_rate, which applies to all protocols");
+      await quotas.changeRates({ subject, rates }, validateOnly);
+      const changes = entry.ops.map(({ key, value, remove }) => (remove ? `-${key}` : `${key}=${value}`));
+      if (!validateOnly)
+        call.client.noteChange(
+          'AlterClientQuotas',
+          `${changes.join(' ')} for ${formatEntity(entry)}`,
+          'user',
+        );
+    };
+    const run = administering(call);
+    return {
+      entries: await mapInSlices(distinct(entries, formatEntity), async (entry) => ({
+        entity: entry.entity,
+        ...(await run(() => alter(entry))),
+      })),
+    };
+  },
+};
+
+function formatEntity({ entity }: Entry): string {
+  return entity
+    .map(
+      ({ entityType, entityName }) =>
+        `${entityType} ${entityName === null ? 'default' : JSON.stringify(entityName)}`,
+    )
+    .sort()
+    .join(', ');
+}
+
+function subjectOf({ entity }: Entry): QuotaSubject {
+  const names = new Map(entity.map(({ entityType, entityName }) => [entityType, entityName]));
+  if (
+    names.size === 0 ||
+    (names.has(IP) && names.size > 1) ||
+    [...names.keys()].some((type) => !ENTITY_TYPES.has(type))
+  )
+    throw invalidRequest('A quota is for a user, a client id, or both.');
+  if ([...names.values()].some((name) => name === '' || (name?.length ?? 0) > QUOTA_NAME_CHARS_MAX))
+    throw invalidRequest(`A name in a quota has 1 to ${QUOTA_NAME_CHARS_MAX} characters.`);
+  return { user: names.get(USER), application: names.get(CLIENT_ID) };
+}
+
+function ratesOf({ entity, ops }: Entry): ByteRates {
+  if (repeatedKeys(ops, ({ key }) => key).size > 0)
+    throw invalidRequest('The request names a quota more than once.');
+  const isForIp = entity[0]?.entityType === IP;
+  const rates: { [Name in Direction]?: number | undefined } = {};
+  for (const { key, value, remove } of ops) {
+    const direction = isForIp ? undefined : RATES.get(key);
+    if (remove && direction === undefined) continue;
+    if (direction === undefined)
+      throw invalidRequest(
+        `Polymq cannot enforce the quota ${quoted(key)}. It has producer_byte_rate and consumer_byte_rate, for users and client ids.`,
+      );
+    if (!remove && !(Number.isInteger(value) && value > 0 && value <= 2 ** 63))
+      throw invalidRequest(`${key} must be a whole number above 0.`);
+    rates[direction] = remove ? undefined : value;
+  }
+  return rates;
 }
 
 export const CLIENT_QUOTA_HANDLERS: Handlers = {
   DescribeClientQuotas: describeClientQuotas,
-  AlterClientQuotas: {
-    versions: [0, 1],
-    handle: ({ entries }) => ({ entries: entries.map(({ entity }) => ({ entity, ...READ_ONLY })) }),
-  },
+  AlterClientQuotas: alterClientQuotas,
 };

@@ -7,6 +7,7 @@ import { ErrorCode, KafkaError, quoted } from '../../wire/errors.js';
 import type { CreateTopicsRequestCreatableTopic as Creatable } from '../../wire/gen/messages.js';
 import { invalidAssignment, requireAssignments } from './assignments.js';
 import { BY_NAME, changeEach, invalidRequest } from './outcomes.js';
+import { channelOf } from '../../topics/names.js';
 
 /** As the number of partitions or replicas: the broker's default. */
 const DEFAULT = -1;
@@ -19,8 +20,11 @@ export const createTopics: Handler<'CreateTopics'> = {
       requireRight(call, 'topic', one.name);
       const wanted = { name: one.name, configs: configsOf(one), partitions: partitionsOf(one) };
       const topic = await shared.topics.create(client.broker, wanted, { validateOnly });
+      const topicId = validateOnly ? NO_TOPIC_ID : topic.id;
+      if (!call.connection.login.access.clientFor('DescribeConfigs').sees('log', channelOf(one.name)))
+        return { topicId, topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED };
       return {
-        topicId: validateOnly ? NO_TOPIC_ID : topic.id,
+        topicId,
         numPartitions: topic.partitions,
         // Metadata shows one replica too, however many copies the store keeps.
         replicationFactor: 1,

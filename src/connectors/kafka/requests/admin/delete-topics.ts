@@ -1,8 +1,10 @@
-import type { Handler } from '../../session/handler.js';
+import type { Call, Handler } from '../../session/handler.js';
 import { requireTopic, requireTopicById } from '../../session/rights.js';
 import { NO_TOPIC_ID } from '../../topics/topics.js';
 import type { DeleteTopicsRequestDeleteTopicState as Target } from '../../wire/gen/messages.js';
 import { changeEach, invalidRequest } from './outcomes.js';
+import { CLUSTER } from '../../access/acl.js';
+import { KAFKA_RIGHTS } from '../../session/declarations.js';
 
 const SUBJECTS = {
   keyOf: ({ name, topicId }: Target) => `${topicId} ${name}`,
@@ -16,6 +18,7 @@ export const deleteTopics: Handler<'DeleteTopics'> = {
     const remove = async ({ name, topicId }: Target): Promise<Target> => {
       if ((name === null) === (topicId === NO_TOPIC_ID))
         throw invalidRequest('Give either the name or the id of the topic to delete.');
+      if (name !== null) requireDescribed(call, name);
       const topic = name === null ? requireTopicById(call, topicId) : requireTopic(call, name);
       await shared.topics.delete(client.broker, topic);
       return { name: topic.name, topicId: topic.id };
@@ -24,3 +27,10 @@ export const deleteTopics: Handler<'DeleteTopics'> = {
     return { responses: await changeEach(targets, call, SUBJECTS, remove) };
   },
 };
+
+/** With ACLs, whoever deletes by name must be allowed to describe the topic, and so learns if it is missing. */
+function requireDescribed({ connection }: Call, name: string): void {
+  const { access } = connection.login;
+  if (access.needsAcls && !access.may('Delete', CLUSTER, () => false))
+    requireTopic({ client: access.clientFor('Metadata'), rights: KAFKA_RIGHTS.Metadata }, name);
+}

@@ -8,7 +8,8 @@ const CONTROLLER = 2;
 
 export const describeCluster: Handler<'DescribeCluster'> = {
   versions: [0, 2],
-  handle({ endpointType, includeClusterAuthorizedOperations }, { client, connection, shared }) {
+  handle({ endpointType, includeClusterAuthorizedOperations }, call) {
+    const { connection, shared } = call;
     if (endpointType !== BROKER)
       return {
         errorCode:
@@ -22,9 +23,7 @@ export const describeCluster: Handler<'DescribeCluster'> = {
       clusterId,
       controllerId: controller.nodeId,
       brokers: brokers.map(({ nodeId, host, port }) => ({ brokerId: nodeId, host, port })),
-      clusterAuthorizedOperations: includeClusterAuthorizedOperations
-        ? clusterOperationsOf(client)
-        : undefined,
+      clusterAuthorizedOperations: includeClusterAuthorizedOperations ? clusterOperationsOf(call) : undefined,
     };
   },
 };

@@ -21,6 +21,7 @@ import {
 } from './config-resources.js';
 import { invalidRequest } from './outcomes.js';
 import { GROUP_SETTINGS, groupConfigs } from '../../groups/group-settings.js';
+import { requireOnCluster } from '../../session/operations.js';
 
 export const describeConfigs: Handler<'DescribeConfigs'> = {
   versions: [0, 4],
@@ -53,6 +54,7 @@ function settingsOf({ resourceType, resourceName: name }: ConfigResource, call: 
     return describeSettings(groupConfigs(shared.groupSettings.registry, name), shared.config, GROUP_SETTINGS);
   }
   if (resourceType !== BROKER) throw unsupportedType(resourceType);
+  requireOnCluster(call, 'DescribeConfigs');
   // The empty name stands for the defaults that were changed at run time, and there are none.
   if (name === '') return [];
   const broker = shared.brokers.viewOf(connection).brokers.find(({ nodeId }) => String(nodeId) === name);

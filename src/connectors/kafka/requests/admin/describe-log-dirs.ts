@@ -4,6 +4,7 @@ import { mapPartitions } from '../../session/lists.js';
 import { channelOf } from '../../topics/names.js';
 import { allTopics } from '../../topics/topics.js';
 import { ErrorCode } from '../../wire/errors.js';
+import { clusterRefusal } from '../../session/operations.js';
 
 /** Partitions have no folders of their own, and clients are not told where the data folder is. */
 export const LOG_DIR = '/polymq';
@@ -13,6 +14,8 @@ export const describeLogDirs: Handler<'DescribeLogDirs'> = {
   versions: [0, 4],
   async handle({ topics: asked }, call) {
     const { client } = call;
+    const refusal = clusterRefusal(call, 'Describe');
+    if (refusal !== undefined) return refusal;
     const wanted = new Set(
       asked?.flatMap(({ topic, partitions }) => partitions.map((i) => channelOf(topic.slice(0, 256), i))),
     );

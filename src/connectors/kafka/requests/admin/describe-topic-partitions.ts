@@ -42,7 +42,7 @@ export const describeTopicPartitions: Handler<'DescribeTopicPartitions'> = {
       const partitions = all
         .slice(first, first + left)
         .map((one) => ({ ...one, eligibleLeaderReplicas: [], lastKnownElr: [] }));
-      topics.push({ name, topicId, partitions, topicAuthorizedOperations: topicOperationsOf(client, name) });
+      topics.push({ name, topicId, partitions, topicAuthorizedOperations: topicOperationsOf(call, name) });
       if (first + left < all.length)
         return { topics, nextCursor: { topicName: name, partitionIndex: first + left } };
       left -= partitions.length;

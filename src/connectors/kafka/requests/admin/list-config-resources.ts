@@ -5,6 +5,7 @@ import { ErrorCode } from '../../wire/errors.js';
 import { BROKER, GROUP, TOPIC } from './config-resources.js';
 import { GROUP_CONFIG_KIND } from '../../groups/group-settings.js';
 import { groupChannelOf } from '../../session/rights.js';
+import { clusterRefusal } from '../../session/operations.js';
 
 /** Loggers and client metrics have no settings here, so none are listed. */
 const TYPES_WITHOUT_SETTINGS = [8, 16];
@@ -13,7 +14,10 @@ const TYPES = new Set([TOPIC, BROKER, GROUP, ...TYPES_WITHOUT_SETTINGS]);
 /** Version 0 asks only for client metrics. In later versions, an empty list stands for every type. */
 export const listConfigResources: Handler<'ListConfigResources'> = {
   versions: [0, 1],
-  handle({ resourceTypes }, { client, shared, connection, version }) {
+  handle({ resourceTypes }, call) {
+    const { client, shared, connection, version } = call;
+    const refusal = clusterRefusal(call, 'DescribeConfigs');
+    if (refusal !== undefined) return refusal;
     if (resourceTypes.some((type) => !TYPES.has(type))) return { errorCode: ErrorCode.UNSUPPORTED_VERSION };
     const isAsked = (type: number): boolean =>
       version > 0 && (resourceTypes.length === 0 || resourceTypes.includes(type));

@@ -2,6 +2,8 @@ import { failureOf, TOPIC_CODES } from '../../session/failures.js';
 import type { Call } from '../../session/handler.js';
 import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.js';
 import { ErrorCode, KafkaError } from '../../wire/errors.js';
+import { ADMINISTRATION } from '../../../../core/access/resource.js';
+import { isRefused } from '../../session/rights.js';
 
 /** A change that fails with `unavailable` may still take effect, which is what a time-out means to an admin client. */
 const CODES = { ...TOPIC_CODES, unavailable: ErrorCode.REQUEST_TIMED_OUT };
@@ -40,6 +42,32 @@ export function changeEach<Item, Fields extends object>(
     }
   };
   return mapInSlices(distinct(items, keyOf), outcomeOf, CHANGES_AT_ONCE);
+}
+
+const NO_ADMINISTRATOR: Outcome = {
+  errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  errorMessage:
+    'This request needs an administrator of the broker, one of CONNECTORS_KAFKA_SUPER_USERS, or an ACL for the cluster.',
+};
+
+/** Checks once that the client may change users, ACLs or quotas. Returns the function that runs each change of its request. */
+export function administering(call: Call): (change: () => Promise<void>) => Promise<Outcome> {
+  if (isRefused(call, 'cluster')) return async () => NO_ADMINISTRATOR;
+  return (change) =>
+    change().then(
+      () => ({ errorCode: ErrorCode.NONE, errorMessage: null }),
+      (caught: unknown) => failureOf(caught, call, CODES),
+    );
+}
+
+/** For a change that reaches beyond what an ACL for the cluster can delegate. */
+export function requireSuperUser({ client, connection }: Call, action: string): void {
+  if (connection.login.access.isSuperUser) return;
+  client.noteRefusal({ kind: 'log', access: 'manage', channel: ADMINISTRATION });
+  throw new KafkaError(
+    NO_ADMINISTRATOR.errorCode,
+    `Only an administrator of the whole broker may ${action}.`,
+  );
 }
 
 export const BY_NAME: Subjects<{ readonly name: string }, { readonly name: string }> = {

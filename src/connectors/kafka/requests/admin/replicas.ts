@@ -7,6 +7,7 @@ import { requireTopic } from '../../session/rights.js';
 import { partitionLog } from '../../topics/topics.js';
 import { ErrorCode } from '../../wire/errors.js';
 import { LOG_DIR } from './describe-log-dirs.js';
+import { clusterRefusal, requireOnCluster } from '../../session/operations.js';
 
 interface Outcome {
   readonly errorCode: number;
@@ -31,6 +32,7 @@ function outcomeFor(
   outcomeOf: (log: ChannelName) => Outcome,
 ): Outcome {
   try {
+    requireOnCluster(call, 'Alter');
     return outcomeOf(partitionLog(requireTopic(call, topic), partition));
   } catch (caught) {
     // The message would repeat the topic's name for each partition.
@@ -51,7 +53,7 @@ const alterPartitionReassignments: Handler<'AlterPartitionReassignments'> = {
       }),
     }));
     const responses = topics.map(({ name }, i) => ({ name, partitions: results[i] }));
-    return { errorMessage: null, allowReplicationFactorChange, responses };
+    return { errorMessage: null, ...clusterRefusal(call, 'Alter'), allowReplicationFactorChange, responses };
   },
 };
 
@@ -65,7 +67,10 @@ const electLeaders: Handler<'ElectLeaders'> = {
       partitionId,
       ...outcomeFor(topic, partitionId, call, () => notNeeded),
     }));
-    return { replicaElectionResults: topics.map(({ topic }, i) => ({ topic, partitionResult: results[i] })) };
+    return {
+      ...clusterRefusal(call, 'Alter'),
+      replicaElectionResults: topics.map(({ topic }, i) => ({ topic, partitionResult: results[i] })),
+    };
   },
 };
 
@@ -83,7 +88,10 @@ const alterReplicaLogDirs: Handler<'AlterReplicaLogDirs'> = {
 };
 
 export const REPLICA_HANDLERS: Handlers = {
-  ListPartitionReassignments: { versions: [0, 0], handle: () => ({ errorMessage: null, topics: [] }) },
+  ListPartitionReassignments: {
+    versions: [0, 0],
+    handle: (_, call) => clusterRefusal(call, 'Describe') ?? { errorMessage: null, topics: [] },
+  },
   AlterPartitionReassignments: alterPartitionReassignments,
   ElectLeaders: electLeaders,
   AlterReplicaLogDirs: alterReplicaLogDirs,

@@ -1,12 +1,21 @@
-import { SCRAM_ITERATIONS } from '../../../kit/access/secrets.js';
-import type { Handler, Handlers } from '../../session/handler.js';
-import { mapInSlices, repeatedKeys } from '../../session/lists.js';
+import { SCRAM_ITERATIONS, type ScramHash } from '../../../kit/access/secrets.js';
+import type { Call, Handler, Handlers } from '../../session/handler.js';
+import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.js';
 import { CLUSTER_DENIED } from '../../session/operations.js';
-import { ErrorCode } from '../../wire/errors.js';
+import { ErrorCode, KafkaError } from '../../wire/errors.js';
 import { isRefused } from '../../session/rights.js';
+import { BrokerError } from '../../../../core/errors.js';
+import type { NewScramCredential, ScramUsers } from '../../../kit/access/stored-access.js';
+import { PREFIX } from '../../topics/names.js';
+import { administering, requireSuperUser } from './outcomes.js';
 
-/** Every password works with both SCRAM-SHA-256 (1) and SCRAM-SHA-512 (2). */
-const CREDENTIALS = [1, 2].map((mechanism) => ({ mechanism, iterations: SCRAM_ITERATIONS }));
+/** By Kafka's number for the mechanism. */
+const HASHES = new Map<number, ScramHash>([
+  [1, 'sha256'],
+  [2, 'sha512'],
+]);
+const ITERATIONS_MAX = 16_384;
+const SALT_BYTES_MAX = 1_024;
 const REPEATED = {
   errorCode: ErrorCode.DUPLICATE_RESOURCE,
   errorMessage: 'The request names this user more than once.',
@@ -16,7 +25,7 @@ const UNKNOWN = { errorCode: ErrorCode.RESOURCE_NOT_FOUND, errorMessage: 'The us
 const READ_ONLY = {
   errorCode: ErrorCode.UNSUPPORTED_VERSION,
   errorMessage:
-    "Users cannot be changed through Kafka's protocol. Use Polymq's users, or CONNECTORS_KAFKA_USERS.",
+    'Users cannot be changed, because this broker has no administrator. Use `polymq secure`, or set CONNECTORS_KAFKA_AUTHORIZER=true.',
 };
 
 const describeUserScramCredentials: Handler<'DescribeUserScramCredentials'> = {
@@ -24,26 +33,100 @@ const describeUserScramCredentials: Handler<'DescribeUserScramCredentials'> = {
   async handle({ users }, call) {
     const { shared } = call;
     if (isRefused(call, 'cluster')) return CLUSTER_DENIED;
-    const known = new Set(shared.users.names());
     const asked = (users ?? []).map(({ name }) => name);
     const repeated = repeatedKeys(asked, (name) => name);
-    const results = await mapInSlices([...(asked.length > 0 ? new Set(asked) : known)], (user) => {
-      if (repeated.has(user)) return { user, ...REPEATED };
-      return known.has(user)
-        ? { user, errorMessage: null, credentialInfos: CREDENTIALS }
-        : { user, ...UNKNOWN };
-    });
+    const results = await mapInSlices(
+      [...(asked.length > 0 ? new Set(asked) : shared.users.names())],
+      (user) => {
+        if (repeated.has(user)) return { user, ...REPEATED };
+        const credentialInfos = [...HASHES].flatMap(([mechanism, hash]) => {
+          const { iterations, secrets } = shared.users.scramLoginOf(hash, user);
+          return secrets.length > 0 ? { mechanism, iterations } : [];
+        });
+        return credentialInfos.length > 0
+          ? { user, errorMessage: null, credentialInfos }
+          : { user, ...UNKNOWN };
+      },
+    );
     return { errorMessage: null, results };
   },
 };
 
 const alterUserScramCredentials: Handler<'AlterUserScramCredentials'> = {
   versions: [0, 0],
-  handle({ deletions, upsertions }) {
-    const users = new Set([...deletions, ...upsertions].map(({ name }) => name));
-    return { results: Array.from(users, (user) => ({ user, ...READ_ONLY })) };
+  async handle({ deletions, upsertions }, call) {
+    const all: Alteration[] = [...deletions, ...upsertions.map((one) => ({ ...one, credential: one }))];
+    // As in Kafka, an error in a user's first change is reported before its repetition.
+    const each = distinct(all.toReversed(), ({ name }) => name).reverse();
+    const { scram } = call.shared.authorizer;
+    if (scram === undefined) return { results: each.map(({ name }) => ({ user: name, ...READ_ONLY })) };
+    const repeated = repeatedKeys(all, ({ name }) => name);
+    const run = administering(call);
+    const results = await mapInSlices(each, async (one) => ({
+      user: one.name,
+      ...(await run(async () => {
+        const hash = validate(one, call);
+        if (repeated.has(one.name)) throw new KafkaError(REPEATED.errorCode, REPEATED.errorMessage);
+        await alter(scram, hash, one, call);
+      })),
+    }));
+    return { results };
   },
 };
+
+interface Alteration {
+  readonly name: string;
+  readonly mechanism: number;
+  readonly credential?: NewScramCredential;
+}
+
+function unacceptable(message: string): KafkaError {
+  return new KafkaError(ErrorCode.UNACCEPTABLE_CREDENTIAL, message);
+}
+
+/** Returns the mechanism's hash. */
+function validate({ name, mechanism, credential }: Alteration, { shared }: Call): ScramHash {
+  const hash = HASHES.get(mechanism);
+  if (name === '') throw unacceptable("The user's name is empty.");
+  if (hash === undefined)
+    throw new KafkaError(
+      ErrorCode.UNSUPPORTED_SASL_MECHANISM,
+      `No SCRAM mechanism has the number ${mechanism}.`,
+    );
+  if (credential !== undefined) requireAcceptable(credential);
+  else if (shared.users.scramLoginOf(hash, name).secrets.length === 0)
+    throw new KafkaError(UNKNOWN.errorCode, 'The user has no credential for this mechanism.');
+  return hash;
+}
+
+async function alter(
+  scram: ScramUsers,
+  hash: ScramHash,
+  { name, credential }: Alteration,
+  call: Call,
+): Promise<void> {
+  const { authorizer } = call.shared;
+  const { clients } = authorizer;
+  if (authorizer.isSuperUser(name) || (clients.hasRules && clients.clientOf(name).reaches(PREFIX)))
+    requireSuperUser(call, 'change a user who has rights besides ACLs');
+  await scram.change(name, hash, credential).catch((caught: unknown) => {
+    const { kind, message } = BrokerError.from(caught);
+    if (kind === 'not-found') throw new KafkaError(UNKNOWN.errorCode, message);
+    throw kind === 'invalid-argument' ? unacceptable(message) : caught;
+  });
+  call.client.noteChange(
+    'AlterUserScramCredentials',
+    `${credential ? 'set' : 'remove'} ${hash} of ${name}`,
+    'user',
+  );
+}
+
+function requireAcceptable({ iterations, salt, saltedPassword }: NewScramCredential): void {
+  if (iterations < SCRAM_ITERATIONS || iterations > ITERATIONS_MAX)
+    throw unacceptable(`A credential has ${SCRAM_ITERATIONS} to ${ITERATIONS_MAX} iterations.`);
+  if (salt.length > SALT_BYTES_MAX || saltedPassword.length === 0)
+    throw unacceptable(`A credential has a salted password, and a salt of up to ${SALT_BYTES_MAX} bytes.`);
+}
 
 export const SCRAM_USER_HANDLERS: Handlers = {
   DescribeUserScramCredentials: describeUserScramCredentials,

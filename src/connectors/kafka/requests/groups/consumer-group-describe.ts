@@ -15,8 +15,9 @@ import type {
   ConsumerGroupDescribeResponseAssignment,
   ConsumerGroupDescribeResponseDescribedGroup,
 } from '../../wire/gen/messages.js';
-import { groupOperationsOf, withGroup } from './group-call.js';
+import { withGroup } from './group-call.js';
 import { isRefused } from '../../session/rights.js';
+import { groupOperationsOf } from '../../session/operations.js';
 
 /** The member type of a client with `group.protocol=consumer`. */
 const CONSUMER_MEMBER = 1;

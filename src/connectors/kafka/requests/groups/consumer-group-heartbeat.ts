@@ -53,13 +53,6 @@ export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = {
 
 function requireValid(request: HeartbeatRequest, call: Call): void {
   const { version } = call;
-  const problem = problemOf(request, version);
-  if (problem !== undefined) throw new KafkaError(ErrorCode.INVALID_REQUEST, problem);
-  if (request.assignor !== null && !ASSIGNORS.has(request.assignor))
-    throw new KafkaError(
-      ErrorCode.UNSUPPORTED_ASSIGNOR,
-      `group.remote.assignor must be ${[...ASSIGNORS.keys()].join(' or ')}, not '${request.assignor}'.`,
-    );
   for (const topic of request.topicNames ?? []) {
     if (isRefused(call, 'topic', topic))
       throw new KafkaError(
@@ -67,6 +60,13 @@ function requireValid(request: HeartbeatRequest, call: Call): void {
         `The client has no access to topic '${topic}'.`,
       );
   }
+  const problem = problemOf(request, version);
+  if (problem !== undefined) throw new KafkaError(ErrorCode.INVALID_REQUEST, problem);
+  if (request.assignor !== null && !ASSIGNORS.has(request.assignor))
+    throw new KafkaError(
+      ErrorCode.UNSUPPORTED_ASSIGNOR,
+      `group.remote.assignor must be ${[...ASSIGNORS.keys()].join(' or ')}, not '${request.assignor}'.`,
+    );
 }
 
 function problemOf(request: HeartbeatRequest, version: number): string | undefined {

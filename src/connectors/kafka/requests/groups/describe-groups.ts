@@ -3,7 +3,8 @@ import { requireGroupId } from '../../groups/limits.js';
 import type { Handler } from '../../session/handler.js';
 import { ErrorCode } from '../../wire/errors.js';
 import type { DescribeGroupsResponseDescribedGroup } from '../../wire/gen/messages.js';
-import { groupOperationsOf, withGroup } from './group-call.js';
+import { withGroup } from './group-call.js';
+import { groupOperationsOf } from '../../session/operations.js';
 
 /** Earlier versions report a missing group as `Dead`, without an error. */
 const NOT_FOUND_FROM = 6;

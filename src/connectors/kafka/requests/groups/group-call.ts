@@ -1,7 +1,7 @@
 import { BrokerError } from '../../../../core/errors.js';
 import { failureOf, type Failure, type FailureCodes } from '../../session/failures.js';
 import type { Call } from '../../session/handler.js';
-import { groupChannelOf, requireRight } from '../../session/rights.js';
+import { requireRight } from '../../session/rights.js';
 import { ErrorCode } from '../../wire/errors.js';
 
 const GROUP_CODES: FailureCodes = {
@@ -37,12 +37,4 @@ export async function withGroup<T>(
 /** A member's address, as Java prints it. */
 export function hostOf({ connection }: Call): string {
   return `/${(connection.socket.remoteAddress ?? '').replace(/^::ffff:/, '')}`;
-}
-
-/** Kafka's bit field of the operations that a client may use on a group which it can see. */
-export function groupOperationsOf({ client }: Call, groupId: string): number {
-  const [read, remove, describe] = [1 << 3, 1 << 6, 1 << 8];
-  return client.may({ kind: 'log', access: 'read', channel: groupChannelOf(groupId) })
-    ? read | remove | describe
-    : describe;
 }

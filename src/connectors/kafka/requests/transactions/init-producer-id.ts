@@ -12,6 +12,13 @@ export const initProducerId: Handler<'InitProducerId'> = {
   async handle({ transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch }, call) {
     if ((producerId === NO_PRODUCER) !== (producerEpoch === -1))
       return { ...NOBODY, errorCode: ErrorCode.INVALID_REQUEST };
+    const { access } = call.connection.login;
+    if (
+      transactionalId === null &&
+      !access.mayWriteSomeTopic() &&
+      access.isRefusedOnCluster('IdempotentWrite')
+    )
+      return { ...NOBODY, errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED };
     if (transactionalId === null)
       return { producerId: newProducerId(call.connection.context.ids), producerEpoch: 0 };
     const current = producerId === NO_PRODUCER ? null : { producerId, producerEpoch };

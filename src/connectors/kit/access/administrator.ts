@@ -1,4 +1,4 @@
-import { need, type Need } from '../../../connectors/kit/access/declarations.js';
+import { need, type Need } from './declarations.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { ACCESSES, ADMINISTRATION, RESOURCE_KINDS } from '../../../core/access/resource.js';
 

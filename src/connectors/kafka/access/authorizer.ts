@@ -1,0 +1,78 @@
+import { QUOTA_KIND, RULE_KIND } from '../../../core/access/resource.js';
+import { isAdministrator } from '../../kit/access/administrator.js';
+import type { Clients } from '../../kit/access/clients.js';
+import type { ScramUsers, StoredRules } from '../../kit/access/stored-access.js';
+import type { ServerContext } from '../../kit/hosting/protocol.js';
+import type { KafkaConfig } from '../config.js';
+import { USER_PREFIX } from './acl.js';
+
+/** Kafka's name for a client that has proved none. */
+export const ANONYMOUS_USER = 'ANONYMOUS';
+
+const UNENFORCED =
+  'The store has Kafka ACLs, which this configuration would not enforce. Start with the users or the access rules that it had, or set CONNECTORS_KAFKA_AUTHORIZER=true';
+
+/** Whether this broker has ACLs, and who administers it. Only the configuration decides that, so no request can open it or lock them out. */
+export class Authorizer {
+  readonly clients: Pick<Clients, 'hasRules' | 'clientOf' | 'decidedClient'>;
+  /** Undefined if there is no authorizer. */
+  readonly rules: StoredRules | undefined;
+  /** Undefined if nobody may change users and quotas. */
+  readonly scram: ScramUsers | undefined;
+  /** Whether ACLs alone decide, because the broker has no other access rules. */
+  readonly standsAlone: boolean;
+  readonly allowsUncovered: boolean;
+  readonly stop: () => void;
+  readonly #superUsers: ReadonlySet<string>;
+  #hasUnenforcedRules = false;
+
+  /** Throws if the store has ACLs that would be ignored. */
+  constructor(config: KafkaConfig, { clients, identity, ownBroker: { registry }, log }: ServerContext) {
+    const isOn = config.authorizer || (clients.hasRules && identity.required);
+    this.clients = clients;
+    this.rules = isOn ? identity.stored?.rules : undefined;
+    this.standsAlone = isOn && !clients.hasRules;
+    this.allowsUncovered = this.standsAlone && config.allowEveryoneIfNoAclFound;
+    // A token could have the name that stands for no login.
+    this.#superUsers = new Set(
+      superUsersOf(config).filter((name) => name !== ANONYMOUS_USER || !identity.required),
+    );
+    this.scram = isOn || (!clients.hasRules && this.hasAdministrator) ? identity.stored?.scram : undefined;
+    if (!isOn && registry.count(RULE_KIND) > 0) throw new Error(UNENFORCED);
+    if (identity.quotas === undefined && registry.count(QUOTA_KIND) > 0)
+      log.warn(
+        'The stored quotas do not apply, because nobody could change them. Set CONNECTORS_KAFKA_SUPER_USERS',
+      );
+    // Another node of the cluster may have other settings.
+    this.stop = registry.watch(RULE_KIND, () => {
+      if (isOn || this.#hasUnenforcedRules) return;
+      this.#hasUnenforcedRules = true;
+      log.warn(`This node serves no more Kafka clients. ${UNENFORCED}`);
+    });
+  }
+
+  get hasUnenforcedRules(): boolean {
+    return this.#hasUnenforcedRules;
+  }
+
+  get hasAdministrator(): boolean {
+    return this.clients.hasRules || this.#superUsers.size > 0;
+  }
+
+  isSuperUser(principal: string): boolean {
+    return this.clients.hasRules
+      ? isAdministrator(this.clients.clientOf(principal))
+      : this.#superUsers.has(principal);
+  }
+}
+
+function superUsersOf({
+  authorizer,
+  superUsers,
+  allowEveryoneIfNoAclFound,
+  users,
+}: KafkaConfig): readonly string[] {
+  if (superUsers === '' && authorizer && !allowEveryoneIfNoAclFound)
+    return [ANONYMOUS_USER, ...users.map(({ name }) => name)];
+  return superUsers.split(';').flatMap((principal) => principal.trim().slice(USER_PREFIX.length) || []);
+}

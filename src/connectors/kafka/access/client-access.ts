@@ -1,0 +1,155 @@
+import { ALL_GRANTS } from '../../../core/access/policy.js';
+import { nameOf } from '../../../core/access/principal.js';
+import { ADMINISTRATION, type Origin } from '../../../core/access/resource.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { ProtocolClient } from '../../kit/access/clients.js';
+import type { NamedResource, StoredRule } from '../../kit/access/stored-access.js';
+import { CLUSTER_CHANNEL } from '../session/rights.js';
+import { resourceOfChannel } from '../topics/names.js';
+import type { ApiName } from '../wire/schema.js';
+import { CLUSTER, type Operation } from './acl.js';
+import { ANONYMOUS_USER, type Authorizer } from './authorizer.js';
+import { REQUEST_OPERATIONS, type RequestOperations } from './request-operations.js';
+
+/** An ACL that allows one of these also allows the key. One that denies it does not deny the key. */
+const IMPLIED_BY: Partial<Record<Operation, readonly string[]>> = {
+  Describe: ['Read', 'Write', 'Delete', 'Alter'],
+  DescribeConfigs: ['AlterConfigs'],
+};
+/** The characters of the keys in one connection's cache of verdicts, which is then cleared. */
+const CACHED_CHARS_MAX = 16_384;
+/** It stands for the rest of a name that no ACL has. */
+const ANY_ENDING = '\0';
+
+/** Undefined: no ACL decides, so the client's other rights do. */
+type Verdict = boolean | undefined;
+
+/** Applies the ACLs to one login, as Kafka's standard authorizer does. */
+export class ClientAccess {
+  readonly #authorizer: Authorizer;
+  readonly #client: ProtocolClient;
+  readonly #origin: Origin;
+  readonly #principal: string;
+  readonly #clients = new Map<RequestOperations, ProtocolClient>();
+  #cache = { version: 0, chars: 0, verdicts: new Map<string, Verdict>() };
+
+  constructor(authorizer: Authorizer, client: ProtocolClient, origin: Origin) {
+    this.#authorizer = authorizer;
+    this.#client = client;
+    this.#origin = origin;
+    this.#principal = client.isChecked || client.isProven === true ? client.principal : ANONYMOUS_USER;
+  }
+
+  get isSuperUser(): boolean {
+    return this.#authorizer.isSuperUser(this.#principal);
+  }
+
+  /** Whether the client lacks even what every other user may do, such as reading the broker's settings, unless an ACL allows it. */
+  get needsAcls(): boolean {
+    const { standsAlone, rules, scram } = this.#authorizer;
+    return (
+      standsAlone ||
+      (rules !== undefined && scram?.isScramOnly(this.#principal) === true && !this.#client.reaches(''))
+    );
+  }
+
+  /** The client for one request. Its checks and its broker reach a resource only if the request's operation is allowed there. */
+  clientFor(request: ApiName): ProtocolClient {
+    const { rules, scram, standsAlone, hasUnenforcedRules } = this.#authorizer;
+    if (hasUnenforcedRules)
+      throw new BrokerError('unavailable', 'This node does not enforce the stored ACLs');
+    const operations = REQUEST_OPERATIONS[request];
+    const isChange = scram !== undefined && operations.cluster?.startsWith('Alter') === true;
+    return standsAlone || isChange || (rules?.count ?? 0) > 0
+      ? this.#decidedClient(operations)
+      : this.#client;
+  }
+
+  /** `otherwise` is the answer of the client's other rights. */
+  may(
+    operation: Operation,
+    resource: NamedResource,
+    otherwise: (client: ProtocolClient) => boolean,
+  ): boolean {
+    return this.#verdict(operation, resource) ?? (!this.needsAcls && otherwise(this.#client));
+  }
+
+  /** For what needs no right unless ACLs say so. A refusal is audited. */
+  isRefusedOnCluster(operation: Operation): boolean {
+    if (this.may(operation, CLUSTER, () => true)) return false;
+    this.clientFor('DescribeCluster').noteRefusal(
+      { kind: 'log', access: 'manage', channel: CLUSTER_CHANNEL },
+      operation,
+    );
+    return true;
+  }
+
+  mayWriteSomeTopic(): boolean {
+    const mayWrite = (name: string): boolean => this.#verdict('Write', { type: 'topic', name }) === true;
+    if (!this.needsAcls || mayWrite(ANY_ENDING)) return true;
+    return (this.#authorizer.rules?.list() ?? []).some(
+      (rule) =>
+        rule.type === 'topic' &&
+        rule.isAllowed &&
+        this.#isAbout('Write', rule) &&
+        mayWrite(rule.isPrefix ? rule.name + ANY_ENDING : rule.name),
+    );
+  }
+
+  #decidedClient(operations: RequestOperations): ProtocolClient {
+    const client =
+      this.#clients.get(operations) ??
+      this.#authorizer.clients.decidedClient(this.#principal, this.#origin, (channel, granted) => {
+        const verdict = this.#verdictOn(channel, operations);
+        if (verdict === undefined) return granted;
+        return verdict ? ALL_GRANTS : 0;
+      });
+    this.#clients.set(operations, client);
+    return client;
+  }
+
+  #verdictOn(channel: ChannelName, operations: RequestOperations): Verdict {
+    const resource =
+      channel === CLUSTER_CHANNEL || channel === ADMINISTRATION ? CLUSTER : resourceOfChannel(channel);
+    if (resource === undefined) return this.isSuperUser || undefined;
+    const operation = operations[resource.type as keyof RequestOperations];
+    if (operation === undefined) return this.isSuperUser;
+    const { orCluster } = operations;
+    return (
+      (orCluster !== undefined && this.#verdict(orCluster, CLUSTER) === true) ||
+      this.#verdict(operation, resource)
+    );
+  }
+
+  #verdict(operation: Operation, resource: NamedResource): Verdict {
+    const version = this.#authorizer.rules?.version ?? 0;
+    if (version !== this.#cache.version || this.#cache.chars > CACHED_CHARS_MAX)
+      this.#cache = { version, chars: 0, verdicts: new Map() };
+    const { verdicts } = this.#cache;
+    const key = `${operation} ${resource.type} ${resource.name}`;
+    if (!verdicts.has(key)) {
+      verdicts.set(key, this.#evaluate(operation, resource));
+      this.#cache.chars += key.length;
+    }
+    const verdict = verdicts.get(key);
+    // With access rules, an administrator's own rights allow everything.
+    if (verdict === true || (verdict === undefined && this.#client.isChecked)) return verdict;
+    return this.isSuperUser || verdict;
+  }
+
+  #evaluate(operation: Operation, resource: NamedResource): Verdict {
+    const covering = this.#authorizer.rules?.covering(resource) ?? [];
+    if (covering.length === 0 && this.#authorizer.allowsUncovered) return true;
+    const own = covering.filter((rule) => this.#isAbout(operation, rule));
+    return own.length === 0 ? undefined : own.every(({ isAllowed }) => isAllowed);
+  }
+
+  #isAbout(operation: Operation, rule: StoredRule): boolean {
+    const isImplied = rule.isAllowed && IMPLIED_BY[operation]?.includes(rule.operation) === true;
+    return (
+      (rule.operation === operation || rule.operation === 'All' || isImplied) &&
+      this.#authorizer.rules?.appliesTo(rule, nameOf(this.#principal), this.#origin.address) === true
+    );
+  }
+}

@@ -1,0 +1,32 @@
+import type { Broker } from '../../core/broker-api.js';
+import { BrokerError } from '../../core/errors.js';
+import type { RecordChange } from '../../core/ports/registry-view.js';
+import { featuresInUse, STORED_ACCESS, useStoreFeature } from '../../core/ports/store-features.js';
+
+/** Writes the entries of one registry kind that earlier releases would ignore, and limits their number. */
+export class StoredChanges {
+  readonly #broker: Broker;
+  readonly #plural: string;
+  readonly #max: number;
+  #adding = 0;
+  #raisingFormat: Promise<unknown> | undefined;
+
+  constructor(broker: Broker, plural: string, max: number) {
+    this.#broker = broker;
+    this.#plural = plural;
+    this.#max = max;
+  }
+
+  async apply(change: RecordChange): Promise<void> {
+    const { registry } = this.#broker;
+    if (!featuresInUse(registry).includes(STORED_ACCESS))
+      await (this.#raisingFormat ??= this.#broker
+        .change([useStoreFeature(STORED_ACCESS)])
+        .finally(() => (this.#raisingFormat = undefined)));
+    const added = Number(change.do === 'put' && registry.get(change.kind, change.key) === undefined);
+    if (added > 0 && registry.count(change.kind) + this.#adding >= this.#max)
+      throw new BrokerError('limit', `There are ${this.#max} ${this.#plural} already, which is the limit.`);
+    this.#adding += added;
+    await this.#broker.change([change]).finally(() => (this.#adding -= added));
+  }
+}
