@@ -1,6 +1,7 @@
 /* The requests whose authorization is compared. Each leaves nothing behind that a later script would see. */
 import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.js';
 import type { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 
 /** Each is the name of a topic, a group and a transactional id. */
 export const NAMES = ['a', 'ab', 'a.c', 'b.'];
@@ -23,6 +24,8 @@ const topicsOf = ({ name, topicId }: Target) => [
 ];
 const numbered = ({ name }: Target) => [{ name, topic: name, topicName: name, partitions: [0] }];
 const member = (t: Target) => ({ groupId: t.id, memberId: 'nobody', generationId: 7, memberEpoch: 7 });
+export const shareGroupOf = (id: string): string => `${id}-shared`;
+const sharer = (t: Target) => ({ groupId: shareGroupOf(t.id), memberId: 'nobody' });
 const producer = (t: Target) => ({ transactionalId: t.id, producerId: 2 ** 40, groupId: t.name });
 const settings = (resourceType: number, resourceName: string) => ({
   resources: [{ resourceType, resourceName, configurationKeys: ['none'] }],
@@ -113,6 +116,45 @@ export const REQUESTS = {
   deleteOffsets: (t) =>
     t.wire.call('OffsetDelete', 0, { groupId: t.id, topics: [{ name: t.fresh, partitions: [{}] }] }),
   deleteGroup: (t) => t.wire.call('DeleteGroups', 2, { groupsNames: [`${t.id} *%.`] }),
+
+  groupSettings: (t) => t.wire.call('DescribeConfigs', 4, settings(32, t.id)),
+  editGroupSettings: (t) => t.wire.call('IncrementalAlterConfigs', 1, settings(32, t.id)),
+  shareHeartbeat: (t) =>
+    t.wire.call('ShareGroupHeartbeat', 1, { ...sharer(t), memberEpoch: 7, subscribedTopicNames: [t.name] }),
+  describeSharers: (t) =>
+    t.wire.call('ShareGroupDescribe', 1, {
+      groupIds: [shareGroupOf(t.id)],
+      includeAuthorizedOperations: true,
+    }),
+  shareOffsets: (t) =>
+    t.wire.call('DescribeShareGroupOffsets', 1, { groups: [{ ...sharer(t), topics: numbered(t) }] }),
+  allShareOffsets: (t) =>
+    t.wire.call('DescribeShareGroupOffsets', 1, { groups: [{ ...sharer(t), topics: null }] }),
+  resetShares: (t) =>
+    t.wire.call('AlterShareGroupOffsets', 0, {
+      ...sharer(t),
+      topics: [{ topicName: t.fresh, partitions: [{}] }],
+    }),
+  deleteShares: (t) =>
+    t.wire.call('DeleteShareGroupOffsets', 0, { ...sharer(t), topics: [{ topicName: t.fresh }] }),
+  async shareSession(t) {
+    const session = (acknowledgementBatches: object[]) => ({
+      ...sharer(t),
+      topics: [{ topicId: t.topicId, partitions: [{ acknowledgementBatches }] }],
+    });
+    const fetch = await t.wire.call('ShareFetch', 2, { ...session([]), maxRecords: 1 });
+    const acknowledge = await t.wire.call('ShareAcknowledge', 2, {
+      ...session([{ firstOffset: 1e9, lastOffset: 1e9, acknowledgeTypes: [1] }]),
+      shareSessionEpoch: -1,
+    });
+    // Its other errors depend on what earlier scripts have fetched.
+    const code = acknowledge.responses[0]?.partitions[0]?.errorCode;
+    return {
+      fetch,
+      errorCode: acknowledge.errorCode,
+      topicErrorCode: code === ErrorCode.TOPIC_AUTHORIZATION_FAILED ? code : 0,
+    };
+  },
 
   idempotence: (t) => t.wire.call('InitProducerId', 4, { transactionalId: null }),
   findTransaction: (t) => t.wire.call('FindCoordinator', 3, { key: t.id, keyType: 1 }),

@@ -3,7 +3,7 @@ import { logInWithPlain, logInWithScram, scramCredential } from '../../support/c
 import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
 import type { Server, Session, View } from '../suite.js';
 import { GUESTS, USERS, type Step } from './generate.js';
-import { NAMES, REQUESTS } from './requests.js';
+import { NAMES, REQUESTS, shareGroupOf } from './requests.js';
 
 export const PASSWORD = 'the-password';
 const EVERY_ACL = {
@@ -206,6 +206,8 @@ export class AclSession implements Session<Step> {
     for (const keyType of [0, 1])
       await succeed(() => admin.call('FindCoordinator', 3, { key: 'a', keyType }));
     for (const id of NAMES) {
+      const topics = NAMES.map((topicName) => ({ topicName, partitions: [{}] }));
+      await succeed(() => admin.call('AlterShareGroupOffsets', 0, { groupId: shareGroupOf(id), topics }));
       await succeed(() =>
         admin.call('OffsetCommit', 8, {
           groupId: id,

@@ -184,6 +184,34 @@ describe('a broker with users', { timeout: 120_000 }, () => {
       expect(await addUser(root, name)).toBe(ErrorCode.UNACCEPTABLE_CREDENTIAL);
   });
 
+  it('needs Write on the dead-letter topic of a share group', async () => {
+    const root = await as(server(), 'root');
+    await addUser(root, 'worker');
+    await addAcls(
+      root,
+      allow('worker', 'all', 'jobs', { resourceType: 3 }),
+      allow('worker', 'write', 'dlq.a'),
+      allow('worker', 'all', 'dlq.b'),
+      deny('worker', 'write', 'dlq.b'),
+    );
+    const worker = await as(server(), 'worker');
+    for (const [value, errorCode] of [
+      ['dlq.a', 0],
+      ['dlq.b', NO_TOPIC],
+    ] as const) {
+      const resources = [
+        {
+          resourceType: 32,
+          resourceName: 'jobs',
+          configs: [{ name: 'errors.deadletterqueue.topic.name', value }],
+        },
+      ];
+      expect((await worker.call('IncrementalAlterConfigs', 1, { resources })).responses).toMatchObject([
+        { errorCode },
+      ]);
+    }
+  });
+
   it('refuses what it could not enforce', async () => {
     const root = await as(server(), 'root');
     for (const flaw of [

@@ -39,17 +39,17 @@ export const fetch: Handler<'Fetch'> = {
   async handle(request, call) {
     if (request.sessionEpoch > 0) return { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND };
     const topics = readingsOf(request, call);
-    const throttleTimeMs = await fetchWithinQuota(call, request.maxBytes, async (maxBytes) => {
+    await fetchWithinQuota(call, request, async (limited) => {
       const readings = topics.flat();
-      await readObserved(readings, maxBytes === request.maxBytes ? request : { ...request, maxBytes }, call);
-      return readings.reduce((sum, { records }) => records.reduce((all, { length }) => all + length, sum), 0);
+      await readObserved(readings, limited, call);
+      return readings;
     });
     const responses = request.topics.map(({ topic, topicId }, i) => ({
       topic,
       topicId,
       partitions: topics[i]?.map((reading) => responseOf(reading, request.isolationLevel === READ_COMMITTED)),
     }));
-    return { responses, throttleTimeMs };
+    return { responses, throttleTimeMs: call.connection.throttleTimeMs };
   },
 };
 

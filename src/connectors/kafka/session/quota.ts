@@ -8,19 +8,18 @@ export function quotaOf({ shared, client, clientId }: Call, direction: Direction
   return shared.quotas?.of(client.clientId, clientId.slice(0, QUOTA_NAME_CHARS_MAX + 1), direction);
 }
 
-/**
- * Runs a fetch within its client's `consumer_byte_rate`, and returns the response's throttle time. `read` returns the bytes that it has
- * read. It gets at most one second's worth, so that the client's next request does not time out.
- */
-export async function fetchWithinQuota(
-  call: Call,
-  maxBytes: number,
-  read: (maxBytes: number) => Promise<number>,
-): Promise<number> {
-  const { connection } = call;
+/** Runs a fetch within its client's `consumer_byte_rate`. It gets at most one second's worth, so that the next request does not time out. */
+export async function fetchWithinQuota<
+  Request extends { readonly maxBytes: number },
+  Partition extends { readonly records?: Uint8Array | readonly Uint8Array[] | null | undefined },
+>(call: Call, request: Request, read: (request: Request) => Promise<Partition[]>): Promise<Partition[]> {
   const quota = quotaOf(call, 'receive');
-  if (quota !== undefined) await connection.pauseBeforeFirst('receive', quota);
-  const bytes = await read(Math.min(maxBytes, quota?.bytesPerSecond ?? Infinity));
-  connection.mute(quota?.charge({ messages: 0, bytes }) ?? 0);
-  return connection.throttleTimeMs;
+  if (quota === undefined) return read(request);
+  await call.connection.pauseBeforeFirst('receive', quota);
+  const partitions = await read({ ...request, maxBytes: Math.min(request.maxBytes, quota.bytesPerSecond) });
+  const bytes = partitions
+    .flatMap(({ records }) => records ?? [])
+    .reduce((sum, { length }) => sum + length, 0);
+  call.connection.mute(quota.charge({ messages: 0, bytes }));
+  return partitions;
 }

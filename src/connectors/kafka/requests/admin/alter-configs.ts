@@ -103,7 +103,9 @@ async function alter(
 function editedGroup(kept: TopicConfigs, edits: readonly Edit[], call: Call): TopicConfigs {
   const configs = edited(kept, edits, call, GROUP_SETTINGS);
   const target = configs[DEAD_LETTER_TOPIC]?.trim() ?? '';
-  if (target !== '' && target !== kept[DEAD_LETTER_TOPIC]) requireRight(call, 'deadLetterTopic', target);
+  const asProducer = { ...call, client: call.connection.login.access.clientFor('Produce') };
+  if (target !== '' && target !== kept[DEAD_LETTER_TOPIC])
+    requireRight(asProducer, 'deadLetterTopic', target);
   return configs;
 }
 

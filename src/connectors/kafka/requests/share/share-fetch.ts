@@ -13,6 +13,7 @@ import { CLOSING, OPENING, type ShareSession } from '../../share/sessions.js';
 import type { ShareFetchRequest } from '../../wire/gen/messages.js';
 import { invalidRequest } from '../admin/outcomes.js';
 import { withGroup } from '../groups/group-call.js';
+import { fetchWithinQuota } from '../../session/quota.js';
 
 export const shareFetch: Handler<'ShareFetch'> = {
   versions: [1, 2],
@@ -26,7 +27,7 @@ export const shareFetch: Handler<'ShareFetch'> = {
       const fetch = async (): Promise<FetchedShare[]> => {
         // The members that are waiting come first for what the acknowledgements free.
         if (hasAcks) await nextTurn();
-        return new Acquisition(session, request, call).run();
+        return fetchWithinQuota(call, request, (limited) => new Acquisition(session, limited, call).run());
       };
       // The records are read while the acknowledgements are on their way to the disk.
       const [acknowledged, fetched] = await Promise.all([
@@ -35,6 +36,7 @@ export const shareFetch: Handler<'ShareFetch'> = {
       ]);
       if (isClosing) await call.shared.shares.sessions.close(session);
       return {
+        throttleTimeMs: call.connection.throttleTimeMs,
         acquisitionLockTimeoutMs: lockDurationMs(session, call),
         responses: byTopic(joined(fetched, acknowledged)),
       };
