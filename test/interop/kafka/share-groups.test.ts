@@ -61,6 +61,15 @@ describe('a share group', () => {
     expect(await waiting).toBe('1-1#3');
   });
 
+  it('reads an added partition from its beginning, although it starts at `latest`', async () => {
+    const { wire, ann } = await start();
+    await wire.call('CreatePartitions', 3, { topics: [{ name: 'orders', count: 2, assignments: null }] });
+    await produce(wire, 'orders', batchOf(['early']), 1);
+    await ann.join();
+    const topics = [{ topicId: ann.topicId, partitions: [{ partitionIndex: 1 }] }];
+    expect(await ann.fetch({ topics })).toBe('0-0#1');
+  });
+
   it('expires locks when the clock moves, unless they are renewed, and traces why a record is archived', async () => {
     const { mq, ann, bob, send, story } = await start({ 'share.delivery.count.limit': 2 });
     await send(2);

@@ -22,6 +22,8 @@ export interface GroupRecord {
   readonly emptySince: number;
   /** Of a share group: the numbers of partitions of the topics in which it may have windows, by topic id. */
   readonly sharedTopics?: Readonly<Record<string, number>> | undefined;
+  /** The numbers that they had when a subscription added them. Only those partitions start at `share.auto.offset.reset`. */
+  readonly initialPartitions?: Readonly<Record<string, number>> | undefined;
 }
 
 export interface StoredGroup<Member extends { readonly id: string } = { readonly id: string }> {

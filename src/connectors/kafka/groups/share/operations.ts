@@ -62,11 +62,15 @@ export function shareOperations(coordinator: GroupCoordinator): ShareOperations 
       const group = coordinator.find(groupId);
       if (!(group instanceof ShareGroup)) return;
       await group.inTurn(async () => {
-        const known = new Set(group.topics.map(({ name }) => name));
+        const known = new Map(
+          group.topics.map(({ name, id }) => [name, group.record.initialPartitions?.[id]]),
+        );
         await mapInSlices(partitions, async ({ topic, partition }) => {
           if (!known.has(topic)) return;
           const channel = channelOf(topic, partition);
-          const start = await firstOffset(context, groupId, channel);
+          // With `latest`, the group would miss what a new partition gets before its first fetch.
+          const isAdded = partition >= (known.get(topic) ?? Infinity);
+          const start = isAdded ? 0 : await firstOffset(context, groupId, channel);
           await batches.setWindow({ channel, window: groupId, start, ifMissing: true });
         });
       });

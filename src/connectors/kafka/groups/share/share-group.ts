@@ -168,7 +168,7 @@ export class ShareGroup implements Group {
 
   /** A topic is stored here before its first window is created, and stays until its last one is removed. */
   async setTopics(topics: readonly Topic[]): Promise<void> {
-    this.record = { ...this.record, sharedTopics: partitionCounts(topics) };
+    this.#recordTopics(partitionCounts(topics), false);
     this.#saveAll();
     await this.#saved;
   }
@@ -225,8 +225,17 @@ export class ShareGroup implements Group {
     const sharedTopics = partitionCounts([...this.topics, ...this.#subscribedBy(members)]);
     this.#topicsVersion = this.#context.topicsVersion();
     if (!isNew && isDeepStrictEqual(sharedTopics, this.record.sharedTopics)) return;
-    this.record = { ...this.record, sharedTopics };
+    this.#recordTopics(sharedTopics, true);
     this.#beginEpoch();
+  }
+
+  /** As in Kafka, the other partitions of a topic that an administrator's offsets add count as new. */
+  #recordTopics(sharedTopics: Record<string, number>, isSubscribed: boolean): void {
+    const known = this.record.initialPartitions ?? {};
+    const initialPartitions = Object.fromEntries(
+      Object.entries(sharedTopics).map(([id, count]) => [id, known[id] ?? (isSubscribed ? count : 0)]),
+    );
+    this.record = { ...this.record, sharedTopics, initialPartitions };
   }
 
   #subscribedBy(members: readonly Pick<StoredMember, 'topicNames'>[]): Topic[] {
