@@ -71,9 +71,8 @@ export interface WindowSettlement extends OffsetRange {
   readonly outcomes: readonly WindowOutcome[];
 }
 
-export interface WindowSettleRequest extends WindowName, Numbered {
-  readonly holder: string;
-  /** In the order of their offsets, or one outcome for everything that the holder has. */
+export interface WindowSettleRequest extends WindowName, Numbered, Pick<WindowLease, 'holder' | 'node'> {
+  /** In the order of their offsets, or one outcome for everything that the holder has leased through `node`. */
   readonly settlements: readonly WindowSettlement[] | 'release' | 'interrupt';
 }
 

@@ -2,6 +2,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MemoryCluster, WAIT_MS, type MemoryNode } from '../../../test/support/cluster/memory-cluster.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { ConsumeRequest, Delivery, QueueSettings } from '../../core/queue-types.js';
+import { batchOf } from '../../../test/support/core/batches.js';
+import { createWindow, lease, settle, sharingFormat, WINDOW } from '../../../test/support/core/windows.js';
 
 const channel = 'jobs' as ChannelName;
 const FAILED = 'failed' as ChannelName;
@@ -273,4 +275,32 @@ it('a node forgets its settlements once the leader has stored them', async () =>
   await gateway.broker.settle({ tokens: await get(gateway), settlement: ACK });
   expect(gateway.node.broker.holdings.holdsAny(1)).toBe(true);
   await vi.waitUntil(() => !gateway.node.broker.holdings.holdsAny(1), PATIENTLY);
+});
+
+it("keeps a living node's leases in a window after a crash, and frees the dead node's without counting them", async () => {
+  const { leader, successor, gateway, events } = await start();
+  const { batches } = gateway.broker;
+  const leaseOne = ({ broker, node }: MemoryNode, holder: string) =>
+    lease(broker.batches, holder, { maxRecords: 1, node: node.placement.node });
+  await createWindow(gateway.broker);
+  for (const { broker } of [leader, successor]) broker.registerTranslator('commas', sharingFormat());
+  await batches.append(batchOf('a,b', WINDOW));
+  await leaseOne(gateway, 'ann');
+  await leaseOne(leader, 'bob');
+  await events['a crash']();
+  // Her former session on another node ends late.
+  await batches.settle({
+    ...WINDOW,
+    holder: 'ann',
+    node: successor.node.placement.node,
+    settlements: 'release',
+  });
+  await batches.wait({
+    ...WINDOW,
+    positions: [{ ...WINDOW, offset: 0 }],
+    committedOnly: false,
+    waitMs: PATIENTLY.timeout,
+  });
+  expect(await leaseOne(gateway, 'eve')).toEqual([{ first: 1, end: 2, deliveries: 1 }]);
+  expect(await settle(batches, 'ann', 0, 'accept')).toBeUndefined();
 });

@@ -12,6 +12,15 @@ import { BATCH_LOGS, COMMITS, useStoreFeature } from '../../core/ports/store-fea
 import type { Delivery } from '../../core/queue-types.js';
 import { Balancer } from '../partitions/balancer.js';
 import { SessionWriter } from '../remote/protocol.js';
+import { batchOf } from '../../../test/support/core/batches.js';
+import {
+  createWindow,
+  deadOffsets,
+  lease,
+  settle,
+  sharingFormat,
+  WINDOW,
+} from '../../../test/support/core/windows.js';
 
 const [channel, LOG, BATCHES, FULL] = ['jobs', 'log', 'batches', 'full'].map((name) => channelName(name));
 const ACK = { kind: 'ack' } as const;
@@ -108,6 +117,22 @@ describe.each<[string, <T>(world: World, calls: () => Promise<T>) => Promise<T>]
     const [, ...stored] = await world.get();
     expect(texts(stored)).toEqual(['a', 'b']);
     expect(sent.flat().map((one) => one.ok && one.id)).toEqual(stored.map((one) => one.message.id));
+  });
+
+  it('a settlement and a lease in a window', async () => {
+    const world = await start();
+    const { batches } = world.broker;
+    const options = { maxRecords: 2, node: world.gateway.node.placement.node };
+    await createWindow(world.broker);
+    for (const { broker } of [world.leader, world.successor])
+      broker.registerTranslator('commas', sharingFormat());
+    await batches.append(batchOf('a,b,c,d,e', WINDOW));
+    await lease(batches, 'ann', options);
+    const both = () =>
+      Promise.all([settle(batches, 'ann', 0, 'accept', 'reject'), lease(batches, 'ann', options)]);
+    expect(await during(world, both)).toEqual([undefined, [{ first: 2, end: 4, deliveries: 1 }]]);
+    expect(await settle(batches, 'ann', 2, 'accept', 'reject')).toBeUndefined();
+    await vi.waitFor(async () => expect(await deadOffsets(world.broker)).toEqual([1, 3]), PATIENTLY);
   });
 
   it('an append and a batch', async () => {

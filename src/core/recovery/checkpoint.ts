@@ -10,6 +10,7 @@ import {
   featuresInUse,
   formatFor,
   INDEX_PAGES,
+  LOG_WINDOWS,
   newestFeatureFormat,
   NUMBERED_CALLS,
 } from '../ports/store-features.js';
@@ -95,6 +96,8 @@ export function writeCheckpoint(
   // Only the controller partition has the registry.
   if (hasPages) pending.push(formatFor([INDEX_PAGES]));
   if (hasCalls) pending.push(formatFor([NUMBERED_CALLS]));
+  if ([...logs.byId.values()].some(({ batches }) => batches?.windows !== undefined))
+    pending.push(formatFor([LOG_WINDOWS]));
   head.u32(Math.max(VERSION, formatFor(featuresInUse(registry)), ...pending));
   head.u64(length);
   const padding = new Uint8Array((8 - (length % 8)) % 8);

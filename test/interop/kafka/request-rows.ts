@@ -104,12 +104,23 @@ export const ROWS: { readonly [Name in ApiName]?: Row<Name> } = {
   UnregisterBroker: { needs: {}, request: () => ({}) },
   UnregisterController: { needs: {}, request: () => ({}) },
   UpdateFeatures: { needs: {}, request: (feature) => ({ featureUpdates: [{ feature }] }) },
-  ShareGroupHeartbeat: { needs: {}, request: (groupId) => ({ groupId }) },
-  ShareGroupDescribe: { needs: {}, request: (name) => ({ groupIds: [name] }) },
+  ShareGroupHeartbeat: {
+    needs: { group: 'read', topic: 'describe' },
+    request: (name) => ({ groupId: name, memberId: 'm', memberEpoch: 1, subscribedTopicNames: [name] }),
+  },
+  ShareFetch: {
+    needs: { group: 'read', topic: 'read' },
+    request: (groupId, topicId) => ({ groupId, memberId: 'm', topics: [{ topicId, partitions: at3 }] }),
+  },
+  ShareAcknowledge: { needs: { group: 'read' }, request: (groupId) => ({ groupId, memberId: 'm' }) },
+  ShareGroupDescribe: { needs: { group: 'describe' }, request: (name) => ({ groupIds: [name] }) },
   StreamsGroupDescribe: { needs: {}, request: (name) => ({ groupIds: [name] }) },
-  DescribeShareGroupOffsets: { needs: {}, request: (groupId) => ({ groups: [{ groupId }] }) },
-  AlterShareGroupOffsets: { needs: {}, request: (groupId) => ({ groupId }) },
-  DeleteShareGroupOffsets: { needs: {}, request: (groupId) => ({ groupId }) },
+  DescribeShareGroupOffsets: {
+    needs: { group: 'describe' },
+    request: (groupId) => ({ groups: [{ groupId }] }),
+  },
+  AlterShareGroupOffsets: { needs: { group: 'read' }, request: (groupId) => ({ groupId }) },
+  DeleteShareGroupOffsets: { needs: { group: 'read' }, request: (groupId) => ({ groupId }) },
   WriteTxnMarkers: {
     needs: {},
     request: (name) => ({ markers: [{ topics: [{ name, partitionIndexes: [3] }] }] }),

@@ -267,7 +267,10 @@ describe('a consumer group as a resource', () => {
       await filled(name, own);
       await commit(await wireOf(own), name, name, [1, 2]);
     }
-    for (const { samples } of await lagMetrics({ ownBroker: own.broker, placement: LOCAL_PLACEMENT }, 1))
+    for (const { samples } of await lagMetrics(
+      { ownBroker: own.broker, clock: new ManualClock(), placement: LOCAL_PLACEMENT },
+      1,
+    ))
       expect(samples).toHaveLength(1);
   });
 

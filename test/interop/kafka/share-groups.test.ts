@@ -1,8 +1,12 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import { setGroup, ShareMember } from '../../support/kafka/share-member.js';
-import { batchOf, commit, connected, fetchFrom, produce } from './kafka-server.js';
+import { batchOf, commit, connected, fetchFrom, produce, wireOf } from './kafka-server.js';
 import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.js';
+import { featuresInUse, LOG_WINDOWS } from '../../../src/core/ports/store-features.js';
+import { metricsOf, startServer } from '../../support/broker/server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { KafkaAdminApi } from './admin-support.js';
 
 const LOCK_MS = 3_600_000;
 const DEAD_LETTERS = {
@@ -220,4 +224,44 @@ describe('a share group', () => {
     );
     expect(await ann.fetch()).toBe('SHARE_SESSION_NOT_FOUND');
   });
+});
+
+it('raises the store format at the first join, continues after a restart, and is a resource', async () => {
+  const folder = temporaryFolder();
+  onTestFinished(() => folder.remove());
+  const open = async () => {
+    const server = await startServer({ connectors: ['kafka'], folder: folder.path, alone: true });
+    onTestFinished(() => server.stop());
+    return { server, api: new KafkaAdminApi(server), ann: new ShareMember(await wireOf(server), 'ann') };
+  };
+  const before = await open();
+  await before.api.topic('orders');
+  await produce(
+    before.ann.wire,
+    'orders',
+    batchOf([0, 1, 1, 1].map((isNew) => ({ timestamp: isNew * Date.now() }))),
+  );
+  await setGroup(before.ann.wire, 'workers', {
+    'share.auto.offset.reset': 'by_duration:P1DT1H',
+    'share.record.lock.duration.ms': String(LOCK_MS),
+  });
+  await before.ann.progress();
+  expect(featuresInUse(before.server.broker.registry)).not.toContain(LOG_WINDOWS);
+  expect(await (await before.ann.join()).fetch()).toBe('1-3#1');
+  expect(featuresInUse(before.server.broker.registry)).toContain(LOG_WINDOWS);
+  await before.ann.ack(1, 2, 'release', 'accept');
+  await before.server.stop();
+
+  const { server, api, ann } = await open();
+  expect(await (await ann.join()).fetch()).toBe('1-1#2 3-3#1');
+  expect(await api.detail('group', 'workers')).toMatchObject({
+    type: 'Kafka share group',
+    stats: { lag: 2 },
+    locks: [{ member: 'ann', first: 1, deliveries: 2 }, { first: 3 }],
+  });
+  expect((await api.detail('topic', 'orders')).readers).toMatchObject([{ name: 'workers', lag: 2 }]);
+  expect(await metricsOf(server)).toContain('polymq_kafka_group_lag{group="workers"} 2\n');
+  await ann.leave();
+  await api.reset('workers', { shift: -1 });
+  expect(await ann.progress()).toEqual({ startOffset: 0, lag: 4 });
 });

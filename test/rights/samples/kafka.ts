@@ -110,6 +110,29 @@ const beat = kafka('ConsumerGroupHeartbeat', {
   subscribedTopicNames: ['$a'],
   topicPartitions: [],
 });
+const sharer = { groupId, memberId: 'm' };
+const shareTopics = [
+  { topicName: '$a', topicId: '$topicId', partitions: [{ partitionIndex: 0, startOffset: 0 }] },
+];
+const shareBeat = kafka('ShareGroupHeartbeat', { ...sharer, subscribedTopicNames: ['$a'] });
+const shareFetch = kafka('ShareFetch', { ...sharer, maxRecords: 1, topics: shareTopics });
+const rewind = kafka('AlterShareGroupOffsets', { groupId, topics: shareTopics });
+const shared = [...withRecord, rewind];
+const accept = kafka('ShareAcknowledge', {
+  ...sharer,
+  shareSessionEpoch: 1,
+  topics: [{ topicId: '$topicId', partitions: [{ acknowledgementBatches: [{ acknowledgeTypes: [1] }] }] }],
+});
+const groupResources = [
+  {
+    resourceType: 32,
+    resourceName: groupId,
+    configurationKeys: null,
+    configs: [{ name: 'errors.deadletterqueue.topic.name', value: '$a' }],
+  },
+];
+const configureGroup = kafka('IncrementalAlterConfigs', { resources: groupResources });
+
 const init = keep(
   { producer: 'producerId' },
   kafka('InitProducerId', { transactionalId: '$c', transactionTimeoutMs: 600_000 }),
@@ -163,11 +186,6 @@ const ABSENT = [
   'UnregisterController',
   'UpdateFeatures',
   'WriteTxnMarkers',
-  'ShareGroupHeartbeat',
-  'ShareGroupDescribe',
-  'DescribeShareGroupOffsets',
-  'AlterShareGroupOffsets',
-  'DeleteShareGroupOffsets',
   'StreamsGroupDescribe',
   'ListPartitionReassignments',
 ] as const;
@@ -258,6 +276,34 @@ export const KAFKA: Protocol = {
       guarded(`read ${GROUP}, read ${TOPIC}`, kafka('OffsetDelete', { groupId, topics }), ...committed),
     ),
     audited(guarded(`read ${GROUP}`, kafka('DeleteGroups', { groupsNames: [groupId] }), ...committed)),
+
+    guarded(`read ${GROUP}, any ${TOPIC}`, shareBeat, topic),
+    guarded(
+      `any ${GROUP}, any ${TOPIC}`,
+      kafka('ShareGroupDescribe', { groupIds: [groupId] }),
+      topic,
+      shareBeat,
+    ),
+    guarded(`read ${GROUP}, read ${TOPIC}`, shareFetch, ...shared),
+    guarded(`read ${GROUP}, read ${TOPIC}`, accept, ...shared, shareFetch),
+    guarded(
+      `any ${GROUP}, any ${TOPIC}`,
+      kafka('DescribeShareGroupOffsets', {
+        groups: [{ groupId, topics: [{ topicName: '$a', partitions: [0] }] }],
+      }),
+      ...shared,
+    ),
+    audited(guarded(`read ${GROUP}, read ${TOPIC}`, rewind, ...withRecord)),
+    audited(
+      guarded(
+        `read ${GROUP}, read ${TOPIC}`,
+        kafka('DeleteShareGroupOffsets', { groupId, topics: shareTopics }),
+        ...shared,
+      ),
+    ),
+    audited(guarded(`manage ${GROUP}, write ${TOPIC}`, configureGroup)),
+    guarded(`any ${GROUP}`, kafka('DescribeConfigs', { resources: groupResources }), configureGroup),
+    filtered(`any ${GROUP}`, kafka('ListConfigResources', { resourceTypes: [32] }), configureGroup),
 
     ...witnessed(
       describeTransaction,

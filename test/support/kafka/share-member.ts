@@ -24,7 +24,7 @@ export async function setGroup(
   return errorName(responses[0]!.errorCode);
 }
 
-/** A member of the share group `workers` that reads partition 0 of `orders`, one request at a time. */
+/** A member of the share group `workers` that reads partition 0 of a topic, one request at a time. */
 export class ShareMember {
   readonly wire: KafkaWireClient;
   readonly name: { readonly groupId: string; readonly memberId: string };
@@ -38,10 +38,10 @@ export class ShareMember {
     this.name = { groupId: 'workers', memberId };
   }
 
-  async join(): Promise<this> {
+  async join(topic = 'orders'): Promise<this> {
     const joined = await this.wire.call('ShareGroupHeartbeat', 1, {
       ...this.name,
-      subscribedTopicNames: ['orders'],
+      subscribedTopicNames: [topic],
     });
     expect(joined).toMatchObject({ errorCode: 0, errorMessage: null });
     this.topicId = joined.assignment!.topicPartitions[0]!.topicId;

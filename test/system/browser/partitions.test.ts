@@ -7,6 +7,7 @@ import { batchOf, commit, produce, wireOf } from '../../interop/kafka/kafka-serv
 import { urlOf, useServer } from '../../support/broker/server.js';
 import { DESKTOP, showView } from '../../support/console/console-pages.js';
 import { program } from '../../support/harness/foreign.js';
+import { setGroup, ShareMember } from '../../support/kafka/share-member.js';
 
 const found = program('chromium');
 const PATIENCE = { timeout: 60_000 };
@@ -76,6 +77,25 @@ describe.skipIf(found === undefined)('topics with partitions and their groups in
     expect((await api.detail('group', 'orders-readers')).stats.lag).toBe(2);
     await press('Reset offsets');
     await column('Offsets', 'Lag').toEqual(['0', '0']);
+  });
+
+  it('shows what each member of a share group holds', async () => {
+    await api.topic('jobs');
+    const wire = await wireOf(server());
+    await setGroup(wire, 'workers', {
+      'share.auto.offset.reset': 'earliest',
+      'share.record.lock.duration.ms': '3600000',
+    });
+    await produce(wire, 'jobs', batchOf(['a', 'b', 'c', 'd', 'e']));
+    for (const name of ['ann', 'bob']) {
+      const member = await new ShareMember(wire, name).join('jobs');
+      await member.fetch({ maxRecords: 2, shareAcquireMode: 1 });
+      if (name === 'bob') await member.ack(2, 2, 'accept');
+    }
+    await go('#/kafka-group/workers');
+    await column('Acquired records', 'Offsets').toEqual(['0–1', '3']);
+    await column('Offsets', 'Lag').toEqual(['4']);
+    await expectAccessible();
   });
 
   it('browses records from the newest or from an offset, and sends an exact copy', async () => {

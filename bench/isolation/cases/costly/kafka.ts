@@ -67,6 +67,45 @@ export const COSTLY_KAFKA = costly('kafka', {
     await scene.step('OffsetFetch');
     await client.call('OffsetFetch', 7, { groupId: 'wide', topics: null });
   },
+  async shares(scene) {
+    const names = times(scene.size(20, 2), (index) => `shared-${index}`);
+    const count = scene.size(1000, 20);
+    const length = scene.size(20_000, 100);
+    const client = await createTopics(scene, [...names, 'dlq.shared'], count);
+    const batchOf = (records: number) => buildBatch(times(records, () => ({ timestamp: Date.now() })));
+    await produce(client, names.slice(0, 1), 1, batchOf(length));
+    await produce(client, names, count, batchOf(1));
+    const set = (resourceType: number, resourceName: string, name: string, value: string) =>
+      client.call('IncrementalAlterConfigs', 1, {
+        resources: [{ resourceType, resourceName, configs: [{ name, value }] }],
+      });
+    await set(2, 'dlq.shared', 'errors.deadletterqueue.group.enable', 'true');
+    await set(32, 'shared', 'errors.deadletterqueue.topic.name', 'dlq.shared');
+    await set(32, 'shared', 'share.auto.offset.reset', 'earliest');
+    const member = { groupId: 'shared', memberId: 'm' };
+    const { assignment } = await client.call('ShareGroupHeartbeat', 1, {
+      ...member,
+      subscribedTopicNames: names,
+    });
+    const partitions = times(count, (partitionIndex) => ({ partitionIndex }));
+    const topics = (assignment?.topicPartitions ?? []).map(({ topicId }) => ({ topicId, partitions }));
+    await scene.step('ShareFetch');
+    await client.call('ShareFetch', 2, { ...member, topics, maxRecords: 1e6 });
+    await scene.step('ShareAcknowledge');
+    // Releases and rejections alternate, so each record has a state of its own.
+    const acknowledgementBatches = [
+      { lastOffset: length - 1, acknowledgeTypes: times(length, (i) => 2 + (i % 2)) },
+    ];
+    const { responses } = await client.call('ShareAcknowledge', 2, {
+      ...member,
+      shareSessionEpoch: -1,
+      topics: [{ ...topics[0], partitions: [{ acknowledgementBatches }] }],
+    });
+    requireKafkaSuccess(responses.flatMap((topic) => topic.partitions));
+    await scene.step('DeleteGroups');
+    await client.call('ShareGroupHeartbeat', 1, { ...member, memberEpoch: -1 });
+    requireKafkaSuccess((await client.call('DeleteGroups', 2, { groupsNames: ['shared'] })).results);
+  },
   async compressed(scene) {
     await createTopics(scene, ['compressed'], 2);
     const headers = times(10_000, () => ({ name: '', value: null }));

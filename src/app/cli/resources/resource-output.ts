@@ -36,6 +36,7 @@ export const detail = v.looseObject({
     'members',
     'offsets',
     'offsetsTotal',
+    'locks',
     'sessions',
     'sessionsTotal',
   ),
@@ -192,6 +193,13 @@ function partitionSections(resource: v.InferOutput<typeof detail>): Record<strin
       HOST: (row) => row.host,
       ASSIGNMENT: (row) => row.assignment.map((one) => `${one.topic} ${one.partitions.join()}`).join('; '),
       ID: (row) => row.id,
+    }),
+    'Acquired records': tableLines(resource.locks ?? [], {
+      MEMBER: (row) => row.member,
+      TOPIC: (row) => row.topic,
+      PARTITION: (row) => row.partition,
+      OFFSETS: (row) => `${row.first}-${row.last}`,
+      DELIVERY: (row) => row.deliveries,
     }),
     Offsets: [
       ...tableLines(offsets, {

@@ -384,8 +384,8 @@ export class GroupCoordinator {
     const now = expiryTime(this.context.clock);
     const oldest = now - this.context.config.offsetsRetentionMs;
     for (const [id, { isUnused, record }] of this.#groups) {
-      // As in Kafka, a share group stays until it is deleted.
-      if (record.type === 'share') continue;
+      // As in Kafka, a share group that has been used stays until it is deleted.
+      if (record.sharedTopics !== undefined) continue;
       if (!isUnused || this.#committing.has(id) || this.pendingOffsets(id).length > 0) continue;
       const keys = [...batch.keys(OFFSETS_KIND, keyPrefixOf(id))];
       const expired = keys.filter((key) => {

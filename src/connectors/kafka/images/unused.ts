@@ -15,6 +15,8 @@ const HARMLESS = anyOf(
   'NUM_.*(THREADS.*|FETCHERS)|BACKGROUND_THREADS|SOCKET_(SEND|RECEIVE)_BUFFER_BYTES|QUEUED_MAX_.*',
   // The JVM, its log and its metrics
   '(.*_)?OPTS|(TOOLS_)?LOG4J.*|(JMX|JOLOKIA|METRICS?|CONFLUENT_(SUPPORT|METRICS|BALANCER|TELEMETRY|REPORTERS))_.*|DEBUG',
+  // Share groups are always on, and their settings have the widest ranges.
+  'GROUP_SHARE_(ENABLE|(MIN|MAX)_.*_(MS|LIMIT|LOCKS))',
   // Every SASL mechanism is offered.
   '(.*_)?SASL_(ENABLED_)?MECHANISMS?|CLIENT_LISTENER_NAME',
   // Settings of clients and of installations
@@ -39,6 +41,7 @@ const SAME_AS_HERE = new Map([
 
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/SSL|TLS|CERTIFICATE/, ' For TLS, set SECURITY_CERT_FILENAME and SECURITY_KEY_FILENAME to PEM files.'],
+  [/^GROUP_SHARE_/, ' Give it to each group, for example in connectors.kafka.groups.'],
   [/^LOG_|^COMPRESSION_/, " Give it to each topic as one of the topic's settings."],
 ];
 

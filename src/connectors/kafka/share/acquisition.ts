@@ -19,7 +19,7 @@ import type { SessionPartition, ShareSession } from './sessions.js';
 
 const RECORD_LIMIT_MODE = 1;
 /** Unless its first batch is larger. */
-export const SHARE_FETCH_BYTES_MAX = 16 * 2 ** 20;
+const SHARE_FETCH_BYTES_MAX = 16 * 2 ** 20;
 const WAIT_MS_MAX = 5 * 60_000;
 
 /** One existing partition of the session, with what has been acquired in it. */

@@ -39,10 +39,12 @@ export interface ShareSession extends SessionName {
 /** The share sessions of one node. A session remembers a member's partitions, and releases its records when it ends. */
 export class ShareSessions {
   readonly #broker: Broker;
+  readonly #node: string | undefined;
   readonly #byName = new Map<string, ShareSession>();
   readonly #byConnection = new WeakMap<Connection, Set<ShareSession>>();
 
-  constructor(ownBroker: Broker) {
+  constructor(ownBroker: Broker, node: string | undefined) {
+    this.#node = node;
     this.#broker = ownBroker;
   }
 
@@ -108,7 +110,9 @@ export class ShareSessions {
     const logs = [...partitions.values()].flatMap(({ log }) => log ?? []);
     this.#forget(session);
     await mapInSlices(logs, (channel) =>
-      this.#broker.batches.settle({ channel, window, holder, settlements }).catch(() => undefined),
+      this.#broker.batches
+        .settle({ channel, window, holder, node: this.#node, settlements })
+        .catch(() => undefined),
     );
   }
 

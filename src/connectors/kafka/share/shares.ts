@@ -19,7 +19,7 @@ export class Shares {
   #hasWarned = false;
 
   constructor(context: ServerContext, groups: GroupOperations) {
-    this.sessions = new ShareSessions(context.ownBroker);
+    this.sessions = new ShareSessions(context.ownBroker, context.placement.node);
     this.node = context.placement.node;
     this.#context = context;
     this.#groups = groups;

@@ -19,12 +19,14 @@ export interface Ending {
 /** Offsets before the window are finished, so they are passed over. Any other must be leased to the holder. */
 export function checkSettlements(
   window: Window,
-  { holder, settlements }: WindowSettleRequest,
+  { holder, node, settlements }: WindowSettleRequest,
   { mayRenew }: WindowRules,
 ): Ending[] | WindowRefusal {
   if (typeof settlements === 'string') {
     const kind = settlements === 'release' ? 'abandon' : settlements;
-    return window.runs.filter(({ lease }) => lease?.holder === holder).map((run) => ({ run, kind }));
+    return window.runs
+      .filter(({ lease }) => lease?.holder === holder && lease.node === node)
+      .map((run) => ({ run, kind }));
   }
   const endings: Ending[] = [];
   for (const settlement of settlements) {

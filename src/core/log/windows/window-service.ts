@@ -16,7 +16,7 @@ import { ServedWindow, writeWindow, type WindowParts } from './served-window.js'
 import { awaitsDeadLetter, countOffsets, type Window } from './window.js';
 
 /** The windows of all logs of one partition. */
-export const WINDOWS_MAX = 50_000;
+const WINDOWS_MAX = 50_000;
 
 /** The operations on the windows of one partition. `BatchLogs` describes them. */
 export class WindowService {

@@ -6,6 +6,7 @@ import { repeatAlone, scaled, seedOr } from '../../../support/harness/switches.j
 import { withoutStacks } from '../../stacks.js';
 import { PartitionedWorld } from '../world.js';
 import { KafkaWorld } from './world.js';
+import { WindowWorld } from './window-world.js';
 
 const SEEDS = scaled(20);
 const FIRST_SEED = seedOr(1);
@@ -53,6 +54,13 @@ describe("Kafka's coordinators in a cluster that is migrated while everything go
     }
     // Faults that let no traffic through would find no bugs.
     if (SEEDS > 1) expect(transactions).toBeGreaterThan(SEEDS * 5);
+  });
+
+  it(`keep a share group's acknowledgements, and store each dead letter once, ${SEEDS} seeds`, async () => {
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++)
+      await new WindowWorld({ seed, tell }).run().catch((cause: unknown) => {
+        throw new Error(`seed ${seed} (${repeatAlone(seed)} runs it alone)`, { cause });
+      });
   });
 
   it.each(Object.entries(BUGS))('find a planted bug: %s', async (_, plant) => {

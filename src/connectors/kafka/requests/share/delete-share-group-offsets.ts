@@ -4,6 +4,8 @@ import { mapInSlices } from '../../session/lists.js';
 import { requireTopic } from '../../session/rights.js';
 import { ErrorCode } from '../../wire/errors.js';
 import { withGroup } from '../groups/group-call.js';
+import { groupNotFound } from '../../groups/group.js';
+import { requireGroupId } from '../../groups/limits.js';
 
 const NO_OFFSETS: Failure = {
   errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -14,6 +16,8 @@ export const deleteShareGroupOffsets: Handler<'DeleteShareGroupOffsets'> = {
   versions: [0, 0],
   handle: ({ groupId, topics: asked }, call) =>
     withGroup(call, groupId, async () => {
+      requireGroupId(groupId);
+      if (!call.shared.shares.isInUse) throw groupNotFound(groupId);
       const checked = await mapInSlices(asked, ({ topicName }) => {
         try {
           return { topicName, topicId: requireTopic(call, topicName).id };
