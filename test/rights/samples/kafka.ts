@@ -38,7 +38,11 @@ function kafka<Name extends ApiName>(
   version = HANDLERS[name]!.versions[1],
 ): Step {
   return step(name, body, async (caller, input) => {
-    const answer = await (await caller.reuse('kafka', () => logIn(caller))).call(name, version, input);
+    const client = await caller.reuse('kafka', () => logIn(caller));
+    // Each attempt needs a new session, because one that is refused for its topic uses up the epoch.
+    if (name === 'ShareAcknowledge')
+      await client.call('ShareFetch', 2, { ...input, shareSessionEpoch: 0, topics: [] });
+    const answer = await client.call(name, version, input);
     const codes = [...format(answer).matchAll(/errorCode":(-?[1-9]\d*)/gi)].map(([, code]) => Number(code));
     const errors = Object.entries(ErrorCode).filter(([, code]) => codes.includes(code));
     if (codes.length > 0) throw new Error(`${errors.join(' ')} ${format(answer)}`);

@@ -5,11 +5,13 @@ import { mapPartitions } from '../../session/lists.js';
 import { requireTopic } from '../../session/rights.js';
 import { partitionLog } from '../../topics/topics.js';
 import { withGroup } from '../groups/group-call.js';
+import { requireGroupId } from '../../groups/limits.js';
 
 export const alterShareGroupOffsets: Handler<'AlterShareGroupOffsets'> = {
   versions: [0, 0],
   handle: ({ groupId, topics }, call) =>
     withGroup(call, groupId, async () => {
+      requireGroupId(groupId);
       const offsets = new Map<string, TopicPartition & { readonly offset: number }>();
       const ids = new Map<string, string>();
       const results = await mapPartitions(topics, ({ topicName }, { partitionIndex, startOffset }) => {
@@ -27,8 +29,11 @@ export const alterShareGroupOffsets: Handler<'AlterShareGroupOffsets'> = {
           return { partitionIndex, ...failureOf(caught, call) };
         }
       });
-      await call.shared.shares.prepareFor(groupId);
-      await call.shared.groups.setShareOffsets({ groupId, offsets: [...offsets.values()] });
+      // A request whose partitions are all refused must not create its group.
+      if (offsets.size > 0 || (await call.shared.groups.describe({ groupId })) !== undefined) {
+        await call.shared.shares.prepareFor(groupId);
+        await call.shared.groups.setShareOffsets({ groupId, offsets: [...offsets.values()] });
+      }
       if (offsets.size > 0) call.client.noteChange('AlterShareGroupOffsets', groupId);
       return {
         responses: topics.map(({ topicName }, i) => ({
