@@ -37,10 +37,10 @@ export class ClusterConsumers {
     return [...(this.#byPartition[partition] ?? [])];
   }
 
-  /** Cancels the consumers of these queues whose clients settle leases without a deadline. */
+  /** Cancels the consumers of these queues whose clients may hold leases without a deadline. */
   cancelIn(partition: number, queues: ReadonlySet<ChannelName>, reason: BrokerError): void {
     const { catalog } = this.#parts;
-    for (const consumer of this.in(partition)) {
+    for (const consumer of this.in(partition).filter(({ hasReceived }) => hasReceived)) {
       const { channel, dispatchMode: mode, isIntermediary = false } = consumer.request;
       const queue = catalog.baseOf(catalog.resolve(channel)) ?? channel;
       if (queues.has(queue) && mode.kind === 'lease' && mode.leaseMs === 0 && !isIntermediary)

@@ -297,6 +297,14 @@ describe.each([
     if (crashes) world.crash();
     if (crashes) await vi.waitUntil(() => successor.node.own.get(1), PATIENTLY);
     await passTime(clock, ms, 100);
+    // This one has never had a message, so it loses nothing.
+    broker.consume({
+      channel,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+      credit: 0,
+      onDeliveries: vi.fn(),
+      onCancel: () => ends.push('newcomer'),
+    });
     gateway.bus.isIsolated = false;
     return { ...world, ends, acknowledged: broker.settle({ tokens, settlement: ACK }) };
   }

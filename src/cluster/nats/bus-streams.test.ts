@@ -130,6 +130,14 @@ describe('a stream between two nodes', () => {
     await Promise.all(failures);
   });
 
+  it('fails at the next probe if the frame that opens it was lost', async () => {
+    const failures: unknown[] = [];
+    network.loses = ({ kind }) => kind === FrameKind.open;
+    network.open().catch((error: unknown) => failures.push(error));
+    await network.pass(BUS_LIMITS.probeMs);
+    expect(failures).toMatchObject([{ kind: 'unavailable' }]);
+  });
+
   it('fails when the other node falls silent, but not while the stream is merely idle', async () => {
     const [here] = await network.open();
     const failures: unknown[] = [];

@@ -272,8 +272,7 @@ export class BusStreams {
       this.#probed += 1;
       const all = this.#probed % BUS_LIMITS.probesWhenIdle === 0;
       for (const endpoint of this.#streams.values()) {
-        // A stream that is still being opened is not probed, because its other end may not exist yet.
-        if (endpoint.opening !== undefined || !(endpoint.wasActive || all)) continue;
+        if (endpoint.opening === undefined && !endpoint.wasActive && !all) continue;
         endpoint.wasActive = false;
         endpoint.probe();
       }

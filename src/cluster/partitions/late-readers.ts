@@ -19,6 +19,7 @@ interface LateConsumerParts {
 /** A consumer whose queue is not available yet. It accumulates credit and reports errors to `onCancel`. */
 export class LateConsumer implements Consumer {
   readonly request: ConsumeRequest;
+  hasReceived = false;
   readonly #parts: LateConsumerParts;
   #credit: number;
   #creditBytes: number | undefined;
@@ -73,6 +74,7 @@ export class LateConsumer implements Consumer {
       credit: this.#credit,
       ...(this.#creditBytes !== undefined && { creditBytes: this.#creditBytes }),
       onDeliveries: (deliveries) => {
+        this.hasReceived = true;
         this.#credit -= deliveries.length;
         if (this.#creditBytes !== undefined)
           for (const { message } of deliveries) this.#creditBytes -= message.body.length;

@@ -13,6 +13,7 @@ import { LogReader } from './log-reader.js';
 import { encodeFencingRecord } from './fencing-records.js';
 import { journalNames } from './names.js';
 import { PublishError, type FencedStream, type StoredMessage } from './stream.js';
+import { Writer } from './writer.js';
 
 const EXTENT_BYTES = 1 << 20;
 const names = journalNames('x', 0);
@@ -206,4 +207,29 @@ describe("a leader whose fencing record is missing on the stream's leader", () =
     committer.send(batchOf(0, GroupKind.entries));
     expect(await finish(clock, reason.promise)).toMatch(/does not have this node's fencing record/);
   });
+});
+
+it('reports an unknown outcome for the entries in flight when the journal closes', () => {
+  const [arenas, clock] = [new Arenas(), new ManualClock()];
+  const recent = new RecentBytes(0, arenas);
+  const writer = new Writer({
+    recent,
+    arenas,
+    clock,
+    extentBytes: EXTENT_BYTES,
+    payloadBytesMax: 1 << 20,
+    nextExtent: 0,
+    logEnd: 0,
+  });
+  const committer = committerOf({ ...silentStream(), publish: () => deferred<number>().promise }, { clock });
+  const losses: unknown[] = [];
+  writer.start(
+    { committed: () => undefined, lost: (from, { errorCode }) => void losses.push([from, errorCode]) },
+    committer,
+  );
+  writer.append(new Uint8Array(100), true);
+  writer.closing();
+  committer.close();
+  writer.closed();
+  expect(losses).toEqual([[0, 'outcome-unknown']]);
 });

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
 import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
 import type { JournalListener, Position } from '../../core/ports/journal.js';
 import type { Arenas } from '../recent/arenas.js';
@@ -184,6 +184,11 @@ export class Writer {
   closed(): void {
     this.#state = 'closed';
     this.#reportRefused();
+    if (this.#committer !== undefined && this.#pendingBytes > 0) {
+      // No answer about the entries in flight can come any more, and their callers would wait for ever.
+      this.committed(this.#committer.committed);
+      this.failed(new BrokerError('unavailable', 'The journal is closed', OUTCOME_UNKNOWN));
+    }
     this.#timer?.cancel();
     this.#listener = undefined;
     for (const flush of this.#pendingFlushes.splice(0))

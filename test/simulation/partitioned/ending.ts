@@ -29,7 +29,8 @@ export class Ending {
     await this.#steady(() => this.#unhealthy());
     await this.#tap();
     await this.#steady(() => this.#unready() ?? this.#unhealthy());
-    this.#compareCatalogs();
+    await this.#until(STEADY_MS, () => this.#catalogsDiffer());
+    this.#compareQueues();
     await this.#empty();
     await this.#readLog();
     this.#world.ledger.checkEnd();
@@ -99,14 +100,18 @@ export class Ending {
     return undefined;
   }
 
-  /** Checks that all nodes have the same catalog, and that each partition has exactly the queues that it lists. */
-  #compareCatalogs(): void {
-    const { members } = this.#world;
-    const catalogs = members.map(({ node }) =>
+  /** The cluster's own records, such as a new node's lease, can be on their way although no client changes anything. */
+  #catalogsDiffer(): string | undefined {
+    const catalogs = this.#world.members.map(({ node }) =>
       [...node.access.catalog.facts()].map((fact) => JSON.stringify(fact)),
     );
-    if (new Set(catalogs.map((facts) => facts.sort().join())).size > 1)
-      throw new Violation('the catalogs differ');
+    const fact = catalogs.flat().find((one) => !catalogs.every((facts) => facts.includes(one)));
+    return fact && `the catalogs differ in ${fact}`;
+  }
+
+  /** Checks that each partition has exactly the queues that the catalog lists. */
+  #compareQueues(): void {
+    const { members } = this.#world;
     for (const { node } of members) {
       for (const { number, broker } of node.own.all()) {
         const wanted = node.broker
