@@ -271,6 +271,8 @@ export interface Receiver {
 export type MessageSelector = (message: PeekedMessage) => boolean;
 
 export interface ReceiveRequest extends Receiver {
+  /** It moves messages to another queue, so it also takes those that have reached their delivery limit. */
+  readonly isMove?: boolean | undefined;
   readonly selector?: MessageSelector | undefined;
   /** A queue. Its message groups are included and served round-robin. */
   readonly channel: ChannelName;

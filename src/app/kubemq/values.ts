@@ -38,7 +38,9 @@ function readField(data: unknown, name: string): string {
 }
 
 export function convertAwsCredentials(text: string): unknown {
-  return [decodeJson(text)].flat().map((entry) => ({
+  const entries = [decodeJson(text)].flat();
+  if (entries.length === 0) throw new ContentError('lists no key, which would admit everyone');
+  return entries.map((entry) => ({
     accessKeyId: readField(entry, 'accessKeyId'),
     secretAccessKey: readField(entry, 'secretAccessKey'),
   }));

@@ -106,7 +106,7 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
       {
         isSilent: (text, config, file) => !isDeployed(config) || !isGuardingFile(text, file),
         guard: {
-          when: 'if the file is unreadable, or has a section for the API, connectors or security',
+          when: 'if its YAML or TOML file is unreadable, or has a section for the API, connectors or security',
           isOpen: isDeployed,
         },
       },

@@ -117,9 +117,9 @@ export function writeReceive(w: ByteWriter, names: NamesOut, request: ReceiveReq
   w.u8(request.createMissing === true ? 1 : 0);
   writeNumber(w, request.perSubChannelMax);
   writeNumber(w, request.inFlightMax);
-  const { consumer, isIntermediary, connection, lock } = request;
+  const { consumer, isIntermediary, connection, lock, isMove } = request;
   if ((consumer ?? isIntermediary ?? connection ?? lock) !== undefined)
-    writeValue(w, [consumer, isIntermediary, connection, lock && plainLock(lock)]);
+    writeValue(w, [consumer, isIntermediary, connection, lock && plainLock(lock), isMove]);
 }
 
 export function readReceive(r: ByteReader, names: NamesIn): Mutable<ReceiveRequest> {
@@ -137,12 +137,9 @@ export function readReceive(r: ByteReader, names: NamesIn): Mutable<ReceiveReque
   if (perSubChannelMax !== undefined) request.perSubChannelMax = perSubChannelMax;
   if (inFlightMax !== undefined) request.inFlightMax = inFlightMax;
   if (!r.done)
-    [request.consumer, request.isIntermediary, request.connection, request.lock] = readValue(r) as [
-      string?,
-      boolean?,
-      ConsumerConnection?,
-      GroupLock?,
-    ];
+    [request.consumer, request.isIntermediary, request.connection, request.lock, request.isMove] = readValue(
+      r,
+    ) as [string?, boolean?, ConsumerConnection?, GroupLock?, boolean?];
   return request;
 }
 

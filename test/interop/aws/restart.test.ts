@@ -13,6 +13,7 @@ import {
   ReceiveMessageCommand,
   SendMessageCommand,
   SQSClient,
+  StartMessageMoveTaskCommand,
 } from '@aws-sdk/client-sqs';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
@@ -148,4 +149,24 @@ describe('after a restart', () => {
     expect(total).toBe(1);
     expect((await sqs.send(new ReceiveMessageCommand(give))).Messages).toBeUndefined();
   });
+});
+
+it('gives a short poll the dead letter that is being written, and keeps its id in a move task', async () => {
+  const { sqs } = await start();
+  const deadLetterTargetArn = 'arn:aws:sqs:us-east-1:000000000000:dead';
+  const RedrivePolicy = JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 1 });
+  await sqs.send(new CreateQueueCommand({ QueueName: 'dead' }));
+  await sqs.send(new CreateQueueCommand({ QueueName: 'q', Attributes: { RedrivePolicy } }));
+  const receive = async (QueueUrl: string, VisibilityTimeout: number, WaitTimeSeconds = 0) =>
+    (await sqs.send(new ReceiveMessageCommand({ QueueUrl, VisibilityTimeout, WaitTimeSeconds })))
+      .Messages?.[0]?.MessageId;
+  const fail = async () => {
+    await sqs.send(new SendMessageCommand({ QueueUrl: 'q', MessageBody: 'x' }));
+    return (await receive('q', 0))!;
+  };
+  for (let i = 0; i < 30; i++) expect(await fail()).toBe(await receive('dead', 600));
+  const id = await fail();
+  expect(await receive('dead', 0)).toBe(id);
+  await sqs.send(new StartMessageMoveTaskCommand({ SourceArn: deadLetterTargetArn }));
+  expect(await receive('q', 600, 20)).toBe(id);
 });

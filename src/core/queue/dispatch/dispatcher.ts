@@ -397,6 +397,7 @@ export class Dispatcher {
       only,
       selection: request.selector && this.#selections.of(groupedQueue, request.selector),
       max: room,
+      isMove: request.isMove,
       batchRoom: request.groupBatches === true ? room : 0,
       maxBytes: Math.min(request.maxBytes ?? Infinity, this.#memoryOf(request).allowance()),
       perSubChannelMax: request.perSubChannelMax ?? Infinity,

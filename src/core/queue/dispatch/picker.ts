@@ -12,6 +12,8 @@ export interface PickLimits {
   readonly only: ChannelName | undefined;
   readonly selection: Selection | undefined;
   readonly max: number;
+  /** See `ReceiveRequest`. */
+  readonly isMove?: boolean | undefined;
   readonly maxBytes: number;
   readonly perSubChannelMax: number;
   /** Room that the ready ordered groups share equally, as one batch each. A batch may exceed `max`. 0: no such batches. */
@@ -59,7 +61,7 @@ export class Picker {
         ? before + Math.ceil((limits.batchRoom - before) / (groupedQueue.ringSize + 1))
         : mostOf(member, limits, before);
       while (slots.length < most) {
-        const slot = this.#takeFront(member);
+        const slot = this.#takeFront(member, undefined, limits.isMove);
         if (slot < 0) break;
         const length = this.#core.queues.table.length(slot);
         if (slots.length > 0 && bytes + length > limits.maxBytes) {
@@ -129,7 +131,7 @@ export class Picker {
   }
 
   /** Picks the first deliverable message, or returns -1 if there is none. */
-  #takeFront(queue: Queue, selection?: Selection): number {
+  #takeFront(queue: Queue, selection?: Selection, isMove = false): number {
     const store = this.#core.queues;
     const { table } = store;
     const { retentionMs } = queue.groupedQueue.settings;
@@ -149,7 +151,7 @@ export class Picker {
           continue;
         }
       }
-      if (this.#deadLetters.isDueAtDispatch(queue, slot)) {
+      if (!isMove && this.#deadLetters.isDueAtDispatch(queue, slot)) {
         void this.#deadLetters.moveToDeadLetter(queue, slot, 'max-receives');
         continue;
       }

@@ -157,6 +157,7 @@ function lease(broker: Broker, channel: ChannelName, max: number): Promise<reado
     maxBytes: ANSWER_BYTES_MAX,
     dispatchMode,
     isIntermediary: true,
+    isMove: true,
   });
 }
 

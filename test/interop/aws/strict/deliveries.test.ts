@@ -184,6 +184,16 @@ describe.each(['', '.fifo'])('a dead letter of the queue source%s', (suffix) => 
     await expect.poll(() => strict.bodies(parked), PATIENT).toEqual(['x']);
   });
 
+  it('is moved like any ready message before that receive', async () => {
+    await fail(strict);
+    const moved = await fetch(`${strict.api}/api/v1/queues/sqs.${source}/move`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ to: `sqs.${parked}` }),
+    });
+    expect(await moved.json()).toMatchObject({ moved: 1 });
+  });
+
   it('keeps its age in strict mode, unless the queue is FIFO', async () => {
     for (const rig of [strict, lenient]) {
       await fail(rig);

@@ -1,4 +1,4 @@
-import type { Delivery } from '../../../../core/queue-types.js';
+import type { Delivery, ReceiveRequest } from '../../../../core/queue-types.js';
 import { InjectedFault } from '../../../../core/ports/faults.js';
 import { Pieces } from '../../../../transport/http1/pieces.js';
 import { invalidParameterValue, invalidValue, SQS_ERRORS } from '../../shared/errors.js';
@@ -142,6 +142,14 @@ function refuseAtInFlightMax({ services: { broker, config } }: Call, queue: Queu
   );
 }
 
+/** A dead letter that the counts already include may still be on its way to the disk. */
+async function shortPoll({ services }: Call, request: ReceiveRequest): Promise<readonly Delivery[]> {
+  const { broker, placement } = services;
+  const deliveries = await broker.receive(request);
+  if (deliveries.length > 0 || !placement.isHere({ queue: request.channel })) return deliveries;
+  return broker.pendingDeadLetters(request.channel)?.then(() => broker.receive(request)) ?? deliveries;
+}
+
 async function receive(
   call: Call,
   queue: Queue,
@@ -160,7 +168,7 @@ async function receive(
   } as const;
   const deliveries =
     waitMs === 0
-      ? await call.services.broker.receive(request)
+      ? await shortPoll(call, request)
       : await call.whileConnected(async (signal) => {
           const picked = await call.services.broker.receive({ ...request, signal });
           if (!signal.aborted || picked.length === 0) return picked;

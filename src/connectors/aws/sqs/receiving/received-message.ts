@@ -101,7 +101,11 @@ function systemAttributes(
     count++;
   };
   put('SenderId', seen.senderId);
-  put('SentTimestamp', String(seen.sentAt ?? delivery.enqueuedAt));
+  // Another protocol's dead letter has no time of its send, and must not seem to have been received before that.
+  put(
+    'SentTimestamp',
+    String(seen.sentAt ?? Math.min(delivery.enqueuedAt, delivery.firstReceivedAt || Infinity)),
+  );
   // In a dead-letter queue, `attempt` includes the deliveries in the source queue.
   put(
     'ApproximateReceiveCount',

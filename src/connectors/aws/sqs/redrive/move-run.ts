@@ -134,6 +134,7 @@ export class MoveRun {
       maxBytes: STEP_BYTES_MAX,
       waitMs: 0,
       isIntermediary: true,
+      isMove: true,
       dispatchMode: { kind: 'lease', leaseMs: 0 },
     });
     this.#held = deliveries;
