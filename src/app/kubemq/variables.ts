@@ -297,10 +297,13 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
       'One provider serves all ports. Set `AUTHENTICATION_ENABLE`, `AUTHENTICATION_OIDC_ISSUER` and `AUTHENTICATION_JWT_AUDIENCE`.',
       { guard: KAFKA_LOGIN },
     ),
-    unsupported('CONNECTORS_KAFKA_SCRAM_ITERATIONS', 'The number of iterations is fixed.'),
+    unsupported(
+      'CONNECTORS_KAFKA_SCRAM_ITERATIONS',
+      'Passwords have 4,096 iterations. A user that `kafka-configs.sh` creates has its own number.',
+    ),
     unsupported(
       'CONNECTORS_KAFKA_{PRODUCE_BYTE_RATE,FETCH_BYTE_RATE}',
-      '`QUOTAS_BYTES_PER_SECOND` limits what a user sends with all protocols together. Consumers have no quota.',
+      '`QUOTAS_BYTES_PER_SECOND` limits what a user sends with all protocols together. `kafka-configs.sh` can set `producer_byte_rate` and `consumer_byte_rate`.',
     ),
     unsupported(
       'CONNECTORS_KAFKA_PEERS',
