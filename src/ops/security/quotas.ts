@@ -204,7 +204,7 @@ export class UserQuotas implements Quotas {
     const [{ keys }, key] = [this.#logged, `${action} ${user}`];
     if (keys.has(key) || keys.size === LOG_LINES_MAX) return;
     keys.add(key);
-    this.#log.warn('A user has reached a quota of the settings QUOTAS_*', { user, action });
+    this.#log.warn('A user has reached a quota of the settings QUOTAS_*, or a stored one', { user, action });
   }
 }
 

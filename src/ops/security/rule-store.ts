@@ -15,12 +15,12 @@ import { OwnedRegistry } from '../../core/registry/owned-registry.js';
 
 const STORED_RULES_MAX = 20_000;
 
-/** The access rules in the registry, indexed by resource. */
+/** The access rules in the registry, indexed by resource and user. */
 export class RuleStore implements StoredRules {
   version = 0;
   readonly #changes: StoredChanges;
   readonly #byKey = new Map<string, StoredRule>();
-  readonly #byPattern = new Map<string, Set<StoredRule>>();
+  readonly #byPattern = new Map<string, Map<string, Set<StoredRule>>>();
   /** Every length that a prefix has had. */
   readonly #prefixLengths = new Set<number>();
   readonly #networks = new WeakMap<StoredRule, BlockList | undefined>();
@@ -45,15 +45,24 @@ export class RuleStore implements StoredRules {
     return [...this.#byKey.values()];
   }
 
-  covering({ type, name }: NamedResource): readonly StoredRule[] {
+  covers(resource: NamedResource): boolean {
+    return this.#covering(resource).length > 0;
+  }
+
+  matching(user: string, address: string, resource: NamedResource): readonly StoredRule[] {
+    return this.#covering(resource)
+      .flatMap((byUser) => [...(byUser.get(user) ?? []), ...(byUser.get(WILDCARD) ?? [])])
+      .filter((rule) => this.#hasHost(rule, address));
+  }
+
+  #covering({ type, name }: NamedResource): readonly Map<string, Set<StoredRule>>[] {
     const patterns = [patternOf(type, WILDCARD, false), patternOf(type, name, false)];
     for (const length of this.#prefixLengths)
       if (length <= name.length) patterns.push(patternOf(type, name.slice(0, length), true));
-    return patterns.flatMap((pattern) => [...(this.#byPattern.get(pattern) ?? [])]);
+    return patterns.flatMap((pattern) => this.#byPattern.get(pattern) ?? []);
   }
 
-  appliesTo(rule: StoredRule, user: string, address: string): boolean {
-    if (rule.user !== user && rule.user !== WILDCARD) return false;
+  #hasHost(rule: StoredRule, address: string): boolean {
     if (rule.host === WILDCARD) return true;
     if (!this.#networks.has(rule)) this.#networks.set(rule, networkOf(rule.host));
     // `BlockList` would find every IPv4 address in `::/0`.
@@ -65,8 +74,8 @@ export class RuleStore implements StoredRules {
 
   /** The grants that the rules take away on the ports of other protocols. */
   denied(user: string, address: string, resource: NamedResource): number {
-    return this.covering(resource)
-      .filter((rule) => !rule.isAllowed && this.appliesTo(rule, user, address))
+    return this.matching(user, address, resource)
+      .filter((rule) => !rule.isAllowed)
       .flatMap(({ denies }) =>
         denies.flatMap((access) => RESOURCE_KINDS.map((kind) => grantBit(kind, access))),
       )
@@ -91,15 +100,17 @@ export class RuleStore implements StoredRules {
     const either = rule ?? old;
     if (either === undefined) return;
     const pattern = patternOf(either.type, either.name, either.isPrefix);
-    const rules = this.#byPattern.get(pattern) ?? new Set();
+    const byUser = this.#byPattern.get(pattern) ?? new Map<string, Set<StoredRule>>();
+    const rules = byUser.get(either.user) ?? new Set();
     if (old !== undefined) rules.delete(old);
     if (rule === undefined) {
       this.#byKey.delete(key);
-      if (rules.size === 0) this.#byPattern.delete(pattern);
+      if (rules.size === 0) byUser.delete(either.user);
+      if (byUser.size === 0) this.#byPattern.delete(pattern);
       return;
     }
     this.#byKey.set(key, rule);
-    this.#byPattern.set(pattern, rules.add(rule));
+    this.#byPattern.set(pattern, byUser.set(rule.user, rules.add(rule)));
     if (rule.isPrefix) this.#prefixLengths.add(rule.name.length);
   }
 }

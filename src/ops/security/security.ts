@@ -95,7 +95,7 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
   const directory =
     users.length > 0 ? new (await import('./users/directory.js')).Directory(users, clock) : undefined;
   const isLocalName = (name: string): boolean => {
-    const isLocal = oidc.separateUsers && (directory?.secretsOf(name)[0] !== undefined || lists.has(name));
+    const isLocal = oidc.separateUsers && (directory?.hasSecret(name) === true || lists.has(name));
     if (isLocal)
       logRefusal(
         parts,
@@ -160,6 +160,7 @@ export class Security {
   readonly #authorization: AuthorizationConfig;
   readonly #readPolicy: Loaded['readPolicy'];
   readonly #stores: Loaded['stores'];
+  readonly #separatesUsers: boolean;
   #tokensRefused = 0;
   #policyText: string | undefined;
   #policy: AccessPolicy | undefined;
@@ -168,6 +169,7 @@ export class Security {
   constructor({ config, clock, log, lists = NO_LISTS }: SecurityParts, loaded: Loaded) {
     const { users, verifier, quotas } = loaded;
     this.#quotas = quotas;
+    this.#separatesUsers = loaded.provider !== undefined && config.authentication.oidc.separateUsers;
     this.#stores = loaded.stores;
     this.#verifier = verifier;
     this.users = users;
@@ -267,7 +269,11 @@ export class Security {
     this.#quotas?.follow(broker);
     if (this.#stores === undefined) return undefined;
     const rules = new this.#stores.RuleStore(broker, () => this.#applyPolicy());
-    const scram = new this.#stores.ScramStore(broker, (name) => this.users?.declared.has(name) === true);
+    const scram = new this.#stores.ScramStore(
+      broker,
+      (name) => this.users?.declared.has(name) === true,
+      this.#separatesUsers,
+    );
     this.identity.stored = { rules, scram };
     return rules;
   }

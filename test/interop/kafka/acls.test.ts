@@ -184,6 +184,18 @@ describe('a broker with users', { timeout: 120_000 }, () => {
       expect(await addUser(root, name)).toBe(ErrorCode.UNACCEPTABLE_CREDENTIAL);
   });
 
+  it('pauses a route whose owner is denied its source', async () => {
+    const root = await as(server(), 'root');
+    for (const topic of ['from', 'to']) await autoCreate(root, topic);
+    const create = 'resources create route copy --set from=kafka.from --set to=kafka.to';
+    expect((await runCli(server(), `${create} --token team~${password}`.split(' '))).code).toBe(0);
+    await addAcls(root, deny('team', 'read', 'from'));
+    const headers = { authorization: `Bearer root~${password}` };
+    const route = async () =>
+      (await fetch(`${urlOf(server(), 'api')}/api/v1/resources/route/copy`, { headers })).text();
+    await expect.poll(route, { timeout: 30_000 }).toContain('team may not read');
+  });
+
   it('needs Write on the dead-letter topic of a share group', async () => {
     const root = await as(server(), 'root');
     await addUser(root, 'worker');

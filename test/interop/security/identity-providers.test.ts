@@ -6,6 +6,8 @@ import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
 import { runCli } from '../../support/broker/cli.js';
 import { mockProvider, type MockOptions } from '../../support/broker/mock-provider.js';
 import { startServer, urlOf } from '../../support/broker/server.js';
+import { logInWithPlain, scramCredential } from '../../support/clients/kafka-logins.js';
+import { wireOf } from '../kafka/kafka-server.js';
 
 const ADMIN = 'admin~admin-secret';
 const KEY = 'k'.repeat(64);
@@ -75,6 +77,21 @@ describe("a provider's client with a local name", () => {
     const closed = new Promise((resolve) => connection.on('error', () => undefined).once('close', resolve));
     await users('rotate app');
     await closed;
+    expect(await statusOf(token)).toBe(401);
+  });
+
+  it("gets neither the ACLs nor the rights of a user that Kafka's admin client has created", async () => {
+    const { running, sign, statusOf, users } = await start({ oidc: { separateUsers: true } });
+    const token = await sign({});
+    const admin = await wireOf(running);
+    const app = await wireOf(running);
+    await logInWithPlain(admin, 'admin', ADMIN);
+    await logInWithPlain(app, 'app', token);
+    await app.call('Metadata', 12, {});
+    await admin.call('AlterUserScramCredentials', 0, { upsertions: [scramCredential('app', 'secret')] });
+    await expect(app.call('Metadata', 12, {})).rejects.toThrow('closed');
+    expect(await statusOf(token)).toBe(403);
+    await users('grant app --admin');
     expect(await statusOf(token)).toBe(401);
   });
 });

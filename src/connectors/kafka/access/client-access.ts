@@ -4,7 +4,7 @@ import { ADMINISTRATION, type Origin } from '../../../core/access/resource.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { NamedResource, StoredRule } from '../../kit/access/stored-access.js';
+import { WILDCARD, type NamedResource, type StoredRule } from '../../kit/access/stored-access.js';
 import { CLUSTER_CHANNEL } from '../session/rights.js';
 import { resourceOfChannel } from '../topics/names.js';
 import type { ApiName } from '../wire/schema.js';
@@ -30,11 +30,13 @@ export class ClientAccess {
   readonly #authorizer: Authorizer;
   readonly #client: ProtocolClient;
   readonly #origin: Origin;
+  readonly #hasToken: boolean;
   readonly #principal: string;
   readonly #clients = new Map<RequestOperations, ProtocolClient>();
   #cache = { version: 0, chars: 0, verdicts: new Map<string, Verdict>() };
 
-  constructor(authorizer: Authorizer, client: ProtocolClient, origin: Origin) {
+  constructor(authorizer: Authorizer, client: ProtocolClient, origin: Origin, hasToken: boolean) {
+    this.#hasToken = hasToken;
     this.#authorizer = authorizer;
     this.#client = client;
     this.#origin = origin;
@@ -59,6 +61,14 @@ export class ClientAccess {
     const { rules, scram, standsAlone, hasUnenforcedRules } = this.#authorizer;
     if (hasUnenforcedRules)
       throw new BrokerError('unavailable', 'This node does not enforce the stored ACLs');
+    // Only Kafka's ports refuse such a token, so that creating a user locks nobody out of the others.
+    if (this.#hasToken && scram?.isReserved(this.#client.clientId) === true && !this.isSuperUser) {
+      this.#client.noteRefusal(
+        { kind: 'log', access: 'read', channel: CLUSTER_CHANNEL },
+        "use a SCRAM user's name for",
+      );
+      throw new BrokerError('unauthenticated', 'The token has the name of a local user');
+    }
     const operations = REQUEST_OPERATIONS[request];
     const isChange = scram !== undefined && operations.cluster?.startsWith('Alter') === true;
     return standsAlone || isChange || (rules?.count ?? 0) > 0
@@ -92,7 +102,8 @@ export class ClientAccess {
       (rule) =>
         rule.type === 'topic' &&
         rule.isAllowed &&
-        this.#isAbout('Write', rule) &&
+        (rule.user === nameOf(this.#principal) || rule.user === WILDCARD) &&
+        isAbout('Write', rule) &&
         mayWrite(rule.isPrefix ? rule.name + ANY_ENDING : rule.name),
     );
   }
@@ -139,17 +150,16 @@ export class ClientAccess {
   }
 
   #evaluate(operation: Operation, resource: NamedResource): Verdict {
-    const covering = this.#authorizer.rules?.covering(resource) ?? [];
-    if (covering.length === 0 && this.#authorizer.allowsUncovered) return true;
-    const own = covering.filter((rule) => this.#isAbout(operation, rule));
+    const { rules, allowsUncovered } = this.#authorizer;
+    if (allowsUncovered && rules?.covers(resource) === false) return true;
+    const own = (rules?.matching(nameOf(this.#principal), this.#origin.address, resource) ?? []).filter(
+      (rule) => isAbout(operation, rule),
+    );
     return own.length === 0 ? undefined : own.every(({ isAllowed }) => isAllowed);
   }
+}
 
-  #isAbout(operation: Operation, rule: StoredRule): boolean {
-    const isImplied = rule.isAllowed && IMPLIED_BY[operation]?.includes(rule.operation) === true;
-    return (
-      (rule.operation === operation || rule.operation === 'All' || isImplied) &&
-      this.#authorizer.rules?.appliesTo(rule, nameOf(this.#principal), this.#origin.address) === true
-    );
-  }
+function isAbout(operation: Operation, rule: StoredRule): boolean {
+  const isImplied = rule.isAllowed && IMPLIED_BY[operation]?.includes(rule.operation) === true;
+  return rule.operation === operation || rule.operation === 'All' || isImplied;
 }

@@ -152,7 +152,7 @@ export class Login {
         throw loginFailed('the authorization id differs from the authenticated one');
       if (this.#client !== undefined && this.#client.clientId !== client.clientId)
         throw loginFailed('a connection cannot change its identity');
-      this.#accept(client);
+      this.#accept(client, credentials.token !== undefined);
       return { authBytes, sessionLifetimeMs: this.#beginLifetime(credentials.token ?? uncheckedToken) };
     } catch (caught) {
       const error = isRefusal(caught) ? wrongCredentials() : caught;
@@ -162,10 +162,15 @@ export class Login {
     }
   }
 
-  #accept(client: ProtocolClient): ProtocolClient {
+  #accept(client: ProtocolClient, hasToken = false): ProtocolClient {
     this.#context.loginDeadline.end();
     this.#exchange = undefined;
-    this.#access = new ClientAccess(this.#parts.authorizer, client, originOfSocket(this.#context.socket));
+    this.#access = new ClientAccess(
+      this.#parts.authorizer,
+      client,
+      originOfSocket(this.#context.socket),
+      hasToken,
+    );
     return (this.#client = client);
   }
 

@@ -29,9 +29,9 @@ export interface StoredRules {
   /** Rises with every change. */
   readonly version: number;
   list(): readonly StoredRule[];
-  /** The rules of all users for a resource. */
-  covering(resource: NamedResource): readonly StoredRule[];
-  appliesTo(rule: StoredRule, user: string, address: string): boolean;
+  /** Whether any user has a rule for the resource. */
+  covers(resource: NamedResource): boolean;
+  matching(user: string, address: string, resource: NamedResource): readonly StoredRule[];
   /** Rejects with `invalid-argument` if the host could never match. A rule that exists is left alone. */
   add(rule: StoredRule): Promise<void>;
   remove(rule: StoredRule): Promise<void>;
@@ -57,6 +57,10 @@ export interface ScramUsers {
   loginOf(name: string, hash: ScramHash): ScramLogin | undefined;
   /** Whether the user has been given nothing but such credentials. */
   isScramOnly(name: string): boolean;
+  /** Whether the name is that of any other user of the broker. */
+  isFullUser(name: string): boolean;
+  /** Whether a token with this name would pass for such a user, although `AUTHENTICATION_OIDC_SEPARATE_USERS` forbids that. */
+  isReserved(name: string): boolean;
   /** Sets a credential, or with undefined removes it. Rejects for a user who is declared or has another secret. */
   change(name: string, hash: ScramHash, credential: NewScramCredential | undefined): Promise<void>;
 }

@@ -93,6 +93,12 @@ export class Directory implements UserDirectory {
     return this.declared.get(name)?.secrets ?? this.#valid(name).map((stored) => this.#parse(name, stored));
   }
 
+  hasSecret(name: string): boolean {
+    return (
+      this.secretsOf(name).length > 0 || (!this.declared.has(name) && this.#stored(name)?.scram !== undefined)
+    );
+  }
+
   /** Undefined unless the token has a user's name and a password that is valid now. */
   secretOfToken(token: string): Secret | undefined {
     const name = nameInToken(token);

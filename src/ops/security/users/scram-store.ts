@@ -20,9 +20,11 @@ const NEW_USER: UserRecord = { rights: {}, secrets: [], isScramOnly: true };
 export class ScramStore implements ScramUsers {
   readonly #broker: Broker;
   readonly #changes: StoredChanges;
+  readonly #separatesUsers: boolean;
   readonly #isDeclared: (name: string) => boolean;
 
-  constructor(broker: Broker, isDeclared: (name: string) => boolean) {
+  constructor(broker: Broker, isDeclared: (name: string) => boolean, separatesUsers: boolean) {
+    this.#separatesUsers = separatesUsers;
     this.#broker = broker;
     this.#changes = new StoredChanges(broker, 'users', STORED_USERS_MAX);
     this.#isDeclared = isDeclared;
@@ -36,6 +38,14 @@ export class ScramStore implements ScramUsers {
 
   isScramOnly(name: string): boolean {
     return this.#record(name)?.isScramOnly === true;
+  }
+
+  isFullUser(name: string): boolean {
+    return this.#isDeclared(name) || (this.#record(name) !== undefined && !this.isScramOnly(name));
+  }
+
+  isReserved(name: string): boolean {
+    return this.#separatesUsers && this.isScramOnly(name);
   }
 
   loginOf(name: string, hash: ScramHash): ScramLogin | undefined {

@@ -107,7 +107,10 @@ async function alter(
 ): Promise<void> {
   const { authorizer } = call.shared;
   const { clients } = authorizer;
-  if (authorizer.isSuperUser(name) || (clients.hasRules && clients.clientOf(name).reaches(PREFIX)))
+  if (
+    authorizer.isSuperUser(name) ||
+    (clients.hasRules && (scram.isFullUser(name) || clients.clientOf(name).reaches(PREFIX)))
+  )
     requireSuperUser(call, 'change a user who has rights besides ACLs');
   await scram.change(name, hash, credential).catch((caught: unknown) => {
     const { kind, message } = BrokerError.from(caught);
