@@ -74,8 +74,8 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
 
   it('stores no ACL beside 0.6.0, which refuses the store once it has one', async () => {
     const { startWithAuthorizer, startRelease } = await setUp(2);
-    const node = await startWithAuthorizer();
     const old = await startRelease(RELEASE);
+    const node = await startWithAuthorizer();
     const creations = [
       { resourceType: 2, resourceName: 'a', principal: 'User:a', host: '*', operation: 3, permissionType: 2 },
     ];
@@ -84,7 +84,7 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
     await old.kill('SIGTERM');
     await expect.poll(deny, PATIENTLY).toMatchObject({ errorCode: 0 });
     await node.kill('SIGTERM');
-    await expect(startRelease(RELEASE)).rejects.toThrow(/format|version/);
+    await expect(startRelease(RELEASE)).rejects.toThrow('format 16');
   });
 
   it('refuses 0.4.0, migrates once that is killed, and leaves the way back to 0.6.0 open', async () => {
