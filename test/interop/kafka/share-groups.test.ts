@@ -140,6 +140,22 @@ describe('a share group', () => {
     expect((await story(2)).at(-1)).toMatch(/^dropped.*'dlq.orders' does not exist/);
   });
 
+  it("delivers and dead-letters a compressed record, and the kit's waits see both", async () => {
+    const { mq, wire, ann, bob } = await start(DEAD_LETTERS);
+    await (
+      await mq.producer()
+    )('good', 'bad');
+    await ann.fetch();
+    await ann.ack(0, 1, 'accept', 'reject');
+    await mq.waitForMessage({ channel: ORDERS, event: 'acked', body: 'good', ...PATIENT });
+    await mq.waitForMessage({ channel: ORDERS, event: 'dead-lettered', body: 'bad', ...PATIENT });
+    await mq.waitForMessage({ channel: 'kafka.dlq.orders', body: 'bad', ...PATIENT });
+    const waiting = bob.fetch(WAIT);
+    await mq.waitForConsumer({ channel: ORDERS, ...PATIENT });
+    await wire.call('DeleteTopics', 5, { topicNames: ['orders'] });
+    expect(await waiting).toBe('UNKNOWN_TOPIC_ID');
+  });
+
   it('skips aborted records with read_committed, and deleted ones', async () => {
     const { mq, wire, ann, send } = await start({ 'share.isolation.level': 'read_committed' });
     await send(2);

@@ -14,6 +14,8 @@ import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { balanced } from '../../support/cluster/test-cluster.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { expectToCarryOn, fillStore, stateOf } from '../../support/kafka/stored-state.js';
+import { setGroup, ShareMember } from '../../support/kafka/share-member.js';
+import { KafkaAdminApi } from '../../interop/kafka/admin-support.js';
 
 const SUCCESS = { code: 0, error: '' };
 const release = builtRelease(RELEASE_BEFORE_KAFKA);
@@ -27,6 +29,31 @@ async function startSingle(name: string): Promise<RunningBroker> {
   return server;
 }
 
+/** Leaves one record released, one accepted and one locked. */
+async function fillShareGroup(server: RunningBroker): Promise<void> {
+  const wire = await wireOf(server);
+  await autoCreate(wire, 'jobs');
+  await produce(wire, 'jobs', batchOf(['a', 'b', 'c']));
+  await setGroup(wire, 'workers', {
+    'share.auto.offset.reset': 'earliest',
+    'share.record.lock.duration.ms': '3600000',
+  });
+  const member = await new ShareMember(wire, 'ann').join('jobs');
+  await member.fetch();
+  await member.ack(0, 1, 'release', 'accept');
+}
+
+/** The locks that this takes end with the broker, and do not count. */
+async function expectShareGroup(server: RunningBroker): Promise<void> {
+  const member = await new ShareMember(await wireOf(server), 'bob').join('jobs');
+  expect(await member.fetch()).toBe('0-0#2 2-2#1');
+  expect(await new KafkaAdminApi(server).detail('group', 'workers')).toMatchObject({
+    definition: { configs: { 'share.auto.offset.reset': 'earliest' } },
+    stats: { lag: 2 },
+    locks: [{ member: 'bob' }, { member: 'bob' }],
+  });
+}
+
 describe.skipIf(natsMissing !== undefined)("Kafka's state", () => {
   it('survives backups and exports, from one node to a cluster and back', async () => {
     const nats = await startNats();
@@ -35,6 +62,7 @@ describe.skipIf(natsMissing !== undefined)("Kafka's state", () => {
     const original = await startSingle('original');
     const wire = await wireOf(original);
     const writer = await fillStore(wire);
+    await fillShareGroup(original);
     const state = await stateOf(wire);
     expect(state).toMatchObject({
       transactions: { transactionStates: [{ transactionState: 'Ongoing' }] },
@@ -50,6 +78,7 @@ describe.skipIf(natsMissing !== undefined)("Kafka's state", () => {
     const nodes = [await startKafkaNode({ url: nats.url }), await startKafkaNode({ url: nats.url })];
     await balanced(nodes);
     for (const node of nodes) expect(await stateOf(await wireOf(node))).toEqual(state);
+    await expectShareGroup(nodes[1]!);
     expect(await runCli(nodes[1]!, ['backup', pathOf('cluster.backup')])).toMatchObject(SUCCESS);
     for (const node of nodes.toReversed()) await node.stop();
     expect(await runStoreCommand(inCluster, 'export', pathOf('cluster.export'))).toMatchObject(SUCCESS);
@@ -59,7 +88,9 @@ describe.skipIf(natsMissing !== undefined)("Kafka's state", () => {
       expect(
         await runStoreCommand({ STORE_PATH: pathOf(`${file}.store`) }, 'import', pathOf(file)),
       ).toMatchObject(SUCCESS);
-      const restored = await wireOf(await startSingle(`${file}.store`));
+      const server = await startSingle(`${file}.store`);
+      await expectShareGroup(server);
+      const restored = await wireOf(server);
       expect(await stateOf(restored), file).toEqual(state);
       await expectToCarryOn(restored, writer.copy());
     }
