@@ -175,7 +175,7 @@ it('needs memory for its window and not for its lag, and frees it with the windo
   ]) {
     await broker.batches.setWindow({ ...WINDOW, start: 0 });
     expect(await lease(broker.batches, 'a', { isExact: false })).toMatchObject([
-      { end: 20_000 + RULES.sizeMax },
+      { end: 5_000 + RULES.sizeMax },
     ]);
     expect(broker.memoryBytes - before).toBeLessThan(2_000);
     await remove();

@@ -70,7 +70,7 @@ export const COSTLY_KAFKA = costly('kafka', {
   async shares(scene) {
     const names = times(scene.size(20, 2), (index) => `shared-${index}`);
     const count = scene.size(1000, 20);
-    const length = scene.size(20_000, 100);
+    const length = scene.size(15_000, 100);
     const client = await createTopics(scene, [...names, 'dlq.shared'], count);
     const batchOf = (records: number) => buildBatch(times(records, () => ({ timestamp: Date.now() })));
     await produce(client, names.slice(0, 1), 1, batchOf(length));
@@ -82,6 +82,7 @@ export const COSTLY_KAFKA = costly('kafka', {
     await set(2, 'dlq.shared', 'errors.deadletterqueue.group.enable', 'true');
     await set(32, 'shared', 'errors.deadletterqueue.topic.name', 'dlq.shared');
     await set(32, 'shared', 'share.auto.offset.reset', 'earliest');
+    await set(32, 'shared', 'share.partition.max.record.locks', '10000');
     const member = { groupId: 'shared', memberId: 'm' };
     const { assignment } = await client.call('ShareGroupHeartbeat', 1, {
       ...member,

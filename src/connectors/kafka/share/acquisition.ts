@@ -20,6 +20,8 @@ import type { SessionPartition, ShareSession } from './sessions.js';
 const RECORD_LIMIT_MODE = 1;
 /** Unless its first batch is larger. */
 const SHARE_FETCH_BYTES_MAX = 16 * 2 ** 20;
+/** The partitions with records in one response. */
+const SHARE_FETCH_PARTITIONS_MAX = 1_000;
 const WAIT_MS_MAX = 5 * 60_000;
 
 /** One existing partition of the session, with what has been acquired in it. */
@@ -153,7 +155,7 @@ export class Acquisition {
     for (let isLastRound = minBytes <= 0; maxRecords > 0 && maxBytes > 0;) {
       const ready = this.#sources.size > 1 ? await this.#probe(this.#all) : this.#all;
       await holderOf(socket).readWithin(Math.min(maxBytes, SHARE_FETCH_BYTES_MAX), async (bytesMax) => {
-        for (const source of ready) {
+        for (const source of ready.slice(0, SHARE_FETCH_PARTITIONS_MAX)) {
           if (slice.isSpent()) await slice.next();
           await this.#lease(source, bytesMax).catch((caught: unknown) => this.#fail(source.place, caught));
         }

@@ -8,7 +8,7 @@ import type {
   WindowSettlement,
   WindowSettleRequest,
 } from '../../window-types.js';
-import { doneRun, type Window } from './window.js';
+import { doneRun, resized, type Window } from './window.js';
 
 /** A leased run, and what happens to it. */
 export interface Ending {
@@ -49,7 +49,7 @@ function* splitByOutcome(run: WindowRun, { first: base, outcomes }: WindowSettle
     const kind = outcomes[isUniform ? 0 : first - base] as Ending['kind'];
     let end = isUniform ? run.end : first + 1;
     while (end < run.end && outcomes[end - base] === kind) end++;
-    yield { run: { ...run, first, end }, kind };
+    yield { run: resized(run, first, end), kind };
     first = end;
   }
 }
@@ -77,5 +77,6 @@ export function runAfter(ending: Ending, rules: WindowRules, now: number): Windo
   const cause = giveUpCauseOf(ending, rules);
   if (kind === 'accept' || kind === 'skip' || (cause !== undefined && !rules.hasDeadLetters))
     return doneRun(run);
-  return { ...run, state: cause ?? 'ready', lease: undefined };
+  const { first, end, deliveries, cohort } = run;
+  return { first, end, state: cause ?? 'ready', deliveries, cohort, lease: undefined };
 }

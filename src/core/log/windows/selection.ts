@@ -6,7 +6,7 @@ import { isCommitted } from '../batches/committed-records.js';
 import { countOffsets, cutRuns, doneRun, overlay, type Window } from './window.js';
 
 /** How many offsets beyond its limits a lease may take to finish a batch. This bounds a window whatever its producers do. */
-const OVERRUN_MAX = 20_000;
+const OVERRUN_MAX = 5_000;
 
 export interface Demand extends Pick<WindowLeaseRequest, 'maxRecords' | 'isExact' | 'cohortSize'> {
   readonly rules: WindowRules;

@@ -68,11 +68,11 @@ export class ServedWindow implements DeadLetterSource {
   }
 
   get canLease(): boolean {
-    if (this.#loadedHooks === undefined) return false;
     const { batches } = this.log;
     const { next, start, end } = this.state;
+    if (next >= batches.end || this.#loadedHooks === undefined) return false;
     const { committedOnly, sizeMax } = this.rules;
-    if (next >= (committedOnly ? batches.stable : batches.end)) return false;
+    if (committedOnly && next >= batches.stable) return false;
     return next < end || next < batches.start || end - start < sizeMax;
   }
 

@@ -55,6 +55,15 @@ export function doneRun({ first, end }: OffsetRange): WindowRun {
   return { first, end, state: 'done', deliveries: 0 };
 }
 
+/** The same state for other offsets. */
+export function resized(
+  { state, deliveries, cohort, lease }: WindowRun,
+  first: number,
+  end: number,
+): WindowRun {
+  return { first, end, state, deliveries, cohort, lease };
+}
+
 export function countOffsets(ranges: readonly OffsetRange[]): number {
   return ranges.reduce((sum, { first, end }) => sum + end - first, 0);
 }
@@ -69,7 +78,7 @@ export function cutRuns(runs: readonly WindowRun[], first: number, end: number):
     const run = runs[i];
     if (run === undefined || run.first >= end) break;
     const isWhole = run.first >= first && run.end <= end;
-    found.push(isWhole ? run : { ...run, first: Math.max(run.first, first), end: Math.min(run.end, end) });
+    found.push(isWhole ? run : resized(run, Math.max(run.first, first), Math.min(run.end, end)));
   }
   return found;
 }
@@ -79,12 +88,13 @@ export function overlay(base: readonly WindowRun[], top: readonly WindowRun[], f
   const merged: WindowRun[] = [];
   const add = (run: WindowRun): void => {
     const last = merged.at(-1);
-    if (last !== undefined && continues(last, run)) merged[merged.length - 1] = { ...last, end: run.end };
+    if (last !== undefined && continues(last, run))
+      merged[merged.length - 1] = resized(last, last.first, run.end);
     else merged.push(run);
   };
   let offset = from;
   for (const run of cutRuns(top, from, Infinity)) {
-    cutRuns(base, offset, run.first).forEach(add);
+    if (offset < run.first) cutRuns(base, offset, run.first).forEach(add);
     add(run);
     offset = run.end;
   }
