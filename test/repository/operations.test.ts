@@ -10,7 +10,6 @@ import { CONTROLLER_HANDLERS } from '../../src/connectors/kafka/requests/admin/c
 import { DELEGATION_TOKEN_HANDLERS } from '../../src/connectors/kafka/requests/admin/delegation-tokens.js';
 import { REPLICA_HANDLERS } from '../../src/connectors/kafka/requests/admin/replicas.js';
 import { SCRAM_USER_HANDLERS } from '../../src/connectors/kafka/requests/admin/scram-users.js';
-import { OTHER_GROUP_TYPE_HANDLERS } from '../../src/connectors/kafka/requests/groups/other-group-types.js';
 import { HANDLERS } from '../../src/connectors/kafka/requests/index.js';
 import { CONFIRMED_EVENTS } from '../../src/connectors/native/grpc/operation.js';
 
@@ -58,7 +57,6 @@ it("has a file for each of Kafka's requests", () => {
     DELEGATION_TOKEN_HANDLERS,
     REPLICA_HANDLERS,
     SCRAM_USER_HANDLERS,
-    OTHER_GROUP_TYPE_HANDLERS,
   ].flatMap(Object.keys);
   // The two ways to alter settings share a file.
   const requests = Object.keys(HANDLERS).filter(

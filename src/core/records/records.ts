@@ -343,9 +343,6 @@ function visitRecord(position: number, r: ByteReader, v: RecordVisitor): void {
     case RecordType.pagedBytes:
       r.skip(r.u32());
       return;
-    case RecordType.window:
-      v.window(r.u32(), r.text(), r.text());
-      return;
     default:
       visitRareRecord(type, position, r, v);
   }
@@ -408,6 +405,9 @@ function visitRareRecord(type: number, position: number, r: ByteReader, v: Recor
       return;
     case RecordType.batchRewrite:
       v.batchRewrite(r.u32(), readBatchEdits(position, r));
+      return;
+    case RecordType.window:
+      v.window(r.u32(), r.text(), r.text());
       return;
     case RecordType.cursor:
       v.cursor(r.u32(), r.text(), r.u64());

@@ -3,7 +3,6 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Log, silentLog } from '../../../src/base/log.js';
 import { FORMAT } from '../../../src/connectors/kafka/records/translator.js';
 import { channelOf, TOPIC_KIND } from '../../../src/connectors/kafka/topics/names.js';
-import { APIS } from '../../../src/connectors/kafka/wire/codec.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import { startServer, type ServerOptions } from '../../support/broker/server.js';
 import { temporaryFolder } from '../../support/harness/folder.js';

@@ -18,6 +18,7 @@ const WAIT = { maxWaitMs: 60_000 };
 /** `ann` and `bob` have joined and fetched once. */
 async function start(configs: object = {}) {
   const mq = await startKafkaKit({
+    maxGroups: 2,
     topics: [
       { name: 'orders' },
       { name: 'dlq.orders', configs: { 'errors.deadletterqueue.group.enable': true } },
@@ -168,6 +169,21 @@ describe('a share group', () => {
     expect(await ann.fetch(WAIT)).toBe('3-4#1');
   });
 
+  it('keeps the locks of a full window whose records are deleted', async () => {
+    const { wire, ann, bob, send } = await start({
+      ...DEAD_LETTERS,
+      'share.partition.max.record.locks': 100,
+    });
+    await send(100);
+    await send(2);
+    await ann.fetch();
+    await wire.call('DeleteRecords', 2, { topics: [{ name: 'orders', partitions: [{ offset: 101 }] }] });
+    expect(await bob.fetch()).toBe('');
+    await ann.ack(0, 0, 'reject');
+    expect((await fetchFrom(wire, 'dlq.orders', 0)).values).toEqual(['0:null']);
+    expect(await bob.fetch()).toBe('101-101#1');
+  });
+
   it('can be rewound and deleted only without members, and leaves no offsets', async () => {
     const { mq, wire, ann, bob, send } = await start();
     const topics = [{ topicName: 'orders', partitions: [{ startOffset: 1 }] }];
@@ -219,6 +235,10 @@ describe('a share group', () => {
       'retention.ms': '1',
     }))
       expect(await setGroup(wire, 'other', { [name]: value }), name).toBe('INVALID_CONFIG');
+    const limit = (groupId: string, value: string | null) =>
+      setGroup(wire, groupId, { 'share.delivery.count.limit': value });
+    expect([await limit('a', '3'), await limit('b', '3')]).toEqual(['NONE', 'POLICY_VIOLATION']);
+    expect([await limit('a', null), await limit('b', '3')]).toEqual(['NONE', 'NONE']);
     const join = async (groupId: string, memberId: string) =>
       (await wire.call('ShareGroupHeartbeat', 1, { groupId, memberId, subscribedTopicNames: ['orders'] }))
         .errorCode;

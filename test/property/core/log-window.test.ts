@@ -182,3 +182,14 @@ it('needs memory for its window and not for its lag, and frees it with the windo
     expect(broker.memoryBytes).toBeLessThanOrEqual(before);
   }
 });
+
+it('refuses a window beyond the limit, until another is removed', async () => {
+  const run = new Run();
+  await run.open();
+  const set = (window: string, start: number | null) =>
+    run.broker.batches.setWindow({ ...WINDOW, window, start });
+  await Promise.all(Array.from({ length: 49_999 }, (_, i) => set(String(i), 0)));
+  await expect(set('more', 0)).rejects.toMatchObject({ kind: 'limit' });
+  await set('0', null);
+  await set('more', 0);
+});

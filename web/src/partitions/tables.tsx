@@ -105,7 +105,7 @@ function LockTable({ resource: { members, locks } }: Props) {
   );
 }
 
-export function GroupTables({ resource }: Props) {
+function OffsetTable({ resource }: Props) {
   const { members, offsets = [], offsetsTotal = 0 } = resource;
   const isShared = resource.locks !== undefined;
   const clientIds = new Map(members?.map(({ id, clientId }) => [id, clientId]));
@@ -115,10 +115,43 @@ export function GroupTables({ resource }: Props) {
     show: (row) => clientIds.get(row.member ?? ''),
   };
   return (
+    <TableCard
+      title={
+        offsetsTotal > offsets.length
+          ? `Offsets (${count(offsets.length)} of ${count(offsetsTotal)})`
+          : 'Offsets'
+      }
+      rows={offsets}
+      ifEmpty={isShared ? 'The group has not fetched a partition.' : 'The group has not committed an offset.'}
+      columns={[
+        {
+          title: 'Topic',
+          look: 'main',
+          show: ({ kind, topic, partition, committed: offset }) => (
+            <a href={linkTo(kind, topic, { tab: 'messages', partition, offset })}>{topic}</a>
+          ),
+        },
+        { title: 'Partition', look: 'number', show: (row) => row.partition },
+        countColumn(isShared ? 'Start' : 'Committed', 'committed'),
+        countColumn('End', 'end'),
+        countColumn('Lag', 'lag'),
+        {
+          title: isShared ? 'Last change' : 'Last commit',
+          look: 'minor',
+          show: (row) => moment(row.committedAt),
+        },
+        ...(isShared ? [] : [owner]),
+      ]}
+    />
+  );
+}
+
+export function GroupTables({ resource }: Props) {
+  return (
     <>
       <TableCard
         title="Members"
-        rows={members}
+        rows={resource.members}
         ifEmpty="No consumer has joined this group."
         columns={[
           {
@@ -144,36 +177,7 @@ export function GroupTables({ resource }: Props) {
         ]}
       />
       <LockTable resource={resource} />
-      <TableCard
-        title={
-          offsetsTotal > offsets.length
-            ? `Offsets (${count(offsets.length)} of ${count(offsetsTotal)})`
-            : 'Offsets'
-        }
-        rows={offsets}
-        ifEmpty={
-          isShared ? 'The group has not fetched a partition.' : 'The group has not committed an offset.'
-        }
-        columns={[
-          {
-            title: 'Topic',
-            look: 'main',
-            show: ({ kind, topic, partition, committed: offset }) => (
-              <a href={linkTo(kind, topic, { tab: 'messages', partition, offset })}>{topic}</a>
-            ),
-          },
-          { title: 'Partition', look: 'number', show: (row) => row.partition },
-          countColumn(isShared ? 'Start' : 'Committed', 'committed'),
-          countColumn('End', 'end'),
-          countColumn('Lag', 'lag'),
-          {
-            title: isShared ? 'Last change' : 'Last commit',
-            look: 'minor',
-            show: (row) => moment(row.committedAt),
-          },
-          ...(isShared ? [] : [owner]),
-        ]}
-      />
+      <OffsetTable resource={resource} />
     </>
   );
 }

@@ -34,7 +34,8 @@ export interface DeadLetterSource {
 export async function storeDeadLetters(parts: DeadLetterParts, source: DeadLetterSource): Promise<void> {
   const { core } = parts;
   const { log, name, state, hooks } = source;
-  for (const slice = new Slice(); ; await slice.next()) {
+  const slice = new Slice();
+  for (;;) {
     const first = state.runs.find(awaitsDeadLetter)?.first;
     if (first === undefined) return;
     const before = state.within(first, first + STEP.offsets).findLast(awaitsDeadLetter)?.end ?? first;
@@ -60,6 +61,7 @@ export async function storeDeadLetters(parts: DeadLetterParts, source: DeadLette
       source.change(runs.map(doneRun));
       source.report(() => runs.map((run) => describeDeadLetter(run, target)));
     }
+    await slice.next();
   }
 }
 

@@ -73,7 +73,7 @@ export class ServedWindow implements DeadLetterSource {
     if (next >= batches.end || this.#loadedHooks === undefined) return false;
     const { committedOnly, sizeMax } = this.rules;
     if (committedOnly && next >= batches.stable) return false;
-    return next < end || next < batches.start || end - start < sizeMax;
+    return next < end || end - start < sizeMax;
   }
 
   /** Takes over the stored leases. Those that are kept begin again, because their holders could not reach a leader meanwhile. */
@@ -139,7 +139,7 @@ export class ServedWindow implements DeadLetterSource {
   #passDeleted(): void {
     const { state } = this;
     const { start } = this.log.batches;
-    if (state.next >= start) return;
+    if (state.next >= start || !this.canLease) return;
     const known = state.within(0, start).filter((run) => !awaitsDeadLetter(run));
     this.change([...known, ...(state.end < start ? [{ first: state.end, end: start }] : [])].map(doneRun));
   }
