@@ -72,6 +72,19 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
     await startRelease(RELEASE_BEFORE_KAFKA);
   });
 
+  it('creates no share group beside 0.6.0, which refuses the store once it has one', async () => {
+    const { start, startRelease } = await setUp(2);
+    const old = await startRelease(RELEASE);
+    const node = await start();
+    const member = { groupId: 'workers', memberId: 'ann', subscribedTopicNames: ['orders'] };
+    const heartbeat = async () => (await wireOf(node)).call('ShareGroupHeartbeat', 1, member);
+    await expect.poll(async () => (await heartbeat()).errorMessage, PATIENTLY).toContain('Upgrade that node');
+    await old.kill('SIGTERM');
+    await expect.poll(heartbeat, PATIENTLY).toMatchObject({ errorCode: 0 });
+    await node.stop();
+    await expect(startRelease(RELEASE)).rejects.toThrow('format 15');
+  });
+
   it('stores no ACL beside 0.6.0, which refuses the store once it has one', async () => {
     const { startWithAuthorizer, startRelease } = await setUp(2);
     const old = await startRelease(RELEASE);
