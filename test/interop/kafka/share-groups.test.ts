@@ -67,10 +67,11 @@ describe('a share group', () => {
   });
 
   it('reads an added partition from its beginning, although it starts at `latest`', async () => {
-    const { wire, ann } = await start();
+    const { mq, wire, ann } = await start();
     await wire.call('CreatePartitions', 3, { topics: [{ name: 'orders', count: 2, assignments: null }] });
     await produce(wire, 'orders', batchOf(['early']), 1);
     await ann.join();
+    await expect(mq.waitUntilIdle({ timeoutMs: 0 })).rejects.toThrow('a lag of 1 in partition 1');
     const topics = [{ topicId: ann.topicId, partitions: [{ partitionIndex: 1 }] }];
     expect(await ann.fetch({ topics })).toBe('0-0#1');
   });

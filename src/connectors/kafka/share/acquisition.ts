@@ -77,6 +77,10 @@ export class Acquisition {
     return [...this.#sources.values()];
   }
 
+  get #wantsRecords(): boolean {
+    return this.#request.maxRecords > 0 && this.#request.maxBytes > 0;
+  }
+
   get #isOver(): boolean {
     return this.#call.connection.signal.aborted || !this.#call.shared.shares.sessions.isOpen(this.#session);
   }
@@ -130,6 +134,8 @@ export class Acquisition {
     const missing = (): Source[] => this.#all.filter(({ place }) => place.log === undefined);
     let failure: unknown;
     await this.#probe(missing());
+    // A request for no records does not decide where the group starts.
+    if (!this.#wantsRecords) return;
     const partitions = missing().map(({ log }) => topicOfChannel(log));
     if (partitions.length > 0 && shares.isInUse) {
       await groups.openShares({ groupId: this.#session.groupId, partitions }).catch((caught: unknown) => {
@@ -147,12 +153,12 @@ export class Acquisition {
   /** Any record ends the wait, whatever `minBytes` is. */
   async #leaseOrWait(): Promise<void> {
     const { connection, client } = this.#call;
-    const { maxWaitMs, minBytes, maxBytes, maxRecords } = this.#request;
+    const { maxWaitMs, minBytes, maxBytes } = this.#request;
     const { signal, slice, socket } = connection;
     const clock = realTime(connection.context.clock);
     const deadline = clock.now() + Math.min(maxWaitMs, WAIT_MS_MAX);
     const window = this.#session.groupId;
-    for (let isLastRound = minBytes <= 0; maxRecords > 0 && maxBytes > 0;) {
+    for (let isLastRound = minBytes <= 0; this.#wantsRecords;) {
       const ready = this.#sources.size > 1 ? await this.#probe(this.#all) : this.#all;
       await holderOf(socket).readWithin(Math.min(maxBytes, SHARE_FETCH_BYTES_MAX), async (bytesMax) => {
         for (const source of ready.slice(0, SHARE_FETCH_PARTITIONS_MAX)) {
@@ -228,7 +234,7 @@ export class Acquisition {
 
   #resultOf(place: SessionPartition): FetchedShare | undefined {
     const { topicId, partition: partitionIndex, isDue } = place;
-    const failure = this.#failures.get(place);
+    const failure = isDue || this.#wantsRecords ? this.#failures.get(place) : undefined;
     const { ranges = [], records = [] } = this.#sources.get(place) ?? {};
     place.isDue = failure !== undefined;
     if (!isDue && failure === undefined && ranges.length === 0) return undefined;

@@ -17,6 +17,7 @@ import { producersOf } from '../transactions/markers.js';
 import { transactionalIdOf } from '../transactions/transaction.js';
 import { countBlockedRecords } from '../../../core/log/batches/blocked-records.js';
 import type { WindowDescription } from '../../../core/window-types.js';
+import { isAddedPartition } from '../groups/share/windows.js';
 import { groupSetting } from '../groups/group-settings.js';
 import { hasFinished, shareWaitOf } from './share-waits.js';
 
@@ -149,7 +150,12 @@ export class GroupProgress implements LogReaders, ProgressSources {
         committedOffset(this.#broker.registry, groupId, { topic, partition })?.offset ??
         this.#starts.startOf(groupId, { topicId, partition });
       const messages = await (group?.type === 'share'
-        ? this.#shareLag(groupId, log, isStopped)
+        ? this.#shareLag(
+            groupId,
+            log,
+            isStopped,
+            isAddedPartition(this.#coordinator.find(groupId)?.record, topicId, partition),
+          )
         : this.#lagFrom(log, position ?? 0));
       const sentence = `${groupNameOf(groupId)} has a lag of ${messages} in partition ${partition}${absence}`;
       if (messages > 0) lags.push({ resource: channelOf(topic), messages, sentence, isStopped });
@@ -158,11 +164,16 @@ export class GroupProgress implements LogReaders, ProgressSources {
   }
 
   /** A running member acknowledges markers too, and with `read_uncommitted` the records of every transaction. */
-  async #shareLag(groupId: string, channel: ChannelName, isStopped: boolean): Promise<number> {
+  async #shareLag(
+    groupId: string,
+    channel: ChannelName,
+    isStopped: boolean,
+    isAdded: boolean,
+  ): Promise<number> {
     const { context } = this.#coordinator;
     const window = await this.#broker.batches.describeWindow({ channel, window: groupId });
     if (window === undefined)
-      return groupSetting(context, groupId, 'share.auto.offset.reset') === 'latest'
+      return !isAdded && groupSetting(context, groupId, 'share.auto.offset.reset') === 'latest'
         ? 0
         : this.#lagFrom(channel, 0);
     const readsAll =

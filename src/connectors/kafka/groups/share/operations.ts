@@ -12,7 +12,7 @@ import { requireGroupId } from '../limits.js';
 import type { TopicPartition } from '../offsets.js';
 import { NEW_GROUP, type StoredGroup } from '../stored-groups.js';
 import { ShareGroup, type ShareHeartbeat, type ShareHeartbeatResult } from './share-group.js';
-import { removeWindows } from './windows.js';
+import { isAddedPartition, removeWindows } from './windows.js';
 
 const NEW_SHARE_GROUP: StoredGroup = {
   record: { ...NEW_GROUP.record, type: 'share', protocolType: 'share', protocol: 'simple', generation: 1 },
@@ -62,14 +62,12 @@ export function shareOperations(coordinator: GroupCoordinator): ShareOperations 
       const group = coordinator.find(groupId);
       if (!(group instanceof ShareGroup)) return;
       await group.inTurn(async () => {
-        const known = new Map(
-          group.topics.map(({ name, id }) => [name, group.record.initialPartitions?.[id]]),
-        );
+        const known = new Map(group.topics.map(({ name, id }) => [name, id]));
         await mapInSlices(partitions, async ({ topic, partition }) => {
-          if (!known.has(topic)) return;
+          const id = known.get(topic);
+          if (id === undefined) return;
           const channel = channelOf(topic, partition);
-          // With `latest`, the group would miss what a new partition gets before its first fetch.
-          const isAdded = partition >= (known.get(topic) ?? Infinity);
+          const isAdded = isAddedPartition(group.record, id, partition);
           const start = isAdded ? 0 : await firstOffset(context, groupId, channel);
           await batches.setWindow({ channel, window: groupId, start, ifMissing: true });
         });

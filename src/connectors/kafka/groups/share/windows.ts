@@ -19,6 +19,15 @@ export function sharedTopicsOf(
   return Object.keys(sharedTopics).flatMap((id) => findTopicById(registry, id) ?? []);
 }
 
+/** Such a partition starts at 0. With `latest`, the group would miss what it gets before its first fetch. */
+export function isAddedPartition(
+  record: GroupRecord | undefined,
+  topicId: string,
+  partition: number,
+): boolean {
+  return partition >= (record?.initialPartitions?.[topicId] ?? Infinity);
+}
+
 export async function describeWindows(
   batches: BatchLogs,
   groupId: string,
