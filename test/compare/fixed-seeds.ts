@@ -63,9 +63,11 @@ export function testFixedSeeds(
     );
 
     it("has each intended difference on the protocol's page", () => {
-      const page = readFileSync(join(ROOT, suite.page), 'utf8').replaceAll(/\s+/g, ' ');
+      const read = (page = suite.page) => readFileSync(join(ROOT, page), 'utf8').replaceAll(/\s+/g, ' ');
       const all = [...suite.differences, ...suite.clusterDifferences];
-      expect(all.filter(({ documented }) => !page.includes(documented)).map(({ name }) => name)).toEqual([]);
+      expect(
+        all.filter(({ documented, page }) => !read(page).includes(documented)).map(({ name }) => name),
+      ).toEqual([]);
     });
 
     it('has five mistakes that can still be planted', () => {

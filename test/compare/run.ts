@@ -13,6 +13,7 @@ const SCRIPTS = 100;
 interface Flags {
   readonly seed?: number;
   readonly scripts?: number;
+  readonly with?: string;
   readonly lanes: number;
   readonly cluster?: boolean;
   readonly build?: string;
@@ -29,6 +30,7 @@ const command: Command = new Command('npm run compare --')
   .addArgument(new Argument('<protocol>').choices(PROTOCOLS))
   .option('--seed <number>', 'the first seed (default: a random one)', parseNumber)
   .option('--scripts <number>', `how many seeds to try (default: ${SCRIPTS}, or 1 with --seed)`, parseNumber)
+  .option('--with <step>', 'skip the seeds whose scripts lack this step')
   .option('--lanes <number>', 'how many scripts run at once', parseNumber, 4)
   .option('--cluster', 'compare three Polymq nodes with one')
   .option('--build <folder>', 'test the build of another checkout', parseBuild)
@@ -89,7 +91,7 @@ async function main(): Promise<number> {
   }
   await comparison.start(flags.build);
   const count = flags.scripts ?? (flags.seed === undefined ? SCRIPTS : 1);
-  const scripts = saved ? [saved].values() : seededScripts(comparison, seed, count);
+  const scripts = saved ? [saved].values() : seededScripts(comparison, seed, count, flags.with);
   const totals = await search(comparison, scripts, { lanes, onFailure });
   console.log(formatTotals(totals));
   return totals.failed;

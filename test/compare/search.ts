@@ -1,6 +1,8 @@
 import type { Comparison, Failure } from './comparison.js';
 import type { Script } from './suite.js';
 
+const SKIPPED_SEEDS_MAX = 10_000;
+
 export interface SearchOptions {
   /** How many scripts run at once. */
   readonly lanes: number;
@@ -18,8 +20,21 @@ export interface Totals {
   readonly listed: Map<string, number>;
 }
 
-export function* seededScripts(comparison: Comparison, first: number, count: number): Generator<Script> {
-  for (let seed = first; seed < first + count; seed++) yield comparison.generate(seed);
+/** With `step`, it skips the seeds whose scripts have no step of that name. */
+export function* seededScripts(
+  comparison: Comparison,
+  first: number,
+  count: number,
+  step?: string,
+): Generator<Script> {
+  for (let seed = first, found = 0; found < count; seed++) {
+    const script = comparison.generate(seed);
+    if (step === undefined || script.steps.some((one) => one.do === step)) {
+      found++;
+      yield script;
+    } else if (found === 0 && seed - first >= SKIPPED_SEEDS_MAX)
+      throw new Error(`No script has the step '${step}'.`);
+  }
 }
 
 /** Runs the scripts in lanes. */

@@ -67,6 +67,8 @@ export interface Difference<Step = AnyStep> {
   readonly reason: string;
   /** Words with which the protocol's page describes it. */
   readonly documented: string;
+  /** Another page than the protocol's. */
+  readonly page?: string;
   /** Turns the reference's view into Polymq's, after which the script goes on. */
   rewrite?(outcome: Outcome<Step>): View;
   /** Whether this is the difference. The script then ends, because the servers' states have parted. */

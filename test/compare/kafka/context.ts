@@ -3,6 +3,7 @@ import type { Sparse } from '../../../src/connectors/kafka/wire/schema.js';
 import type { Server, SessionOptions, View } from '../suite.js';
 import { Books } from './books.js';
 import { Client, type Answer } from './client.js';
+import { DEAD_LETTER_TOPIC } from './share/steps.js';
 
 export interface KnownTopic {
   readonly id: string;
@@ -41,6 +42,10 @@ export class Context {
     this.admin = this.newClient('admin');
   }
 
+  get pace(): 'fast' | 'slow' {
+    return this.isSlow ? 'slow' : 'fast';
+  }
+
   get view(): View {
     return structuredClone(this.#lines);
   }
@@ -52,6 +57,11 @@ export class Context {
 
   note(observer: string, ...lines: string[]): void {
     (this.#lines[observer] ??= []).push(...lines);
+  }
+
+  /** For a line whose number of repeats is the broker's choice. */
+  noteOnce(observer: string, line: string): void {
+    if (!this.#lines[observer]?.includes(line)) this.note(observer, line);
   }
 
   forgetLines(): void {
@@ -66,12 +76,17 @@ export class Context {
 
   /** The server's name for a topic, a group or a transactional id. */
   full(name: string): string {
-    return this.#prefix + name;
+    return (name === DEAD_LETTER_TOPIC ? 'dlq.' : '') + this.#prefix + name;
   }
 
   /** Undefined for another script's resource. */
   short(name: string): string | undefined {
+    if (name === this.full(DEAD_LETTER_TOPIC)) return DEAD_LETTER_TOPIC;
     return name.startsWith(this.#prefix) ? name.slice(this.#prefix.length) : undefined;
+  }
+
+  topicWith(topicId: string): string {
+    return [...this.topics].find(([, { id }]) => id === topicId)?.[0] ?? '?';
   }
 
   alias(id: number | string): string {

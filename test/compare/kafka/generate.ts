@@ -1,6 +1,6 @@
 /*
  * The generator leaves out what would make two correct brokers differ, or what needs long waits:
- * - Session time-outs, retention, compaction and the expiry of offsets take seconds to days of real time.
+ * - The expiry of offsets takes days. Session time-outs, retention and compaction are left to the scripts for share groups.
  * - Kafka resolves a subscription by regular expression in the background, at most every ten seconds.
  * - Members prefer their protocols in the same order, because a broker may break a tied vote either way.
  * - With `acks=0`, nothing says when a batch has been handled.
@@ -9,6 +9,7 @@
 import type { Random } from '../../support/harness/random.js';
 import { groupSteps } from './generate-groups.js';
 import { TIMES } from './records.js';
+import { generateShared } from './share/generate.js';
 import { PARTITIONS_MAX, Sketch, TOPICS } from './sketch.js';
 import type { Step, StepOf } from './steps.js';
 
@@ -22,7 +23,15 @@ const SETTINGS = [
   ['max.message.bytes', 'many'],
 ] as const;
 
+/** The fraction of scripts that are about share groups. */
+const SHARED = 0.25;
+
 export function generate(random: Random): Step[] {
+  const steps = generateMixed(random);
+  return random.chance(SHARED) ? generateShared(random) : steps;
+}
+
+function generateMixed(random: Random): Step[] {
   const sketch = new Sketch(random);
   // Each script leans towards some features.
   const records = sketch.pick([3, 6, 12]);

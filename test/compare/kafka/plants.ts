@@ -18,7 +18,26 @@ const FENCED: Pick<Plant<Step>, 'entry' | 'steps'> = {
   ],
 };
 
+const MEMBER = { share: 'share1', member: 'm1' };
+const reset = (back: number): Step => ({ do: 'shareReset', share: 'share1', at: 'a0', back });
+
+const HALF_ACCEPTED: typeof FENCED = {
+  entry: 'start offset that is one acknowledgement behind',
+  steps: [
+    { do: 'createTopic', topic: 'a', partitions: 1 },
+    { ...SEND, batches: [[0, 0]] },
+    reset(2),
+    { do: 'shareJoin', ...MEMBER, topics: ['a'] },
+    { do: 'sharePoll', ...MEMBER, from: ['a0'], take: 1 },
+    { do: 'shareAck', ...MEMBER, types: ['accept'] },
+    { do: 'shareLeave', ...MEMBER },
+    { do: 'shareDescribe', share: 'share1' },
+  ],
+};
+
 export const PLANTS: readonly Plant<Step>[] = [
   { ...FENCED, tamper: tamper({ do: 'deleteRecords', at: 'a0', back: 1 }), finds: ['lost', "'k0'"] },
   { ...FENCED, tamper: tamper(SEND), finds: ['repeated', "'k0'"] },
+  { ...HALF_ACCEPTED, tamper: tamper(reset(0)), finds: ['lost', "'k1'"] },
+  { ...HALF_ACCEPTED, tamper: tamper(reset(2)), finds: ['repeated', "'k0'"] },
 ];

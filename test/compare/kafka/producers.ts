@@ -88,7 +88,7 @@ export class Producers {
           baseSequence,
           isTransactional: isTransactional(name),
         };
-        const form = { isGzip: step.isGzip, flaw: i === 0 ? flaw : undefined };
+        const form = { isGzip: step.isGzip, keys: step.keys, flaw: i === 0 ? flaw : undefined };
         const records = batchOf(times, this.#records, form, producerId < 0 ? {} : identity);
         this.#records += times.length;
         next.set(at, baseSequence + times.length);

@@ -51,15 +51,16 @@ export function showTimestamp(timestamp: number): string {
 export function batchOf(
   times: readonly number[],
   first: number,
-  { flaw, isGzip }: Pick<StepOf<'send'>, 'flaw' | 'isGzip'>,
+  { flaw, isGzip, keys }: Pick<StepOf<'send'>, 'flaw' | 'isGzip' | 'keys'>,
   options: BatchOptions,
 ): Buffer {
   const records = times.map((time, i): NewRecord => {
     const number = first + i;
+    const key = keys === undefined ? `k${number}` : `shared${number % keys}`;
     const value = number % 11 === 10 ? null : Buffer.from(number % 11 === 5 ? '' : `v${number}`);
     return {
       timestamp: timestampOf(time),
-      key: flaw === 'no-key' && i === times.length - 1 ? null : Buffer.from(`k${number}`),
+      key: flaw === 'no-key' && i === times.length - 1 ? null : Buffer.from(key),
       value: flaw === 'large' ? LARGE : value,
       headers: HEADERS[number % HEADERS.length]!,
     };
@@ -105,7 +106,11 @@ function* wholeBatches(records: Uint8Array | null): Generator<Uint8Array> {
  * passes on. A broker may list more aborted transactions than the records need,
  * so the lines show which records a client drops because of that list.
  */
-export function readFetched(context: Context, fetched: Fetched, offset: number) {
+export function readFetched(
+  context: Context,
+  fetched: Pick<Fetched, 'records'> & Partial<Pick<Fetched, 'abortedTransactions'>>,
+  offset: number,
+) {
   const listed = [...(fetched.abortedTransactions ?? [])].sort((a, b) => a.firstOffset - b.firstOffset);
   const aborting = new Set<number>();
   const lines: string[] = [];

@@ -1,33 +1,45 @@
 import type { History } from '../../rig/history/history.js';
 import type { Patience } from '../../rig/patience.js';
 import type { Server, Session, SessionOptions, View } from '../suite.js';
+import { applyRetention, compact } from './cleanup.js';
+import { until } from './client.js';
 import { Context, topicOf } from './context.js';
 import { Group } from './groups.js';
 import { Producers } from './producers.js';
 import { Readers } from './readers.js';
+import { DeadLetters } from './share/dead-letters.js';
+import { ShareGroup, type ShareStep } from './share/group.js';
+import { DEAD_LETTER_TOPIC } from './share/steps.js';
 import type { Step } from './steps.js';
 import { addPartitions, configure, createTopic, deleteRecords, deleteTopic, removeTopics } from './topics.js';
 
 /** The steps after which followers have nothing new to read. Any other may write a record or a marker, or start a follower. */
 const UNSEEN = /^(fetch|lookUp|join|sync|heartbeat|leave|settle|fetchOffsets|deleteOffsets|de.*Group|audit)$/;
 
-/** The clients of one script on one server. Each step waits for its own effects, so observing costs no request. */
+/** The clients of one script on one server. Each step waits for its own effects, so observing only looks for stray dead letters. */
 export class KafkaSession implements Session<Step> {
   readonly #context: Context;
   readonly #producers: Producers;
   readonly #readers: Readers;
   readonly #groups = new Map<string, Group>();
+  readonly #shareGroups = new Map<string, ShareGroup>();
+  readonly #deadLetters: DeadLetters;
 
   constructor(server: Server, options: SessionOptions) {
     this.#context = new Context(server, options);
     this.#producers = new Producers(this.#context);
     this.#readers = new Readers(this.#context);
+    this.#deadLetters = new DeadLetters(this.#context);
   }
 
   async perform(step: Step): Promise<void> {
     this.#context.forgetLines();
+    this.#deadLetters.forgetLines();
     try {
-      await ('group' in step ? this.#performInGroup(step) : this.#perform(step));
+      if ('share' in step) await this.#performInShareGroup(step);
+      else await ('group' in step ? this.#performInGroup(step) : this.#perform(step));
+      if ('topic' in step)
+        for (const group of this.#shareGroups.values()) await group.topicChanged(step.topic);
       if (!UNSEEN.test(step.do)) await this.#readers.catchUp();
     } catch (error) {
       if (!String(error).includes('connection closed')) throw error;
@@ -37,29 +49,35 @@ export class KafkaSession implements Session<Step> {
 
   async observe(): Promise<View> {
     for (const group of this.#groups.values()) group.classic.collect();
-    return this.#context.view;
+    await this.#deadLetters.read();
+    return { ...this.#context.view, ...this.#deadLetters.view };
   }
 
   async drain(patience: Patience): Promise<History[]> {
     const { books, partitions } = this.#context;
     // A new epoch aborts an open transaction, which would hide the records after it.
     for (const producer of books.openProducers) await this.#producers.init({ producer });
-    for (const at of partitions) await this.#readers.drain(at, patience);
-    return [books.history];
+    for (const at of partitions)
+      if (topicOf(at) !== DEAD_LETTER_TOPIC) await this.#readers.drain(at, patience);
+    const histories: History[] = [books.history];
+    for (const group of this.#shareGroups.values()) histories.push(await group.drain(patience));
+    do await this.#deadLetters.read();
+    while (!patience.isOver && !(await this.#awaitDeadLetters()));
+    return [...histories, this.#deadLetters.history];
   }
 
   async close(): Promise<void> {
     try {
       await this.#readers.pause();
       await this.#producers.close();
-      for (const group of this.#groups.values()) await group.close();
+      for (const group of [...this.#groups.values(), ...this.#shareGroups.values()]) await group.close();
       await removeTopics(this.#context, [...this.#context.topics.keys()]);
     } finally {
       await this.#context.close();
     }
   }
 
-  async #perform(step: Exclude<Step, { group: string }>): Promise<void> {
+  async #perform(step: Exclude<Step, { group: string } | ShareStep>): Promise<void> {
     const context = this.#context;
     switch (step.do) {
       case 'createTopic':
@@ -74,6 +92,10 @@ export class KafkaSession implements Session<Step> {
       case 'deleteRecords':
         await this.#readers.pause(topicOf(step.at));
         return deleteRecords(context, step);
+      case 'applyRetention':
+        return applyRetention(context, step.topic);
+      case 'compact':
+        return compact(context, this.#producers);
       case 'init':
         return this.#producers.init(step);
       case 'send':
@@ -123,6 +145,22 @@ export class KafkaSession implements Session<Step> {
       case 'describeGroup':
         return group.describe();
     }
+  }
+
+  async #performInShareGroup(step: ShareStep): Promise<void> {
+    const group =
+      this.#shareGroups.get(step.share) ??
+      new ShareGroup(this.#context, step.share, this.#producers, this.#deadLetters);
+    this.#shareGroups.set(step.share, group);
+    await group.perform(step);
+    await this.#awaitDeadLetters();
+  }
+
+  #awaitDeadLetters(): Promise<boolean> {
+    return until(async () => {
+      if (!this.#deadLetters.isComplete) await this.#deadLetters.read();
+      return this.#deadLetters.isComplete;
+    });
   }
 
   async #audit(): Promise<void> {

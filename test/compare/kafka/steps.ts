@@ -1,10 +1,11 @@
 /*
  * Names in a script say what they stand for:
- * - Topics are letters, and `a1` is partition 1 of topic `a`.
+ * - Topics are letters, and `a1` is partition 1 of topic `a`. Topic `c` can be compacted, and `d` takes dead letters.
  * - Producers are `plain`, `idem1` or `tx1a`. `tx1a` and `tx1b` share the transactional id `tx1`, so they fence each other.
  * - Members are `classic1` or `consumer1`, after their protocol. With the ending `s`, they are static.
  */
 import { withoutOneField } from '../../support/harness/scripts.js';
+import type { ShareFields } from './share/steps.js';
 
 type Settings = Readonly<Record<string, string>>;
 
@@ -23,7 +24,7 @@ interface OfOffsets {
   readonly claim?: Claim | undefined;
 }
 
-interface Fields {
+interface Fields extends ShareFields {
   createTopic: { topic: string; partitions: number; settings?: Settings | undefined };
   deleteTopic: { topic: string };
   addPartitions: { topic: string; count: number };
@@ -31,6 +32,10 @@ interface Fields {
   configure: { topic: string; name: string; value?: string | undefined };
   /** `back` counts from the partition's end, so -1 is beyond it. */
   deleteRecords: { at: string; back: number };
+  /** Lets retention delete all records. */
+  applyRetention: { topic: string };
+  /** Compacts the topic `c`. */
+  compact: object;
 
   /** With `isBump`, the producer keeps its id and takes a new epoch, as it does after an error. */
   init: { producer: string; isBump?: boolean | undefined };
@@ -41,6 +46,8 @@ interface Fields {
     batches: readonly (readonly number[])[];
     flaw?: 'gap' | 'old-epoch' | 'not-added' | 'no-key' | 'large' | undefined;
     isGzip?: boolean | undefined;
+    /** The records share this many keys. Otherwise each has its own. */
+    keys?: number | undefined;
     acks?: number | undefined;
     version?: number | undefined;
     /** As a client with old metadata does. */
@@ -108,9 +115,12 @@ export const isStatic = (member: string): boolean => member.endsWith('s');
 const OPTIONAL = new Set([
   ...['settings', 'isBump', 'flaw', 'isGzip', 'acks', 'version', 'isToAnyNode', 'isCommitted', 'maxBytes'],
   ...['protocols', 'pauses', 'isRestart', 'claim', 'how', 'metadata', 'isStable'],
+  ...['keys', 'take', 'maxRecords', 'isStrict', 'renews', 'via'],
 ]);
 
 export function* simpler(step: Step): Generator<Step> {
+  const needsSettings = step.do === 'createTopic' && /[cd]/.test(step.topic);
+  if (needsSettings || step.do === 'shareFlaw') return;
   yield* withoutOneField(
     step,
     Object.keys(step).filter((field) => !OPTIONAL.has(field)),

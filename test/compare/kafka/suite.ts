@@ -2,9 +2,12 @@ import { SCRIPT_DIFFERENCES } from '../../interop/kafka/kafka-differences.js';
 import { startReferenceKafka } from '../../interop/kafka/reference-kafka.js';
 import { javaWithKafka } from '../../support/harness/foreign.js';
 import type { Server, Suite } from '../suite.js';
+import { Client } from './client.js';
 import { generate } from './generate.js';
 import { MEMBER_TIMEOUT_MS } from './members.js';
 import { KafkaSession } from './session.js';
+import { SHARE_DIFFERENCES } from './share/differences.js';
+import { HEARTBEAT_MS, LOCK_MS_MIN } from './share/settings.js';
 import { simpler, type Step } from './steps.js';
 
 async function startReference(): Promise<Server> {
@@ -16,6 +19,16 @@ async function startReference(): Promise<Server> {
     'group.coordinator.append.linger.ms': 0,
     'group.consumer.session.timeout.ms': MEMBER_TIMEOUT_MS,
     'group.consumer.max.session.timeout.ms': MEMBER_TIMEOUT_MS,
+    'group.share.min.heartbeat.interval.ms': HEARTBEAT_MS,
+    'group.share.min.session.timeout.ms': HEARTBEAT_MS,
+    'group.share.max.session.timeout.ms': MEMBER_TIMEOUT_MS,
+    'group.share.min.record.lock.duration.ms': LOCK_MS_MIN,
+    'group.share.max.record.lock.duration.ms': MEMBER_TIMEOUT_MS,
+    'group.share.assignment.interval.ms': 0,
+    'group.share.assignor.offload.enable': 'false',
+    'share.coordinator.append.linger.ms': 0,
+    'log.retention.check.interval.ms': 250,
+    'log.cleaner.backoff.ms': 250,
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': 100,
     // The cleaner applies retention to compacted topics, and would delete the records of 1970.
     'log.retention.ms': -1,
@@ -23,6 +36,13 @@ async function startReference(): Promise<Server> {
     'log.index.size.max.bytes': 65_536,
     'log.segment.delete.delay.ms': 1_000,
   });
+  // Kafka creates the topic of its share coordinator when it is first looked for.
+  const client = new Client('warm-up');
+  await client.call(kafka.address, 'FindCoordinator', 6, {
+    keyType: 2,
+    coordinatorKeys: [`any:${'A'.repeat(22)}:0`],
+  });
+  await client.close();
   return { endpoints: [{ port: () => kafka.port }], stop: () => kafka.stop() };
 }
 
@@ -32,7 +52,10 @@ export const suite: Suite<Step> = {
     javaWithKafka() === undefined ? "Java or Kafka's jars are missing. Run `npm run test:setup`." : undefined,
   page: 'docs/protocols/kafka.md',
   environment: { CONNECTORS_KAFKA_GROUP_CONSUMER_SESSION_TIMEOUT_MS: String(MEMBER_TIMEOUT_MS) },
-  differences: SCRIPT_DIFFERENCES,
+  differences: [
+    ...SCRIPT_DIFFERENCES,
+    ...SHARE_DIFFERENCES.map((one) => ({ ...one, page: 'docs/protocols/kafka-share-groups.md' })),
+  ],
   clusterDifferences: [],
   startReference,
   generate,

@@ -6,6 +6,8 @@ import type { StepOf } from './steps.js';
 export const LATEST = -1;
 export const EARLIEST = -2;
 const TOPIC_RESOURCE = 2;
+/** The sources of a topic's and of a group's own settings. */
+const OWN_SOURCES = [1, 8];
 const SET = 0;
 const DELETE = 1;
 /** Kafka shows a change in its metadata a moment before its logs and its group coordinator apply it. */
@@ -42,7 +44,7 @@ async function describe(context: Context, topic: string): Promise<KnownTopic | u
 
 async function awaitChange(context: Context, isDone: () => Promise<boolean>): Promise<void> {
   if (!(await until(isDone))) context.note('admin', 'the change does not show');
-  await sleep(APPLY_MS[context.isSlow ? 'slow' : 'fast']);
+  await sleep(APPLY_MS[context.pace]);
 }
 
 /** Waits until the topic has this many partitions, and they answer. With 0, it waits until the topic is gone. */
@@ -103,23 +105,39 @@ export async function addPartitions(context: Context, { topic, count }: StepOf<'
   if (errorCode === 0) await awaitPartitions(context, topic, count);
 }
 
-export async function configure(context: Context, { topic, name, value }: StepOf<'configure'>) {
-  const resource = { resourceType: TOPIC_RESOURCE, resourceName: context.full(topic) };
-  const configs = [{ name, value: value ?? null, configOperation: value === undefined ? DELETE : SET }];
+export function topicResource(context: Context, topic: string) {
+  return { resourceType: TOPIC_RESOURCE, resourceName: context.full(topic) };
+}
+
+/** Changes the settings of a topic or a group, and waits until that shows. Returns the error code. */
+export async function alterSettings(
+  context: Context,
+  resource: { resourceType: number; resourceName: string },
+  values: Readonly<Record<string, string | undefined>>,
+): Promise<number> {
+  const configs = Object.entries(values).map(([name, value]) => ({
+    name,
+    value: value ?? null,
+    configOperation: value === undefined ? DELETE : SET,
+  }));
   const { responses } = await context.admin.call(context.anyNode(), 'IncrementalAlterConfigs', 1, {
     resources: [{ ...resource, configs }],
   });
   const { errorCode } = responses[0]!;
   context.note('admin', `configure: ${codeName(errorCode)}`);
-  if (errorCode !== 0) return;
+  if (errorCode !== 0) return errorCode;
   await awaitChange(context, async () => {
     const { results } = await context.admin.call(context.anyNode(), 'DescribeConfigs', 4, {
-      resources: [{ ...resource, configurationKeys: [name] }],
+      resources: [{ ...resource, configurationKeys: Object.keys(values) }],
     });
-    const found = results[0]?.configs[0];
-    const isOwn = found?.configSource === 1;
-    return value === undefined ? !isOwn : isOwn && found.value === value;
+    const own = results[0]?.configs.filter(({ configSource }) => OWN_SOURCES.includes(configSource));
+    return configs.every(({ name }) => own?.find((one) => one.name === name)?.value === values[name]);
   });
+  return errorCode;
+}
+
+export async function configure(context: Context, { topic, name, value }: StepOf<'configure'>) {
+  await alterSettings(context, topicResource(context, topic), { [name]: value });
 }
 
 export async function deleteRecords(context: Context, { at, back }: StepOf<'deleteRecords'>) {

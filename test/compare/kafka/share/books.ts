@@ -1,0 +1,160 @@
+import { NamedHistory } from '../../../rig/history/named-history.js';
+import type { Stored } from '../books.js';
+import type { Context } from '../context.js';
+import { MEMBER_TIMEOUT_MS } from '../members.js';
+import type { DeadLetters } from './dead-letters.js';
+import { DEAD_LETTERS, LOCK, type Settings } from './settings.js';
+import { Starts } from './starts.js';
+import { DEAD_LETTER_TOPIC, type AckType } from './steps.js';
+
+interface Entry extends Stored {
+  readonly at: string;
+  readonly number: number;
+  deliveries: number;
+  isFinished: boolean;
+  /** The broker's lock lasts at least until this time. */
+  lock?: { readonly member: string; readonly until: number; readonly isShort: boolean } | undefined;
+}
+
+/** Tells a history which records one share group is owed, who holds them, and which must never come again. */
+export class ShareBooks {
+  readonly history: NamedHistory;
+  readonly starts: Starts;
+  /** Whether Kafka has had to rebuild its state of records that it has delivered. */
+  wasReloaded = false;
+  readonly #context: Context;
+  readonly #group: string;
+  readonly #settings: Settings;
+  readonly #deadLetters: DeadLetters;
+  readonly #entries = new Map<string, Map<number, Entry>>();
+  readonly #connected = new Set<string>();
+
+  constructor(context: Context, group: string, settings: Settings, deadLetters: DeadLetters) {
+    this.history = new NamedHistory(`Kafka's ${group}`);
+    this.starts = new Starts(context, settings);
+    this.#context = context;
+    this.#group = group;
+    this.#settings = settings;
+    this.#deadLetters = deadLetters;
+  }
+
+  get partitions(): string[] {
+    return this.starts.partitions;
+  }
+
+  reset(at: string, start: number): void {
+    this.starts.reset(at, start);
+    this.#entries.delete(at);
+  }
+
+  /** Without a topic, the whole group was deleted. */
+  forget(topic?: string): void {
+    this.starts.forget(topic);
+    for (const at of this.#entries.keys()) if (at.startsWith(topic ?? '')) this.#entries.delete(at);
+  }
+
+  /** The records that the group has received from a partition, in order. */
+  received(at: string): Entry[] {
+    const entries = [...(this.#entries.get(at)?.values() ?? [])];
+    return entries.filter(({ deliveries }) => deliveries > 0).sort((a, b) => a.offset - b.offset);
+  }
+
+  heldBy(member: string): Entry[] {
+    return this.partitions.flatMap((at) => this.received(at).filter(({ lock }) => lock?.member === member));
+  }
+
+  /** The records that a member could get, unless the window is full. */
+  available(at: string): Entry[] {
+    return this.unfinished(at).filter(({ lock }) => lock === undefined);
+  }
+
+  unfinished(at: string): Entry[] {
+    return this.#context.books
+      .readable(at, this.#settings.isCommitted)
+      .filter(({ offset }) => offset >= (this.starts.get(at)?.offset ?? Infinity))
+      .map((record) => this.#entryOf(at, record))
+      .filter(({ isFinished }) => !isFinished);
+  }
+
+  delivered(member: string, at: string, record: Stored, askedAt: number): void {
+    const entry = this.#entryOf(at, record);
+    if (entry.lock !== undefined && entry.lock.until <= performance.now()) this.#release(entry);
+    if (this.#settings.isCommitted && !this.#context.books.isCommitted(at, record.offset))
+      this.history.abort(entry.number);
+    this.history.arrived(entry.number, { id: record.key, heldUntil: Infinity });
+    entry.deliveries++;
+    this.#lock(entry, member, askedAt);
+  }
+
+  /** The broker has answered without an error. That changes nothing for a record that the member does not hold. */
+  acknowledged(member: string, ack: { at: string; offset: number; type: AckType }, askedAt: number): void {
+    const entry = this.#entries.get(ack.at)?.get(ack.offset);
+    if (entry?.lock?.member !== member) return;
+    const mayHaveExpired = entry.lock.until <= performance.now();
+    if (mayHaveExpired && entry.deliveries >= this.#settings.limit) this.#deadLetter(entry, false);
+    if (ack.type === 'renew') this.#lock(entry, member, askedAt);
+    else if (ack.type === 'release') this.#release(entry);
+    else this.#finish(entry, ack.type === 'reject');
+  }
+
+  connected(member: string): void {
+    this.#connected.add(member);
+  }
+
+  closed(member: string): void {
+    for (const entry of this.heldBy(member)) this.#release(entry);
+    this.#connected.delete(member);
+    if (this.#connected.size > 0) return;
+    this.starts.allDisconnected();
+    this.wasReloaded = this.partitions.some((at) => this.received(at).length > 0);
+  }
+
+  expired(member: string): void {
+    for (const entry of this.heldBy(member)) if (entry.lock!.isShort) this.#release(entry);
+  }
+
+  /** Call it after the drain: whatever is still available then is lost. */
+  close(): void {
+    for (const at of this.partitions)
+      for (const { number } of this.available(at)) this.history.confirm(number);
+  }
+
+  #entryOf(at: string, { offset, key }: Stored): Entry {
+    const entries = this.#entries.get(at) ?? new Map<number, Entry>();
+    this.#entries.set(at, entries);
+    let entry = entries.get(offset);
+    if (entry === undefined) {
+      const number = this.history.add(`${key} at ${offset} of ${at}`);
+      this.history.identify(number, key);
+      entries.set(offset, (entry = { at, offset, key, number, deliveries: 0, isFinished: false }));
+    }
+    return entry;
+  }
+
+  #lock(entry: Entry, member: string, askedAt: number): void {
+    const lockMs = Number(this.#settings.get(LOCK));
+    entry.lock = { member, until: askedAt + lockMs, isShort: lockMs < MEMBER_TIMEOUT_MS };
+  }
+
+  #release(entry: Entry): void {
+    entry.lock = undefined;
+    this.starts.acknowledged(entry);
+    this.history.released(entry.number);
+    if (entry.deliveries >= this.#settings.limit) this.#finish(entry, true);
+  }
+
+  #finish(entry: Entry, isDead: boolean): void {
+    entry.lock = undefined;
+    entry.isFinished = true;
+    this.starts.acknowledged(entry);
+    this.history.removed(entry.number);
+    const exists = (): boolean =>
+      this.#context.books.readable(entry.at, false).some(({ offset }) => offset === entry.offset);
+    if (isDead) this.#deadLetter(entry, exists());
+  }
+
+  #deadLetter({ at, offset }: Entry, isOwed: boolean): void {
+    if (this.#settings.get(DEAD_LETTERS) === this.#context.full(DEAD_LETTER_TOPIC))
+      this.#deadLetters.expect({ group: this.#group, at, offset }, isOwed);
+  }
+}

@@ -1,0 +1,146 @@
+/* The intended differences of share groups. The clients' own books add the facts by which each is told from a fault. */
+import type { Difference, Outcome } from '../../suite.js';
+import { differingObservers } from '../../views.js';
+import { adopting, partsAt } from '../matching.js';
+import type { Step } from '../steps.js';
+
+/** A line of `describeOffsets`. */
+function parseOffsets(line: string) {
+  const [, start, lag, unfinished, facts = ''] =
+    /^ok, start (\S+), lag (\S+), (\d+) unfinished(.*)/.exec(line) ?? [];
+  return { start: Number(start), lag: Number(lag), unfinished: Number(unfinished), facts };
+}
+
+type Offsets = ReturnType<typeof parseOffsets>;
+
+function adoptingOffsets(matches: (kafka: Offsets, polymq: Offsets) => boolean) {
+  return adopting((kafka, polymq) => matches(parseOffsets(kafka), parseOffsets(polymq)));
+}
+
+/** Whether the first record of a partition that only one broker has delivered is such a one. */
+function partsAtRecord(
+  outcome: Outcome<Step>,
+  matches: (record: { at: string; offset: number; line: string; isKafkas: boolean }) => boolean,
+): boolean {
+  return differingObservers(outcome).some((observer) => {
+    const at = /^m\d from (\w+)$/.exec(observer)?.[1];
+    const kafka = outcome.reference[observer] ?? [];
+    const polymq = outcome.polymq[observer] ?? [];
+    const [line] = [...kafka, ...polymq]
+      .filter((one) => kafka.includes(one) !== polymq.includes(one))
+      .sort((a, b) => parseInt(a) - parseInt(b));
+    return (
+      at !== undefined &&
+      line !== undefined &&
+      matches({ at, offset: parseInt(line), line, isKafkas: kafka.includes(line) })
+    );
+  });
+}
+
+/** Whether only Kafka has failed a fetch of a partition for which the books have this fact. */
+function failsFetch({ reference, polymq }: Outcome<Step>, error: string, fact: string): boolean {
+  return Object.entries(reference).some(
+    ([observer, lines]) =>
+      lines.includes(`fetch: ${error}`) &&
+      !polymq[observer]?.some((line) => line.startsWith('fetch:')) &&
+      reference[`facts of ${observer.split(' ').at(-1)}`]?.includes(fact),
+  );
+}
+
+export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
+  {
+    name: 'start offset before the first acknowledgement',
+    reason:
+      'Kafka stores a start offset with the first acknowledgement, or when a partition is added. Polymq does with the first fetch.',
+    documented: "A partition shows a start offset and a lag from the group's first fetch on",
+    rewrite: adoptingOffsets((kafka, polymq) =>
+      kafka.facts.includes('never fetched')
+        ? kafka.start === 0 && polymq.start === -1
+        : kafka.facts.includes('nothing acknowledged') &&
+          kafka.start === -1 &&
+          polymq.lag >= polymq.unfinished,
+    ),
+  },
+  {
+    name: 'start offset that is one acknowledgement behind',
+    reason: 'Kafka stores the start offset from before each acknowledgement. The lag is the same.',
+    documented: "Kafka's start offset is one acknowledgement behind",
+    rewrite: adoptingOffsets(
+      (kafka, polymq) => kafka.start >= 0 && kafka.start < polymq.start && kafka.lag === polymq.lag,
+    ),
+  },
+  {
+    name: 'lag of records that cannot be delivered',
+    reason: 'Kafka counts deleted and skipped records until a later acknowledgement.',
+    documented: 'its lag still counts records that were deleted or skipped since',
+    rewrite: adoptingOffsets(
+      (kafka, polymq) =>
+        kafka.facts.includes('undeliverable records') &&
+        kafka.start <= polymq.start &&
+        kafka.lag > polymq.lag &&
+        polymq.lag >= polymq.unfinished,
+    ),
+  },
+  {
+    name: 'acknowledgement of a finished record',
+    reason:
+      "It changes nothing. Both pass over offsets before the start, but Kafka's start can stay behind at records that it has skipped.",
+    documented: 'A further acknowledgement of a finished record can therefore succeed',
+    rewrite: (outcome) =>
+      adopting(
+        (kafka, polymq, step) =>
+          step.do === 'shareAckAny' &&
+          kafka === 'acknowledge: INVALID_RECORD_STATE' &&
+          polymq === 'acknowledge: ok' &&
+          (outcome.polymq[`facts of ${step.at}`] ?? []).includes('finished, behind undeliverable records'),
+      )(outcome),
+  },
+  {
+    name: 'start that Kafka forgets',
+    reason:
+      'Kafka applies the reset policy again, and with `latest` it skips the records since the first fetch.',
+    documented: 'Kafka chooses it again if all members disconnect before the first acknowledgement',
+    explains: (outcome) =>
+      partsAtRecord(outcome, ({ at, offset }) => {
+        const [, first, second] =
+          /started at (\d+), and again at (\d+)/.exec(String(outcome.reference[`facts of ${at}`])) ?? [];
+        return (
+          offset >= Math.min(Number(first), Number(second)) &&
+          offset < Math.max(Number(first), Number(second))
+        );
+      }),
+  },
+  {
+    name: 'by_duration without a recent record',
+    reason: 'Kafka fails the fetch, and can go on failing after such a record has arrived.',
+    documented: 'With `by_duration` and no record that is new enough, the group starts at the end',
+    explains: (outcome) => failsFetch(outcome, 'OFFSET_NOT_AVAILABLE', 'no recent record'),
+  },
+  {
+    name: 'start inside an aborted batch',
+    reason: 'Kafka fails internally, after it has locked the records.',
+    documented: 'A group can start inside an aborted batch',
+    explains: (outcome) => failsFetch(outcome, 'UNKNOWN_SERVER_ERROR', 'starts among aborted records'),
+  },
+  {
+    name: 'full window that compaction has emptied',
+    reason: 'Kafka fails internally if the next record lies beyond a full window.',
+    documented: 'or go on after compaction has emptied a full window',
+    explains: (outcome) => failsFetch(outcome, 'UNKNOWN_SERVER_ERROR', 'compacted, with a small window'),
+  },
+  {
+    name: 'refused reset of a missing group',
+    reason: 'A request that is refused must leave nothing behind.',
+    documented: 'A reset whose partitions are all refused does not create its group',
+    explains: (outcome) =>
+      Object.values(outcome.polymq).some(([line]) => line === 'reset: ok, UNKNOWN_TOPIC_OR_PARTITION') &&
+      partsAt(outcome, /^describe: ok, Empty/, /^describe: GROUP_ID_NOT_FOUND/),
+  },
+  {
+    name: 'deleted record in a share fetch',
+    reason: "Kafka delivers deleted records that share a batch with the partition's first one.",
+    documented: 'A record that DeleteRecords has removed is not delivered',
+    explains: (outcome) =>
+      partsAtRecord(outcome, ({ line, isKafkas }) => isKafkas && line.endsWith(', deleted')),
+  },
+];
