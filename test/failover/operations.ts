@@ -1,6 +1,7 @@
 /* For each table of operations that the product declares: the cases, and why the other operations have none. */
 import { AMQP_CASES, RABBITMQ_LINK_CASES, STOMP_CASES } from './cases/amqp.js';
 import { EVENTBRIDGE_CASES, SNS_CASES, SQS_CASES } from './cases/aws.js';
+import { SHARE_CASES } from './cases/kafka-share.js';
 import { KAFKA_CASES } from './cases/kafka.js';
 import { KUBEMQ_LINK_CASES, NATIVE_CASES } from './cases/native.js';
 import { PUBSUB_CASES } from './cases/pubsub.js';
@@ -65,13 +66,13 @@ export const COVERAGE: Readonly<Record<string, Coverage>> = {
     without: { [NO_MESSAGE]: 'GET *, PUT *, DELETE *, *-rule, enumerate-rules, management, put-token' },
   },
   Kafka: {
-    cases: KAFKA_CASES,
+    cases: [...KAFKA_CASES, ...SHARE_CASES],
     without: {
       [NO_MESSAGE]: `ApiVersions, Sasl*, *Describe*, *Alter*, Create*, ListPartitionReassignments, ListConfigResources, ListGroups,
         ListTransactions, DeleteTopics, DeleteGroups, OffsetDelete, OffsetForLeaderEpoch`,
-      'It is for administrators': 'DeleteRecords, WriteTxnMarkers, ElectLeaders',
+      'It is for administrators': 'DeleteRecords, DeleteShareGroupOffsets, WriteTxnMarkers, ElectLeaders',
       'Clients ignore its errors': 'LeaveGroup',
-      'Polymq refuses it': '*Acls, *DelegationToken, *RaftVoter, Unregister*, UpdateFeatures, *ShareGroup*',
+      'Polymq refuses it': '*Acls, *DelegationToken, *RaftVoter, Unregister*, UpdateFeatures',
     },
   },
   'the native API': {

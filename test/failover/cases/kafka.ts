@@ -15,7 +15,7 @@ const MOVED: readonly unknown[] = [
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
 ];
 
-async function following<T>(call: () => Promise<T>): Promise<T> {
+export async function following<T>(call: () => Promise<T>): Promise<T> {
   const { result } = await until('a leader', async () => {
     try {
       return { result: await call() };
@@ -28,7 +28,7 @@ async function following<T>(call: () => Promise<T>): Promise<T> {
 }
 
 /** kafkajs makes the requests of a group on its own schedule, so these are made one by one. */
-async function coordinatorOf({ client, name }: Trial<KafkaClient>): Promise<Send> {
+export async function coordinatorOf({ client, name }: Trial<KafkaClient>): Promise<Send> {
   const send = await requestsTo(client, name, { group: name });
   return (...request) => following(() => send(...request));
 }
