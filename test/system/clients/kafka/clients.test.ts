@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { readBatchHeader, splitBatches } from '../../../../src/connectors/kafka/wire/batch/header.js';
-import { wireOf } from '../../../interop/kafka/kafka-server.js';
+import { batchOf, fetchFrom, produce, wireOf } from '../../../interop/kafka/kafka-server.js';
 import { useServer } from '../../../support/broker/server.js';
 import type { KafkaWireClient } from '../../../support/clients/kafka-wire.js';
 import { BUILD_ENVIRONMENT } from '../../../support/deploy/testing-examples.js';
@@ -17,6 +17,7 @@ import { GO_PROGRAMS, KAFKA_JARS, PYTHON_SDKS } from '../../../support/harness/s
  * 3. Three transactions write to `results`. The first is aborted, and a second producer fences the next. The last also commits
  *    the offsets of the group `copier`.
  * 4. The group `reader` reads the committed record of `results`.
+ * 5. The share group `workers` acknowledges each record of `jobs` as its value says, and accepts the one that comes again.
  */
 const run = promisify(execFile);
 const TIMEOUT_MS = 300_000;
@@ -24,6 +25,8 @@ const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
 const RECORDS_PER_CODEC = 20;
 const PARTITIONS = [...CODECS.keys()];
 const GROUPS = { classic: 'classic', consumer: 'consumer', copier: 'classic' };
+const JOBS = ['accept', 'release', 'reject'];
+const GROUP_RESOURCE = 32;
 
 const CLIENTS = [
   {
@@ -73,19 +76,50 @@ async function expectCommitted(wire: KafkaWireClient): Promise<void> {
   }
 }
 
+async function prepareJobs(wire: KafkaWireClient): Promise<void> {
+  const configs = [
+    { name: 'share.auto.offset.reset', value: 'earliest' },
+    { name: 'errors.deadletterqueue.topic.name', value: 'dlq.jobs' },
+    { name: 'errors.deadletterqueue.copy.record.enable', value: 'true' },
+  ];
+  const resources = [{ resourceType: GROUP_RESOURCE, resourceName: 'workers', configs }];
+  expect(await wire.call('IncrementalAlterConfigs', 1, { resources })).toMatchObject({
+    responses: [{ errorCode: 0 }],
+  });
+  await produce(wire, 'jobs', batchOf(JOBS));
+}
+
+async function expectJobsDone(wire: KafkaWireClient): Promise<void> {
+  expect((await fetchFrom(wire, 'dlq.jobs', 0, { maxWaitMs: 30_000 })).values).toEqual(['0:reject']);
+  const { groups } = await wire.call('DescribeShareGroupOffsets', 1, {
+    groups: [{ groupId: 'workers', topics: null }],
+  });
+  expect(groups[0]!.topics).toMatchObject([{ partitions: [{ startOffset: JOBS.length, lag: 0 }] }]);
+}
+
 describe.each(CLIENTS)('$name', ({ found, cwd, args }) => {
   const kafka = {
     users: [{ name: 'alice', password: 'secret' }],
-    topics: [{ name: 'codecs', partitions: CODECS.length }, { name: 'results' }],
+    topics: [
+      { name: 'codecs', partitions: CODECS.length },
+      { name: 'results' },
+      { name: 'jobs' },
+      { name: 'dlq.jobs', configs: { 'errors.deadletterqueue.group.enable': 'true' } },
+    ],
     groupInitialRebalanceDelayMs: 0,
     groupConsumerHeartbeatIntervalMs: 200,
   };
   const server = useServer({ connectors: ['kafka'], config: { connectors: { kafka } } });
 
   it.skipIf(found === undefined)(
-    'uses SCRAM, every codec, both group protocols and transactions',
+    'uses SCRAM, every codec, both group protocols, transactions and a share group',
     { timeout: TIMEOUT_MS },
     async () => {
+      const wire = await wireOf(server());
+      await wire.call('SaslHandshake', 1, { mechanism: 'PLAIN' });
+      await wire.call('SaslAuthenticate', 2, { authBytes: Buffer.from('\0alice\0secret') });
+      await prepareJobs(wire);
+
       const { stdout } = await run(found ?? '', [...args, `127.0.0.1:${server().address('kafka').port}`], {
         cwd,
         env: { ...process.env, ...BUILD_ENVIRONMENT, GOPROXY: 'off' },
@@ -93,13 +127,12 @@ describe.each(CLIENTS)('$name', ({ found, cwd, args }) => {
       });
       // Each of the two aborted records is followed by its marker.
       const expected = [...Object.keys(GROUPS).flatMap(linesOf), 'fenced', 'reader 0 4 key committed'];
+      expected.push(...JOBS.map((job) => `workers ${job} 1`), 'workers release 2');
       expect(stdout.trim().split(/\r?\n/).sort()).toEqual(expected.sort());
 
-      const wire = await wireOf(server());
-      await wire.call('SaslHandshake', 1, { mechanism: 'PLAIN' });
-      await wire.call('SaslAuthenticate', 2, { authBytes: Buffer.from('\0alice\0secret') });
       await expectCompressedAndIdempotent(wire);
       await expectCommitted(wire);
+      await expectJobsDone(wire);
     },
   );
 });

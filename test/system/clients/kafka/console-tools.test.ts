@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { autoCreate, batchOf, produce, wireOf } from '../../../interop/kafka/kafka-server.js';
 import { useServer } from '../../../support/broker/server.js';
 import { javaTool } from '../../../support/clients/kafka-java.js';
 import { temporaryFolder } from '../../../support/harness/folder.js';
@@ -44,5 +45,22 @@ describe.skipIf(javaWithKafka() === undefined)("Kafka's console tools", () => {
     expect(await run('GetOffsetShell', topic)).toBe('lines:0:3\n');
     const options = '--from-beginning --max-messages 2 --formatter-property print.key=true'.split(' ');
     expect(await run('consumer.ConsoleConsumer', [...topic, ...options])).toContain('b\ttwo\nc\tthree\n');
+  });
+
+  it('reset, consume in, describe and delete a share group', { timeout: 300_000 }, async () => {
+    const wire = await wireOf(server());
+    await autoCreate(wire, 'jobs');
+    await produce(wire, 'jobs', batchOf(['one', 'two']));
+    const groups = (args: string) =>
+      run('consumer.group.ShareGroupCommand', `--group workers ${args}`.split(' '));
+
+    expect(await groups('--reset-offsets --topic jobs --to-earliest --execute')).toMatch(
+      /workers +jobs +0 +0/,
+    );
+    const options = '--group workers --topic jobs --max-messages 2'.split(' ');
+    expect(await run('consumer.ConsoleShareConsumer', options)).toContain('one\ntwo\n');
+    await produce(wire, 'jobs', batchOf(['three']));
+    expect(await groups('--describe')).toMatch(/workers +jobs +0 +2 +1/);
+    expect(await groups('--delete')).toContain('was successful');
   });
 });

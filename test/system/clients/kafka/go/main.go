@@ -14,7 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-const recordsPerCodec = 20
+const (
+	recordsPerCodec = 20
+	jobDeliveries   = 4
+)
 
 var (
 	ctx    = context.Background()
@@ -118,6 +121,26 @@ func transact() {
 	check(err)
 }
 
+func work() {
+	client := connect(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.FetchMaxWait(50*time.Millisecond))
+	defer client.Close()
+	statuses := map[string]kgo.AckStatus{"accept": kgo.AckAccept, "release": kgo.AckRelease, "reject": kgo.AckReject}
+	for left := jobDeliveries; left > 0; {
+		fetches := client.PollFetches(ctx)
+		check(fetches.Err())
+		for _, record := range fetches.Records() {
+			fmt.Printf("workers %s %d\n", record.Value, record.DeliveryCount())
+			if record.DeliveryCount() > 1 {
+				record.Ack(kgo.AckAccept)
+			} else {
+				record.Ack(statuses[string(record.Value)])
+			}
+			left--
+		}
+		check(client.FlushAcks(ctx))
+	}
+}
+
 func main() {
 	for partition := range codecs {
 		produce(partition)
@@ -127,4 +150,5 @@ func main() {
 	}
 	transact()
 	consume("reader", "consumer", "results", 1)
+	work()
 }

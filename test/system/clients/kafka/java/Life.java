@@ -10,6 +10,7 @@ import org.apache.kafka.common.serialization.*;
 public class Life {
   static final List<String> CODECS = List.of("none", "gzip", "snappy", "lz4", "zstd");
   static final int RECORDS_PER_CODEC = 20;
+  static final int JOB_DELIVERIES = 4;
   static String address;
 
   static Map<String, Object> config(Map<String, Object> own) {
@@ -82,6 +83,29 @@ public class Life {
     }
   }
 
+  static void work() {
+    var config = config(Map.of("group.id", "workers", "share.acknowledgement.mode", "explicit", "fetch.max.wait.ms", 50));
+    try (var consumer = new KafkaShareConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
+      consumer.subscribe(List.of("jobs"));
+      boolean hasRenewed = false;
+      for (int left = JOB_DELIVERIES; left > 0; ) {
+        for (var record : consumer.poll(Duration.ofMillis(100))) {
+          // A later poll returns a renewed record again.
+          if (!hasRenewed) {
+            consumer.acknowledge(record, AcknowledgeType.RENEW);
+            hasRenewed = true;
+            continue;
+          }
+          int count = record.deliveryCount().get();
+          System.out.println("workers " + record.value() + " " + count);
+          consumer.acknowledge(record, AcknowledgeType.valueOf(count > 1 ? "ACCEPT" : record.value().toUpperCase(Locale.ROOT)));
+          left--;
+        }
+        for (var error : consumer.commitSync().values()) if (error.isPresent()) throw error.get();
+      }
+    }
+  }
+
   public static void main(String[] args) throws Exception {
     address = args[0];
     for (String codec : CODECS) produce(CODECS.indexOf(codec), codec);
@@ -92,5 +116,6 @@ public class Life {
     }
     transact();
     consume("reader", "consumer", "results", 1).close();
+    work();
   }
 }

@@ -2,10 +2,11 @@
 
 import sys
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
+from confluent_kafka import AcknowledgeType, Consumer, KafkaError, KafkaException, Producer, ShareConsumer
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 RECORDS_PER_CODEC = 20
+JOB_DELIVERIES = 4
 CONNECTION = {
     "bootstrap.servers": sys.argv[1],
     "security.protocol": "SASL_PLAINTEXT",
@@ -76,6 +77,22 @@ def transact():
     consumer.close()
 
 
+def work():
+    config = {**CONNECTION, "group.id": "workers", "share.acknowledgement.mode": "explicit", "fetch.wait.max.ms": 50}
+    with ShareConsumer(config) as consumer:
+        consumer.subscribe(["jobs"])
+        left = JOB_DELIVERIES
+        while left > 0:
+            for record in consumer.poll(0.1):
+                job = record.value().decode()
+                print("workers", job, record.delivery_count())
+                consumer.acknowledge(record, AcknowledgeType["ACCEPT" if record.delivery_count() > 1 else job.upper()])
+                left -= 1
+            for error in consumer.commit_sync().values():
+                if error:
+                    raise error
+
+
 def main():
     for partition, codec in enumerate(CODECS):
         produce(partition, codec)
@@ -85,6 +102,7 @@ def main():
         consumer.close()
     transact()
     consume("reader", "consumer", "results", 1).close()
+    work()
 
 
 main()
