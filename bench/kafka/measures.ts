@@ -13,6 +13,7 @@ import { KAFKA_SETTINGS, polymqKafka, polymqLaunch, SERVE_ALL } from '../server/
 import { launch, type Contender } from '../server/server.js';
 import { firstRecordConsumedAt } from './light-client.js';
 import { measureRates, PLAIN, SMALL_LZ4 } from './rates.js';
+import { measureShareGroup } from './share.js';
 import { produce, withTools } from './tools.js';
 import { idleFetchMs } from './idle-consumer.js';
 
@@ -23,6 +24,7 @@ const STORED = { records: 10_000_000, recordBytes: 100, compression: 'none' } as
 export const KAFKA_MEASURES: readonly RealMeasure[] = [
   { id: 'kafka-rates', slow: true, run: (id, options) => measureRates(id, PLAIN, options) },
   { id: 'kafka-lz4', slow: true, run: (id, options) => measureRates(id, SMALL_LZ4, options) },
+  { id: 'kafka-share', slow: true, run: measureShareGroup },
   { id: 'kafka-start', slow: true, run: measureFirstRecord },
   { id: 'kafka-memory', slow: true, run: measureStoredMemory },
   { id: 'kafka-idle', slow: true, run: measureIdleConsumer },

@@ -11,10 +11,8 @@ import { kafka } from '../server/kafka.js';
 import { polymqKafka } from '../server/polymq.js';
 import type { Contender, Server } from '../server/server.js';
 import { deleteTopic } from './light-client.js';
-import { consume, produce, withTools, type Load } from './tools.js';
+import { consume, produce, WARM_UP_SECONDS, withTools, type Load } from './tools.js';
 
-/** For each server. The JVM of Kafka's tools compiles on the core that it runs on. */
-const WARM_UP_SECONDS = 20;
 const kafkaSync: Contender = { ...kafka, name: 'kafka-sync' };
 
 export interface Workload {

@@ -8,8 +8,8 @@ export function producedPerSecond(output: string): number {
   return Number(rate);
 }
 
-/** The rate after joining the group, from the output of ConsumerPerformance. Throws unless exactly `records` arrived. */
-export function consumedPerSecond(output: string, records: number): number {
+/** A rate from the output of either consumer's tool, by default that after joining the group. Throws unless exactly `records` arrived. */
+export function consumedPerSecond(output: string, records: number, column = 'fetch.nMsg.sec'): number {
   const lines = output.split('\n').map((line) => line.trim().split(', '));
   const at = lines.findIndex(([first]) => first === 'start.time');
   const names = lines[at] ?? [];
@@ -19,5 +19,5 @@ export function consumedPerSecond(output: string, records: number): number {
   const figure = (name: string): number => Number(values[names.indexOf(name)]);
   const arrived = figure('data.consumed.in.nMsg');
   if (arrived !== records) throw new Error(`${String(arrived)} of ${String(records)} records arrived`);
-  return figure('fetch.nMsg.sec');
+  return figure(column);
 }

@@ -7,6 +7,8 @@ import type { Server } from '../server/server.js';
 import { createTopic, storedRecords } from './light-client.js';
 import { consumedPerSecond, producedPerSecond } from './tools-output.js';
 
+/** For each server. The JVM of Kafka's tools compiles on the core that it runs on. */
+export const WARM_UP_SECONDS = 20;
 const PARTITIONS = 3;
 /** This share of the records is not timed, because the producer connects and fills its buffer meanwhile. */
 const WARM_UP_SHARE = 0.1;
@@ -16,6 +18,7 @@ export interface Load {
   readonly records: number;
   readonly recordBytes: number;
   readonly compression: 'none' | 'lz4';
+  readonly partitions?: number;
   readonly topicSettings?: Readonly<Record<string, string>>;
 }
 
@@ -31,9 +34,9 @@ export async function produce(
   topic: string,
   load: Load,
 ): Promise<Phase> {
-  const { records, recordBytes, compression, topicSettings } = load;
+  const { records, recordBytes, compression, partitions = PARTITIONS, topicSettings } = load;
   const port = server.ports['kafka'] ?? 0;
-  await createTopic(port, topic, PARTITIONS, topicSettings);
+  await createTopic(port, topic, partitions, topicSettings);
   const { output, whole } = await runTool(tools, server, records, [
     'ProducerPerformance',
     ...['--topic', topic, '--record-size', String(recordBytes), '--throughput', '-1'],
@@ -56,6 +59,29 @@ export async function consume(
   const flags = ['--topic', topic, '--group', topic, '--timeout', String(SILENCE_MS_MAX)];
   const { output, whole } = await runTool(tools, server, records, ['ConsumerPerformance', ...flags]);
   return atRate(whole, consumedPerSecond(output, records));
+}
+
+/** Reads a whole topic in the share group of its name with ShareConsumerPerformance. Throws unless exactly `records` arrive. */
+export async function consumeShared(
+  tools: ClientProcess,
+  server: Server,
+  topic: string,
+  { records, members }: { readonly records: number; readonly members: number },
+): Promise<Phase> {
+  const { output, whole } = await runTool(tools, server, records, [
+    'ShareConsumerPerformance',
+    ...[
+      '--topic',
+      topic,
+      '--group',
+      topic,
+      '--timeout',
+      String(SILENCE_MS_MAX),
+      '--threads',
+      String(members),
+    ],
+  ]);
+  return atRate(whole, consumedPerSecond(output, records, 'nMsg.sec'));
 }
 
 async function runTool(

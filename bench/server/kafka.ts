@@ -61,6 +61,12 @@ export async function kafkaLaunch(port: number): Promise<Launch> {
     // With their defaults, these two would add seconds to Kafka's first group.
     'offsets.topic.num.partitions=1',
     'group.initial.rebalance.delay.ms=0',
+    'share.coordinator.state.topic.replication.factor=1',
+    'share.coordinator.state.topic.min.isr=1',
+    'share.coordinator.state.topic.num.partitions=1',
+    // With their defaults, most members of a share group would wait five seconds for their assignment.
+    'group.share.assignment.interval.ms=0',
+    'group.share.assignor.offload.enable=false',
   ];
   writeFileSync(file, lines.join('\n'));
   const format = ['format', `--cluster-id=${randomBytes(16).toString('base64url')}`, '--config', file];
