@@ -6,7 +6,6 @@ import { awsConfigSchema } from './config/config.js';
 import { EVENT_PREFIXES, EVENTBRIDGE } from './events/descriptor.js';
 import { namespaceSettings } from '../kit/access/namespaces.js';
 import { triggerProblems, triggerSettings } from './config/triggers-schema.js';
-import { SQS_POINTS } from './sqs/strict-points.js';
 import { NO_REGION } from './config/namespace-schema.js';
 import { parseAllowList } from '../../transport/outgoing/allow-list.js';
 
@@ -163,8 +162,8 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
     };
   },
   strictLimits: (enforces) => ({
-    redriveKeepsAge: enforces(SQS_POINTS['sqs-dead-letter-retention']),
-    redriveWaitsForDispatch: enforces(SQS_POINTS['sqs-dead-letter-at-receive']),
+    redriveKeepsAge: enforces({ name: 'sqs-dead-letter-retention', level: 'optional' }),
+    redriveWaitsForDispatch: enforces({ name: 'sqs-dead-letter-at-receive', level: 'optional' }),
   }),
   login: {
     listed: ({ connectors }) =>
