@@ -125,8 +125,12 @@ function adminStep(random: Random): Step {
   ])();
 }
 
-export function generate(random: Random): Step[] {
-  const requests = Object.keys(REQUESTS) as (keyof typeof REQUESTS)[];
+export function generate(random: Random, isCluster: boolean): Step[] {
+  // As in Kafka, each node lists only what it coordinates.
+  const partial = isCluster ? ['listGroups', 'listTransactions'] : [];
+  const requests = (Object.keys(REQUESTS) as (keyof typeof REQUESTS)[]).filter(
+    (name) => !partial.includes(name),
+  );
   const stepOf = (): Step =>
     random.chance(0.25)
       ? adminStep(random)

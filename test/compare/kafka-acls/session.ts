@@ -1,3 +1,4 @@
+import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { logInWithPlain, logInWithScram, scramCredential } from '../../support/clients/kafka-logins.js';
 import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
@@ -182,7 +183,17 @@ export class AclSession implements Session<Step> {
   async #connect(user: string): Promise<KafkaWireClient> {
     const { endpoints } = this.#server;
     await this.#wires.get(user)?.close();
-    const wire = await KafkaWireClient.connect(endpoints[this.#wires.size % endpoints.length]!.port('kafka'));
+    const endpoint = endpoints[this.#wires.size % endpoints.length]!;
+    // The ACLs name this address.
+    const localAddress = '127.0.0.1';
+    const wire = new KafkaWireClient(
+      connect({
+        host: endpoint.host ?? localAddress,
+        port: endpoint.port('kafka'),
+        localAddress,
+        noDelay: true,
+      }),
+    );
     this.#wires.set(user, wire);
     return wire;
   }
