@@ -1,5 +1,5 @@
 // `npm run bench`: builds Polymq if dist/ is out of date, compiles the benchmark, and runs it.
-import { readdirSync } from 'node:fs';
+import { copyFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, stop } from 'esbuild';
@@ -18,7 +18,10 @@ const entryPoints = ['bench', 'src', 'test/rig/history'].flatMap((folder) =>
 for (const name of ['amqp10-wire.ts', 'amqp10-links.ts', 'kafka-wire.ts'])
   entryPoints.push(join(root, 'test/support/clients', name));
 entryPoints.push(join(root, 'scripts/build-release.ts'), join(root, 'test/support/harness/free-port.ts'));
+entryPoints.push(join(root, 'scripts/formatted.ts'));
 const outdir = join(root, '.cache/bench/build');
 await build({ entryPoints, outdir, outbase: root, format: 'esm', platform: 'node', target: 'node20' });
 await stop();
+// scripts/formatted.ts reads it.
+copyFileSync(join(root, '.oxfmtrc.json'), join(outdir, '.oxfmtrc.json'));
 await import(pathToFileURL(join(outdir, 'bench/run.js')).href);
