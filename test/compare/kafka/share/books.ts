@@ -3,7 +3,7 @@ import type { Stored } from '../books.js';
 import type { Context } from '../context.js';
 import { MEMBER_TIMEOUT_MS } from '../members.js';
 import type { DeadLetters } from './dead-letters.js';
-import { DEAD_LETTERS, LOCK, type Settings } from './settings.js';
+import { DEAD_LETTERS, LOCK, WINDOW, type Settings } from './settings.js';
 import { Starts } from './starts.js';
 import { DEAD_LETTER_TOPIC, type AckType } from './steps.js';
 
@@ -40,6 +40,18 @@ export class ShareBooks {
 
   get partitions(): string[] {
     return this.starts.partitions;
+  }
+
+  /** Call it before a poll. Returns whether the broker has yet to load the partition. */
+  async fetching(at: string): Promise<boolean> {
+    const isNew = await this.starts.fetching(at);
+    const size = this.#settings.get(WINDOW);
+    if (size !== undefined && this.#context.books.isCompacted(at)) {
+      const open = [...this.received(at).filter(({ lock }) => lock), ...this.unfinished(at)];
+      const end = Math.min(...open.map(({ offset }) => offset)) + Number(size);
+      this.#context.note(`facts of ${at}`, 'compacted, with a small window', `its window ends at ${end}`);
+    }
+    return isNew;
   }
 
   reset(at: string, start: number): void {

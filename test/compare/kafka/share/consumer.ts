@@ -136,7 +136,7 @@ export class ShareConsumer {
     const { context, books } = this.#group;
     const fetches: Delivery[][] = [];
     let isNew = step.from.some((at) => !session.partitions.includes(at));
-    for (const at of step.from) isNew = (await books.starts.fetching(at)) || isNew;
+    for (const at of step.from) isNew = (await books.fetching(at)) || isNew;
     let maxWaitMs = isNew ? BACKGROUND_MS[context.pace] : 0;
     const emptyMax = step.from.reduce((sum, at) => sum + 2 * context.books.abortedIn(at), EMPTY_FETCHES_MAX);
     let unsent = acks;

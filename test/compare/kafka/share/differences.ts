@@ -129,6 +129,19 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
     explains: (outcome) => failsFetch(outcome, 'UNKNOWN_SERVER_ERROR', 'compacted, with a small window'),
   },
   {
+    name: 'window that spans compacted offsets',
+    reason:
+      'Kafka works out the room before it meets the gap, and so locks further batches beyond the limit.',
+    documented: 'Behind a gap that compaction has left, Kafka can exceed `share.partition.max.record.locks`',
+    explains: (outcome) =>
+      partsAtRecord(
+        outcome,
+        ({ at, offset, isKafkas }) =>
+          isKafkas &&
+          offset >= Number(/window ends at (\d+)/.exec(String(outcome.reference[`facts of ${at}`]))?.[1]),
+      ),
+  },
+  {
     name: 'refused reset of a missing group',
     reason: 'A request that is refused must leave nothing behind.',
     documented: 'A reset whose partitions are all refused does not create its group',

@@ -152,7 +152,9 @@ export class ShareGroup {
   async #expire(consumer: ShareConsumer, step: StepOf<'shareExpire'>): Promise<void> {
     const { context, settings, books } = this.#parts;
     const lockMs = SHORT_LOCK_MS[context.pace];
-    await settings.shortened(LOCK, lockMs, () => consumer.poll(step));
+    // On a busy machine, many small fetches could outlast the first one's locks.
+    const poll = { ...step, maxRecords: undefined, maxBytes: undefined };
+    await settings.shortened(LOCK, lockMs, () => consumer.poll(poll));
     const short = books.heldBy(consumer.name).filter(({ lock }) => lock!.isShort);
     if (short.length === 0) return;
     await consumer.acknowledge(

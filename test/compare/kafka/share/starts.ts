@@ -1,6 +1,6 @@
 import { partitionOf, topicOf, type Context } from '../context.js';
 import { EARLIEST, LATEST, listOffset } from '../topics.js';
-import { RESET, WINDOW, type Settings } from './settings.js';
+import { RESET, type Settings } from './settings.js';
 
 /** That of the generator's `by_duration`. */
 const RESET_DURATION_MS = 3_600_000;
@@ -57,8 +57,6 @@ export class Starts {
       if ([first - 1, first].every((one) => !context.books.isCommitted(at, one)))
         this.#note(at, 'starts among aborted records');
     }
-    if (this.#settings.get(WINDOW) !== undefined && context.books.isCompacted(at))
-      this.#note(at, 'compacted, with a small window');
     return isNew;
   }
 

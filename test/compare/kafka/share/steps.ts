@@ -33,7 +33,7 @@ export interface ShareFields {
   /** The member stays in the group. Without `how`, ShareAcknowledge closes its sessions. */
   shareClose: OfMember & { how?: 'by-fetch' | 'disconnects' | 'reopens' | undefined };
   sharePoll: Poll;
-  /** Polls with short locks, renews the first records, and waits until the other locks have expired. */
+  /** Polls with short locks and without a limit for each fetch, renews the first records, and waits until the other locks have expired. */
   shareExpire: Poll & { renews?: number | undefined };
   /** Polls, and has a fetch waiting while a record is sent. */
   shareWait: OfMember & { at: string };
