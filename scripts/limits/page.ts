@@ -34,7 +34,7 @@ function formatValue(value: number, name: string): string {
     .replaceAll(/(?<=[a-z])(?=[A-Z])/g, '_')
     .toLowerCase()
     .split(/[_.]/);
-  if (words.includes('part') || words.includes('share')) return `1/${1 / value}`;
+  if (value < 1 && (words.includes('part') || words.includes('share'))) return `1/${1 / value}`;
   if (words.includes('bytes')) return formatInUnits(value, SIZES);
   if (words.includes('ms')) return formatInUnits(value, DURATIONS);
   if (words.includes('seconds')) return formatInUnits(value * 1_000, DURATIONS);

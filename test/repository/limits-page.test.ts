@@ -8,6 +8,7 @@ const SOURCES = new Map([
     'const MIB = 1 << 20;\nconst LIMITS = { body: { bytesMax: 8 * MIB } } as const;',
   ],
   ['src/shop/orders.ts', 'export const WAIT_MS = 60_000;\nconst ITEMS_MAX = 1_500;'],
+  ['src/shop/shares.ts', 'const SHARE_BYTES_MAX = 2048;\nconst BODY_SHARE_MAX = 1 / 8;'],
   ['src/shop/carts.ts', 'const ITEMS_MAX = 20;\nconst IDLE_MS = 1.5 * WAIT_MS;'],
 ]);
 
@@ -18,6 +19,8 @@ it('gives the limits as they are in the source (`npm run generate -- limits`)', 
 it.each([
   ['{{shop:LIMITS.body.bytesMax}}', '8 MiB'],
   ['{{shop:WAIT_MS}}', '1 minute'],
+  ['{{shop:SHARE_BYTES_MAX}}', '2 KiB'],
+  ['{{shop:BODY_SHARE_MAX}}', '1/8'],
   ['{{shop:IDLE_MS}}', '90 s'],
   ['{{shop/orders:ITEMS_MAX}}', '1,500'],
   ['{{shop/orders:ITEMS_MAX as bytes}}', '1,500 bytes'],
