@@ -262,6 +262,7 @@ export class Serving {
     const { config, ids, log } = this.#parts;
     const { identity, tls } = this.security;
     this.security.requireUsersEnforced(this.#serves().broker);
+    this.security.warnOfHiddenUsers(this.#serves().broker);
     const context = {
       ...this.#serves(),
       events: this.events,

@@ -24,6 +24,7 @@ import { hasTls, TlsSettings } from './tls-settings.js';
 import type { TokenVerifier } from './token-verifier.js';
 import { BrokerError } from '../../core/errors.js';
 import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
+import { OwnedRegistry } from '../../core/registry/owned-registry.js';
 import { Attempts } from './attempts.js';
 import { AuditLog } from './audit.js';
 import { warnOfSharedAccess } from './exposure.js';
@@ -289,6 +290,14 @@ export class Security {
       'The store has users, but the configuration declares none, so their logins and rights would not be checked. ' +
         'Start with the configuration that `polymq secure` wrote, or declare an administrator in AUTHENTICATION_USERS',
     );
+  }
+
+  warnOfHiddenUsers({ registry }: Pick<Broker, 'registry'>): void {
+    for (const name of this.users?.declared.keys() ?? [])
+      if (OwnedRegistry.unchecked(registry).get(USER_KIND, name) !== undefined)
+        this.#log.warn(
+          `The declared user '${name}' hides a stored user, who can log in again if the declaration goes. Remove the stored one with \`polymq users remove ${name}\``,
+        );
   }
 
   #wholePolicy(): Policy | undefined {

@@ -4,6 +4,7 @@ import { connectAsync } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
 import { ManualClock } from '../../../src/base/clock.js';
+import { silentLog, type Log } from '../../../src/base/log.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import { featuresInUse } from '../../../src/core/ports/store-features.js';
 import { runCli } from '../../support/broker/cli.js';
@@ -74,6 +75,16 @@ async function start(config: ConfigOverrides, options: ServerOptions = {}): Prom
   return running;
 }
 
+function warningLog(): Log & { text: string } {
+  const log: Log & { text: string } = {
+    ...silentLog,
+    text: '',
+    warn: (line) => void (log.text += `${line}\n`),
+    child: () => log,
+  };
+  return log;
+}
+
 const write = async (wire: Wire, topic: string) => (await produce(wire, topic, batchOf(['x']))).errorCode;
 
 describe('a broker with users', { timeout: 120_000 }, () => {
@@ -113,6 +124,58 @@ describe('a broker with users', { timeout: 120_000 }, () => {
     expect((await logInWithScram(await wireOf(server()), 'shop', password)).errorCode).toBe(NO_LOGIN);
     await cli('users remove shop');
     await shop.closed;
+  });
+
+  it("shows a user's ACLs, and removes those that allow with the user", async () => {
+    const root = await as(server(), 'root');
+    await addAcls(root, allow('old', 'read', 'old'), deny('old', 'write', 'old'), allow('*', 'read', 'news'));
+    await addUser(root, 'old');
+    await root.call('AlterUserScramCredentials', 0, { deletions: [{ name: 'old', mechanism: 1 }] });
+    expect((await cli('users remove old')).error).toContain('does not exist');
+    expect((await cli('users add old')).error).toContain('2 for User:old');
+    expect((await cli('users list')).out).toMatch(/old .*Kafka ACLs: 2, Kafka ACLs for User:\*: \d/);
+    await cli('users remove old');
+    const filter = {
+      resourceTypeFilter: 2,
+      resourceNameFilter: 'old',
+      principalFilter: null,
+      hostFilter: null,
+      operation: 1,
+      permissionType: 1,
+    };
+    expect((await root.call('DescribeAcls', 3, filter)).resources).toMatchObject([
+      { acls: [{ permissionType: 2 }] },
+    ]);
+    expect((await cli('users add fresh')).error).toMatch(/[1-9] for User:\*/);
+  });
+
+  it('warns of hidden users and of ACLs for everyone, and removes a hidden user', async () => {
+    const folder = folderWith({});
+    const users = (running: RunningBroker, line: string) =>
+      runCli(running, `users ${line} --token root~${password}`.split(' '));
+    const first = await start({ authentication }, { folder });
+    const root = await as(first, 'root');
+    await addUser(root, 'scram');
+    await users(first, 'add plain');
+    await addAcls(root, allow('*', 'read', 'a'), allow('scram', 'read', 'b'));
+    await first.stop(0);
+    const log = warningLog();
+    const hiding = ['scram', 'plain'].map((name) => ({ name, password }));
+    const second = await start(
+      { authentication: { enable: true, users: [...authentication.users, ...hiding] } },
+      { folder, log },
+    );
+    expect(log.text).toContain('User:*');
+    for (const { name } of hiding) {
+      expect(log.text).toContain(`polymq users remove ${name}`);
+      expect((await users(second, 'list')).out).toMatch(new RegExp(`${name} .*hides a stored user`));
+      expect((await users(second, `remove ${name}`)).out).toContain('The declared one stays');
+      expect((await users(second, `remove ${name}`)).error).toContain('is declared');
+      await as(second, name);
+    }
+    expect((await users(second, 'list')).out).toMatch(/scram .*declared, Kafka ACLs: 1/);
+    await logInWithScram(await wireOf(second), 'gone', password);
+    expect(log.text).toContain('because of the setting AUTHENTICATION_USERS');
   });
 
   it('admits such a user nowhere else, even with rights', async () => {
@@ -291,6 +354,14 @@ describe('a broker without access rules', { timeout: 120_000 }, () => {
     await addAcls(anonymous, allow('ann', 'write', 'a'));
     expect(await write(ann, 'a')).toBe(0);
     expect((await logInWithPlain(await wireOf(running), 'ann', 'any')).errorCode).toBe(NO_LOGIN);
+  });
+
+  it('names the setting that refuses a login, and the tool that manages its users', async () => {
+    const log = warningLog();
+    const running = await start({ connectors: { kafka: { authorizer: true } } }, { log });
+    await logInWithScram(await wireOf(running), 'gone', password);
+    expect.soft(log.text).toContain('because of the setting CONNECTORS_KAFKA_AUTHORIZER');
+    expect((await runCli(running, ['users', 'list'])).error).toContain('kafka-configs.sh');
   });
 
   it('takes no claimed name for a super user', async () => {

@@ -35,6 +35,9 @@ function notesOn({
   imported,
   hasSecret,
   scramOnly,
+  hidesStored,
+  acls,
+  wildcardAcls,
   previousSecretExpiresAt: endsAt,
 }: User): string {
   const overlap = endsAt !== undefined && `Old secret ends ${moment(endsAt)}`;
@@ -44,6 +47,9 @@ function notesOn({
     imported && `Imported ${imported}`,
     scramOnly && 'SCRAM only',
     !hasSecret && 'No secret',
+    hidesStored && 'Hides a stored user',
+    acls !== undefined && `Kafka ACLs: ${acls}`,
+    wildcardAcls !== undefined && `Kafka ACLs for User:*: ${wildcardAcls}`,
     overlap,
   ]
     .filter(Boolean)
@@ -150,7 +156,7 @@ export function UsersPage({ params }: { readonly params: Pairs }) {
       <Await of={status}>
         {() => (
           <Card>
-            <Empty icon="key" title="This broker has no users">
+            <Empty icon="key" title="This broker declares no users">
               <p>
                 Run <code>polymq secure ./etc</code>, and start the broker with the configuration that it
                 writes.

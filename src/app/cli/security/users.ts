@@ -72,17 +72,13 @@ export function usersCommand(program: Command, terminal: Terminal): void {
       print(rotate, [rotated], secretText(rotated));
     });
 
-  const remove = define('remove <name>', 'remove a user and close its connections').action(
-    async (name: string) => {
-      await new ApiClient(remove).delete(v.unknown(), `users/${inPath(name)}`);
-      const deliveries = await readDeliveries(remove, name, terminal);
-      print(
-        remove,
-        [{ removed: name, ...(deliveries.length > 0 && { deliveries }) }],
-        removalText(name, deliveries),
-      );
-    },
-  );
+  const remove = define(
+    'remove <name>',
+    'remove a user and its allowing Kafka ACLs, and close its connections',
+  ).action(async (name: string) => {
+    const { deliveries, text } = await removeUser(remove, name, terminal);
+    print(remove, [{ removed: name, ...(deliveries.length > 0 && { deliveries }) }], text);
+  });
 
   group
     .command('verifier <name>')
@@ -91,6 +87,23 @@ export function usersCommand(program: Command, terminal: Terminal): void {
 }
 
 type Deliveries = Json<'UserDeliveries'>['deliveries'];
+
+async function removeUser(
+  command: Command,
+  name: string,
+  terminal: Terminal,
+): Promise<{ deliveries: Deliveries; text: string }> {
+  const api = new ApiClient(command);
+  const { users } = await api.get(responses.UserList, 'users');
+  await api.delete(v.unknown(), `users/${inPath(name)}`);
+  if (users.some((user) => user.name === name && user.declared))
+    return {
+      deliveries: [],
+      text: `The stored user ${name} was removed. The declared one stays, and keeps any ACLs.\n`,
+    };
+  const deliveries = await readDeliveries(command, name, terminal);
+  return { deliveries, text: removalText(name, deliveries) };
+}
 
 /** The removal has succeeded even if this fails, as it does with an older broker or for callers who removed themselves. */
 async function readDeliveries(command: Command, name: string, terminal: Terminal): Promise<Deliveries> {
@@ -161,6 +174,9 @@ function notesOn({
   imported,
   hasSecret,
   scramOnly,
+  hidesStored,
+  acls,
+  wildcardAcls,
   previousSecretExpiresAt: endsAt,
 }: Json<'User'>): string {
   const overlap = endsAt !== undefined && `old secret valid until ${new Date(endsAt).toISOString()}`;
@@ -170,6 +186,9 @@ function notesOn({
     imported && `imported ${imported}`,
     scramOnly && 'SCRAM only',
     !hasSecret && 'no secret',
+    hidesStored && 'hides a stored user',
+    acls !== undefined && `Kafka ACLs: ${acls}`,
+    wildcardAcls !== undefined && `Kafka ACLs for User:*: ${wildcardAcls}`,
     overlap,
   ]
     .filter(Boolean)

@@ -1,7 +1,7 @@
 import { QUOTA_KIND, RULE_KIND } from '../../../core/access/resource.js';
 import { isAdministrator } from '../../kit/access/administrator.js';
 import type { Clients } from '../../kit/access/clients.js';
-import type { ScramUsers, StoredRules } from '../../kit/access/stored-access.js';
+import { WILDCARD, type ScramUsers, type StoredRules } from '../../kit/access/stored-access.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { KafkaConfig } from '../config.js';
 import { USER_PREFIX } from './acl.js';
@@ -43,6 +43,10 @@ export class Authorizer {
       log.warn(
         'The stored quotas do not apply, because nobody could change them. Set CONNECTORS_KAFKA_SUPER_USERS',
       );
+    if (clients.hasRules && allowsEveryone(this.rules))
+      log.warn(
+        "Stored Kafka ACLs for User:* give every user access beyond its rights. Review them with `kafka-acls.sh --list --principal 'User:*'`",
+      );
     // Another node of the cluster may have other settings.
     this.stop = registry.watch(RULE_KIND, () => {
       if (isOn || this.#hasUnenforcedRules) return;
@@ -64,6 +68,10 @@ export class Authorizer {
       ? isAdministrator(this.clients.clientOf(principal))
       : this.#superUsers.has(principal);
   }
+}
+
+function allowsEveryone(rules: StoredRules | undefined): boolean {
+  return rules?.list().some(({ user, isAllowed }) => isAllowed && user === WILDCARD) === true;
 }
 
 function superUsersOf({

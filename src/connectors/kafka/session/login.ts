@@ -194,10 +194,17 @@ export class Login {
   }
 
   #logRefusal(reason: string): void {
-    const { log, clock, isLoginRequired } = this.#context;
-    const setting =
-      isLoginRequired && this.#users.isEmpty ? 'AUTHENTICATION_ENABLE' : 'CONNECTORS_KAFKA_USERS';
-    logRefusal({ log, clock: realTime(clock) }, setting, reason);
+    const { log, clock } = this.#context;
+    logRefusal({ log, clock: realTime(clock) }, this.#refusingSetting(), reason);
+  }
+
+  #refusingSetting(): string {
+    const { config, authorizer } = this.#parts;
+    if (config.users.length > 0) return 'CONNECTORS_KAFKA_USERS';
+    if (this.#context.isLoginRequired)
+      return this.#users.isEmpty ? 'AUTHENTICATION_ENABLE' : 'AUTHENTICATION_USERS';
+    if (config.authorizer) return 'CONNECTORS_KAFKA_AUTHORIZER';
+    return authorizer.scram === undefined ? 'CONNECTORS_KAFKA_USERS' : 'CONNECTORS_KAFKA_SUPER_USERS';
   }
 }
 

@@ -11,6 +11,11 @@ export const User = object({
   declared: boolean('Comes from the configuration, and can be changed only there.'),
   hasSecret: boolean("False for a user who logs in with a provider's token or a certificate."),
   scramOnly: v.optional(boolean('Its secret is a SCRAM credential, which no other way to log in accepts.')),
+  hidesStored: v.optional(
+    boolean('It is declared, and hides a stored user of its name. Deleting it removes only the stored one.'),
+  ),
+  acls: v.optional(integer('The number of Kafka ACLs that name it, if any.')),
+  wildcardAcls: v.optional(integer('The number of Kafka ACLs for `User:*`, if any. They apply to it too.')),
   imported: v.optional(
     text(
       'Describes a user from another broker, who keeps the permissions of that broker in place of rights.',
@@ -34,7 +39,12 @@ export const UserSecret = object(
 export const UserWithSecret = object({
   user: User,
   secret: v.optional(UserSecret),
-  warnings: v.optional(list(text(), "One for each delivery that a new user's name already owns.")),
+  warnings: v.optional(
+    list(
+      text(),
+      "One for each delivery that a new user's name already owns, and one if Kafka ACLs apply to it.",
+    ),
+  ),
 });
 
 export const UserDeliveries = object({

@@ -36,7 +36,7 @@ export function userRoutes(app: Routes, clients: ApiClients, source: SecuritySou
       return new UserStore(source.broker, users, clock, await source.readImportedUsers?.(source.broker));
     throw new BrokerError(
       'precondition',
-      'This broker has no users. Start it with the configuration that `polymq secure` writes, or declare an administrator in AUTHENTICATION_USERS.',
+      'This broker declares no users. Start it with the configuration that `polymq secure` writes, or declare an administrator in AUTHENTICATION_USERS. Until then, manage any users that were created through Kafka with kafka-configs.sh.',
     );
   };
   const record = (request: FastifyRequest, what: string): void =>
@@ -59,6 +59,11 @@ export function userRoutes(app: Routes, clients: ApiClients, source: SecuritySou
     const warnings = (await source.deliveriesOf(name)).map((one) => inheritanceWarning(name, one));
     const issued = await store.add(name, rights, secret);
     record(request, `add ${name}${describeRights('+', rights)}`);
+    const { acls = 0, wildcardAcls = 0 } = store.describe(name);
+    if (acls + wildcardAcls > 0)
+      warnings.push(
+        `Kafka ACLs already apply to ${name}: ${acls} for User:${name} and ${wildcardAcls} for User:*. Review them with \`kafka-acls.sh --list\`.`,
+      );
     return reply.status(201).send({
       user: store.describe(name),
       secret: issued && show(request, issued, store.describe(name)),

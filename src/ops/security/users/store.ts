@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/clock.js';
 import type { ImportedUserList } from '../../../connectors/kit/access/identity.js';
+import { WILDCARD, type StoredRule } from '../../../connectors/kit/access/stored-access.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import { featuresInUse, USERS, useStoreFeature } from '../../../core/ports/store-features.js';
@@ -10,7 +11,7 @@ import type { Rights } from '../../config/users.js';
 import type { Directory } from './directory.js';
 import { STORED_USERS_MAX, type UserRecord } from './record.js';
 import { issueSecret, type IssuedSecret } from './verifier.js';
-import { USER_KIND } from '../../../core/access/resource.js';
+import { RULE_KIND, USER_KIND } from '../../../core/access/resource.js';
 
 /** Lists and changes users. The registry takes each change to every node, checkpoint and backup. */
 export class UserStore {
@@ -18,12 +19,19 @@ export class UserStore {
   readonly #declared: Directory['declared'];
   readonly #imported: ImportedUserList | undefined;
   readonly #clock: Clock;
+  /** By user, as they were when this request began. */
+  readonly #rules = new Map<string, RegistryEntry<StoredRule>[]>();
 
   constructor(broker: Broker, { declared }: Directory, clock: Clock, imported: ImportedUserList | undefined) {
     this.#broker = broker;
     this.#declared = declared;
     this.#imported = imported;
     this.#clock = clock;
+    for (const rule of broker.registry.list<StoredRule>(RULE_KIND)) {
+      const rules = this.#rules.get(rule.value.user) ?? [];
+      rules.push(rule);
+      this.#rules.set(rule.value.user, rules);
+    }
   }
 
   list(): Json<'User'>[] {
@@ -59,6 +67,16 @@ export class UserStore {
       hasSecret: secrets.length > 0 || hasScram,
       ...(hasScram && { scramOnly: true }),
       ...(endsAt > this.#clock.now() && { previousSecretExpiresAt: endsAt }),
+      ...this.#describeNamesakes(name),
+    };
+  }
+
+  /** What else is stored for a name. */
+  #describeNamesakes(name: string): Pick<Json<'User'>, 'hidesStored' | 'acls' | 'wildcardAcls'> {
+    return {
+      hidesStored: this.#hidden(name) && true,
+      acls: this.#rules.get(name)?.length,
+      wildcardAcls: this.#rules.get(WILDCARD)?.length,
     };
   }
 
@@ -101,15 +119,23 @@ export class UserStore {
     return issued;
   }
 
-  /** An imported user that this one hides goes first, because its password would work again. */
+  /**
+   * The user goes last, so that a removal that fails can be repeated. Before it go its allowing ACLs, unless a declared user keeps the
+   * name, and an imported user that it hides, whose password would work again.
+   */
   async remove(name: string): Promise<void> {
-    if (this.#isImported(name) && !this.#declared.has(name)) {
+    const isDeclared = this.#declared.has(name);
+    const requireEntry = (): RegistryEntry<UserRecord> => this.#hidden(name) ?? this.#entry(name);
+    if (isDeclared || !this.#isImported(name)) requireEntry();
+    const allowing = isDeclared ? [] : (this.#rules.get(name) ?? []).filter(({ value }) => value.isAllowed);
+    for (const { kind, key } of allowing) await this.#broker.change([{ do: 'remove', kind, key }]);
+    if (this.#isImported(name)) {
       await this.#imported?.remove(name);
       if (this.#broker.registry.get(USER_KIND, name) === undefined) return;
     }
     await retryOnConflict(this.#broker, async () => {
       await this.#broker.change([
-        { do: 'remove', kind: USER_KIND, key: name, expected: this.#entry(name).version },
+        { do: 'remove', kind: USER_KIND, key: name, expected: requireEntry().version },
       ]);
     });
   }
@@ -121,6 +147,11 @@ export class UserStore {
         { do: 'put', kind: USER_KIND, key: name, value: change(value), expected: version },
       ]);
     });
+  }
+
+  /** The stored user that a declared one hides. */
+  #hidden(name: string): RegistryEntry<UserRecord> | undefined {
+    return this.#declared.has(name) ? this.#broker.registry.get<UserRecord>(USER_KIND, name) : undefined;
   }
 
   #isImported(name: string): boolean {

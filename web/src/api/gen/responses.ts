@@ -1064,6 +1064,9 @@ export type User = {
   /** Comes from the configuration, and can be changed only there. */ readonly declared: boolean;
   /** False for a user who logs in with a provider's token or a certificate. */ readonly hasSecret: boolean;
   /** Its secret is a SCRAM credential, which no other way to log in accepts. */ readonly scramOnly?: boolean;
+  /** It is declared, and hides a stored user of its name. Deleting it removes only the stored one. */ readonly hidesStored?: boolean;
+  /** The number of Kafka ACLs that name it, if any. */ readonly acls?: number;
+  /** The number of Kafka ACLs for `User:*`, if any. They apply to it too. */ readonly wildcardAcls?: number;
   /** Describes a user from another broker, who keeps the permissions of that broker in place of rights. */ readonly imported?: string;
   /** The end of the overlap, during a rotation. Unix time in milliseconds. */ readonly previousSecretExpiresAt?: number;
 };
@@ -1086,7 +1089,7 @@ export type UserList = {
 export type UserWithSecret = {
   readonly user: User;
   readonly secret?: UserSecret;
-  /** One for each delivery that a new user's name already owns. */ readonly warnings?: ReadonlyArray<string>;
+  /** One for each delivery that a new user's name already owns, and one if Kafka ACLs apply to it. */ readonly warnings?: ReadonlyArray<string>;
 };
 /** Why a message waits. As `blocked`, it marks a ready message that an earlier one of its group holds back. */ export type WaitReason = {
   readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "route-waiting" | "unknown";
