@@ -264,6 +264,7 @@ export class BrokerLife {
       checkpoints: this.#housekeeping?.checkpoints ?? 0,
       cleanedBytes: this.#housekeeping?.cleanedBytes ?? 0,
       damagedMessages: queues.damaged,
+      logDeadLetters: [this.logs.windows.deadLetterCounts],
       deletedQueueEvents: queues.directory.deletedQueueEvents,
       resourceAlarm: this.queues.admission.resourceAlarm(),
       alarms: this.queues.admission.resourceAlarms(),

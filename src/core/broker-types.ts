@@ -73,7 +73,9 @@ export interface BrokerStats {
   readonly cleanedBytes: number;
   /** Messages and events set aside since the start because their stored bytes are damaged. Default: 0. */
   readonly damagedMessages?: number;
-  /** The message counts of the queues that were deleted since the start. */
+  /** For each partition, the dead letters of its logs' windows since the start, by log. */
+  readonly logDeadLetters?: readonly ReadonlyMap<string, number>[];
+  /** The message counts of the queues and logs that were deleted since the start. */
   readonly deletedQueueEvents?: Readonly<Record<CountedEvent, number>>;
   /** The resource alarm that makes sends fail, or undefined if there is none. */
   readonly resourceAlarm: string | undefined;

@@ -92,6 +92,8 @@ export interface WindowDescription {
   readonly lag: number;
   /** The finished offsets that the log has after `start`. */
   readonly finished: number;
+  /** The offsets that the log has deleted, but that are still leased or await their dead letter. */
+  readonly heldDeleted: number;
   readonly changedAt: number;
   readonly canLease: boolean;
   /** Empty without `withRuns`. */

@@ -76,6 +76,22 @@ class QueueSummary {
     (one) => 2 * one.deadLettered + Number(one.settings.deadLetter !== undefined),
   );
 
+  #logDeadLetters: (readonly [string, number])[] = [];
+
+  addLogs(partitions: BrokerStats['logDeadLetters'] = []): void {
+    const counts = partitions.flatMap((byLog) => [...byLog]);
+    for (const [, count] of counts) this.sums.deadLettered += count;
+    this.#logDeadLetters = counts.sort((a, b) => b[1] - a[1]).slice(0, QUEUES_WITH_ALERT_SERIES_MAX);
+  }
+
+  /** A queue and a log of the same name share one series. */
+  deadLetterSamples(): MetricSample[] {
+    const counts = new Map(this.#logDeadLetters);
+    for (const { channel, deadLettered } of this.deadLettering.list())
+      counts.set(channel, (counts.get(channel) ?? 0) + deadLettered);
+    return Array.from(counts, ([queue, value]) => ({ labels: { queue }, value }));
+  }
+
   add(stats: QueueStats): void {
     this.count++;
     for (const key of SUMMED) this.sums[key] += stats[key];
@@ -108,7 +124,8 @@ export class QueueMetrics {
       const stats = broker.queueStats(name, true);
       if (stats !== undefined && holdsState?.(stats) !== true) summary.add(stats);
     });
-    const deletedAfter = brokerStats().deletedQueueEvents;
+    const { deletedQueueEvents: deletedAfter, logDeadLetters } = brokerStats();
+    summary.addLogs(logDeadLetters);
     // A queue that was deleted during the scan may or may not be in the sums, so the total is known only within bounds. Staying as
     // close as possible to the last total counts no event twice, and does not look like a hand-over.
     for (const event of COUNTED_EVENTS) {
@@ -148,9 +165,9 @@ export class QueueMetrics {
       },
       {
         name: 'polymq_queue_dead_letters_total',
-        help: `Messages that left a queue as dead letters, for the ${QUEUES_WITH_ALERT_SERIES_MAX} queues with the most.`,
+        help: `Messages that left a queue or a Kafka partition as dead letters, for the ${QUEUES_WITH_ALERT_SERIES_MAX} of each with the most.`,
         type: 'counter',
-        samples: byQueue(this.#summary.deadLettering.list(), (one) => one.deadLettered),
+        samples: this.#summary.deadLetterSamples(),
       },
     ];
   }
@@ -170,7 +187,7 @@ export class QueueMetrics {
     metrics.gauge('messages_bytes', 'Total size in bytes of the messages in all queues.', () => sum('bytes'));
     metrics.counter(
       'message_events_total',
-      'Queue messages that were sent, delivered, acknowledged, expired or dead-lettered.',
+      'Queue messages that were sent, delivered, acknowledged, expired or dead-lettered, and the dead letters of share groups.',
       () => byEvent((event) => this.#events.get(event) ?? 0),
     );
     metrics.alias('messages_since_start', 'message_events_total', () => byEvent(sum));

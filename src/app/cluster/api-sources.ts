@@ -48,6 +48,7 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
     return {
       ...sums(all, SUMMED_STATS),
       damagedMessages: all.reduce((sum, one) => sum + (one.damagedMessages ?? 0), 0),
+      logDeadLetters: all.flatMap((one) => one.logDeadLetters ?? []),
       deletedQueueEvents: sums(deleted, COUNTED_EVENTS),
       resourceAlarm,
       alarms: all.flatMap((one) => one.alarms ?? []),

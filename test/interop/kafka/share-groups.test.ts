@@ -48,6 +48,11 @@ async function start(configs: object = {}) {
   return { mq, wire, ann, bob, send, story };
 }
 
+async function createDeadLetterTopic(wire: ShareMember['wire'], name: string): Promise<void> {
+  const configs = [{ name: 'errors.deadletterqueue.group.enable', value: 'true' }];
+  await wire.call('CreateTopics', 5, { topics: [{ name, numPartitions: 1, replicationFactor: 1, configs }] });
+}
+
 describe('a share group', () => {
   it('shares a partition, and applies all acknowledgements of a request or none', async () => {
     const { ann, bob, send } = await start();
@@ -185,6 +190,42 @@ describe('a share group', () => {
     expect(await bob.fetch()).toBe('101-101#1');
   });
 
+  it.each(['read_uncommitted', 'read_committed'])(
+    'is not idle while a member holds a deleted record, with %s',
+    async (level) => {
+      const { mq, wire, ann, send } = await start({ 'share.isolation.level': level });
+      await send(2);
+      await ann.fetch();
+      await wire.call('DeleteRecords', 2, { topics: [{ name: 'orders', partitions: [{ offset: 2 }] }] });
+      await expect(mq.waitUntilIdle({ timeoutMs: 0 })).rejects.toThrow('a lag of 2');
+      await ann.ack(0, 1, 'reject', 'release');
+      await mq.waitUntilIdle(PATIENT);
+      expect(await ann.progress()).toEqual({ startOffset: 1, lag: 0 });
+    },
+  );
+
+  it('shows the original body in the trace of a dead letter that is a tombstone', async () => {
+    const { mq, ann, send } = await start({ 'errors.deadletterqueue.topic.name': 'dlq.orders' });
+    await send(1);
+    await ann.fetch();
+    await ann.ack(0, 0, 'reject');
+    await mq.waitForMessage({ channel: 'kafka.dlq.orders', ...PATIENT });
+    expect(await mq.trace({ problems: true })).toMatchObject({ messages: [{ preview: { text: 'v0' } }] });
+  });
+
+  it('keeps its undeclared dead-letter topic through a reset while it has members', async () => {
+    const { mq, wire, ann, bob, send } = await start({ 'errors.deadletterqueue.topic.name': 'dlq.new' });
+    await createDeadLetterTopic(wire, 'dlq.new');
+    await mq.reset({});
+    await send(1);
+    await ann.fetch();
+    await ann.ack(0, 0, 'reject');
+    expect(await mq.steps('orders-0@0')).toContain('dead-lettered');
+    for (const member of [ann, bob]) await member.leave();
+    await mq.reset({});
+    expect((await fetchFrom(wire, 'dlq.new', 0)).errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  });
+
   it('can be rewound and deleted only without members, and leaves no offsets', async () => {
     const { mq, wire, ann, bob, send } = await start();
     const topics = [{ topicName: 'orders', partitions: [{ startOffset: 1 }] }];
@@ -261,6 +302,28 @@ describe('a share group', () => {
     );
     expect(await ann.fetch()).toBe('SHARE_SESSION_NOT_FOUND');
   });
+});
+
+it('counts dead letters from 0, and keeps the total when their source is deleted', async () => {
+  const server = await startServer({ connectors: ['kafka'], alone: true });
+  onTestFinished(() => server.stop());
+  const wire = await wireOf(server);
+  const ann = new ShareMember(wire, 'ann');
+  const counts = async () =>
+    (await metricsOf(server)).match(
+      /(?<=(message_events_total\{event="dead_lettered|dead_letters_total\{queue="kafka.orders)"\} )\d+/g,
+    );
+  await new KafkaAdminApi(server).topic('orders');
+  await createDeadLetterTopic(wire, 'dlq.orders');
+  await setGroup(wire, 'workers', { 'errors.deadletterqueue.topic.name': 'dlq.orders' });
+  await (await ann.join()).fetch();
+  expect(await counts()).toEqual(['0', '0']);
+  await produce(wire, 'orders', batchOf(['a', 'b']));
+  await ann.fetch();
+  await ann.ack(0, 1, 'reject');
+  expect(await counts()).toEqual(['2', '2']);
+  await wire.call('DeleteTopics', 5, { topicNames: ['orders'] });
+  expect(await counts()).toEqual(['2']);
 });
 
 it('raises the store format at the first join, continues after a restart, and is a resource', async () => {

@@ -116,7 +116,7 @@ async function search(
 }
 
 function headingOf({ preview }: Found): string {
-  return preview === undefined ? '' : `${oneLine(preview.text, Infinity)}\n`;
+  return preview === undefined || preview.text === '' ? '' : `${oneLine(preview.text, Infinity)}\n`;
 }
 
 function tableOf(messages: readonly Found[]): string {

@@ -13,7 +13,7 @@ import { realTime } from '../../../base/clock.js';
 import { nextTurn } from '../../../base/turn.js';
 import { RESET_POINTS } from '../../kit/strict-points.js';
 import { GROUP_KIND, MEMBER_KIND } from '../groups/stored-groups.js';
-import { GROUP_CONFIG_KIND } from '../groups/group-settings.js';
+import { DEAD_LETTER_TOPIC, GROUP_CONFIG_KIND, groupSetting } from '../groups/group-settings.js';
 
 /** The topics that are remembered for one connection. */
 const NOTED_TOPICS_MAX = 10_000;
@@ -116,9 +116,14 @@ export class Resets {
     );
   }
 
+  /** They include the dead-letter topics of running groups. */
   #consumedTopics(): Set<string> {
+    const running = this.#coordinator.all().filter(({ isUnused }) => !isUnused);
     return new Set([
       ...this.#namesIn(this.#fetched),
+      ...running.map(({ summary }) =>
+        groupSetting(this.#coordinator.context, summary.groupId, DEAD_LETTER_TOPIC),
+      ),
       ...this.#coordinator.all().flatMap((group) => [...topicsOf(group.describe())]),
     ]);
   }

@@ -178,7 +178,8 @@ export class GroupProgress implements LogReaders, ProgressSources {
         : this.#lagFrom(channel, 0);
     const readsAll =
       !isStopped && groupSetting(context, groupId, 'share.isolation.level') !== 'read_committed';
-    return readsAll ? window.lag : Math.min(window.lag, await this.#lagFrom(channel, window.start));
+    const lag = readsAll ? window.lag : Math.min(window.lag, await this.#lagFrom(channel, window.start));
+    return lag + window.heldDeleted;
   }
 
   /** For each partition in which one of these records is held back, the id of its oldest open transaction. */

@@ -16,6 +16,8 @@ const STEP = { offsets: 1_000, bytes: 2 ** 20 };
 export interface DeadLetterParts extends LogSource {
   readonly appends: Pick<Appends, 'along'>;
   readonly admission: Admission;
+  /** The dead letters since the start, for each log that has had a window. */
+  readonly deadLetterCounts: Map<string, number>;
 }
 
 export interface DeadLetterSource {
@@ -83,7 +85,7 @@ function describeStored(runs: readonly WindowRun[], messages: readonly OutgoingM
 
 /** The offsets are finished only when the entry is durable. Dead letters for another partition go into its outbox. */
 function transfer(
-  { core: { pipeline }, appends }: DeadLetterParts,
+  { core: { pipeline }, appends, deadLetterCounts }: DeadLetterParts,
   source: DeadLetterSource,
   runs: readonly WindowRun[],
   messages: readonly OutgoingMessage[],
@@ -104,6 +106,8 @@ function transfer(
       acks,
       commit() {
         source.apply(finished);
+        const count = deadLetterCounts.get(source.log.name);
+        if (count !== undefined) deadLetterCounts.set(source.log.name, count + messages.length);
         source.report(() => describeStored(runs, messages));
         events.commit();
         resolve();

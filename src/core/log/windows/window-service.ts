@@ -20,11 +20,12 @@ const WINDOWS_MAX = 50_000;
 
 /** The operations on the windows of one partition. `BatchLogs` describes them. */
 export class WindowService {
+  readonly deadLetterCounts = new Map<string, number>();
   readonly #parts: WindowParts;
   readonly #served = new Map<Window | undefined, ServedWindow>();
 
-  constructor(parts: DeadLetterParts) {
-    this.#parts = { ...parts, memory: { bytes: 0 } };
+  constructor(parts: Omit<DeadLetterParts, 'deadLetterCounts'>) {
+    this.#parts = { ...parts, memory: { bytes: 0 }, deadLetterCounts: this.deadLetterCounts };
   }
 
   get memoryBytes(): number {
@@ -97,7 +98,19 @@ export class WindowService {
       window.state.within(first, Infinity).filter(({ state }) => state === 'done'),
     );
     const lag = Math.max(log.batches.end - first - finished, 0);
-    return { origin, start, lag, finished, changedAt, canLease: window.canLease, runs: withRuns ? runs : [] };
+    const heldDeleted = countOffsets(
+      window.state.within(0, first).filter((run) => run.lease !== undefined || awaitsDeadLetter(run)),
+    );
+    return {
+      origin,
+      start,
+      lag,
+      finished,
+      heldDeleted,
+      changedAt,
+      canLease: window.canLease,
+      runs: withRuns ? runs : [],
+    };
   }
 
   /** For the test API's reset: every window begins again at the end of its log. */
@@ -106,7 +119,9 @@ export class WindowService {
   }
 
   /** The log is being deleted. */
-  forget({ batches }: EventLog): void {
+  forget({ name, batches }: EventLog): void {
+    this.#parts.core.queues.directory.deletedQueueEvents.deadLettered += this.deadLetterCounts.get(name) ?? 0;
+    this.deadLetterCounts.delete(name);
     for (const state of batches?.windows?.values() ?? []) this.#close(state);
   }
 
@@ -116,6 +131,8 @@ export class WindowService {
 
   #serve(log: BatchLog, name: string): ServedWindow | undefined {
     const state = log.batches.windows?.get(name);
+    // An alert sees the first dead letter only if its counter was 0 before.
+    if (!this.deadLetterCounts.has(log.name)) this.deadLetterCounts.set(log.name, 0);
     if (state !== undefined) this.#served.set(state, new ServedWindow(this.#parts, log, name, state));
     return this.#served.get(state);
   }

@@ -158,7 +158,8 @@ export class TraceSearch {
       return [];
     }
     const { messageId, at, resource } = first;
-    const preview = hits.findLast((hit) => hit.preview !== undefined)?.preview;
+    const previews = hits.flatMap((hit) => hit.preview ?? []);
+    const preview = previews.findLast(({ bytes }) => bytes > 0) ?? previews.at(-1);
     return [{ messageId, at, resource, preview, outcome, events, waiting }];
   }
 

@@ -130,7 +130,9 @@ export class Matches {
     // The later events of a shared id do not name their publish, and would each count as a message.
     if (this.#families.isShared(messageId) && !isSend(entry) && event !== 'enqueued') return undefined;
     const family = this.#families.messageOf(entry);
-    if (this.#hits.get(family)?.preview !== undefined) return undefined;
+    const preview = this.#hits.get(family)?.preview;
+    // An empty copy, such as a dead letter, may have an original with a body.
+    if (preview !== undefined && preview.bytes > 0) return undefined;
     const { text = '' } = this.#question.filter;
     const isId =
       text === '' ||
@@ -140,7 +142,7 @@ export class Matches {
     if (contentAt !== NO_EVENT && contentAt === this.#lastContentAt && !isId) return undefined;
     const content = this.#tracer.store.ownContentAt(sequence);
     if (content === undefined) {
-      if (matches === undefined) this.#hits.set(family, { messageId, at, sequence });
+      if (matches === undefined) this.#hits.set(family, { messageId, at, sequence, preview });
       else if (event === 'refused') this.#refusedUnread.add(family);
       else if (WITH_CONTENT.includes(event)) this.#withoutContent.add(family);
       return undefined;
