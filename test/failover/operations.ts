@@ -69,10 +69,10 @@ export const COVERAGE: Readonly<Record<string, Coverage>> = {
     cases: [...KAFKA_CASES, ...SHARE_CASES],
     without: {
       [NO_MESSAGE]: `ApiVersions, Sasl*, *Describe*, *Alter*, Create*, ListPartitionReassignments, ListConfigResources, ListGroups,
-        ListTransactions, DeleteTopics, DeleteGroups, OffsetDelete, OffsetForLeaderEpoch`,
+        ListTransactions, DeleteTopics, DeleteAcls, DeleteGroups, OffsetDelete, OffsetForLeaderEpoch`,
       'It is for administrators': 'DeleteRecords, DeleteShareGroupOffsets, WriteTxnMarkers, ElectLeaders',
       'Clients ignore its errors': 'LeaveGroup',
-      'Polymq refuses it': '*Acls, *DelegationToken, *RaftVoter, Unregister*, UpdateFeatures',
+      'Polymq refuses it': '*DelegationToken, *RaftVoter, Unregister*, UpdateFeatures',
     },
   },
   'the native API': {

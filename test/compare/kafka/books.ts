@@ -121,7 +121,7 @@ export class Books {
   }
 
   #remove(entry: Entry, by: NonNullable<Entry['removedBy']>): void {
-    entry.removedBy ??= by;
+    if (entry.removedBy !== 'deletion') entry.removedBy = by;
     this.history.acking(entry.number);
   }
 }

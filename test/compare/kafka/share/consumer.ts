@@ -133,21 +133,30 @@ export class ShareConsumer {
   }
 
   async #fetchAll(session: ShareSession, step: Poll, acks: readonly Ack[]): Promise<Delivery[][]> {
-    const { context, books } = this.#group;
+    const { context, books, settings } = this.#group;
     const fetches: Delivery[][] = [];
     let isNew = step.from.some((at) => !session.partitions.includes(at));
     for (const at of step.from) isNew = (await books.fetching(at)) || isNew;
     let maxWaitMs = isNew ? BACKGROUND_MS[context.pace] : 0;
-    const emptyMax = step.from.reduce((sum, at) => sum + 2 * context.books.abortedIn(at), EMPTY_FETCHES_MAX);
+    const aborted = settings.isCommitted
+      ? step.from.reduce((sum, at) => sum + context.books.abortedIn(at), 0)
+      : 0;
+    const emptyMax = EMPTY_FETCHES_MAX + 2 * aborted;
+    // Kafka answers at once, without records, if all that it has acquired were aborted.
+    const emptyMin =
+      step.maxBytes === undefined
+        ? aborted / Math.min(step.maxRecords ?? FETCH.maxRecords, step.take ?? Infinity)
+        : aborted;
     let unsent = acks;
     for (let left = step.take ?? Infinity, empty = 0; left > 0 && empty < emptyMax; unsent = []) {
       const maxRecords = Math.min(step.maxRecords ?? FETCH.maxRecords, left);
       const { deliveries, isEmpty } = await this.#fetch(session, step, unsent, { maxWaitMs, maxRecords });
       if (deliveries.length > 0) fetches.push(deliveries);
       left -= deliveries.length;
-      if (isEmpty && step.from.every((at) => books.available(at).length === 0)) break;
+      const isOwed = step.from.some((at) => books.available(at).length > 0);
+      if (isEmpty && !isOwed && empty >= emptyMin) break;
       empty = isEmpty ? empty + 1 : 0;
-      maxWaitMs = isEmpty ? RETRY_WAIT_MS[context.pace] : 0;
+      maxWaitMs = isEmpty && isOwed ? RETRY_WAIT_MS[context.pace] : 0;
     }
     return fetches;
   }
