@@ -165,7 +165,7 @@ export class QueueMetrics {
       },
       {
         name: 'polymq_queue_dead_letters_total',
-        help: `Messages that left a queue or a Kafka partition as dead letters, for the ${QUEUES_WITH_ALERT_SERIES_MAX} of each with the most.`,
+        help: `Messages that left a queue or a topic partition as dead letters, for the ${QUEUES_WITH_ALERT_SERIES_MAX} of each with the most.`,
         type: 'counter',
         samples: this.#summary.deadLetterSamples(),
       },

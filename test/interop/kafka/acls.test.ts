@@ -133,7 +133,7 @@ describe('a broker with users', { timeout: 120_000 }, () => {
     await root.call('AlterUserScramCredentials', 0, { deletions: [{ name: 'old', mechanism: 1 }] });
     expect((await cli('users remove old')).error).toContain('does not exist');
     expect((await cli('users add old')).error).toContain('2 for User:old');
-    expect((await cli('users list')).out).toMatch(/old .*Kafka ACLs: 2, Kafka ACLs for User:\*: \d/);
+    expect((await cli('users list')).out).toMatch(/old .*ACLs: 2, ACLs for User:\*: \d/);
     await cli('users remove old');
     const filter = {
       resourceTypeFilter: 2,
@@ -173,7 +173,7 @@ describe('a broker with users', { timeout: 120_000 }, () => {
       expect((await users(second, `remove ${name}`)).error).toContain('is declared');
       await as(second, name);
     }
-    expect((await users(second, 'list')).out).toMatch(/scram .*declared, Kafka ACLs: 1/);
+    expect((await users(second, 'list')).out).toMatch(/scram .*declared, ACLs: 1/);
     await logInWithScram(await wireOf(second), 'gone', password);
     expect(log.text).toContain('because of the setting AUTHENTICATION_USERS');
   });
@@ -361,7 +361,7 @@ describe('a broker without access rules', { timeout: 120_000 }, () => {
     const running = await start({ connectors: { kafka: { authorizer: true } } }, { log });
     await logInWithScram(await wireOf(running), 'gone', password);
     expect.soft(log.text).toContain('because of the setting CONNECTORS_KAFKA_AUTHORIZER');
-    expect((await runCli(running, ['users', 'list'])).error).toContain('kafka-configs.sh');
+    expect((await runCli(running, ['users', 'list'])).error).toContain('SCRAM users with the admin client');
   });
 
   it('takes no claimed name for a super user', async () => {

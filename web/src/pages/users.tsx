@@ -48,8 +48,8 @@ function notesOn({
     scramOnly && 'SCRAM only',
     !hasSecret && 'No secret',
     hidesStored && 'Hides a stored user',
-    acls !== undefined && `Kafka ACLs: ${acls}`,
-    wildcardAcls !== undefined && `Kafka ACLs for User:*: ${wildcardAcls}`,
+    acls !== undefined && `ACLs: ${acls}`,
+    wildcardAcls !== undefined && `ACLs for User:*: ${wildcardAcls}`,
     overlap,
   ]
     .filter(Boolean)

@@ -74,7 +74,7 @@ export function usersCommand(program: Command, terminal: Terminal): void {
 
   const remove = define(
     'remove <name>',
-    'remove a user and its allowing Kafka ACLs, and close its connections',
+    'remove a user and its allowing ACLs, and close its connections',
   ).action(async (name: string) => {
     const { deliveries, text } = await removeUser(remove, name, terminal);
     print(remove, [{ removed: name, ...(deliveries.length > 0 && { deliveries }) }], text);
@@ -187,8 +187,8 @@ function notesOn({
     scramOnly && 'SCRAM only',
     !hasSecret && 'no secret',
     hidesStored && 'hides a stored user',
-    acls !== undefined && `Kafka ACLs: ${acls}`,
-    wildcardAcls !== undefined && `Kafka ACLs for User:*: ${wildcardAcls}`,
+    acls !== undefined && `ACLs: ${acls}`,
+    wildcardAcls !== undefined && `ACLs for User:*: ${wildcardAcls}`,
     overlap,
   ]
     .filter(Boolean)

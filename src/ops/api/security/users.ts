@@ -36,7 +36,7 @@ export function userRoutes(app: Routes, clients: ApiClients, source: SecuritySou
       return new UserStore(source.broker, users, clock, await source.readImportedUsers?.(source.broker));
     throw new BrokerError(
       'precondition',
-      'This broker declares no users. Start it with the configuration that `polymq secure` writes, or declare an administrator in AUTHENTICATION_USERS. Until then, manage any users that were created through Kafka with kafka-configs.sh.',
+      'This broker declares no users. Start it with the configuration that `polymq secure` writes, or declare an administrator in AUTHENTICATION_USERS. Until then, manage any SCRAM users with the admin client that created them.',
     );
   };
   const record = (request: FastifyRequest, what: string): void =>
@@ -62,7 +62,7 @@ export function userRoutes(app: Routes, clients: ApiClients, source: SecuritySou
     const { acls = 0, wildcardAcls = 0 } = store.describe(name);
     if (acls + wildcardAcls > 0)
       warnings.push(
-        `Kafka ACLs already apply to ${name}: ${acls} for User:${name} and ${wildcardAcls} for User:*. Review them with \`kafka-acls.sh --list\`.`,
+        `ACLs already apply to ${name}: ${acls} for User:${name} and ${wildcardAcls} for User:*. They can allow more than its rights do, or deny them.`,
       );
     return reply.status(201).send({
       user: store.describe(name),
