@@ -68,7 +68,7 @@ export class ShareGroup {
     await this.#members.settle();
   }
 
-  /** The members give back what they hold, and a new one accepts all that is left. */
+  /** The members release what they hold, and a new one accepts all that is left. */
   async drain(patience: Patience): Promise<History> {
     const { books } = this.#parts;
     const from = books.partitions;
