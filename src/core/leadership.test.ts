@@ -124,7 +124,7 @@ describe('a broker that may no longer be the leader', () => {
     expect(taken).toEqual([]);
     leadership.held = true;
     clock.advance(200);
-    expect(taken).toEqual(['b', 'a']);
+    await expect.poll(() => taken).toEqual(['b', 'a']);
   });
 
   it('delivers nothing to the readers of a log, and continues when it turns out to be the leader', async () => {

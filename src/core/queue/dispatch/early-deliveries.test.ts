@@ -315,6 +315,7 @@ describe('early deliveries, which are dispatched before they are durable', () =>
     await commit();
     await sent;
     clock.advance(100);
+    await commit();
     consumer.grant(1);
     expect(got.map(({ receiveCount }) => receiveCount)).toEqual([1, 2]);
   });
