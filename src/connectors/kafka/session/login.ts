@@ -131,7 +131,8 @@ export class Login {
     });
     this.#context.loginDeadline.start();
     // SCRAM's last answer proves that the broker knows the password, so an outage must end the connection before the exchange.
-    if (mechanism.startsWith('SCRAM-')) await (storesUsers ? this.#parts.current() : this.#users.current());
+    if (mechanism.startsWith('SCRAM-'))
+      await (this.#users.current() ?? (storesUsers ? this.#parts.current() : undefined));
   }
 
   /** Takes the client's next SASL message. Throws KafkaError. */
