@@ -1,0 +1,202 @@
+import { describe, expect, it, vi } from 'vitest';
+import { passTime } from '../../../test/support/harness/finish.js';
+import { type NodeStream } from '../../core/ports/placement.js';
+import type { Delivery } from '../../core/queue-types.js';
+import {
+  ACK,
+  channel,
+  message,
+  PATIENTLY,
+  start,
+  texts,
+  WAIT_MS,
+  type World,
+} from '../../../test/support/cluster/gateway-client.js';
+
+describe('a lease with a deadline', () => {
+  it('holds although the crashed leader has not stored it', async () => {
+    const { broker, get, faults, crash, ready } = await start();
+    await broker.send([message('a')]);
+    faults.holdCommits = true;
+    const [old, a] = await get(600_000);
+    await broker.settle({ tokens: [old], settlement: ACK });
+    crash();
+    expect(await ready()).toEqual([]);
+    expect(await broker.settle({ tokens: [old, a], settlement: ACK })).toEqual({ refused: [0] });
+  });
+
+  it('ends without being counted if its message was lost with a link, and only then', async () => {
+    const { broker, get, interrupted, gateway } = await start();
+    await get(600_000);
+    await broker.send([message('a')]);
+    const got = await interrupted(
+      () => get(600_000),
+      () => gateway.bus.cut(),
+    );
+    expect(texts(got)).toEqual(['a']);
+    expect(got).toMatchObject([{ attempt: 2, receiveCount: 1 }]);
+  });
+});
+
+describe.each([
+  ['its leader', false, WAIT_MS],
+  ['a new leader', true, WAIT_MS / 3],
+])('a member that cannot reach %s', (_title, crashes, limitMs) => {
+  async function awayFor(ms: number) {
+    const world = await start();
+    const { broker, gateway, clock, successor } = world;
+    const [tokens, ends] = [[] as Delivery[], [] as string[]];
+    broker.consume({
+      channel,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+      credit: 1,
+      onDeliveries: (all) => tokens.push(...all),
+      onCancel: ({ kind }) => ends.push(kind),
+    });
+    await vi.waitUntil(() => tokens.length > 0, PATIENTLY);
+    gateway.bus.isIsolated = true;
+    gateway.bus.cut();
+    if (crashes) world.crash();
+    if (crashes) await vi.waitUntil(() => successor.node.own.get(1), PATIENTLY);
+    await passTime(clock, ms, 100);
+    // This one has never had a message, so it loses nothing.
+    broker.consume({
+      channel,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+      credit: 0,
+      onDeliveries: vi.fn(),
+      onCancel: () => ends.push('newcomer'),
+    });
+    gateway.bus.isIsolated = false;
+    return { ...world, ends, acknowledged: broker.settle({ tokens, settlement: ACK }) };
+  }
+
+  it('keeps its messages for much longer than a lease', async () => {
+    const { acknowledged, ends, ready } = await awayFor(limitMs / 2);
+    expect(await acknowledged).toEqual({ refused: [] });
+    expect([await ready(), ends]).toEqual([[], []]);
+  });
+
+  it('is told when it has lost them, and both nodes log it', async () => {
+    const { acknowledged, ends, ready, warnings } = await awayFor(limitMs * 1.5);
+    await expect(acknowledged).rejects.toMatchObject({ kind: 'lease-lost' });
+    expect([await ready(), ends]).toEqual([['old'], ['lease-lost']]);
+    expect(warnings.join()).toMatch(/Gave up on.*has given up on this node/);
+  });
+});
+
+it.each([true, false])(
+  'tells a node that a former leader has given it up; finalized: %s',
+  async (isFinalized) => {
+    const { broker, gateway, successor, clock, get, crash, own } = await start({ isFinalized });
+    const tokens = await get();
+    gateway.bus.isIsolated = true;
+    gateway.bus.cut();
+    Object.assign(gateway.coordinator.leaseTerm, { term: 2 });
+    await passTime(clock, WAIT_MS * 1.5, 100);
+    await own.broker.flush();
+    crash();
+    await vi.waitUntil(() => successor.node.own.get(1), PATIENTLY);
+    gateway.bus.isIsolated = false;
+    // The message is delivered again while another call, which might have ended the lease, has no answer.
+    void gateway.node.broker.holdings.ending(get(), () => []);
+    await expect(broker.settle({ tokens, settlement: ACK })).rejects.toMatchObject({ kind: 'lease-lost' });
+  },
+);
+
+it.each<[string, (world: World) => Promise<unknown>]>([
+  [
+    'a requeue',
+    async (w) => w.broker.settle({ tokens: await w.get(), settlement: { kind: 'nack', to: 'tail' } }),
+  ],
+  ['the end of its lease', (w) => w.get(1)],
+])(
+  'lets a client keep a message that got a new sequence by %s just before a crash',
+  async (_how, requeue) => {
+    const world = await start();
+    const { broker, cluster, own, faults, crash, ready } = world;
+    faults.holdCommits = true;
+    await requeue(world);
+    await vi.waitUntil(() => own.broker.queueStats(channel)?.lastSequence === 2, PATIENTLY);
+    const receiving = broker.receive({
+      channel,
+      max: 1,
+      waitMs: WAIT_MS,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+    });
+    await cluster.arrived();
+    crash();
+    const tokens = await receiving;
+    expect(await broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
+    expect([texts(tokens), await ready()]).toEqual([['old'], []]);
+  },
+);
+
+it("does not let a node that was given up requeue another node's delivery with the same token", async () => {
+  const { broker, gateway, successor, clock, faults, get, crash, ready } = await start();
+  faults.holdCommits = true;
+  const tokens = await get();
+  gateway.bus.isIsolated = true;
+  gateway.bus.cut();
+  crash();
+  await vi.waitUntil(() => successor.node.own.get(1), PATIENTLY);
+  await passTime(clock, WAIT_MS / 2, 100);
+  const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
+  const others = await successor.broker.receive({ channel, max: 1, waitMs: 0, dispatchMode });
+  expect(others).toMatchObject([{ attempt: tokens[0].attempt }]);
+  gateway.bus.isIsolated = false;
+  await broker.peek(channel, 1);
+  await broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
+  expect(await ready()).toEqual([]);
+});
+
+it.each(['call', 'stream'])(
+  'sends the deliveries of a forwarded %s only when they are stored',
+  async (how) => {
+    const { cluster, leader, gateway, own, faults } = await start();
+    const dispatchMode = { kind: 'lease', leaseMs: 600_000 } as const;
+    const call = async () => {
+      const deliveries = await leader.broker.receive({ channel, max: 1, waitMs: 0, dispatchMode });
+      return Buffer.from(texts(deliveries).join());
+    };
+    leader.node.placement.serve('pull', {
+      deliversMessages: true,
+      call,
+      stream: async (stream) => stream.write(await call()),
+    });
+    faults.holdCommits = true;
+    const { placement } = gateway.node;
+    const asked =
+      how === 'call'
+        ? placement.call('pull', { queue: channel }, new Uint8Array(0))
+        : placement.open('pull', { queue: channel }).then((stream) => (stream as NodeStream).read());
+    const answers: string[] = [];
+    void asked.then((bytes) => answers.push(Buffer.from(bytes as Uint8Array).toString()));
+    await vi.waitUntil(() => own.broker.queueStats(channel)?.inFlight, PATIENTLY);
+    // Its answer follows on the same link.
+    await gateway.broker.peek(channel, 1);
+    expect.soft(answers).toEqual([]);
+    faults.holdCommits = false;
+    cluster.journals.get(1)!.memory.commit();
+    await expect.poll(() => answers).toEqual(['old']);
+  },
+);
+
+it('lets a caller wait for the refusal of a consumer whose link has broken', async () => {
+  const { broker, leader, gateway, interrupted } = await start();
+  const onCancel = vi.fn();
+  const request = {
+    channel,
+    dispatchMode: { kind: 'auto' },
+    credit: 0,
+    exclusive: true,
+    onDeliveries: vi.fn(),
+    onCancel,
+  } as const;
+  leader.broker.consume(request);
+  const reattaching = () =>
+    new Promise<void>((onReattach) => void broker.consume({ ...request, onReattach }));
+  await interrupted(reattaching, () => gateway.bus.cut());
+  await broker.refresh([channel], { waitsForLeader: true });
+  expect(onCancel.mock.calls).toMatchObject([[{ kind: 'forbidden' }]]);
+});
