@@ -171,6 +171,7 @@ export class LocalBroker implements OpenBroker {
   async inspect(request: InspectRequest): Promise<Inspection> {
     if (!this.#core.leadership.held) throw notLeader();
     const { groupedQueue } = this.#queues.channels.forConsumer(request.channel, false);
+    this.#queues.dispatcher.sorterOf(groupedQueue)?.sort();
     const found = inspect(this.#core, groupedQueue, request);
     if (request.withGroups !== true) return found;
     return { ...found, groups: await inspectGroups(this.#core, groupedQueue) };

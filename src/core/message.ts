@@ -117,6 +117,17 @@ export interface Translator {
   readonly admit?: (log: ChannelName, message: AppendedMessage, body: Uint8Array) => void;
   /** For the windows of those logs. */
   readonly windows?: WindowHooks;
+  /** For the queues whose `groupKey` names this protocol: the group of any protocol's message, or undefined for none. */
+  readonly groupKeyOf?: (message: StoredMessage, settings: GroupKeySettings) => string | undefined;
+}
+
+/** Says where a queue's messages have the key of their group. Only the translator of `protocol` interprets the other fields. */
+export interface GroupKeySettings {
+  readonly protocol: string;
+  /** Absent: the protocol's own key. */
+  readonly attribute?: string | undefined;
+  /** The key of a message that came from another protocol without one. */
+  readonly defaultKey: string;
 }
 
 /** What a log's leader asks the log's protocol, because leases also end while no request is under way. */

@@ -13,7 +13,7 @@ export interface QueueStats {
   readonly bytes: number;
   /** Of their bodies alone. Absent for another node's queue until its first `refresh`. */
   readonly bodyBytes?: number | undefined;
-  /** Of the bodies of the ready messages. Also absent for a queue with message groups. */
+  /** Of the bodies of the ready messages. Also absent for a queue with named message groups. */
   readonly readyBodyBytes?: number | undefined;
   readonly subChannels: number;
   readonly consumers: number;
@@ -25,6 +25,8 @@ export interface QueueStats {
   readonly acknowledged: number;
   readonly expired: number;
   readonly deadLettered: number;
+  /** With ordered groups by `groupKey`: dispatch has found that each ready message waits for an earlier one of its group. */
+  readonly isBlocked?: true | undefined;
   /** How many of `delayed` are parked. Absent: none. */
   readonly parked?: number | undefined;
   /** How many of `delayed` are dead letters that wait for their target. Absent: none. */

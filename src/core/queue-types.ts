@@ -2,7 +2,7 @@ import type { Drop } from './drop-reasons.js';
 import type { ChannelName } from './channel-name.js';
 import type { BrokerError } from './errors.js';
 import type { GroupLock } from './lock-types.js';
-import type { OutgoingMessage, StoredMessage } from './message.js';
+import type { GroupKeySettings, OutgoingMessage, StoredMessage } from './message.js';
 import type { ConsumerConnection } from './waiting-types.js';
 import type { Numbered } from './call-types.js';
 
@@ -100,6 +100,11 @@ export interface QueueSettings {
    * which has a large share of the messages in flight, is served last.
    */
   readonly subChannels: 'ordered' | 'fair';
+  /**
+   * In place of `subChannelMarks`: each message's content names its group, so a change also applies to the messages that wait. A group gives
+   * one message at a time, length limits count all groups together, and priorities have no effect. It needs the feature `GROUP_KEYS`.
+   */
+  readonly groupKey?: GroupKeySettings | undefined;
 }
 
 export const DEFAULT_QUEUE_SETTINGS: QueueSettings = {

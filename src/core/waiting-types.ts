@@ -87,6 +87,8 @@ export interface Wait extends NamedConsumer {
   readonly count?: number | undefined;
   /** The consumer's prefetch, if it has been reached. */
   readonly prefetch?: number | undefined;
+  /** The key of its group, in a queue with a `groupKey`. */
+  readonly group?: string | undefined;
   /** The ready messages before this one, in its queue or ordered group. */
   readonly ahead?: number | undefined;
   /** The earlier message of its group that it waits for. The id is absent if that message is only on disk. */

@@ -85,6 +85,9 @@ export type Settings = Optional<
     deduplicates: boolean;
     /** It delivers by message group, ordering key or session. */
     isGrouped: boolean;
+    /** The message groups of an AMQP queue, by routing key or by the header `colour`. */
+    groups: 'ordered' | 'fair';
+    groupsByColour: boolean;
     /** A route reads `topic/#` instead of the MQTT topic alone. */
     isWide: boolean;
   }

@@ -32,7 +32,7 @@ import { RESET_POINTS } from '../kit/strict-points.js';
 import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
 import { AMQP_VIEW } from './mapping/event-view.js';
 import { ORIGIN_PROTOCOL } from './mapping/message-origin.js';
-import { neutralView } from './mapping/neutral-view.js';
+import { AMQP_TRANSLATOR } from './mapping/message-groups.js';
 import { deadLetterRouter } from './topology/dead-letter-router.js';
 import { DUE_SCHEME, dueRouter } from './topology/stream-delays.js';
 import { FAULT_ERRORS } from './errors.js';
@@ -375,7 +375,7 @@ function amqpHooks(topology: Topology): CoreHooks {
     },
     // `ConnectorAccess` checks a client's rights before the topology is changed.
     registryRules: {},
-    translators: { [ORIGIN_PROTOCOL]: neutralView },
+    translators: { [ORIGIN_PROTOCOL]: AMQP_TRANSLATOR },
     faultErrors: { [PREFIX]: { names: Object.keys(FAULT_ERRORS) } },
     routers: { [DUE_SCHEME]: dueRouter, [ORIGIN_PROTOCOL]: deadLetterRouter(topology) },
   };

@@ -49,6 +49,12 @@ export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOM
     source:
       '[Removed in RabbitMQ 4](https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_mirror_queue_misc.erl)',
   },
+  'rabbitmq-message-groups': {
+    level: 'optional',
+    rule: 'A queue cannot have `x-group-mode`, which RabbitMQ ignores. A policy that is set through the management API cannot have `group-mode`, which RabbitMQ refuses.',
+    otherwise: 'The queue has [message groups](message-groups.md).',
+    source: `[Queues](${DOCS}/queues#optional-arguments)`,
+  },
   'rabbitmq-password-and-hash': {
     rule: 'A user that is set through the management API cannot have both `password` and `password_hash`.',
     otherwise: 'The password is used.',

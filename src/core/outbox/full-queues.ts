@@ -6,14 +6,14 @@ import type { Envelope } from './outbox-messages.js';
 
 /** Whether a queue refuses further messages. An internal subscription takes all that was confirmed. */
 export function isFull(
-  { groupedQueue: { settings, base } }: Queue,
+  { groupedQueue: { settings, base, limited } }: Queue,
   bodyBytes: number,
   messages = 1,
 ): boolean {
   return (
     settings.overflow !== 'drop-head' &&
-    (exceeds(settings.maxLength, base.ready + base.arriving + messages) ||
-      exceeds(settings.maxLengthBytes, base.readyBytes + base.arrivingBytes + bodyBytes)) &&
+    (exceeds(settings.maxLength, limited.ready + base.arriving + messages) ||
+      exceeds(settings.maxLengthBytes, limited.readyBytes + base.arrivingBytes + bodyBytes)) &&
     !isInternalSubscriptionName(base.name)
   );
 }

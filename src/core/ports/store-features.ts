@@ -42,6 +42,9 @@ export const CLUSTER_FEATURES: readonly string[] = [INDEPENDENT_PARTITIONS, NUMB
 /** The feature for windows over batch logs. Users see this name, and know them as Kafka's share groups. */
 export const LOG_WINDOWS = 'share-groups';
 
+/** The feature for `QueueSettings.groupKey`. An earlier release would ignore the order, and could not read these groups in a checkpoint. */
+export const GROUP_KEYS = 'message-groups';
+
 /** The feature that keeps the old part of a log's index in the journal. */
 export const INDEX_PAGES = 'index-pages';
 
@@ -63,6 +66,7 @@ export const STORE_FEATURES = new Map<string, number>([
   [NUMBERED_CALLS, 14],
   [LOG_WINDOWS, 15],
   [STORED_ACCESS, 16],
+  [GROUP_KEYS, 17],
 ]);
 
 /** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */

@@ -103,7 +103,7 @@ export class QueueService {
     this.channels = channels;
     this.bodies = bodies;
     this.admission = new Admission(core);
-    const dispatcher = new Dispatcher(core, { bodies, effects, deadLetters });
+    const dispatcher = new Dispatcher(core, { channels, bodies, effects, deadLetters });
     this.dispatcher = dispatcher;
     this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission: this.admission, dispatcher });
     this.#lapsed = lapsed;
@@ -357,7 +357,11 @@ export class QueueService {
     const one = only === undefined ? undefined : byName.get(only);
     if (only !== undefined && one === undefined) return;
     if (state === 'ready') {
-      for (const member of one === undefined ? groupedQueue.members : [one])
+      const [base, ...groups] = one === undefined ? groupedQueue.members : [one];
+      // Messages that have not been sorted into their groups are the newer ones.
+      for (const member of groupedQueue.keyed === undefined
+        ? [base as Queue, ...groups]
+        : [...groups, base as Queue])
         for (const list of member.listsByPriority) yield* slotsOf(table, list);
       return;
     }
@@ -404,7 +408,10 @@ export class QueueService {
       inFlight: one ? queue.inFlight + queue.picked : groupedQueue.inFlight.size + groupedQueue.picked,
       bytes: groupedQueue.bytes,
       bodyBytes: groupedQueue.bodyBytes,
-      readyBodyBytes: groupedQueue.members.size === 1 ? queue.readyBytes : undefined,
+      readyBodyBytes:
+        groupedQueue.members.size === 1 || groupedQueue.keyed !== undefined
+          ? groupedQueue.readyBytes
+          : undefined,
       subChannels: groupedQueue.members.size - 1,
       consumers: groupedQueue.consumers.length,
       waiters: groupedQueue.waiters.size + (groupedQueue.locks?.acquirers.size ?? 0),
@@ -415,6 +422,7 @@ export class QueueService {
       acknowledged: groupedQueue.acknowledged,
       expired: groupedQueue.expired,
       deadLettered: groupedQueue.deadLettered,
+      isBlocked: groupedQueue.isBlocked || undefined,
       parked: (one ? queue.parked : groupedQueue.parked) || undefined,
       heldDeadLetters: this.#core.queues.heldDeadLetters.of(groupedQueue)?.bySlot.size,
       load: isLimited(groupedQueue.settings) ? losslessLoad(this.#core.queues, groupedQueue) : undefined,

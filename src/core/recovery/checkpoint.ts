@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import { storedLeaseEnd } from '../../base/clock.js';
+import { runAtOnce } from '../../base/slices.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
@@ -15,6 +16,7 @@ import {
   NUMBERED_CALLS,
 } from '../ports/store-features.js';
 import type { DedupEntry, GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
+import { KeyedGroups } from '../queue/state/keyed-groups.js';
 import { CHUNK_SLOTS, State } from '../queue/state/message-table.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { SlotList } from '../queue/state/slot-list.js';
@@ -255,6 +257,14 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = 
   readGroupStates(r, core.queues);
   readPagedLogs(r, logs);
   core.calls.load(r);
+  dissolveKeyedGroups(core);
+}
+
+/** The journal does not say when such a group ends, so a later record may give its id to another one. */
+function dissolveKeyedGroups({ queues }: CoreContext): void {
+  const groups = queues.byId.values().filter(({ key }) => key !== undefined);
+  for (const base of new Set(groups.map(({ groupedQueue }) => groupedQueue.base)))
+    runAtOnce(new KeyedGroups(queues, base).dissolve());
 }
 
 function readGroupedQueue(r: ByteReader, core: CoreContext): void {
@@ -270,11 +280,11 @@ function readGroupedQueue(r: ByteReader, core: CoreContext): void {
   }
   for (let left = r.varint(); left > 0; left--) {
     const memberId = r.u32();
-    const member =
-      memberId === id
-        ? base
-        : core.queues.directory.createGroup(memberId, r.text() as ChannelName, groupedQueue);
-    readMember(r, member);
+    const group = memberId === id ? undefined : (r.text() as ChannelName);
+    const { directory } = core.queues;
+    if (group === undefined) readMember(r, base);
+    else if (group === name) readMember(r, directory.createKeyedGroup(memberId, groupedQueue));
+    else readMember(r, directory.createGroup(memberId, group, groupedQueue));
   }
 }
 

@@ -81,7 +81,7 @@ export function restoreTable(
     if (state === State.groupState) continue;
     queue.groupedQueue.bytes += table.length(slot);
     queue.groupedQueue.bodyBytes += table.bodyBytes(slot);
-    if (state === State.ready) queue.readyBytes += table.bodyBytes(slot);
+    if (state === State.ready) queue.countReadyBytes(table.bodyBytes(slot));
     else if (state === State.delayed && core.queues.isParked(slot)) core.queues.countParked(queue, 1);
     else if (state === State.inFlight) core.queues.addInFlight(queue, slot);
     else if (state === State.picked) {

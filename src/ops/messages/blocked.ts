@@ -12,8 +12,9 @@ export async function blockedAmong(
   messages: readonly PeekedMessage[],
 ): Promise<ReadonlyMap<number, Json<'WaitReason'>>> {
   const base = client.broker.baseOf(queue);
+  const hasGroupKey = client.broker.queueStats(base)?.settings.groupKey !== undefined;
   const ready = messages.flatMap(({ channel, sequence }) =>
-    channel === base ? [] : [{ channel, sequence }],
+    channel === base && !hasGroupKey ? [] : [{ channel, sequence }],
   );
   if (ready.length === 0) return new Map();
   try {

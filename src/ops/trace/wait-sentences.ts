@@ -7,7 +7,12 @@ export function sentenceOf(wait: Wait, moment: Moment): string {
   const { ahead = 0 } = wait;
   const cause = causeOf(wait, moment);
   if (ahead === 0) return cause;
-  return `${cause}; ${ahead} ready ${ahead === 1 ? 'message is' : 'messages are'} ahead of it`;
+  const where = wait.group === undefined ? '' : ` in its ${groupOf(wait, moment)}`;
+  return `${cause}; ${ahead} ready ${ahead === 1 ? 'message is' : 'messages are'} ahead of it${where}`;
+}
+
+function groupOf({ group }: Wait, { terms }: Moment): string {
+  return group === undefined ? terms.groupTerm : `${terms.groupTerm} '${group}'`;
 }
 
 /** Whether the message will probably stay until somebody acts. */
@@ -48,7 +53,7 @@ function causeOf(wait: Wait, moment: Moment): string {
     case 'ack-waits':
       return `it was acknowledged, but its ${terms.groupTerm} waits for ${blockerOf(wait, moment)}`;
     case 'group-blocked':
-      return `its ${terms.groupTerm} is blocked by ${blockerOf(wait, moment)}`;
+      return `its ${groupOf(wait, moment)} is blocked by ${blockerOf(wait, moment)}`;
     case 'group-locked':
       return `it waits for the lock on ${terms.groupTerm} ${detail ?? ''}, held by ${who}${end}`;
     case 'parked':

@@ -75,6 +75,7 @@ export function reasonOf(whole: Wait, inspection: Inspection, client: Client): J
   return {
     code: wait.code,
     sentence: sentenceOf(wait, inspection),
+    groupId: wait.group,
     blockingMessageId: wait.blocker?.id,
     consumer,
     connection,

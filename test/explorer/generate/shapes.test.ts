@@ -30,6 +30,14 @@ const WITNESSES: readonly (readonly [shape: string, what: string, Witness])[] = 
     'takes a part of the messages again',
     (got, step) => step.do === 'receive' && step.count !== undefined && got.some((one) => one.wasDelivered),
   ],
+  [
+    'states groups restarted',
+    'gets a message again while a later one of its group waits',
+    (got, step, model) =>
+      step.do === 'receive' &&
+      got.some((one) => one.wasDelivered) &&
+      got.length < model.ready(model.get(step.from)).length,
+  ],
   ['states waiting', 'purges', (_got, step) => step.do === 'purge'],
   [
     'states waiting',

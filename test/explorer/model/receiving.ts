@@ -13,7 +13,7 @@ import {
 import { ABILITIES } from './abilities.js';
 import { assume, firstOf, MIB, unordered, type Copy } from './copy.js';
 import { RETRY_MINUTES_MAX } from './kinds/amqp-definitions.js';
-import { isOverLimit } from './kinds/amqp.js';
+import { groupOf, isOverLimit } from './kinds/amqp.js';
 import { kindName, type Model } from './model.js';
 import { deliveredTo } from './views.js';
 
@@ -90,7 +90,10 @@ function settle(model: Model, queue: Resource, copy: Copy, settlement: Settlemen
     );
     model
       .copies(queue)
-      .push({ ...(queue.isGrouped ? returned : unordered(returned)), dueAt: model.now + minutes });
+      .push({
+        ...((queue.isGrouped ?? queue.groups === 'ordered') ? returned : unordered(returned)),
+        dueAt: model.now + minutes,
+      });
   } else if (postponed) model.copies(queue).push({ ...returned, dueAt: model.now + postponed });
   else model.copies(queue).push(returned);
   model.copies(queue).sort((a, b) => a.serial! - b.serial!);
@@ -101,12 +104,30 @@ export function blocksGroup({ key, isLeased, wasDelivered, dueAt = 0 }: Copy, mo
   return Boolean(key) && (isLeased === true || (wasDelivered === true && dueAt > model.now));
 }
 
+/** What an AMQP queue with ordered groups gives. The next message of a group comes only after an acknowledgement. */
+function unblocked(model: Model, queue: Resource, isAcked: boolean): Copy[] {
+  const ready = model.ready(queue);
+  const retrying = model.copies(queue).filter((one) => one.wasDelivered === true && !ready.includes(one));
+  if (queue.groups !== 'ordered' || (isAcked && retrying.length === 0)) return ready;
+  const inGroupOf = (copy: Copy, copies: readonly Copy[]): Copy[] =>
+    copies.filter(
+      (other) => groupOf(queue, copy) !== undefined && groupOf(queue, other) === groupOf(queue, copy),
+    );
+  return ready.filter(
+    (copy) =>
+      inGroupOf(copy, retrying).length === 0 &&
+      (isAcked || groupOf(queue, copy) === undefined || firstOf(inGroupOf(copy, ready), 1)[0] === copy),
+  );
+}
+
 export function receive(model: Model, { from, via, outcomes, count }: Step<'receive'>): Copy[] {
   const queue = model.real(from);
   const blocked = queue.isGrouped ? model.copies(queue).filter((copy) => blocksGroup(copy, model)) : [];
   assume(blocked.length === 0 || model.copies(queue).every(({ hops }) => hops === 0), 'the groups are known');
   const first = firstOf(
-    model.ready(queue).filter(({ key }) => !blocked.some((one) => one.key === key)),
+    unblocked(model, queue, outcomes.join() === 'ack').filter(
+      ({ key }) => !blocked.some((one) => one.key === key),
+    ),
     count,
   );
   const taken = model.take(queue, (copy) => first.includes(copy));
@@ -141,6 +162,10 @@ export function receive(model: Model, { from, via, outcomes, count }: Step<'rece
       ABILITIES[via].protocol !== 'mqtt' ||
       taken.reduce((sum, { body }) => sum + toBytes(body).length, 0) < MQTT_UNACKED_BYTES_MAX,
     'the client gets all messages without an acknowledgement',
+  );
+  assume(
+    queue.groups !== 'ordered' || isAcked || !outcomes.includes('ack'),
+    'no acknowledgement brings a further message',
   );
   assume(!queue.isGrouped || via !== 'servicebus', 'sessions are read with the other client');
   assume(

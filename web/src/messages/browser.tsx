@@ -74,9 +74,10 @@ function stateColumns(messages: readonly Message[], kind: string | undefined): r
 }
 
 function groupColumns(messages: readonly Message[], kind: string | undefined): readonly Column<Message>[] {
-  const title = presentationOf(kind)?.messageTerms?.group;
-  const hasGroups = messages.some(({ groupId }) => groupId !== undefined);
-  return title !== undefined && hasGroups ? [{ title, show: ({ groupId }) => groupId }] : [];
+  const title = presentationOf(kind)?.messageTerms?.group ?? 'Group';
+  return messages.some(({ groupId }) => groupId !== undefined)
+    ? [{ title, show: ({ groupId }) => groupId }]
+    : [];
 }
 
 /** A queue's messages. Looking at them changes nothing. */

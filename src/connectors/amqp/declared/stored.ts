@@ -6,7 +6,7 @@ import { notRunning } from '../../kit/resources/resource-manager.js';
 import { withOperations } from '../../kit/resources/resources.js';
 import { type AmqpConfig, DELAYS_SUFFIX, spreadsVhost } from '../config.js';
 import { ORIGIN_PROTOCOL } from '../mapping/message-origin.js';
-import { neutralView } from '../mapping/neutral-view.js';
+import { AMQP_TRANSLATOR } from '../mapping/message-groups.js';
 import { PREFIX, QueueChannelMapping } from '../mapping/queue-channel.js';
 import { amqpResources, appendToStream } from './resources.js';
 import { withShovels } from '../shovels/resources.js';
@@ -24,7 +24,7 @@ const topologies = new WeakMap<Broker, Topology>();
 export const stored: StoredData<{
   readonly connectors: { readonly amqp: AmqpConfig; readonly stomp: StompConfig };
 }> = {
-  translators: { [ORIGIN_PROTOCOL]: neutralView },
+  translators: { [ORIGIN_PROTOCOL]: AMQP_TRANSLATOR },
 
   resources: (broker, { connectors: { amqp, stomp } }) => ({
     readAddress: (text) => readAddress(amqp, stomp.topicExchange, text),

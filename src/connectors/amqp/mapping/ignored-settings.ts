@@ -2,6 +2,7 @@ import type { Log, LogFields } from '../../../base/log.js';
 import { RABBITMQ_VERSIONS, type RabbitMqVersion } from '../rabbitmq-versions.js';
 import type { Queue } from '../model/types.js';
 import { fieldToJson } from './json-headers.js';
+import { GROUP_POLICY_KEYS } from './message-groups.js';
 import { isAtLeastOnce } from './queue-arguments.js';
 import { DELAYED_RETRY_KEYS, delayedRetryOf } from './delayed-retry.js';
 
@@ -21,12 +22,21 @@ const BOUNDS_AND_DEAD_LETTERS = [
 
 /** The settings that have an effect. Every other one that is accepted is ignored. */
 export const EFFECTIVE = {
-  'queue argument': [...BOUNDS_AND_DEAD_LETTERS, 'max-priority', 'queue-type', 'single-active-consumer'].map(
-    (name) => `x-${name}`,
-  ),
+  'queue argument': [
+    ...BOUNDS_AND_DEAD_LETTERS,
+    ...GROUP_POLICY_KEYS,
+    'max-priority',
+    'queue-type',
+    'single-active-consumer',
+  ].map((name) => `x-${name}`),
   'exchange argument': ['alternate-exchange', 'x-delayed-type', 'hash-header', 'hash-property'],
   'consumer argument': ['x-consumer-timeout', 'x-priority', 'x-stream-offset'],
-  'policy key': [...BOUNDS_AND_DEAD_LETTERS, ...DELAYED_RETRY_KEYS, 'alternate-exchange'],
+  'policy key': [
+    ...BOUNDS_AND_DEAD_LETTERS,
+    ...DELAYED_RETRY_KEYS,
+    ...GROUP_POLICY_KEYS,
+    'alternate-exchange',
+  ],
   'consumer flag': [],
   'link filter': [],
   'message annotation': [],
@@ -55,6 +65,8 @@ export class IgnoredSettings {
     const strategy = effective.get('x-dead-letter-strategy');
     if (strategy !== undefined && fieldToJson(strategy) === 'at-least-once' && !isAtLeastOnce(effective))
       names.push('x-dead-letter-strategy: at-least-once, without a dead-letter exchange and reject-publish');
+    if (effective.has('x-group-mode') && effective.has('x-max-priority'))
+      names.push('x-max-priority, in a queue with message groups');
     this.check('queue argument', names, { vhost, queue: name });
   }
 

@@ -27,6 +27,7 @@ import {
   partsOf,
   withSections,
 } from './message-origin.js';
+import { groupKeyOf } from './message-groups.js';
 import { EXCHANGE_TAG, neutralView, ROUTING_KEY_TAG } from './neutral-view.js';
 
 const TAG_PREFIX = 'amqp.';
@@ -50,6 +51,7 @@ export const AMQP_FORMAT: MessageFormat = {
         [...(properties.headers ?? [])].map(([name, field]) => [name, headerTypeOf(field)]),
       ),
       messageId: AMQP_VIEW.idOf(message),
+      groupId: groupIdOf(message, queue),
       routingKey,
       properties: { exchange, ...propertyTexts(properties) },
       encodedProperties: bytes,
@@ -82,6 +84,11 @@ export const AMQP_FORMAT: MessageFormat = {
     };
   },
 };
+
+function groupIdOf(message: StoredMessage, { broker, channel }: QueuePlace): string | undefined {
+  const groupKey = broker.queueStats(channel)?.settings.groupKey;
+  return groupKey && groupKeyOf(message, groupKey);
+}
 
 /** Edits another protocol's message. Its headers are its tags, unless they come from its metadata. */
 function editForeign(browsed: BrowsedMessage, redrive: Redrive): Replacement | undefined {

@@ -4,6 +4,7 @@ import { ageMs, DURATION_MS_MAX, integerOf, OVERFLOW_VALUES } from './queue-argu
 import { isArgumentOf } from './queue-type.js';
 import type { PolicyDefinition, PolicyValue, QueueType } from '../model/types.js';
 import { DELAYED_RETRY_TYPES } from './delayed-retry.js';
+import { GROUP_MODES, isHeaderName } from './message-groups.js';
 
 interface Setting {
   /** Ends the sentence "… is not a valid". */
@@ -47,7 +48,7 @@ const mirroring = (what: string, isValid: Setting['isValid']): Setting => ({
   notFor: ['quorum', 'stream'],
 });
 
-/** The policy keys of RabbitMQ 3 and 4 without plug-ins. `IgnoredSettings` knows which of them have no effect. */
+/** The policy keys of RabbitMQ 3 and 4 without plug-ins, and those for message groups. `IgnoredSettings` knows which of them have no effect. */
 const SETTINGS: Readonly<Record<string, Setting>> = {
   'alternate-exchange': choice('alternate exchange name', isText),
   'consumer-timeout': bound('consumer timeout', atLeast(0)),
@@ -59,6 +60,8 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   'delayed-retry-type': operatorChoice('delayed retry type', oneOf(...DELAYED_RETRY_TYPES)),
   'delivery-limit': operatorBound('delivery limit', Number.isSafeInteger),
   expires: operatorBound('queue expiry', atLeast(1, DURATION_MS_MAX)),
+  'group-header': choice('header name', isHeaderName),
+  'group-mode': choice("group mode. Use 'ordered' or 'fair'", oneOf(...GROUP_MODES)),
   'ha-mode': mirroring('ha-mode value', oneOf('all', 'exactly', 'nodes')),
   'ha-params': mirroring('ha-params value', (value) => atLeast(1)(value) || isListOfTexts(value)),
   'ha-promote-on-failure': mirroring('ha-promote-on-failure value', oneOf('always', 'when-synced')),
@@ -111,6 +114,8 @@ export function definitionProblem(
     const { what, isValid } = settingOf(key) as Setting;
     if (!isValid(value)) return `${erlangTerm(value)} is not a valid ${what}`;
   }
+  if ('group-header' in definition && !('group-mode' in definition))
+    return 'group-header has no effect without group-mode';
   return delayedRetryProblem(definition as PolicyDefinition);
 }
 

@@ -3,6 +3,7 @@ import { NOTHING } from '../../../core/queue/state/bounds.js';
 import type { DeadLetterReason, QueueSettings } from '../../../core/queue-types.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
+import { GROUP_MODES, groupSettings, isHeaderName } from './message-groups.js';
 import { erlangType } from './publish-properties.js';
 import { QUEUE_TYPES, queueTypeOf, type QueueContext } from './queue-type.js';
 
@@ -40,6 +41,8 @@ export const COMPARED_QUEUE_ARGUMENTS: readonly string[] = [
   'x-single-active-consumer',
   'x-delivery-limit',
   'x-dead-letter-strategy',
+  'x-group-mode',
+  'x-group-header',
 ];
 
 /** Where a queue's dead letters go, as the route of `DeadLetterSettings`. */
@@ -52,6 +55,7 @@ export interface DeadLetterRoute extends QueueContext {
 /** Throws 406, with RabbitMQ's texts, for invalid argument values. */
 export function checkQueueArguments(table: FieldTable, context: QueueContext): void {
   queueSettings(table, context);
+  new ArgumentCheck(table, context).groups();
   if (queueTypeOf(table) === 'quorum') new ArgumentCheck(table, context).strategy();
   if (queueTypeOf(table) === 'stream') streamSettings(table, context);
 }
@@ -99,7 +103,7 @@ export function queueSettings(table: FieldTable, context: QueueContext): Partial
       maxReceiveCount,
     };
   }
-  return settings;
+  return { ...settings, ...groupSettings(table, context.queue) };
 }
 
 /** As in RabbitMQ, the strategy takes effect only on a quorum queue with a dead-letter exchange and `reject-publish`. */
@@ -182,6 +186,20 @@ class ArgumentCheck {
     const text = this.text('x-dead-letter-strategy');
     if (text === undefined || text === 'at-most-once' || text === 'at-least-once') return;
     throw this.invalid('x-dead-letter-strategy', 'invalid_dlx_strategy');
+  }
+
+  groups(): void {
+    const mode = this.text('x-group-mode');
+    const header = this.text('x-group-header');
+    if (mode === undefined && header !== undefined)
+      throw this.invalid('x-group-header', 'it has no effect without x-group-mode');
+    if (mode === undefined) return;
+    if (!GROUP_MODES.some((one) => one === mode))
+      throw this.invalid('x-group-mode', `it must be 'ordered' or 'fair', not '${mode}'`);
+    if (header !== undefined && !isHeaderName(header))
+      throw this.invalid('x-group-header', 'the name of a header has 1 to 255 bytes');
+    if ((this.integer('x-max-priority', 0) ?? 0) > 0)
+      throw this.invalid('x-group-mode', 'a queue cannot have both message groups and x-max-priority');
   }
 
   flag(name: string): void {

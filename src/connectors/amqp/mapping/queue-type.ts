@@ -25,6 +25,8 @@ const OF_QUEUES = [
   'x-max-length',
   'x-overflow',
   'x-single-active-consumer',
+  'x-group-mode',
+  'x-group-header',
 ];
 
 /**

@@ -6,6 +6,7 @@ import type { OrderingSettings, QueueSettings } from '../../../core/queue-types.
 import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue-types.js';
 import type { Change } from '../../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
+import { featuresInUse, GROUP_KEYS, useStoreFeature } from '../../../core/ports/store-features.js';
 import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.js';
 import type { FieldTable } from '../wire/field-table.js';
 import type { Sharing } from './sharing.js';
@@ -23,6 +24,7 @@ const QUEUE_DEFAULTS: Partial<QueueSettings> = {
   overflow: DEFAULT_QUEUE_SETTINGS.overflow,
   messageTtlMs: DEFAULT_QUEUE_SETTINGS.messageTtlMs,
   deadLetter: DEFAULT_QUEUE_SETTINGS.deadLetter,
+  groupKey: DEFAULT_QUEUE_SETTINGS.groupKey,
 };
 
 function settingsOf(vhost: string, name: string, effective: FieldTable): Partial<QueueSettings> {
@@ -80,6 +82,7 @@ export function creationOf(
     ...(queue.owner !== undefined && { owner: queue.owner }),
   };
   return [
+    ...groupsFeature(broker, settings.groupKey !== undefined),
     { do: 'create-queue', channel, settings, ifMissing: true, ...place },
     ...ownerChange(broker, queue),
   ];
@@ -114,7 +117,16 @@ export function updateOf(broker: BrokerView, vhost: string, queue: Queue): reado
   if (broker.resolve(channel) !== channel) return [];
   if (type === 'stream')
     return [{ do: 'update-log', channel, settings: logSettingsOf(vhost, name, effective) }];
-  return [{ do: 'update-queue', channel, settings: settingsOf(vhost, name, effective) }];
+  const settings = settingsOf(vhost, name, effective);
+  return [
+    ...groupsFeature(broker, settings.groupKey !== undefined),
+    { do: 'update-queue', channel, settings },
+  ];
+}
+
+/** The change that must precede the first use of message groups. */
+export function groupsFeature({ registry }: BrokerView, isNeeded: boolean): readonly Change[] {
+  return isNeeded && !featuresInUse(registry).includes(GROUP_KEYS) ? [useStoreFeature(GROUP_KEYS)] : [];
 }
 
 /**

@@ -42,7 +42,7 @@ export function readEntries(entries: WireReader, depth = 0): FieldTable {
   return table;
 }
 
-function readValue(reader: WireReader, depth: number): FieldValue {
+export function readValue(reader: WireReader, depth: number): FieldValue {
   const tag = String.fromCharCode(reader.octet());
   switch (tag) {
     case 't':

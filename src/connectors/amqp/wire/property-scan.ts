@@ -1,5 +1,5 @@
 import { WireReader } from './bytes.js';
-import { skipValue } from './field-table.js';
+import { readValue, skipValue, type FieldValue } from './field-table.js';
 import { readFlags } from './properties.js';
 import { ReplyError } from './reply.js';
 
@@ -48,6 +48,25 @@ export function scanProperties(buffer: Buffer, start: number, end: number): Prop
   }
   if (reader.left > 0) throw new ReplyError(502, 'unexpected bytes after the property list');
   return { deliveryMode, priority, expiration, replyTo, userId, messageId, specialHeaders };
+}
+
+/** The value of one header in a property list; 502 when that is malformed. As in a decoded table, the last of a repeated name counts. */
+export function scanHeader(properties: Uint8Array, name: string): FieldValue | undefined {
+  const buffer = Buffer.from(properties.buffer, properties.byteOffset, properties.length);
+  const reader = new WireReader(buffer, 0, buffer.length);
+  const flags = readFlags(reader);
+  if ((flags & FLAG_HEADERS) === 0) return undefined;
+  for (let flag = 0x8000; flag > FLAG_HEADERS; flag >>= 1)
+    if ((flags & flag) !== 0) reader.take(reader.octet());
+  const length = reader.long();
+  const start = reader.take(length);
+  const headers = new WireReader(buffer, start, start + length);
+  let found: FieldValue | undefined;
+  while (headers.left > 0) {
+    if (headers.shortString() === name) found = readValue(headers, 1);
+    else skipValue(headers);
+  }
+  return found;
 }
 
 function scanHeaders(reader: WireReader): boolean {

@@ -285,18 +285,21 @@ export class DeadLetters {
 
   /** Drops from the front of the highest priority until the queue is within its length limits. Returns false if it has paused. */
   trim(queue: Queue, mustPause?: () => boolean): boolean {
-    const { maxLength, maxLengthBytes } = queue.groupedQueue.settings;
+    const { settings, keyed } = queue.groupedQueue;
+    const load = keyed === undefined ? queue : queue.groupedQueue;
     const isOver = (share: number): boolean =>
-      exceeds(maxLength, queue.ready * share) || exceeds(maxLengthBytes, queue.readyBytes * share);
+      exceeds(settings.maxLength, load.ready * share) ||
+      exceeds(settings.maxLengthBytes, load.readyBytes * share);
     const mayPause =
       this.#trimming.delete(queue) ||
-      (queue.ready > TRIMMED_AT_ONCE_MAX && isOver(1 - TRIMMED_AT_ONCE_MAX / queue.ready));
-    while (isOver(1) && queue.front >= 0) {
+      (load.ready > TRIMMED_AT_ONCE_MAX && isOver(1 - TRIMMED_AT_ONCE_MAX / load.ready));
+    while (isOver(1) && load.ready > 0) {
       if (mayPause && mustPause?.() === true) {
         this.#trimming.add(queue);
         return false;
       }
-      void this.moveToDeadLetter(queue, queue.next(this.#core.queues.table), 'overflow');
+      const member = keyed?.oldest() ?? queue;
+      void this.moveToDeadLetter(member, member.next(this.#core.queues.table), 'overflow');
     }
     return true;
   }

@@ -86,7 +86,8 @@ export class Consumers {
     });
     return {
       get isLoading() {
-        return consumer.recipient.loading || consumer.waitsForMemory || selection?.paused !== undefined;
+        const paused = selection?.paused ?? groupedQueue.sorter?.paused;
+        return consumer.recipient.loading || consumer.waitsForMemory || paused !== undefined;
       },
       get active() {
         return request.single !== true || groupedQueue.active === consumer;

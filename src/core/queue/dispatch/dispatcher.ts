@@ -6,13 +6,14 @@ import { BrokerError } from '../../errors.js';
 import { isFarBehind, refuseWhenFarBehind } from '../state/backlog.js';
 import { DamagedSlots, type Bodies } from '../state/bodies.js';
 import { dropsHead } from '../state/bounds.js';
-import type { ConsumePlace } from '../state/channels.js';
+import type { Channels, ConsumePlace } from '../state/channels.js';
 import { hungry } from './consumer-rotation.js';
 import { Consumers } from './consumers.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { EarlyDelivery } from './early-deliveries.js';
 import type { Effects } from '../state/effects.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import type { GroupedQueue, Queue, Sorter } from '../state/grouped-queue.js';
+import { GroupSorter } from './group-sorter.js';
 import { Leases } from './leases.js';
 import type { QueueLocks } from '../locks/held-lock.js';
 import { State } from '../state/message-table.js';
@@ -39,6 +40,7 @@ export class Dispatcher {
   readonly #unreadable: UnreadableBodies;
   readonly #consumers: Consumers;
   readonly #selections: Selections;
+  readonly #newSorter: (groupedQueue: GroupedQueue) => GroupSorter;
   readonly #postponed = new PostponedQueues((groupedQueue) => {
     this.#core.queues.touch(groupedQueue);
     this.serveDirty();
@@ -49,7 +51,10 @@ export class Dispatcher {
   /** Serves those who wait for a group of this queue, or in a locked one. */
   serveLocks: ((groupedQueue: GroupedQueue, locks: QueueLocks) => void) | undefined;
 
-  constructor(core: CoreContext, parts: { bodies: Bodies; effects: Effects; deadLetters: DeadLetters }) {
+  constructor(
+    core: CoreContext,
+    parts: { channels: Channels; bodies: Bodies; effects: Effects; deadLetters: DeadLetters },
+  ) {
     this.#core = core;
     this.#bodies = parts.bodies;
     this.#picker = new Picker(core, parts.deadLetters);
@@ -60,6 +65,7 @@ export class Dispatcher {
       this.serveDirty();
     };
     this.#selections = new Selections({ core, bodies: this.#bodies, serveDirty });
+    this.#newSorter = (groupedQueue) => new GroupSorter({ ...parts, core, serveDirty }, groupedQueue);
     this.#unreadable = new UnreadableBodies(core, this.#picker, serveDirty);
     this.#consumers = new Consumers(core, {
       bodies: this.#bodies,
@@ -204,9 +210,12 @@ export class Dispatcher {
     const holder = (groupedQueue.receivers ??= new Receivers()).polled(request, groupedQueue.lastReceiveAt);
     // This cannot overtake a waiter: waiters were served when the messages became ready.
     const limits = this.#limitsOf(groupedQueue, request, only);
+    this.sorterOf(groupedQueue);
     const slots = this.#picker.pick(groupedQueue, limits);
-    if (slots.length === 0 && request.waitMs <= 0)
-      return limits.selection?.paused?.then(() => this.#searchOn(place, request)) ?? Promise.resolve([]);
+    if (slots.length === 0 && request.waitMs <= 0) {
+      const paused = limits.selection?.paused ?? groupedQueue.sorter?.paused;
+      return paused?.then(() => this.#searchOn(place, request)) ?? Promise.resolve([]);
+    }
     if (slots.length === 0 && this.#waits.full) {
       return Promise.reject(
         new BrokerError('limit', 'Too many receive calls are waiting for messages. Try again later'),
@@ -231,7 +240,13 @@ export class Dispatcher {
     });
   }
 
-  /** A receive that does not wait still lets its selector see all ready messages. */
+  /** Gives a queue with a `groupKey` its sorter, which it needs before anything is picked. */
+  sorterOf(groupedQueue: GroupedQueue): Sorter | undefined {
+    if (groupedQueue.hasGroupKey) groupedQueue.sorter ??= this.#newSorter(groupedQueue);
+    return groupedQueue.sorter;
+  }
+
+  /** A receive that does not wait still lets its selector or the queue's sorter see all ready messages. */
   async #searchOn(place: ConsumePlace, request: ReceiveRequest): Promise<readonly Delivery[]> {
     return place.groupedQueue.base.deleted || !this.#core.leadership.held ? [] : this.receive(place, request);
   }
@@ -264,6 +279,7 @@ export class Dispatcher {
   #serve(groupedQueue: GroupedQueue): void {
     if (groupedQueue.locks !== undefined) this.serveLocks?.(groupedQueue, groupedQueue.locks);
     if (groupedQueue.isHandingOver) electIfDue(groupedQueue, this.#core.queues.table);
+    this.sorterOf(groupedQueue);
     const pausesAt = groupedQueue.ready - UNSLICED_DELIVERIES;
     while (groupedQueue.ready > 0 && (groupedQueue.ready > pausesAt || !this.#postpones(groupedQueue))) {
       let progress = false;
@@ -304,7 +320,8 @@ export class Dispatcher {
       groupedQueue.waiters.size > 0
     )
       return false;
-    if (queue.isGroup || groupedQueue.ready + queue.picked > 0 || queue.arriving > 1) return false;
+    if (queue.isGroup || groupedQueue.hasGroupKey) return false;
+    if (groupedQueue.ready + queue.picked > 0 || queue.arriving > 1) return false;
     if (this.#serving || groupedQueue.paused > 0 || isFarBehind(this.#core)) return false;
     return (this.#core.queues.table.extras.get(slot)?.delayedTo ?? 0) === 0;
   }

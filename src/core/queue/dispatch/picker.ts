@@ -22,7 +22,16 @@ export interface PickLimits {
 
 /** The most slots a pick may hold after serving this member, given that it already has `picked`. */
 function mostOf(member: Queue, { max, perSubChannelMax }: PickLimits, picked: number): number {
+  if (member.key !== undefined) return picked + 1;
   return member.isGroup ? Math.min(max, picked + perSubChannelMax) : max;
+}
+
+/** Sorting stops while the ring is full, and its groups may all have turned out to be empty. */
+function nextMemberOf(groupedQueue: GroupedQueue): Queue | undefined {
+  return (
+    groupedQueue.nextMember() ??
+    (groupedQueue.sorter?.sort() === true ? groupedQueue.nextMember() : undefined)
+  );
 }
 
 /** Chooses the messages to dispatch: round-robin across groups, then by priority and sequence. */
@@ -48,15 +57,16 @@ export class Picker {
   pick(groupedQueue: GroupedQueue, limits: PickLimits): number[] {
     const slots: number[] = [];
     if (groupedQueue.paused > 0) return slots;
+    if (groupedQueue.sorter?.sort(limits.selection !== undefined) === false) return slots;
     if (limits.selection !== undefined) return this.#pickSelected(groupedQueue, limits, limits.selection);
     let bytes = 0;
     const only = limits.only === undefined ? undefined : this.#core.queues.byName.get(limits.only);
     if (limits.only !== undefined && only?.eligible !== true) return slots;
     while (slots.length < limits.max && bytes < limits.maxBytes) {
-      const member = only ?? groupedQueue.nextMember();
+      const member = only ?? nextMemberOf(groupedQueue);
       if (member === undefined) break;
       const before = slots.length;
-      const isBatch = limits.batchRoom > 0 && member.isOrdered;
+      const isBatch = limits.batchRoom > 0 && member.isOrdered && member.key === undefined;
       const most = isBatch
         ? before + Math.ceil((limits.batchRoom - before) / (groupedQueue.ringSize + 1))
         : mostOf(member, limits, before);

@@ -105,10 +105,10 @@ export class Admission implements StoredState {
     for (const { channel, body } of messages) {
       const queue = channels.find(channel)?.groupedQueue;
       if (queue?.settings.durable !== true) continue;
-      const { settings, base } = queue;
+      const { settings, limited } = queue;
       const isFull =
-        exceeds(settings.maxLength, base.ready + 1) ||
-        exceeds(settings.maxLengthBytes, base.readyBytes + body.length);
+        exceeds(settings.maxLength, limited.ready + 1) ||
+        exceeds(settings.maxLengthBytes, limited.readyBytes + body.length);
       const refusal = isFull ? undefined : targets.add(queue, describeQueue(queue), shareBytes);
       if (refusal !== undefined) return refusal;
     }

@@ -35,10 +35,11 @@ class Inspector {
   answer({ ids = [], sharedIds = [], ready = [], withReceivers = false }: InspectRequest): Inspection {
     const now = this.#core.clock.now();
     const { leaseTerm, groupTerm, prefetchTerm, parkedTerm } = this.#view;
+    const keyed = ready.length > 0 && this.#queue.keyed !== undefined ? this.#groupsBySequence() : undefined;
     const blocked = ready.slice(0, INSPECTED_MAX).flatMap(({ channel, sequence }) => {
-      const group = this.#core.queues.byName.get(channel);
+      const group = keyed?.get(sequence) ?? this.#core.queues.byName.get(channel);
       const wait = group?.groupedQueue === this.#queue ? this.#blockOf(group, sequence) : undefined;
-      return wait === undefined ? [] : [{ ...wait, sequence }];
+      return wait === undefined ? [] : [{ ...wait, group: group?.key ?? undefined, sequence }];
     });
     return {
       now,
@@ -50,6 +51,14 @@ class Inspector {
     };
   }
 
+  /** The groups of the ready messages, for groups that have no name of their own. */
+  #groupsBySequence(): ReadonlyMap<number, Queue> {
+    const { queues } = this.#core;
+    const groups = new Map<number, Queue>();
+    this.#visitReady((slot) => groups.set(queues.table.sequence(slot), queues.queueOf(slot)).size > 0);
+    return groups;
+  }
+
   #search(wanted: Set<string>, shared: ReadonlySet<string>): Pick<Inspection, 'waits' | 'isComplete'> {
     const waits: Inspection['waits'][number][] = [];
     let identified = 0;
@@ -59,7 +68,13 @@ class Inspector {
       if (id === undefined) return true;
       identified++;
       if (shared.has(id) ? wanted.has(id) : wanted.delete(id))
-        waits.push({ ...this.#waitOf(slot, ahead), readyAt: this.#readyAt(slot), id, queueSlot: slot });
+        waits.push({
+          ...this.#waitOf(slot, ahead),
+          group: this.#core.queues.queueOf(slot).key ?? undefined,
+          readyAt: this.#readyAt(slot),
+          id,
+          queueSlot: slot,
+        });
       return wanted.size > 0 && waits.length < INSPECTED_MAX;
     };
     const { ready, inFlight, delayed } = this.#queue;
@@ -139,7 +154,7 @@ class Inspector {
         until: group.lock.endsAt,
         detail: this.#idOf(group),
       };
-    if (!group.isOrdered || group.inFlight + group.held === 0) return undefined;
+    if (!group.isGroup || !group.isOrdered || group.inFlight + group.held === 0) return undefined;
     if (group.eligible && sequence < (group.leased?.[0] ?? Infinity)) return undefined;
     return { code: 'group-blocked', blocker: this.#blockerOf(group) };
   }

@@ -29,6 +29,8 @@ export function reportDelivered(
   event.consumer = receiver.consumer;
   event.connection = receiver.connection;
   event.attempt = delivery.receiveCount;
+  const { key } = core.queues.queueOf(slot);
+  if (typeof key === 'string') event.reason = `in ${view.groupTerm} '${key}'`;
   event.queueSlot = slot;
   event.content = () => storedContentOf(core.translators, view, delivery.message);
   core.events.emit(event);

@@ -40,7 +40,7 @@ export function dropsHead({ overflow, maxLength, maxLengthBytes }: QueueSettings
 
 /** How many arriving messages the queue's consumers will take at once. Those never wait in it, so they need no room. */
 export function takenAtOnce(queue: GroupedQueue): number {
-  if (queue.ready > 0) return 0;
+  if (queue.ready > 0 || queue.base.isOrdered) return 0;
   let credit = 0;
   for (const consumer of queue.consumers)
     if (hungry(consumer) && isServed(queue, consumer) && (consumer.only ?? consumer.selection) === undefined)
@@ -53,14 +53,14 @@ export function takenAtOnce(queue: GroupedQueue): number {
  * to each other would wait for ever.
  */
 export function refusesDeadLetter({ groupedQueue }: Queue, bodyBytes: number): boolean {
-  const { settings, base } = groupedQueue;
+  const { settings, base, limited } = groupedQueue;
   if (settings.overflow === 'drop-head') return false;
   if (settings.maxLength === 0 && settings.maxLengthBytes === 0) return false;
   const taken = takenAtOnce(groupedQueue);
   if (base.arriving < taken) return false;
   return (
-    exceeds(settings.maxLength, base.ready + base.arriving - taken + 1) ||
-    exceeds(settings.maxLengthBytes, base.readyBytes + base.arrivingBytes + bodyBytes)
+    exceeds(settings.maxLength, limited.ready + base.arriving - taken + 1) ||
+    exceeds(settings.maxLengthBytes, limited.readyBytes + base.arrivingBytes + bodyBytes)
   );
 }
 

@@ -177,6 +177,12 @@ export class Channels {
     return queue;
   }
 
+  /** Such a group needs no record, and no limit of its own: it holds messages that have been admitted. */
+  openKeyedGroup(groupedQueue: GroupedQueue, key: string | null): Queue {
+    const { directory } = this.#core.queues;
+    return directory.createKeyedGroup(directory.freeIds.pop() ?? this.ids.take(), groupedQueue, key);
+  }
+
   #record(queue: Queue, baseId: number, settings: string): void {
     const w = this.#writer;
     w.begin(64 + queue.name.length * 3 + settings.length * 3);

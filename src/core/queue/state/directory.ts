@@ -99,6 +99,16 @@ export class Directory {
     return member;
   }
 
+  /** See `KeyedGroups`. A group from a checkpoint has lost its key. */
+  createKeyedGroup(id: number, groupedQueue: GroupedQueue, key: string | null = null): Queue {
+    const member = new Queue(id, groupedQueue.base.name, groupedQueue);
+    member.key = key;
+    this.byId.set(id, member);
+    groupedQueue.members.add(member);
+    groupedQueue.keyed?.byKey.set(key, member);
+    return member;
+  }
+
   #adopt(queue: Queue): void {
     this.byId.set(queue.id, queue);
     this.byName.set(queue.name, queue);
@@ -107,7 +117,12 @@ export class Directory {
 
   setSettings(groupedQueue: GroupedQueue, settings: QueueSettings): void {
     this.#countSeparators(groupedQueue.settings.subChannelMarks, -1);
+    const { keyed, base } = groupedQueue;
+    if (keyed !== undefined && !isDeepStrictEqual(groupedQueue.settings.groupKey, settings.groupKey))
+      keyed.isOutdated = true;
     groupedQueue.settings = settings;
+    groupedQueue.hasGroupKey = settings.groupKey !== undefined;
+    groupedQueue.enroll(base);
     this.#countSeparators(settings.subChannelMarks, 1);
     this.#claimNames(groupedQueue.base.name);
   }
@@ -185,7 +200,9 @@ export class Directory {
     if (this.byId.get(queue.id) === queue) this.byId.delete(queue.id);
     // The id must not be reused while a pending or picked message still refers to it.
     if (queue.isGroup && queue.arriving + queue.picked === 0) this.freeIds.push(queue.id);
-    this.#dropName(queue);
+    const byKey = queue.groupedQueue.keyed?.byKey;
+    if (queue.key === undefined) this.#dropName(queue);
+    else if (byKey?.get(queue.key) === queue) byKey.delete(queue.key);
     queue.groupedQueue.members.delete(queue);
   }
 

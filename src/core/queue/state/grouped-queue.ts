@@ -6,6 +6,7 @@ import type { ConsumerState, Rotation } from '../dispatch/consumer-rotation.js';
 import type { Receivers } from '../dispatch/receivers.js';
 import type { Waiter } from '../dispatch/waits.js';
 import type { HeldLock, QueueLocks } from '../locks/held-lock.js';
+import type { KeyedGroups } from './keyed-groups.js';
 import type { MessageTable } from './message-table.js';
 import { REQUEUED_LEVEL } from './priority-levels.js';
 import type { SequenceIndex } from './sequence-index.js';
@@ -48,6 +49,8 @@ export class Queue {
   /** Changes only for a message group whose name turns out to belong to another queue. */
   name: ChannelName;
   readonly groupedQueue: GroupedQueue;
+  /** Only one of `KeyedGroups` has it. That of the messages without a key has `null`, and is neither ordered nor noisy. */
+  key: string | null | undefined;
   /** Ready messages of level 0, the only one in most queues. See `priority-levels.ts`. */
   readonly #lowest = new SlotList();
   /** Ready messages of the other levels, at index level - 1. */
@@ -130,6 +133,11 @@ export class Queue {
     this.groupedQueue.picked += change;
   }
 
+  countReadyBytes(change: number): void {
+    this.readyBytes += change;
+    this.groupedQueue.readyBytes += change;
+  }
+
   /** Counts a turn for a ready message of this level that leaves its list. */
   countTurn(level: number): void {
     const { groupedQueue } = this;
@@ -150,9 +158,11 @@ export class Queue {
     );
   }
 
-  /** Whether this is a message group that keeps its order. */
+  /** Whether this is a message group that keeps its order, or holds messages that have yet to be sorted into such groups. */
   get isOrdered(): boolean {
-    return this.groupedQueue.base !== this && this.groupedQueue.settings.subChannels !== 'fair';
+    const { groupedQueue } = this;
+    const isGrouped = groupedQueue.base === this ? groupedQueue.hasGroupKey : this.key !== null;
+    return isGrouped && groupedQueue.settings.subChannels !== 'fair';
   }
 
   /** An ordered group of a queue with deduplication, which is what an SQS FIFO queue has. */
@@ -168,6 +178,7 @@ export class Queue {
   /** Whether it may dispatch to receivers without a lock now. An ordered group waits while an earlier message is in flight. */
   get eligible(): boolean {
     if (this.ready === 0 || this.lock !== undefined) return false;
+    if (!this.isGroup) return !this.groupedQueue.hasGroupKey;
     if (!this.isOrdered) return true;
     return (
       this.picked + this.held + this.unsyncedAcks === 0 && (this.inFlight === 0 || this.frontPrecedesLeases)
@@ -180,9 +191,16 @@ export class Queue {
     return (
       out >= NOISY_IN_FLIGHT_MIN &&
       this.isGroup &&
+      this.key !== null &&
       out * NOISY_SHARE_DIVISOR > this.groupedQueue.inFlight.size
     );
   }
+}
+
+/** See `GroupSorter`. */
+export interface Sorter {
+  readonly paused: Promise<void> | undefined;
+  sort(hasSelector?: boolean): boolean;
 }
 
 /** The ring is swept when it has this many more entries than twice the members. */
@@ -197,6 +215,11 @@ export class GroupedQueue extends MeteredChannel {
   /** One counter for all members, so that an old token never matches a message of a re-created group. */
   nextSequence = 1;
   readonly members = new Set<Queue>();
+  /** Whether the settings have a `groupKey`. Each dispatch asks, and settings objects have many shapes. */
+  hasGroupKey: boolean;
+  /** Undefined until the first dispatch with a `groupKey`, and again after the first without. */
+  keyed: KeyedGroups | undefined;
+  sorter: Sorter | undefined;
   /** The leases of all members, as a map from sequence to slot. */
   readonly inFlight = new NumberMap<number>();
   /** In a cluster: the nodes that hold its leases, by slot. What the leader gave to its own clients has none. */
@@ -262,6 +285,8 @@ export class GroupedQueue extends MeteredChannel {
   lastReceiveAt = 0;
   lastWaitEndedAt = 0;
   ready = 0;
+  /** The body bytes of the ready messages of all members. */
+  readyBytes = 0;
   /** The part of `bytes` that is not in the store. A dead letter stays there, even in a queue that is not durable. */
   bytesInMemory = 0;
   bodyBytes = 0;
@@ -275,7 +300,18 @@ export class GroupedQueue extends MeteredChannel {
     super();
     this.mintId = mintId;
     this.settings = settings;
+    this.hasGroupKey = settings.groupKey !== undefined;
     this.base = new Queue(id, name, this);
+  }
+
+  /** The ready messages that count against the queue's length limits. Groups with names of their own have their own limits. */
+  get limited(): { readonly ready: number; readonly readyBytes: number } {
+    return this.keyed === undefined ? this.base : this;
+  }
+
+  /** See `QueueStats.isBlocked`. */
+  get isBlocked(): boolean {
+    return this.keyed?.isOutdated === false && this.base.isOrdered && this.ringSize + this.base.ready === 0;
   }
 
   /** Adds a member that may dispatch to the end of the ring. A locked group is served through its lock instead. */

@@ -7,7 +7,11 @@ import type { QueueSettings } from '../../queue-types.js';
 /** With `ordering`, the level of requeued messages. It is above every priority. */
 export const REQUEUED_LEVEL = 32;
 
-export function levelOf({ maxPriority, ordering }: QueueSettings, given: number | undefined): number {
+export function levelOf(
+  { maxPriority, ordering, groupKey }: QueueSettings,
+  given: number | undefined,
+): number {
+  if (groupKey !== undefined) return 0;
   if (ordering === undefined) return maxPriority === 0 ? 0 : Math.min(given ?? 0, maxPriority);
   const { lowest, normal, highest } = ordering;
   const priority = Math.max(lowest, Math.min(given ?? normal, highest));

@@ -239,7 +239,7 @@ export class QueueStore {
     queue.groupedQueue.bytes += length - table.length(slot);
     queue.groupedQueue.bytesInMemory += (position === -1 ? length : 0) - this.#bytesInMemory(slot);
     queue.groupedQueue.bodyBytes += bodyBytes - table.bodyBytes(slot);
-    if (table.state(slot) === State.ready) queue.readyBytes += bodyBytes - table.bodyBytes(slot);
+    if (table.state(slot) === State.ready) queue.countReadyBytes(bodyBytes - table.bodyBytes(slot));
     const c = table.chunk(slot);
     const i = table.index(slot);
     c.position[i] = position;
@@ -316,7 +316,7 @@ export class QueueStore {
 
   #noteGrown(queue: Queue): void {
     if (!dropsHead(queue.groupedQueue.settings)) return;
-    queue.groupedQueue.grown.add(queue);
+    queue.groupedQueue.grown.add(queue.key === undefined ? queue : queue.groupedQueue.base);
     queue.groupedQueue.attended = true;
   }
 
@@ -346,8 +346,9 @@ export class QueueStore {
     const list = queue.list(table.priority(slot));
     list.insertBySequence(table, slot);
     groupedQueue.onReady?.(slot);
+    groupedQueue.keyed?.noteReady(queue);
     queue.ready++;
-    queue.readyBytes += table.bodyBytes(slot);
+    queue.countReadyBytes(table.bodyBytes(slot));
     groupedQueue.ready++;
     this.armLife(groupedQueue, slot);
     const { retentionMs } = groupedQueue.settings;
@@ -414,7 +415,7 @@ export class QueueStore {
       queue.list(level).remove(table, slot);
       queue.countTurn(level);
       queue.ready--;
-      queue.readyBytes -= table.bodyBytes(slot);
+      queue.countReadyBytes(-table.bodyBytes(slot));
       groupedQueue.ready--;
     } else if (state === State.delayed) {
       groupedQueue.delayed.remove(table, slot);

@@ -62,13 +62,13 @@ export class Room {
 
 /** What counts against the limits of a queue that refuses new messages. The first `taken` arriving ones, at their average size, do not. */
 function waitingLoad(store: QueueStore, queue: GroupedQueue, taken = 0): QueueLoad {
-  const { base } = queue;
+  const { base, limited } = queue;
   const held = store.heldDeadLetters.of(queue);
   const arriving = Math.max(base.arriving - taken, 0);
   return {
-    messages: base.ready + arriving + (held?.bySlot.size ?? 0),
+    messages: limited.ready + arriving + (held?.bySlot.size ?? 0),
     bytes:
-      base.readyBytes +
+      limited.readyBytes +
       (arriving && (base.arrivingBytes * arriving) / base.arriving) +
       (held?.bodyBytes ?? 0),
   };
@@ -76,7 +76,8 @@ function waitingLoad(store: QueueStore, queue: GroupedQueue, taken = 0): QueueLo
 
 /** See `QueueStats.load`. */
 export function losslessLoad(store: QueueStore, queue: GroupedQueue): QueueLoad {
-  if (queue.settings.overflow !== 'drop-head' && queue.members.size === 1) return waitingLoad(store, queue);
+  if (queue.settings.overflow !== 'drop-head' && (queue.members.size === 1 || queue.keyed !== undefined))
+    return waitingLoad(store, queue);
   const { base, ready, delayed, inFlight, bodyBytes } = queue;
   return { messages: ready + delayed.count + inFlight.size + base.arriving + base.picked, bytes: bodyBytes };
 }

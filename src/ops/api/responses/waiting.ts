@@ -16,6 +16,7 @@ export const WaitReason = object(
   {
     code: choice(WAIT_CODES),
     sentence: text("Why the message waits, as a sentence fragment in its protocol's terms."),
+    groupId: v.optional(text('Its message group, in an AMQP queue with `x-group-mode`.')),
     blockingMessageId: v.optional(text('The earlier message of its group that it waits for.')),
     consumer: v.optional(text('The consumer that the sentence names.')),
     connection: v.optional(ConsumerConnection),

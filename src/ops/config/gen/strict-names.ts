@@ -53,6 +53,7 @@ export const STRICT_POINT_NAMES: readonly string[] = [
   'rabbitmq-delivery-limit',
   'rabbitmq-frame-max',
   'rabbitmq-master-locator',
+  'rabbitmq-message-groups',
   'rabbitmq-message-size',
   'rabbitmq-mirroring-policy',
   'rabbitmq-password-and-hash',

@@ -54,6 +54,19 @@ function* blocked(b: Builder, kind: string, outcome: Outcome): System {
   }
 }
 
+/** An AMQP queue gives one message of each colour, also after they have come back. */
+function* coloured(b: Builder, settings: Settings): System {
+  const name = create(b, 'amqp-queue', { groups: 'ordered', groupsByColour: true, ...settings });
+  const colours = (...names: string[]): Message[] => names.map((one) => ({ attributes: [['colour', one]] }));
+  send(b, name, colours('red', 'red', 'blue', 'red'));
+  settle(b, name, 'cut');
+  yield;
+  send(b, name, colours('green', 'green', 'blue'));
+  settle(b, name, settings.retryMinutes ? 'ack' : 'release');
+  yield;
+  settle(b, name, 'reject');
+}
+
 function* retrying(b: Builder, kind: string, settings: Settings): System {
   const name = create(b, kind, { ...settings, retryMinutes: 5 });
   send(b, name, [{}, {}]);
@@ -236,6 +249,13 @@ export const GROUPS: Readonly<Record<string, (b: Builder) => System[]>> = {
     blocked(b, 'pubsub-subscription', 'release'),
     retrying(b, 'amqp-queue', { type: 'quorum' }),
     retrying(b, 'pubsub-subscription', {}),
+  ],
+  groups: (b) => [
+    coloured(b, {}),
+    coloured(b, { usesPolicy: true, deadLetter: b.create('amqp-queue') }),
+    coloured(b, { type: 'quorum', maxDeliveries: 2, deadLetter: b.create('amqp-queue') }),
+    coloured(b, { type: 'quorum', retryMinutes: 5 }),
+    coloured(b, { groups: 'fair' }),
   ],
   limits: (b) => [
     ...['sqs-queue', 'native-queue', 'servicebus-queue'].map((kind) => counted(b, kind)),

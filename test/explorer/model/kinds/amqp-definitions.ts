@@ -45,6 +45,10 @@ export function generateQueue(dice: Dice): Settings {
     deadLetterKey: deadLetter && dice.maybe('own', 'own', 'k2'),
     hasOneConsumer: dice.maybe(true, undefined),
     usesPolicy: dice.maybe(true),
+    ...(dice.maybe(true, undefined) && {
+      groups: dice.pick(['ordered', 'fair']),
+      groupsByColour: dice.maybe(true),
+    }),
   };
 }
 
@@ -57,6 +61,8 @@ export function queueKeys(self: Resource): object {
     overflow: self.rejectsWhenFull ? `reject-publish${self.keepsRefused ? '-dlx' : ''}` : undefined,
     'message-ttl': toMs(self.ttlMinutes),
     expires: toMs(self.idleMinutes),
+    'group-mode': self.groups,
+    'group-header': self.groups && self.groupsByColour && 'colour',
     ...(deadLetter && { 'dead-letter-exchange': '', 'dead-letter-routing-key': deadLetter }),
     ...(deadLetter &&
       isExchange(deadLetter) && {

@@ -72,7 +72,29 @@ export function isOverLimit(queue: Resource, model: Model): boolean {
   );
 }
 
-function priorityOf({ type }: Resource, { priority, protocols, isAliased }: Copy): number | undefined {
+/** A message's group in a queue with ordered groups. Undefined if it waits for no other. */
+export function groupOf({ groups, groupsByColour }: Resource, copy: Copy): string | undefined {
+  if (groups !== 'ordered') return undefined;
+  assume(
+    groupsByColour === true && copy.protocols.length === 1 && !copy.isAliased && !copy.envelopes,
+    'the groups are known',
+  );
+  return colourOf(copy);
+}
+
+const colourOf = ({ attributes }: Copy) => attributes?.findLast(([name]) => name === 'colour')?.[1];
+
+/** Only a group keeps its order. The messages of a lane have one routing key. */
+function inGroups({ groups, groupsByColour }: Resource, copy: Copy): Copy {
+  if (groups === 'fair' || (groupsByColour && colourOf(copy) === undefined)) return unordered(copy);
+  return groupsByColour ? through(copy, colourOf(copy)) : through(copy, copy.key);
+}
+
+function priorityOf(
+  { type, groups }: Resource,
+  { priority, protocols, isAliased }: Copy,
+): number | undefined {
+  if (groups !== undefined) return undefined;
   if (type !== 'priority') return 0;
   assume(!isAliased, 'no alias sends to a queue with priorities');
   // On its way through other protocols, a priority may have been kept or left out.
@@ -91,7 +113,7 @@ function enqueue(queue: Resource, copy: Copy, model: Model): void {
   assume(!self.maxBytes || !copy.envelopes, 'the size is known');
   const priority = priorityOf(self, copy);
   const ordered = priority === undefined ? unordered(copy) : through(copy, String(priority));
-  model.store(self, self.type === 'priority' ? ordered : copy);
+  model.store(self, self.groups ? inGroups(self, copy) : self.type === 'priority' ? ordered : copy);
   while (isOverLimit(self, model)) {
     assume(!self.rejectsWhenFull, 'only a direct sender meets a full queue that rejects');
     assume(
@@ -162,6 +184,12 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
       if (isShortLived ?? maxBytes) assumeOnlyBound(self, model);
       assume(!isShortLived || self.type !== 'quorum', 'a quorum queue lasts');
       assume(!holdsDeadLetters(self) || !maxLength, 'held dead letters take no room');
+      assume(!self.groups || self.type !== 'priority', 'groups have no priorities');
+      assume(self.groups !== 'ordered' || !holdsDeadLetters(self), 'no held dead letter blocks a group');
+      assume(
+        self.groups !== 'ordered' || !self.retryMinutes || model.movers(self).length === 0,
+        'no retry blocks a group that a route reads',
+      );
       assume(
         self.type === 'quorum' || self.maxDeliveries === undefined,
         'only quorum queues count deliveries',

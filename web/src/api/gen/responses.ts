@@ -1094,6 +1094,7 @@ export type UserWithSecret = {
 /** Why a message waits. As `blocked`, it marks a ready message that an earlier one of its group holds back. */ export type WaitReason = {
   readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "route-waiting" | "unknown";
   /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
+  /** Its message group, in an AMQP queue with `x-group-mode`. */ readonly groupId?: string;
   /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;
   /** The consumer that the sentence names. */ readonly consumer?: string;
   readonly connection?: ConsumerConnection;
@@ -1118,6 +1119,7 @@ export type WaitTimeout = {
   /** With `messageId`, if several messages were sent with that id: which of them this is, from 1. */ readonly instance?: number;
   readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "route-waiting" | "unknown";
   /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
+  /** Its message group, in an AMQP queue with `x-group-mode`. */ readonly groupId?: string;
   /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;
   /** The consumer that the sentence names. */ readonly consumer?: string;
   readonly connection?: ConsumerConnection;

@@ -256,7 +256,11 @@ class ConsumerLink {
       return false;
     if (this.#channel.model.selector !== undefined)
       return consumer.isLoading || this.#sender?.isBlocked === true;
-    if (queue.type !== 'stream') return consumer.isLoading || readyCount(broker, queue) > 0;
+    if (queue.type !== 'stream')
+      return (
+        consumer.isLoading ||
+        (readyCount(broker, queue) > 0 && broker.queueStats(queue.channel)?.isBlocked !== true)
+      );
     const { events = 0, lastSequence = 0 } = broker.logStats(queue.channel) ?? {};
     return events > 0 && consumer.streamSequence <= lastSequence;
   }

@@ -111,6 +111,12 @@ function definitionOf({ host }: AmqpChannel, name: string, args: Args): QueueDef
   if (args.queue === '') checkServerNamed(args.arguments);
   checkQueueType(args.arguments, context, args);
   checkDeprecated(host, channel, args);
+  if (args.arguments.has('x-group-mode'))
+    host.strict?.hit(
+      AMQP_POINTS['rabbitmq-message-groups'],
+      channel,
+      `Queue '${name}' has x-group-mode, which RabbitMQ would ignore.`,
+    );
   return {
     name,
     channel,

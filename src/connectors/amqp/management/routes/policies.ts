@@ -49,6 +49,7 @@ function routesOf(api: Api, path: string, side: PolicySide): readonly Route[] {
       await checkTeamChange(api, call, vhost, [before, policy]);
       CHANGE_POLICY.each.redirection(api.context.access, call.identity, vhost, policy);
       checkMirroring(api, policy);
+      checkGroups(api, policy);
       await api.context.topology.policies.put(vhost, side, policy);
       return { status: before === undefined ? 201 : 204 };
     }),
@@ -83,6 +84,12 @@ async function checkTeamChange(
   await inSlices([...vhost.exchanges.keys()], (name) => {
     if (changed.ofExchange(name).user !== undefined) requirePermission(client, 'configure', 'exchange', name);
   });
+}
+
+function checkGroups(api: Api, { name, definition }: Policy): void {
+  if (!('group-mode' in definition)) return;
+  const problem = `Policy '${name}' has group-mode, which RabbitMQ would refuse.`;
+  api.context.strict.hit(AMQP_POINTS['rabbitmq-message-groups'], name, problem, refused);
 }
 
 function checkMirroring(api: Api, { name, definition }: Policy): void {
