@@ -118,6 +118,6 @@ export function byTopic<Result extends PartitionResult>(
     if (topics.get(result.topicId)?.push(result) === undefined) topics.set(result.topicId, [result]);
   return Array.from(topics, ([topicId, partitions]) => ({
     topicId,
-    partitions: partitions.map((one) => ({ ...one, currentLeader: NO_LEADER })),
+    partitions: partitions.map((one) => ({ currentLeader: NO_LEADER, ...one })),
   }));
 }

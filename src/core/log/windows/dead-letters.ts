@@ -44,6 +44,8 @@ export async function storeDeadLetters(parts: DeadLetterParts, source: DeadLette
     const request = { channel: log.name, offset: first, before, maxBytes: STEP.bytes };
     const page = await readPage(parts, log, { ...request, atLeastOne: true, committedOnly: false });
     await hooks.reported(log.name);
+    // The settlement that gave the records up may have used this turn.
+    if (slice.isSpent()) await slice.next();
     // An outdated catalog may lack the target.
     if (source.isClosed || !core.leadership.held || core.peerPartitions?.isStale?.() === true) return;
     const end = Math.min(before, Math.max(page.next, page.offsets.start));

@@ -1,3 +1,4 @@
+import type { Steps } from '../../../../base/slices.js';
 import { nextTurn } from '../../../../base/turn.js';
 import { partitionKey } from '../../groups/consumer/partitions.js';
 import type { Call, Handler } from '../../session/handler.js';
@@ -19,6 +20,9 @@ export const shareFetch: Handler<'ShareFetch'> = {
   versions: [1, 2],
   handle: (request, call) =>
     withGroup(call, request.groupId ?? '', async () => {
+      const { slice } = call.connection;
+      // With many partitions, decoding the request, updating the session and encoding the response each need a turn of their own.
+      if (slice.isSpent()) await slice.next();
       const isClosing = request.shareSessionEpoch === CLOSING;
       const hasAcks = request.topics.some(({ partitions }) =>
         partitions.some((one) => one.acknowledgementBatches.length > 0),
@@ -27,6 +31,7 @@ export const shareFetch: Handler<'ShareFetch'> = {
       const fetch = async (): Promise<FetchedShare[]> => {
         // The members that are waiting come first for what the acknowledgements free.
         if (hasAcks) await nextTurn();
+        if (slice.isSpent()) await slice.next();
         return fetchWithinQuota(call, request, (limited) => new Acquisition(session, limited, call).run());
       };
       // The records are read while the acknowledgements are on their way to the disk.
@@ -35,10 +40,12 @@ export const shareFetch: Handler<'ShareFetch'> = {
         isClosing || request.isRenewAck ? [] : fetch(),
       ]);
       if (isClosing) await call.shared.shares.sessions.close(session);
+      const responses = byTopic(hasAcks ? await slice.run(joined(fetched, acknowledged)) : fetched);
+      if (slice.isSpent()) await slice.next();
       return {
         throttleTimeMs: call.connection.throttleTimeMs,
         acquisitionLockTimeoutMs: lockDurationMs(session, call),
-        responses: byTopic(joined(fetched, acknowledged)),
+        responses,
       };
     }),
 };
@@ -63,17 +70,22 @@ function sessionOf(request: ShareFetchRequest, hasAcks: boolean, { shared, conne
   return session;
 }
 
-function joined(
+function* joined(
   fetched: readonly FetchedShare[],
   acknowledged: readonly PartitionResult[],
-): Iterable<FetchedShare> {
-  const results = new Map(fetched.map((one) => [partitionKey(one.topicId, one.partitionIndex), one]));
+): Steps<Iterable<FetchedShare>> {
+  const results = new Map<string, FetchedShare>();
+  for (const one of fetched) {
+    results.set(partitionKey(one.topicId, one.partitionIndex), one);
+    yield;
+  }
   for (const { topicId, partitionIndex, errorCode, errorMessage } of acknowledged) {
     const key = partitionKey(topicId, partitionIndex);
     const result = results.get(key) ?? { topicId, partitionIndex, records: [] };
     // The first failure stays if a request repeats a partition.
     if (result.acknowledgeErrorCode === undefined)
       results.set(key, { ...result, acknowledgeErrorCode: errorCode, acknowledgeErrorMessage: errorMessage });
+    yield;
   }
   return results.values();
 }
