@@ -81,6 +81,25 @@ describe('a share group', () => {
     expect(await ann.fetch({ topics })).toBe('0-0#1');
   });
 
+  it('starts at the first record that is new enough for `by_duration`, also if that comes later', async () => {
+    const { mq, wire, ann } = await start({ 'share.auto.offset.reset': 'by_duration:PT1H' });
+    await produce(wire, 'orders', batchOf([{ timestamp: 1 }]));
+    expect(await ann.fetch({ maxWaitMs: 20 })).toBe('');
+    expect(await ann.progress()).toEqual({ startOffset: -1, lag: -1 });
+    await mq.waitUntilIdle(PATIENT);
+    await produce(wire, 'orders', batchOf([1, Date.now(), 1].map((timestamp) => ({ timestamp }))));
+    await expect(mq.waitUntilIdle({ timeoutMs: 0 })).rejects.toThrow('a lag of 2');
+    expect(await ann.fetch(WAIT)).toBe('2-3#1');
+  });
+
+  it("reports a session's partition that no longer exists, also to a fetch for no records", async () => {
+    const { wire, ann } = await start();
+    await wire.call('DeleteTopics', 5, { topicNames: ['orders'] });
+    expect(await ann.fetch({ maxRecords: 0 })).toBe('UNKNOWN_TOPIC_OR_PARTITION');
+    await createDeadLetterTopic(wire, 'orders');
+    expect(await ann.fetch()).toBe('UNKNOWN_TOPIC_ID');
+  });
+
   it('expires locks when the clock moves, unless they are renewed, and traces why a record is archived', async () => {
     const { mq, ann, bob, send, story } = await start({ 'share.delivery.count.limit': 2 });
     await send(2);

@@ -1,5 +1,6 @@
 import { realTime } from '../../../base/clock.js';
 import { holderOf } from '../../../base/memory/holder.js';
+import { mapInSteps } from '../../../base/slices.js';
 import type { BatchPage, StoredBatch } from '../../../core/batch-types.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { DeliveredRange } from '../../../core/window-types.js';
@@ -7,10 +8,9 @@ import { wireBatchOf } from '../records/wire-batches.js';
 import { failureOf, type Failure } from '../session/failures.js';
 import type { Call } from '../session/handler.js';
 import { mapInSlices } from '../session/lists.js';
-import { requireRight, requireTopicById } from '../session/rights.js';
-import { topicOfChannel } from '../topics/names.js';
+import { requireRight, requireTopic, requireTopicById } from '../session/rights.js';
+import { channelOf } from '../topics/names.js';
 import { partitionLog } from '../topics/topics.js';
-import { resourceOf } from '../tracing/record-events.js';
 import { consumerOf } from '../tracing/record-traces.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type { ShareFetchRequest, ShareFetchResponsePartitionData } from '../wire/gen/messages.js';
@@ -23,10 +23,13 @@ const SHARE_FETCH_BYTES_MAX = 16 * 2 ** 20;
 /** The partitions with records in one response. */
 const SHARE_FETCH_PARTITIONS_MAX = 1_000;
 const WAIT_MS_MAX = 5 * 60_000;
+/** Nothing wakes a fetch when a partition gets its first record for `by_duration`, so the next fetch must look for it. */
+const UNSTARTED_WAIT_MS_MAX = 500;
 
 /** One existing partition of the session, with what has been acquired in it. */
 interface Source {
   readonly place: SessionPartition;
+  readonly topic: string;
   readonly log: ChannelName;
   ranges: readonly DeliveredRange[];
   records: Uint8Array[];
@@ -45,6 +48,8 @@ export class Acquisition {
   /** Those without a failure. */
   readonly #sources = new Map<SessionPartition, Source>();
   readonly #failures = new Map<SessionPartition, Failure>();
+  /** The logs in which `by_duration` has yet to find a record. */
+  #unstarted: ReadonlySet<ChannelName> = new Set();
   #records = 0;
   #bytes = 0;
 
@@ -60,8 +65,11 @@ export class Acquisition {
     // Each request begins with another partition, so that a busy one cannot starve the others.
     const turn = this.#request.shareSessionEpoch % places.length;
     await mapInSlices([...places.slice(turn), ...places.slice(0, turn)], (place) => this.#resolve(place));
-    connection.consumes = [...new Set(this.#all.map(({ log }) => resourceOf(log)))];
+    connection.consumes = Array.from(new Set(this.#all.map(({ topic }) => topic)), (topic) =>
+      channelOf(topic),
+    );
     await this.#openWindows();
+    if (connection.slice.isSpent()) await connection.slice.next();
     await shared.faults.fetch(this.#all, this.#call, {
       read: () => this.#leaseOrWait(),
       refuse: ({ place }, fault) => this.#fail(place, fault),
@@ -70,11 +78,16 @@ export class Acquisition {
       if (source.ranges.length > 0) await shared.traces.reports.settled(source.log);
     if (this.#isOver) for (const source of this.#all) this.#takeBack(source);
     shared.counters.fetched_bytes_total += this.#bytes;
-    return places.flatMap((place) => this.#resultOf(place) ?? []);
+    const results = await connection.slice.run(mapInSteps(places, (place) => this.#resultOf(place)));
+    return results.filter((result) => result !== undefined);
   }
 
   get #all(): Source[] {
     return [...this.#sources.values()];
+  }
+
+  get #started(): Source[] {
+    return this.#all.filter(({ log }) => !this.#unstarted.has(log));
   }
 
   get #wantsRecords(): boolean {
@@ -90,9 +103,29 @@ export class Acquisition {
       const topic = requireTopicById(this.#call, place.topicId);
       const log = partitionLog(topic, place.partition);
       this.#call.shared.resets.fetching(this.#call.connection, topic);
-      this.#sources.set(place, { place, log, ranges: [], records: [], from: 0, pages: [] });
+      place.topic = topic.name;
+      this.#sources.set(place, {
+        place,
+        topic: topic.name,
+        log,
+        ranges: [],
+        records: [],
+        from: 0,
+        pages: [],
+      });
     } catch (caught) {
-      this.#fail(place, caught);
+      this.#fail(place, this.#refusalByName(place) ?? caught);
+    }
+  }
+
+  /** As in Kafka, a session knows a topic by its name too, and every response lists a partition that is gone or forbidden by that name. */
+  #refusalByName(place: SessionPartition): unknown {
+    try {
+      if (place.topic !== undefined) partitionLog(requireTopic(this.#call, place.topic), place.partition);
+      return undefined;
+    } catch (caught) {
+      place.isDue = true;
+      return caught;
     }
   }
 
@@ -131,20 +164,22 @@ export class Acquisition {
   /** Only a group's first fetch of a partition needs the coordinator. */
   async #openWindows(): Promise<void> {
     const { shares, groups } = this.#call.shared;
-    const missing = (): Source[] => this.#all.filter(({ place }) => place.log === undefined);
+    const missing = (): Source[] => this.#started.filter(({ place }) => place.log === undefined);
     let failure: unknown;
     await this.#probe(missing());
     // A request for no records does not decide where the group starts.
     if (!this.#wantsRecords) return;
-    const partitions = missing().map(({ log }) => topicOfChannel(log));
+    const partitions = missing().map(({ topic, place: { partition } }) => ({ topic, partition }));
     if (partitions.length > 0 && shares.isInUse) {
-      await groups.openShares({ groupId: this.#session.groupId, partitions }).catch((caught: unknown) => {
+      try {
+        this.#unstarted = new Set(await groups.openShares({ groupId: this.#session.groupId, partitions }));
+      } catch (caught) {
         // A consumer stops at a coordinator's error code in a partition.
         failure =
           caught instanceof KafkaError
             ? new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER, caught.message)
             : caught;
-      });
+      }
       await this.#probe(missing());
     }
     for (const { place } of missing()) this.#fail(place, failure ?? refusalOf('no-window'));
@@ -156,23 +191,27 @@ export class Acquisition {
     const { maxWaitMs, minBytes, maxBytes } = this.#request;
     const { signal, slice, socket } = connection;
     const clock = realTime(connection.context.clock);
-    const deadline = clock.now() + Math.min(maxWaitMs, WAIT_MS_MAX);
+    const deadline =
+      clock.now() + Math.min(maxWaitMs, this.#unstarted.size > 0 ? UNSTARTED_WAIT_MS_MAX : WAIT_MS_MAX);
     const window = this.#session.groupId;
     for (let isLastRound = minBytes <= 0; this.#wantsRecords;) {
-      const ready = this.#sources.size > 1 ? await this.#probe(this.#all) : this.#all;
+      const ready = this.#sources.size > 1 ? await this.#probe(this.#started) : this.#started;
       await holderOf(socket).readWithin(Math.min(maxBytes, SHARE_FETCH_BYTES_MAX), async (bytesMax) => {
         for (const source of ready.slice(0, SHARE_FETCH_PARTITIONS_MAX)) {
           if (slice.isSpent()) await slice.next();
           await this.#lease(source, bytesMax).catch((caught: unknown) => this.#fail(source.place, caught));
         }
       });
-      const positions = this.#all.map(({ log }) => ({ channel: log, offset: 0 }));
+      const started = this.#started;
       const waitMs = deadline - clock.now();
-      const isUnable = positions.length === 0 || this.#all.some(({ place }) => place.log === undefined);
+      const isUnable = this.#sources.size === 0 || started.some(({ place }) => place.log === undefined);
       if (this.#records > 0 || isLastRound || waitMs <= 0 || isUnable || this.#isOver) return;
+      // Without any window, it waits for an offset that never comes.
+      const awaited = started.length > 0 ? started : this.#all;
+      const positions = awaited.map(({ log }) => ({ channel: log, offset: Number.MAX_SAFE_INTEGER }));
       // The next round reports an error of the wait for the partitions that it concerns.
       isLastRound = await client.broker.batches
-        .wait({ positions, window, committedOnly: false, waitMs, signal })
+        .wait({ positions, ...(started.length > 0 && { window }), committedOnly: false, waitMs, signal })
         .then(
           () => false,
           () => true,

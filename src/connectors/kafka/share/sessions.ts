@@ -22,6 +22,8 @@ export interface SessionName {
 export interface SessionPartition {
   readonly topicId: string;
   readonly partition: number;
+  /** The topic's name, once a fetch has found it. */
+  topic?: string;
   /** Set while the group is known to have a window in it. */
   log?: ChannelName | undefined;
   /** The next response lists it even without records, because it is new or has had an error. */

@@ -17,7 +17,7 @@ import { producersOf } from '../transactions/markers.js';
 import { transactionalIdOf } from '../transactions/transaction.js';
 import { countBlockedRecords } from '../../../core/log/batches/blocked-records.js';
 import type { WindowDescription } from '../../../core/window-types.js';
-import { isAddedPartition } from '../groups/share/windows.js';
+import { firstOffset, isAddedPartition } from '../groups/share/windows.js';
 import { groupSetting } from '../groups/group-settings.js';
 import { hasFinished, shareWaitOf } from './share-waits.js';
 
@@ -172,10 +172,10 @@ export class GroupProgress implements LogReaders, ProgressSources {
   ): Promise<number> {
     const { context } = this.#coordinator;
     const window = await this.#broker.batches.describeWindow({ channel, window: groupId });
-    if (window === undefined)
-      return !isAdded && groupSetting(context, groupId, 'share.auto.offset.reset') === 'latest'
-        ? 0
-        : this.#lagFrom(channel, 0);
+    if (window === undefined) {
+      const start = isAdded ? 0 : await firstOffset(context, groupId, channel);
+      return start === undefined ? 0 : this.#lagFrom(channel, start);
+    }
     const readsAll =
       !isStopped && groupSetting(context, groupId, 'share.isolation.level') !== 'read_committed';
     const lag = readsAll ? window.lag : Math.min(window.lag, await this.#lagFrom(channel, window.start));

@@ -22,7 +22,7 @@ export function shareWaitOf(
     return (
       obstacle ?? {
         code: 'in-line',
-        sentence: `${name} has not fetched partition ${partition} yet`,
+        sentence: `${name} has not started to read partition ${partition} yet`,
         isStuck: false,
       }
     );

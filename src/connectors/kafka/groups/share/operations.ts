@@ -1,18 +1,15 @@
-import { realTime } from '../../../../base/clock.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
-import { offsetsOf, recordAtTime } from '../../records/offsets.js';
 import { mapInSlices } from '../../session/lists.js';
 import { channelOf } from '../../topics/names.js';
 import { findTopic, unknownTopic } from '../../topics/topics.js';
 import { JOINING } from '../consumer/member.js';
 import type { GroupCoordinator } from '../coordinator.js';
-import { groupSetting, resetDurationMs } from '../group-settings.js';
-import { groupNotFound, notOfType, unknownMember, type GroupContext } from '../group.js';
+import { groupNotFound, notOfType, unknownMember } from '../group.js';
 import { requireGroupId } from '../limits.js';
 import type { TopicPartition } from '../offsets.js';
 import { NEW_GROUP, type StoredGroup } from '../stored-groups.js';
 import { ShareGroup, type ShareHeartbeat, type ShareHeartbeatResult } from './share-group.js';
-import { isAddedPartition, removeWindows } from './windows.js';
+import { firstOffset, isAddedPartition, removeWindows } from './windows.js';
 
 const NEW_SHARE_GROUP: StoredGroup = {
   record: { ...NEW_GROUP.record, type: 'share', protocolType: 'share', protocol: 'simple', generation: 1 },
@@ -22,11 +19,14 @@ const NEW_SHARE_GROUP: StoredGroup = {
 /** Only the coordinator creates and removes windows, so a deleted group leaves none. Those that create a group need the store feature. */
 export interface ShareOperations {
   readonly shareHeartbeat: (request: ShareHeartbeat, signal?: AbortSignal) => Promise<ShareHeartbeatResult>;
-  /** Creates the missing windows at `share.auto.offset.reset`, except in topics to which no member has ever subscribed. */
+  /**
+   * Creates the missing windows at `share.auto.offset.reset`, except in topics to which no member has ever subscribed. Returns the logs
+   * that get none yet, because they have no record that is new enough.
+   */
   readonly openShares: (request: {
     readonly groupId: string;
     readonly partitions: readonly TopicPartition[];
-  }) => Promise<void>;
+  }) => Promise<ChannelName[]>;
   /** Restarts windows of a group without members, and creates the group if it is missing. A negative offset removes one. */
   readonly setShareOffsets: (request: {
     readonly groupId: string;
@@ -60,7 +60,8 @@ export function shareOperations(coordinator: GroupCoordinator): ShareOperations 
     },
     async openShares({ groupId, partitions }) {
       const group = coordinator.find(groupId);
-      if (!(group instanceof ShareGroup)) return;
+      if (!(group instanceof ShareGroup)) return [];
+      const unstarted: ChannelName[] = [];
       await group.inTurn(async () => {
         const known = new Map(group.topics.map(({ name, id }) => [name, id]));
         await mapInSlices(partitions, async ({ topic, partition }) => {
@@ -69,9 +70,11 @@ export function shareOperations(coordinator: GroupCoordinator): ShareOperations 
           const channel = channelOf(topic, partition);
           const isAdded = isAddedPartition(group.record, id, partition);
           const start = isAdded ? 0 : await firstOffset(context, groupId, channel);
-          await batches.setWindow({ channel, window: groupId, start, ifMissing: true });
+          if (start === undefined) unstarted.push(channel);
+          else await batches.setWindow({ channel, window: groupId, start, ifMissing: true });
         });
       });
+      return unstarted;
     },
     async setShareOffsets({ groupId, offsets }) {
       const topics = [...new Set(offsets.map(({ topic }) => topic))].map((name) => {
@@ -102,14 +105,4 @@ export function shareOperations(coordinator: GroupCoordinator): ShareOperations 
       });
     },
   };
-}
-
-async function firstOffset(context: GroupContext, groupId: string, log: ChannelName): Promise<number> {
-  const reset = groupSetting(context, groupId, 'share.auto.offset.reset');
-  const durationMs = resetDurationMs(reset);
-  const { start, end } = await offsetsOf(context.batches, log);
-  if (durationMs === undefined) return reset === 'earliest' ? start : end;
-  // Producers set the timestamps, and the test API does not move their clocks.
-  const time = Math.max(realTime(context.clock).now() - durationMs, 0);
-  return (await recordAtTime(context.batches, log, time))?.offset ?? end;
 }

@@ -1,11 +1,16 @@
 // A share group has one window in each partition that it has read. The window's name is the group id.
+import { realTime } from '../../../../base/clock.js';
 import type { BatchLogs } from '../../../../core/batch-types.js';
+import type { ChannelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { RegistryView } from '../../../../core/registry/types.js';
 import type { WindowDescription } from '../../../../core/window-types.js';
+import { offsetsOf, recordAtTime } from '../../records/offsets.js';
 import { mapInSlices } from '../../session/lists.js';
 import { channelOf } from '../../topics/names.js';
 import { findTopicById, type Topic } from '../../topics/topics.js';
+import { groupSetting, resetDurationMs } from '../group-settings.js';
+import type { GroupContext } from '../group.js';
 import type { TopicPartition } from '../offsets.js';
 import type { GroupRecord } from '../stored-groups.js';
 
@@ -26,6 +31,23 @@ export function isAddedPartition(
   partition: number,
 ): boolean {
   return partition >= (record?.initialPartitions?.[topicId] ?? Infinity);
+}
+
+/** Where `share.auto.offset.reset` puts a new window. Undefined if it is a duration, and no record is new enough. */
+export async function firstOffset(
+  context: GroupContext,
+  groupId: string,
+  log: ChannelName,
+): Promise<number | undefined> {
+  const reset = groupSetting(context, groupId, 'share.auto.offset.reset');
+  const durationMs = resetDurationMs(reset);
+  if (durationMs === undefined) {
+    const { start, end } = await offsetsOf(context.batches, log);
+    return reset === 'earliest' ? start : end;
+  }
+  // Producers set the timestamps, and the test API does not move their clocks.
+  const time = Math.max(realTime(context.clock).now() - durationMs, 0);
+  return (await recordAtTime(context.batches, log, time))?.offset;
 }
 
 export async function describeWindows(
