@@ -9,6 +9,8 @@ export interface Stored {
 interface Entry extends Stored {
   readonly number: number;
   readonly at: string;
+  /** Of its batch. */
+  readonly baseOffset: number;
   state: 'plain' | 'open' | 'committed' | 'aborted';
   removedBy?: 'deletion' | 'compaction';
 }
@@ -40,7 +42,14 @@ export class Books {
       if (producer !== 'plain' && this.#entries.some((one) => one.at === at && isSame(one))) continue;
       const number = this.history.add(`${key} in ${at}`);
       this.history.identify(number, offset);
-      this.#entries.push({ number, at, key, offset, state: isTransactional(producer) ? 'open' : 'plain' });
+      this.#entries.push({
+        number,
+        at,
+        key,
+        offset,
+        baseOffset,
+        state: isTransactional(producer) ? 'open' : 'plain',
+      });
       const id = transactionOf(producer);
       if (!isTransactional(producer)) this.history.confirm(number);
       else this.#open.set(id, { producer, numbers: [...(this.#open.get(id)?.numbers ?? []), number] });
@@ -84,6 +93,14 @@ export class Books {
 
   isDeleted(at: string, offset: number): boolean {
     return this.#in(at).some((one) => one.offset === offset && one.removedBy === 'deletion');
+  }
+
+  /** The batch in which the partition starts, with the number of its records that were deleted. */
+  firstBatch(at: string): { baseOffset: number; deleted: number; isAborted: boolean } | undefined {
+    const first = this.#in(at).find(({ removedBy }) => removedBy !== 'deletion');
+    if (first === undefined) return undefined;
+    const { baseOffset, offset, state } = first;
+    return { baseOffset, deleted: offset - baseOffset, isAborted: state === 'aborted' };
   }
 
   /** Whether a reader of this isolation level will never get some record. */

@@ -7,6 +7,8 @@ import { DEAD_LETTERS, LOCK, WINDOW, type Settings } from './settings.js';
 import { Starts } from './starts.js';
 import { DEAD_LETTER_TOPIC, type AckType } from './steps.js';
 
+export const LOW_LIMIT = 'record limit below the deleted records of a batch';
+
 interface Entry extends Stored {
   readonly at: string;
   readonly number: number;
@@ -28,6 +30,7 @@ export class ShareBooks {
   readonly #deadLetters: DeadLetters;
   readonly #entries = new Map<string, Map<number, Entry>>();
   readonly #connected = new Set<string>();
+  readonly #facts = new Map<string, Set<string>>();
 
   constructor(context: Context, group: string, settings: Settings, deadLetters: DeadLetters) {
     this.history = new NamedHistory(`Kafka's ${group}`);
@@ -43,8 +46,17 @@ export class ShareBooks {
   }
 
   /** Call it before a poll. Returns whether the broker has yet to load the partition. */
-  async fetching(at: string): Promise<boolean> {
+  async fetching(at: string, recordLimit: number): Promise<boolean> {
     const isNew = await this.starts.fetching(at);
+    const { baseOffset = 0, deleted = 0, isAborted = false } = this.#context.books.firstBatch(at) ?? {};
+    if (deleted > 0 && this.received(at).every(({ offset }) => offset < baseOffset)) {
+      if (isAborted && this.#settings.isCommitted)
+        this.remember(at, `skipped ${deleted} deleted records at ${baseOffset}`);
+      if (recordLimit < deleted) this.remember(at, LOW_LIMIT);
+    }
+    if (this.factsOf(at).includes(LOW_LIMIT)) this.#context.noteOnce(`facts of ${at}`, LOW_LIMIT);
+    if (this.wasReloaded && this.#context.books.isCompacted(at) && this.received(at).length > 0)
+      this.#context.noteOnce(`facts of ${at}`, 'reloaded with compacted offsets');
     const size = this.#settings.get(WINDOW);
     if (size !== undefined && this.#context.books.isCompacted(at)) {
       const open = [...this.received(at).filter(({ lock }) => lock), ...this.unfinished(at)];
@@ -54,15 +66,26 @@ export class ShareBooks {
     return isNew;
   }
 
+  /** Keeps a fact for the listed differences, until the group starts again in this partition. */
+  remember(at: string, fact: string): void {
+    this.#facts.set(at, (this.#facts.get(at) ?? new Set<string>()).add(fact));
+  }
+
+  factsOf(at: string): string[] {
+    return [...(this.#facts.get(at) ?? [])];
+  }
+
   reset(at: string, start: number): void {
     this.starts.reset(at, start);
+    this.#facts.delete(at);
     this.#entries.delete(at);
   }
 
   /** Without a topic, the whole group was deleted. */
   forget(topic?: string): void {
     this.starts.forget(topic);
-    for (const at of this.#entries.keys()) if (at.startsWith(topic ?? '')) this.#entries.delete(at);
+    for (const map of [this.#entries, this.#facts])
+      for (const at of map.keys()) if (at.startsWith(topic ?? '')) map.delete(at);
   }
 
   /** The records that the group has received from a partition, in order. */

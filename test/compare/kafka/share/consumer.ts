@@ -38,6 +38,10 @@ interface Delivery {
   readonly line: string;
 }
 
+function isStrictPoll({ isStrict, take }: Poll): boolean {
+  return isStrict === true || take !== undefined;
+}
+
 /** What one member of a share group fetches and acknowledges. */
 export class ShareConsumer {
   readonly name: string;
@@ -75,8 +79,8 @@ export class ShareConsumer {
       this.#noteDeliveries(fetches.flat());
       // The sizes are compared where Kafka's rules leave no choice.
       const isExact = all.length === 1 && step.maxBytes === undefined && context.books.isPlain(all[0]!);
-      if (isExact && acks.length === 0 && !books.wasReloaded)
-        context.note('fetches', `of ${fetches.map(({ length }) => length).join(', ') || 'no'} records`);
+      if (isExact && acks.length === 0 && !books.wasReloaded) this.#noteSizes(all[0]!, fetches);
+      if (step.maxBytes !== undefined) for (const at of from) books.remember(at, 'after a byte limit');
     }
   }
 
@@ -136,7 +140,10 @@ export class ShareConsumer {
     const { context, books, settings } = this.#group;
     const fetches: Delivery[][] = [];
     let isNew = step.from.some((at) => !session.partitions.includes(at));
-    for (const at of step.from) isNew = (await books.fetching(at)) || isNew;
+    const recordLimit = isStrictPoll(step)
+      ? Math.min(step.maxRecords ?? Infinity, step.take ?? Infinity)
+      : Infinity;
+    for (const at of step.from) isNew = (await books.fetching(at, recordLimit)) || isNew;
     let maxWaitMs = isNew ? BACKGROUND_MS[context.pace] : 0;
     const aborted = settings.isCommitted
       ? step.from.reduce((sum, at) => sum + context.books.abortedIn(at), 0)
@@ -161,10 +168,10 @@ export class ShareConsumer {
     return fetches;
   }
 
-  /** As real clients do, it acknowledges acquired offsets without a record as gaps. */
+  /** As real clients do, it acknowledges acquired offsets without a record as gaps. It does the same with deleted records. */
   async #fetch(session: ShareSession, step: Poll, acks: readonly Ack[], fields: FetchFields) {
     const { context } = this.#group;
-    const isStrict = step.isStrict === true || step.take !== undefined;
+    const isStrict = isStrictPoll(step);
     const request = {
       ...FETCH,
       maxBytes: step.maxBytes ?? FETCH.maxBytes,
@@ -195,7 +202,12 @@ export class ShareConsumer {
     for (const { firstOffset, lastOffset, deliveryCount: count } of acquired.acquiredRecords)
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
         const record = visible.find((one) => one.offset === offset);
-        if (record === undefined) {
+        const isDeleted = record !== undefined && context.books.isDeleted(at, offset);
+        if (isDeleted) {
+          context.note(`deleted records of ${at}`, String(offset));
+          books.remember(at, 'after deleted records');
+        }
+        if (record === undefined || isDeleted) {
           books.starts.acknowledged({ at, offset });
           gaps.push({ at, offset, type: 'gap' });
           continue;
@@ -224,12 +236,18 @@ export class ShareConsumer {
     return exchange;
   }
 
+  #noteSizes(at: string, fetches: readonly (readonly Delivery[])[]): void {
+    const { context, books } = this.#group;
+    const sizes = fetches.map(({ length }) => length).join(', ') || 'no';
+    context.note(
+      'fetches',
+      [`${fetches.flat().length} in all, of ${sizes} records`, ...books.factsOf(at)].join(', '),
+    );
+  }
+
   #noteDeliveries(deliveries: readonly Delivery[]): void {
     const { context } = this.#group;
-    for (const { at, offset, line, count } of deliveries.toSorted((a, b) => a.offset - b.offset))
-      context.note(
-        `${this.name} from ${at}`,
-        `${line}, delivery ${count}${context.books.isDeleted(at, offset) ? ', deleted' : ''}`,
-      );
+    for (const { at, line, count } of deliveries.toSorted((a, b) => a.offset - b.offset))
+      context.note(`${this.name} from ${at}`, `${line}, delivery ${count}`);
   }
 }

@@ -3,6 +3,7 @@ import type { Difference, Outcome } from '../../suite.js';
 import { differingObservers } from '../../views.js';
 import { adopting, partsAt } from '../matching.js';
 import type { Step } from '../steps.js';
+import { LOW_LIMIT } from './books.js';
 
 /** A line of `describeOffsets`. */
 function parseOffsets(line: string) {
@@ -20,7 +21,7 @@ function adoptingOffsets(matches: (kafka: Offsets, polymq: Offsets) => boolean) 
 /** Whether the first record of a partition that only one broker has delivered is such a one. */
 function partsAtRecord(
   outcome: Outcome<Step>,
-  matches: (record: { at: string; offset: number; line: string; isKafkas: boolean }) => boolean,
+  matches: (record: { at: string; offset: number; isKafkas: boolean }) => boolean,
 ): boolean {
   return differingObservers(outcome).some((observer) => {
     const at = /^m\d from (\w+)$/.exec(observer)?.[1];
@@ -32,7 +33,7 @@ function partsAtRecord(
     return (
       at !== undefined &&
       line !== undefined &&
-      matches({ at, offset: parseInt(line), line, isKafkas: kafka.includes(line) })
+      matches({ at, offset: parseInt(line), isKafkas: kafka.includes(line) })
     );
   });
 }
@@ -45,6 +46,20 @@ function failsFetch({ reference, polymq }: Outcome<Step>, error: string, fact: s
       !polymq[observer]?.some((line) => line.startsWith('fetch:')) &&
       reference[`facts of ${observer.split(' ').at(-1)}`]?.includes(fact),
   );
+}
+
+/** Whether only Polymq has delivered anything from a partition for which the books have this fact. */
+function stalls({ reference, polymq }: Outcome<Step>, fact: string): boolean {
+  return Object.keys(polymq).some((observer) => {
+    const at = /^m\d from (\w+)$/.exec(observer)?.[1];
+    return at !== undefined && !reference[observer]?.length && reference[`facts of ${at}`]?.includes(fact);
+  });
+}
+
+/** Accepts other sizes of a poll's fetches, but not another total. */
+function adoptingSizes(fact: string) {
+  const totalOf = (line: string): number => Number(/^(\d+) in all, /.exec(line)?.[1]);
+  return adopting((kafka, polymq) => kafka.includes(fact) && totalOf(kafka) === totalOf(polymq));
 }
 
 export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
@@ -82,6 +97,28 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
     ),
   },
   {
+    name: 'lag behind a partly deleted aborted batch',
+    reason: "Kafka subtracts the batch's deleted records too, so its lag can be negative.",
+    documented: 'Its lag is too low if it has skipped an aborted batch that was partly deleted',
+    rewrite: adoptingOffsets((kafka, polymq) => {
+      const skipped = [...kafka.facts.matchAll(/skipped (\d+) deleted/g)];
+      const surplus = skipped.reduce((sum, [, count]) => sum + Number(count), 0);
+      return (
+        kafka.start >= 0 &&
+        kafka.start <= polymq.start &&
+        kafka.lag < polymq.lag &&
+        kafka.lag + surplus >= polymq.lag
+      );
+    }),
+  },
+  {
+    name: 'sizes of fetches after a byte limit',
+    reason:
+      'A broker may stop before a byte limit, and records that were acquired together are delivered again together.',
+    documented: 'A fetch can end one batch earlier than in Kafka',
+    rewrite: adoptingSizes('after a byte limit'),
+  },
+  {
     name: 'acknowledgement of a finished record',
     reason:
       "It changes nothing. Both pass over offsets before the start, but Kafka's start can stay behind at records that it has skipped.",
@@ -112,9 +149,17 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
   },
   {
     name: 'by_duration without a recent record',
-    reason: 'Kafka fails the fetch, and can go on failing after such a record has arrived.',
-    documented: 'With `by_duration` and no record that is new enough, the group starts at the end',
-    explains: (outcome) => failsFetch(outcome, 'OFFSET_NOT_AVAILABLE', 'no recent record'),
+    reason: 'Neither chooses a start. An error makes a client fetch again at once.',
+    documented: 'With `by_duration` and no record that is new enough, a fetch is empty',
+    rewrite: ({ reference }) =>
+      Object.fromEntries(
+        Object.entries(reference).map(([observer, lines]) => [
+          observer,
+          reference[`facts of ${observer.split(' ').at(-1)}`]?.includes('no recent record')
+            ? lines.filter((line) => line !== 'fetch: OFFSET_NOT_AVAILABLE')
+            : lines,
+        ]),
+      ),
   },
   {
     name: 'start inside an aborted batch',
@@ -153,7 +198,25 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
     name: 'deleted record in a share fetch',
     reason: "Kafka delivers deleted records that share a batch with the partition's first one.",
     documented: 'A record that DeleteRecords has removed is not delivered',
-    explains: (outcome) =>
-      partsAtRecord(outcome, ({ line, isKafkas }) => isKafkas && line.endsWith(', deleted')),
+    rewrite: (outcome) =>
+      Object.fromEntries(
+        Object.entries(adoptingSizes('after deleted records')(outcome)).filter(
+          ([observer]) => !observer.startsWith('deleted records of ') || observer in outcome.polymq,
+        ),
+      ),
+  },
+  {
+    name: 'stall in a partly deleted batch',
+    reason:
+      "Kafka acquires some of the batch's deleted records, and then keeps reading at the others, which lie before the log's start.",
+    documented: 'With `record_limit`, it can stop delivering at such a batch',
+    explains: (outcome) => stalls(outcome, LOW_LIMIT),
+  },
+  {
+    name: 'stall in a compacted topic',
+    reason:
+      'After reloading its state, Kafka takes compacted offsets for undelivered ones, and keeps reading the segment that had them.',
+    documented: 'Kafka can stop delivering a compacted topic after all members have disconnected',
+    explains: (outcome) => stalls(outcome, 'reloaded with compacted offsets'),
   },
 ];

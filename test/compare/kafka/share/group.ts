@@ -165,8 +165,10 @@ export class ShareGroup {
   }
 
   async #wait(consumer: ShareConsumer, at: string): Promise<void> {
-    const { context, settings } = this.#parts;
+    const { context, settings, books } = this.#parts;
     await consumer.poll({ from: [at] });
+    // Kafka does not wait in a partition without a start.
+    if ((books.starts.get(at)?.state ?? 'forgotten') === 'forgotten') return;
     // A full window or a transaction could hold the record back.
     if (settings.get(WINDOW) !== undefined || (settings.isCommitted && !context.books.isPlain(at))) return;
     await consumer.wait(at, () => this.#producers.send({ producer: 'plain', to: [at], batches: [[0]] }));

@@ -23,6 +23,7 @@ export async function describeOffsets({ context, name, books, settings }: GroupP
       `${books.unfinished(at).length} unfinished`,
       state === undefined ? 'never fetched' : state !== 'stored' && 'nothing acknowledged',
       context.books.hasUnreadable(at, settings.isCommitted) && 'undeliverable records',
+      ...books.factsOf(at).filter((fact) => fact.startsWith('skipped')),
     ].filter(Boolean);
     context.note(
       `offset of ${at}`,

@@ -17,8 +17,6 @@ export class Starts {
   readonly #context: Context;
   readonly #settings: Settings;
   readonly #starts = new Map<string, Start>();
-  /** The partitions in which `by_duration` has found no record. */
-  readonly #withoutRecent = new Set<string>();
   /** For each topic that the group knows, how many partitions follow the reset policy. Later ones start at 0. */
   readonly #topics = new Map<string, number>();
 
@@ -45,12 +43,11 @@ export class Starts {
     const context = this.#context;
     const known = this.#starts.get(at);
     const isNew = known === undefined || known.state === 'forgotten';
-    if (known?.state === 'forgotten')
-      this.#starts.set(at, { ...known, state: 'chosen', chosenAgain: await this.#choose(at) });
-    else if (isNew && partitionOf(at) >= this.#topics.get(topicOf(at))!) this.reset(at, 0);
-    else if (isNew) this.#starts.set(at, { offset: await this.#choose(at), state: 'chosen' });
-    const { offset, chosenAgain = offset } = this.#starts.get(at)!;
-    if (this.#withoutRecent.has(at)) this.#note(at, 'no recent record');
+    if (known === undefined && partitionOf(at) >= this.#topics.get(topicOf(at))!) this.reset(at, 0);
+    else if (isNew) await this.#choose(at, known);
+    const start = this.#starts.get(at);
+    if (start === undefined) return isNew;
+    const { offset, chosenAgain = offset } = start;
     if (chosenAgain !== offset) this.#note(at, `started at ${offset}, and again at ${chosenAgain}`);
     if (this.#settings.isCommitted && context.books.abortedIn(at) > 0) {
       const first = Math.max(chosenAgain, await this.#offsetAt(at, EARLIEST));
@@ -76,17 +73,20 @@ export class Starts {
 
   /** Without a topic, it forgets all. */
   forget(topic?: string): void {
-    for (const map of [this.#starts, this.#topics, this.#withoutRecent])
+    for (const map of [this.#starts, this.#topics])
       for (const key of map.keys()) if (key.startsWith(topic ?? '')) map.delete(key);
   }
 
-  async #choose(at: string): Promise<number> {
+  /** With `by_duration`, there is no start until a record is new enough. */
+  async #choose(at: string, forgotten: Start | undefined): Promise<void> {
     const reset = this.#settings.get(RESET) ?? 'latest';
     const time = { earliest: EARLIEST, latest: LATEST }[reset] ?? Date.now() - RESET_DURATION_MS;
     const offset = await this.#offsetAt(at, time);
-    if (offset >= 0) return offset;
-    this.#withoutRecent.add(at);
-    return this.#offsetAt(at, LATEST);
+    if (offset < 0) this.#note(at, 'no recent record');
+    else if (forgotten === undefined) this.#starts.set(at, { offset, state: 'chosen' });
+    else forgotten.state = 'chosen';
+    if (forgotten !== undefined)
+      forgotten.chosenAgain = offset < 0 ? await this.#offsetAt(at, LATEST) : offset;
   }
 
   async #offsetAt(at: string, time: number): Promise<number> {
