@@ -8,23 +8,36 @@ import { inputOf, type ConnectionInput } from '../net/connection-input.js';
 /** Status of a peer that sends what it must not (RFC 6455, section 7.4.1). */
 const UNSUPPORTED_DATA = 1003;
 const NORMAL_CLOSURE = 1000;
+/** A message is two buffers, and one system call takes 1,024. A waiting message also costs more memory than a small packet has bytes. */
+const WRITE_MESSAGES_MAX = 512;
 
-/** The bytes in a WebSocket's binary messages as one stream: where a message ends means nothing to AMQP. */
+/** How the output is divided into messages. By default a message has any number of frames, as AMQP's clients expect. */
+export interface Framing {
+  /**
+   * For a text protocol: text messages are read too, and each write is one message of that type. A write that is not UTF-8 is always
+   * binary.
+   */
+  readonly messages?: 'text' | 'binary';
+  /** Finds the end of the packet at `from` in a write of whole packets. Each packet is then one message. */
+  readonly packetEnd?: (bytes: Buffer, from: number) => number;
+}
+
+/** The bytes in a WebSocket's messages as one stream. Where an incoming message ends has no meaning. */
 export class WebSocketStream extends Duplex {
   readonly #socket: WebSocket;
   readonly #outer: ConnectionInput;
-  readonly #messages: 'text' | 'binary' | undefined;
+  readonly #transport: Duplex;
+  readonly #messages: Framing['messages'];
+  readonly #packetEnd: Framing['packetEnd'];
   bytesRead = 0;
   bytesWritten = 0;
 
-  /**
-   * `messages` is for a text protocol: text messages are read too, and each write is one message of that type. A write that is not UTF-8 is
-   * always binary.
-   */
-  constructor(socket: WebSocket, transport: Duplex, messages?: 'text' | 'binary') {
+  constructor(socket: WebSocket, transport: Duplex, { messages, packetEnd }: Framing = {}) {
     super({ allowHalfOpen: false });
     this.#socket = socket;
+    this.#transport = transport;
     this.#messages = messages;
+    this.#packetEnd = packetEnd;
     this.#outer = inputOf(transport);
     this.#outer.inner = inputOf(this);
     chargeOutput(this, holderOf(transport));
@@ -58,7 +71,7 @@ export class WebSocketStream extends Duplex {
   }
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: (error?: Error | null) => void): void {
-    this.#send(chunk, done);
+    this.#sendAll([chunk], done);
   }
 
   override _writev(
@@ -66,16 +79,35 @@ export class WebSocketStream extends Duplex {
     done: (error?: Error | null) => void,
   ): void {
     const parts = chunks.map(({ chunk }) => chunk);
-    if (this.#messages === undefined) this.#send(Buffer.concat(parts), done);
-    else parts.forEach((part, i) => this.#send(part, i === parts.length - 1 ? done : undefined));
+    const isDivided = (this.#messages ?? this.#packetEnd) !== undefined;
+    this.#sendAll(isDivided ? parts : [Buffer.concat(parts)], done);
+  }
+
+  /** Passes the messages to the socket together, `WRITE_MESSAGES_MAX` at a time. */
+  #sendAll(writes: readonly Buffer[], done: (error?: Error | null) => void): void {
+    let index = 0;
+    let from = 0;
+    const sendMore = (error?: Error | null): void => {
+      // A write to a closed WebSocket would fail, and destroy the stream together with its unread input. The close event follows.
+      if (error || index === writes.length || this.#socket.readyState !== this.#socket.OPEN) {
+        done(error);
+        return;
+      }
+      this.#transport.cork();
+      for (let left = WRITE_MESSAGES_MAX; left > 0 && index < writes.length; left--) {
+        const bytes = writes[index] as Buffer;
+        const end = this.#packetEnd?.(bytes, from) ?? bytes.length;
+        const message = bytes.subarray(from, end);
+        from = end < bytes.length ? end : 0;
+        if (from === 0) index++;
+        this.#send(message, left === 1 || index === writes.length ? sendMore : undefined);
+      }
+      this.#transport.uncork();
+    };
+    sendMore();
   }
 
   #send(bytes: Buffer, done?: (error?: Error | null) => void): void {
-    // A failed write would destroy the stream together with its unread input. The close event follows.
-    if (this.#socket.readyState !== this.#socket.OPEN) {
-      done?.();
-      return;
-    }
     this.bytesWritten += bytes.length;
     const binary = this.#messages !== 'text' || !isUtf8(bytes);
     this.#socket.send(bytes, { binary, compress: false }, done);

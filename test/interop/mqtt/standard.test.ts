@@ -1,5 +1,6 @@
+import { once } from 'node:events';
 import { connectAsync } from 'mqtt';
-import type { IConnectPacket, IPublishPacket } from 'mqtt-packet';
+import { generate, parser, type IConnectPacket, type IPublishPacket } from 'mqtt-packet';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { useServer } from '../../support/broker/server.js';
@@ -37,6 +38,32 @@ describe('MQTT.js', () => {
       await expect.poll(() => got).toEqual([0, 1, 2].flatMap((qos) => sizes.map((size) => `${qos} ${size}`)));
     },
   );
+
+  // Paho's C client leaves the further packets of a message unread until more data arrives.
+  it('sends each packet in a WebSocket message of its own', async () => {
+    const topic = unique('ws');
+    const publisher = await open();
+    const sizes = [1, 200, 20_000, 1];
+    for (const [n, size] of sizes.entries())
+      await publisher.publish(`${topic}/${n}`, 'x'.repeat(size), { retain: true });
+    const socket = new WebSocket(`ws://127.0.0.1:${server().address('mqtt-ws').port}`, 'mqtt');
+    onTestFinished(() => socket.terminate());
+    const messages: string[][] = [];
+    socket.on('message', (data: Buffer) => {
+      const commands: string[] = [];
+      parser()
+        .on('packet', ({ cmd }) => commands.push(cmd))
+        .parse(data);
+      messages.push(commands);
+    });
+    await once(socket, 'open');
+    socket.send(generate({ cmd: 'connect', clientId: topic }));
+    socket.send(
+      generate({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: `${topic}/#`, qos: 0 }] }),
+    );
+    await expect.poll(() => messages.flat()).toHaveLength(2 + sizes.length);
+    expect(messages).toEqual([['connack'], ['suback'], ...sizes.map(() => ['publish'])]);
+  });
 
   it('refuses a WebSocket from a page of another site, and a plain request', async () => {
     const address = `127.0.0.1:${server().address('mqtt-ws').port}`;

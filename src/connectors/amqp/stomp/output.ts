@@ -70,6 +70,7 @@ export class Output {
     if (size === 0 || !this.#socket.writable) return;
     const bytes = Buffer.allocUnsafe(size);
     let at = 0;
+    if (this.#writesSingly) this.#socket.cork();
     for (let i = 0; i < heads.length; i++) {
       const start = at;
       const body = bodies[i] as Uint8Array;
@@ -80,6 +81,7 @@ export class Output {
       bytes[at++] = 0x0a;
       if (this.#writesSingly) writeOutput(this.#socket, bytes.subarray(start, at));
     }
-    if (!this.#writesSingly) writeOutput(this.#socket, bytes);
+    if (this.#writesSingly) this.#socket.uncork();
+    else writeOutput(this.#socket, bytes);
   };
 }

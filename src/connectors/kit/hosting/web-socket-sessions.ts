@@ -4,7 +4,7 @@ import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.js';
 import { Http1Server } from '../../../transport/http1/server.js';
 import { acceptWebSocket, replyUpgradeRequired } from '../../../transport/web-socket/acceptor.js';
-import { WebSocketStream } from '../../../transport/web-socket/stream.js';
+import { WebSocketStream, type Framing } from '../../../transport/web-socket/stream.js';
 import type { OpenSession, PortContext, Session, SessionContext } from './protocol.js';
 
 /** A handshake has no body. A request with a small one is still told what the port serves. */
@@ -16,11 +16,9 @@ export interface Upgraded {
   readonly hasLoggedIn: () => boolean;
 }
 
-export interface WebSocketProtocol {
+export interface WebSocketProtocol extends Framing {
   readonly subprotocols: readonly string[];
   readonly messageBytesMax: number;
-  /** See `WebSocketStream`. */
-  readonly messages?: 'text' | 'binary';
   /** The answer to a request that asks for no WebSocket. */
   readonly hint: string;
   open(context: SessionContext, stream: WebSocketStream): Upgraded;
@@ -48,10 +46,7 @@ export function webSocketSessions(port: PortContext, protocol: WebSocketProtocol
     upgrades.set(context.socket, (exchange) => {
       const isAnswered = acceptWebSocket(exchange, rules, (webSocket) => {
         // A write to a broken connection fails, and the socket's close event follows.
-        const stream = new WebSocketStream(webSocket, context.socket, protocol.messages).on(
-          'error',
-          () => undefined,
-        );
+        const stream = new WebSocketStream(webSocket, context.socket, protocol).on('error', () => undefined);
         upgraded = protocol.open(context, stream);
       });
       if (!isAnswered) replyUpgradeRequired(exchange, protocol.hint);

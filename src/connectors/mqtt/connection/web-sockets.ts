@@ -1,6 +1,7 @@
 import type { OpenSession, PortContext } from '../../kit/hosting/protocol.js';
 import { webSocketSessions } from '../../kit/hosting/web-socket-sessions.js';
 import type { Shared } from '../shared.js';
+import { packetEnd } from '../wire/framing.js';
 import { Connection } from './connection.js';
 
 /** A WebSocket message may hold several packets, so it may be this much larger than one. */
@@ -11,6 +12,8 @@ export function webSockets(port: PortContext, shared: Shared): OpenSession {
   return webSocketSessions(port, {
     subprotocols: ['mqtt', 'mqttv3.1'],
     messageBytesMax: shared.config.capabilities.maxPacketSizeBytes + MESSAGE_MARGIN_BYTES,
+    // The standard allows several packets in a message, but Paho's C client then leaves some unread until more data arrives.
+    packetEnd,
     hint: 'This port serves MQTT over WebSocket.',
     open(context, stream) {
       const needsLogin = context.isLoginRequired || !shared.users.isEmpty;

@@ -13,6 +13,17 @@ export class PacketTooLarge extends MqttError {
   }
 }
 
+/** The offset after the packet that begins at `from`, which must be whole and valid. */
+export function packetEnd(bytes: Buffer, from: number): number {
+  let at = from + 1;
+  let length = 0;
+  for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
+    byte = bytes[at++] as number;
+    length |= (byte & 0x7f) << shift;
+  }
+  return at + length;
+}
+
 /** Splits a stream into packets. A packet that arrives in one chunk is not copied. */
 export class Framer {
   /** Of a whole packet. It is checked as soon as the fixed header has arrived. */
