@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import type { Environment } from '../../input/files/variables.js';
 import type { RunningBroker } from '../instance.js';
 import { enabledConnectors } from '../serving/connectors.js';
+import { configuredListeners } from '../serving/listeners.js';
 import type { Config } from '../settings.js';
 import { VERSION } from '../version.js';
 import { clientSetup } from './client-setup.js';
@@ -27,11 +28,20 @@ export function banner(
     '',
     ...present(variables).map(assignment),
     '',
-    ...enabledConnectors(running.config).flatMap((one) => one.readyLine?.(running.config) ?? []),
+    ...readyLines(running),
     ...(running.initScripts ?? []).flatMap((script) => problemOf(script) ?? []),
     'Ready.',
     '',
   ].join('\n');
+}
+
+/** A connector whose first port stayed closed has none, because the tool that waits for it would then use another program. */
+function readyLines({ config, addresses }: RunningBroker): readonly string[] {
+  const configured = new Set(configuredListeners(config).map(({ name }) => name));
+  return enabledConnectors(config).flatMap((connector) => {
+    const first = connector.listeners(config).find(({ name }) => configured.has(name));
+    return addresses.some(({ name }) => name === first?.name) ? (connector.readyLine?.(config) ?? []) : [];
+  });
 }
 
 /** A connection string has semicolons, which would end the command. */

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect } from 'amqplib';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { banner } from '../../../src/app/dev/banner.js';
 import { clientSetup } from '../../../src/app/dev/client-setup.js';
 import { projectDeclarations } from '../../../src/connectors/gcp/emulator/projects.js';
@@ -184,5 +184,25 @@ describe("RabbitMQ's variables", () => {
     const connection = await connect(`amqp://127.0.0.1:${running.address('amqp').port}`);
     expect(await (await connection.createChannel()).checkQueue('jobs')).toMatchObject({ queue: 'jobs' });
     await connection.close();
+  });
+});
+
+describe('the lines that Testcontainers waits for', () => {
+  const lines = {
+    kafka: 'Kafka Server started',
+    amqp: 'Server startup complete',
+    'service-bus': 'Emulator Service is Successfully Up!',
+  };
+
+  it("are printed only if their protocol's port is open", async () => {
+    const { running } = await startDev();
+    const all = running.addresses;
+    const addresses = vi.spyOn(running, 'addresses', 'get');
+    onTestFinished(() => addresses.mockRestore());
+    for (const closed of [...Object.keys(lines), 'stomp']) {
+      addresses.mockReturnValue(all.filter(({ name }) => name !== closed));
+      for (const [name, line] of Object.entries(lines))
+        expect(banner(running, {}).includes(line), `${name} without ${closed}`).toBe(name !== closed);
+    }
   });
 });
