@@ -61,7 +61,7 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
       : await (
           await import('./import/imports.js')
         ).readImports({ ...input.imports, isOn, isPrivate }, sources);
-  const ownDefaults = new Map(isPrivate ? Object.entries(privateDefaults(input.standardPorts)) : []);
+  const ownDefaults = new Map(isPrivate ? Object.entries(privateDefaults(input.standardPorts, sources)) : []);
   // The port in another tool's file must not replace a free one.
   const imported = new Map([...(imports?.values ?? [])].filter(([key]) => !ownDefaults.has(key)));
   const defaults = [

@@ -1,5 +1,7 @@
 import type { Environment } from '../../input/files/variables.js';
+import type { Source } from '../../ops/config/source.js';
 import type { RunningBroker } from '../instance.js';
+import { givenValue } from '../profile.js';
 import { DESCRIPTORS } from '../serving/connectors.js';
 import { SETTINGS } from '../settings.js';
 import { clientSetup, listenerUrls } from './client-setup.js';
@@ -14,15 +16,28 @@ export const PRIVATE_SETTINGS = { profile: 'dev', 'testApi.enable': true } as co
  * The defaults of a private broker, by key. They rank above those of its profile. Even with the standard ports, the API gets a free
  * one, because applications often use 8080 themselves.
  */
-export function privateDefaults(standardPorts = false): Readonly<Record<string, unknown>> {
+export function privateDefaults(
+  standardPorts = false,
+  given: readonly Source[] = [],
+): Readonly<Record<string, unknown>> {
   const isFree = (key: string): boolean => (standardPorts ? key === 'api.port' : /(\.p|P)ort$/.test(key));
-  const ports = SETTINGS.filter(({ key }) => isFree(key)).map(({ key }) => [key, 0] as const);
+  const ports = SETTINGS.filter(({ key }) => isFree(key) && !isListed(key, given)).map(
+    ({ key }) => [key, 0] as const,
+  );
   return {
     host: '127.0.0.1',
     'log.level': 'warn',
     'shutdown.graceMs': STOP_GRACE_MS,
     ...Object.fromEntries(ports),
   };
+}
+
+/** Whether a list of listeners gives this port. A default for the setting would move the list's first listener. */
+function isListed(key: string, given: readonly Source[]): boolean {
+  const [, section] = /^(.*)\.(?:port|tlsPort)$/.exec(key) ?? [];
+  const list = section === undefined ? undefined : givenValue(given, `${section}.listeners`);
+  // A flag's list is JSON text.
+  return Array.isArray(list) ? list.length > 0 : typeof list === 'string' && list.includes('{');
 }
 
 export interface ConnectionDetails {

@@ -94,7 +94,7 @@ function configOf({ config = {}, protocols, strict, strictPoints, standardPorts 
     typeof config === 'string'
       ? yamlSource(config, readTextFile('config', config), SETTINGS)
       : yamlSource('config', stringifyExactJson(config), SETTINGS);
-  const defaults = { ...privateDefaults(standardPorts), ...(protocols && switchesFor(protocols)) };
+  const defaults = { ...privateDefaults(standardPorts, [given]), ...(protocols && switchesFor(protocols)) };
   return configOfSources([
     valuesSource(
       'flag',

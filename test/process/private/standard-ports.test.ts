@@ -2,10 +2,13 @@ import { execFile, spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SingleNodeRoot } from '../../../src/app/single-node-root.js';
 import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
 import { programArguments } from '../../support/broker/process.js';
+import { folderWith } from '../../support/broker/dev.js';
+import { freePort } from '../../support/harness/free-port.js';
 import { launch } from './launch.js';
 
 const UNSHARE = ['--net', '--map-root-user', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
@@ -96,4 +99,24 @@ describe.runIf(process.platform === 'linux')("the Node.js kit's standardPorts", 
 it('polymq dev takes --standard-ports only with --private', async () => {
   const error = expect.stringContaining('needs --private');
   expect(await launch(['dev', '--standard-ports']).ended).toMatchObject({ ending: 2, error });
+});
+
+describe("a private broker with Kafka's listeners", () => {
+  const configWith = (port: number) => ({ connectors: { kafka: { listeners: [{ name: 'first', port }] } } });
+
+  it('opens the first one on its port under exec', async () => {
+    const port = await freePort();
+    const file = join(folderWith({ 'polymq.yaml': JSON.stringify(configWith(port)) }), 'polymq.yaml');
+    const command = [process.execPath, '-p', 'process.env.KAFKA_BROKERS'];
+    const { out, error } = await launch(['exec', '--only', 'kafka', '--config', file, '--', ...command])
+      .ended;
+    expect(out, error).toContain(`:${port}\n`);
+  });
+
+  it('opens the first one on its port in a kit', async () => {
+    const port = await freePort();
+    const { ports, methods } = await startHostedBroker({ protocols: ['kafka'], config: configWith(port) });
+    onTestFinished(methods.stop);
+    expect(ports['kafka']).toBe(port);
+  });
 });
