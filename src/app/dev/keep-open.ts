@@ -13,6 +13,7 @@ export function keepOpenSeconds(environment: Environment): number {
 
 /** What `polymq exec` and every kit print when the wait begins. */
 export function keepOpenNotice(seconds: number, endpoints: Environment): string {
-  const link = `${endpoints['api'] ?? ''}/#/trace`;
+  // It leads to `/#/trace`. TAP's output would escape a '#'.
+  const link = `${endpoints['api'] ?? ''}/trace`;
   return `\nPolymq stays open for ${seconds} s after this failure, or until Ctrl-C. Its traces: ${link}\n`;
 }

@@ -45,6 +45,7 @@ export function createApiServer(options: ApiOptions): ApiServer {
       void Promise.resolve(probe).then(({ status, type, body }) =>
         send(status, { 'content-type': type }, body),
       );
+    else if (isRead && path === '/trace') send(302, { location: '/#/trace' }, '');
     else if (isRead && mayBePage(path))
       void findPage(options.pages, path).then((page) =>
         page === undefined ? serveAdmin(request, response) : send(200, page.headers, page.body),

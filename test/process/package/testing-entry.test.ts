@@ -96,7 +96,7 @@ describe('with POLYMQ_KEEP_OPEN_SECONDS', () => {
     onTestFinished(() => void child.kill('SIGKILL'));
     let printed = '';
     child.stderr.setEncoding('utf8').on('data', (text: string) => (printed += text));
-    await expect.poll(() => printed, { timeout: 100_000 }).toContain('/#/trace\n');
+    await expect.poll(() => printed, { timeout: 100_000 }).toContain('/trace\n');
     const report = await fetch(new URL('/api/v1/test/report', /http:\S+/.exec(printed)![0]));
     expect(await report.text()).toContain('evidence');
   });

@@ -30,6 +30,35 @@ describe('polymq exec', () => {
     expect(error).toMatch(/can enforce:\s+unknown-channel: .*must name a channel.*\n {2}sqs\.misspelt: /);
   });
 
+  it('shows few problems and warnings, and counts the rest', async () => {
+    const { error } = await launch(
+      node(`
+        const aws = (query) => fetch(process.env.AWS_ENDPOINT_URL + '/?' + query);
+        const test = (path, body) => fetch(process.env.POLYMQ_API + '/api/v1/test/' + path, {
+          method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body),
+        });
+        await aws('Action=CreateTopic&Name=orders');
+        for (const n of [1, 2, 3])
+          await aws('Action=Publish&TopicArn=arn:aws:sns:us-east-1:000000000000:orders&Message=order' + n);
+        for (let n = 0; n < 12; n++) {
+          await aws('Action=CreateQueue&QueueName=q' + n + '&Attribute.1.Name=MessageRetentionPeriod&Attribute.1.Value=60');
+          await fetch(process.env.AWS_ENDPOINT_URL + '/000000000000/q' + n + '?Action=SendMessage&MessageBody=old');
+          await test('idle', { channel: 'sqs.misspelt' + n });
+        }
+        await test('clock', { advanceMs: 61_000 });
+        process.exit(7);`),
+    ).ended;
+    expect(error.match(/^(order\d|old)$/gm), error).toEqual(['order3']);
+    expect(error).toMatch(
+      /14 more had problems: 12 expired in sqs\.q\d+ and 11 other places, 2 \w+ in sns\.orders\./,
+    );
+    expect(error.match(/strictPoint=unknown-channel/g)).toHaveLength(1);
+    expect(error.match(/^ {2}sqs\.misspelt/gm)).toHaveLength(1);
+    expect(error).toContain('  and 11 more resources\n');
+    expect(error).toContain('11 warnings like earlier ones were left out');
+    expect(error.split('\n').length).toBeLessThan(20);
+  });
+
   it("keeps the application's variables, except those that lead to a cloud", async () => {
     const kept = {
       LOG_LEVEL: 'WARNING',
@@ -77,7 +106,10 @@ describe('polymq exec with POLYMQ_KEEP_OPEN_SECONDS', () => {
       await fetch(process.env.AWS_ENDPOINT_URL + '/000000000000/q?Action=SendMessage&MessageBody=evidence');
       process.exit(7);`,
     );
-    const link = /http:\S+/.exec(await printed('error', '/#/trace\n'))![0];
+    const link = /http:\S+/.exec(await printed('error', '/trace\n'))![0];
+    // TAP would escape a '#'.
+    expect(link).not.toContain('#');
+    expect((await fetch(link, { redirect: 'manual' })).headers.get('location')).toBe('/#/trace');
     expect(await (await fetch(new URL('/api/v1/test/report', link))).text()).toContain('evidence');
     child.kill('SIGINT');
     expect((await ended).ending).toBe(7);

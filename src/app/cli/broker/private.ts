@@ -19,7 +19,7 @@ import { stopOnSignal } from '../terminal/stop-signals.js';
 /** `polymq dev --private`. Whoever holds the other end of standard input owns the broker, so it ends with that process. */
 export async function servePrivately(command: Command, terminal: Terminal): Promise<void> {
   const seconds = keepOpenSecondsOf(terminal);
-  const { root, log } = await createPrivateBroker(command, terminal, () => stopped.ask());
+  const { root, log } = await createPrivateBroker(command, terminal, { onStopRequest: () => stopped.ask() });
   const stopped = stopOnSignal(() => root.stop(), { clock: terminal.clock, log });
   let isReady = false;
   void endOf(terminal.input()).then(() => {
@@ -54,7 +54,7 @@ export function keepOpenSecondsOf({ environment }: Terminal): number {
 export async function createPrivateBroker(
   command: Command,
   terminal: Terminal,
-  onStopRequest?: () => void,
+  { onStopRequest, filterLog }: { onStopRequest?: () => void; filterLog?: (log: Log) => Log },
 ): Promise<{ readonly root: SingleNodeRoot; readonly log: Log }> {
   const { config, warnings } = await configOf(command, terminal, { isPrivate: true });
   const { clock, interactive = false, unescaped = terminal } = terminal;
@@ -64,7 +64,15 @@ export async function createPrivateBroker(
   warnIfExposed(config, log);
   releaseMemoryAfterBursts(clock);
   collectNearLimit(clock);
-  const parts = { config, clock, ids: new SystemIds(), log, ...(onStopRequest && { onStopRequest }) };
+  // Whoever asks for a more detailed log gets all of it.
+  const filtered = config.log.level === 'warn' ? (filterLog?.(log) ?? log) : log;
+  const parts = {
+    config,
+    clock,
+    ids: new SystemIds(),
+    log: filtered,
+    ...(onStopRequest && { onStopRequest }),
+  };
   return { root: new SingleNodeRoot(parts), log };
 }
 

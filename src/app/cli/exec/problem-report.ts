@@ -3,13 +3,20 @@ import { journeyJson, searchJson } from '../../../ops/api/messages/trace.js';
 import { started } from '../../instance.js';
 import type { SingleNodeRoot } from '../../single-node-root.js';
 import { oneLine } from '../../../base/terminal-text.js';
+import type { Json } from '../../../ops/api/responses/json.js';
+import { FOUND_MAX } from '../../../ops/trace/search/find.js';
 import { journeyTree } from '../../../ops/trace/journey-text.js';
 
+type Problem = NonNullable<Json<'Trace'>['messages']>[number];
+
 /** More would push the command's own output off the screen. */
-const MESSAGES_MAX = 10;
+const MESSAGES_MAX = 2;
+const JOURNEY_LINES_MAX = 8;
+/** Tests often provoke these outcomes, through a dead-letter queue, a time to live or a fault that they set up. */
+const CONFIGURED_OUTCOMES: readonly string[] = ['dead-lettered', 'expired', 'fault'];
 const PREVIEW_LENGTH = 200;
 
-/** The journeys of the messages that `polymq trace --problems` finds. It never rejects, because that would hide the command's result. */
+/** The likeliest causes among the messages that `polymq trace --problems` finds, and a count of the rest. It never rejects, because that would hide the command's result. */
 export async function problemReport(root: SingleNodeRoot): Promise<string> {
   try {
     return await describeProblems(root);
@@ -27,7 +34,7 @@ async function describeProblems(root: SingleNodeRoot): Promise<string> {
     truncated,
     warnings = [],
   } = await searchJson(
-    { filter: { fields: {}, attributes: {} }, onlyProblems: true, max: MESSAGES_MAX, channel: undefined },
+    { filter: { fields: {}, attributes: {} }, onlyProblems: true, max: FOUND_MAX, channel: undefined },
     client,
     {
       gate,
@@ -36,14 +43,50 @@ async function describeProblems(root: SingleNodeRoot): Promise<string> {
       clock: { now: () => started(root.testApi).now().now },
     },
   );
-  const parts = messages.length === 0 ? [] : ['\npolymq: These messages had problems:\n'];
-  for (const { messageId, preview } of messages) {
+  const shown = likeliestCauses(messages);
+  const parts = shown.length === 0 ? [] : ['\npolymq: These messages had problems:\n'];
+  for (const { messageId, preview } of shown) {
     const { events, waiting = [] } = await journeyJson(messageId, client, traces);
     parts.push(
-      `\n${oneLine(preview?.text ?? '(body not kept)', PREVIEW_LENGTH)}\n`,
-      journeyTree(events, waiting),
+      `${oneLine(preview?.text ?? '(body not kept)', PREVIEW_LENGTH)}\n`,
+      shorten(journeyTree(events, waiting)),
     );
   }
-  if (truncated) parts.push(`\npolymq: Only ${messages.length} of them are shown.\n`);
+  const rest = messages.filter((one) => !shown.includes(one));
+  if (rest.length > 0)
+    parts.push(
+      `polymq: ${truncated ? 'Over ' : ''}${rest.length} more had problems: ${countByOutcome(rest)}. ` +
+        'POLYMQ_KEEP_OPEN_SECONDS=300 keeps their traces open.\n',
+    );
   return [...parts, ...warnings.map((warning) => `polymq: ${warning}\n`)].join('');
+}
+
+/** The newest message of each outcome and resource. Outcomes that a test may have wanted are chosen only if there are no others. */
+function likeliestCauses(newestFirst: readonly Problem[]): readonly Problem[] {
+  const unexpected = newestFirst.filter(({ outcome }) => !CONFIGURED_OUTCOMES.includes(outcome.state));
+  const byKind = new Map<string, Problem>();
+  for (const problem of unexpected.length > 0 ? unexpected : newestFirst) {
+    const kind = `${problem.outcome.state} ${problem.outcome.resource}`;
+    if (!byKind.has(kind)) byKind.set(kind, problem);
+  }
+  return [...byKind.values()].slice(0, MESSAGES_MAX);
+}
+
+/** Keeps the beginning and the end of a long journey. */
+function shorten(tree: string): string {
+  const lines = tree.trimEnd().split('\n');
+  const extra = lines.length - JOURNEY_LINES_MAX;
+  if (extra > 1) lines.splice(JOURNEY_LINES_MAX / 2 - 1, extra, `… ${extra} more lines`);
+  return `${lines.join('\n')}\n`;
+}
+
+function countByOutcome(problems: readonly Problem[]): string {
+  const outcomes = problems.map(({ outcome }) => outcome);
+  const counts = [...new Set(outcomes.map(({ state }) => state))].map((state) => {
+    const resources = outcomes.filter((one) => one.state === state).map(({ resource }) => resource);
+    const others = new Set(resources).size - 1;
+    const elsewhere = others === 0 ? '' : ` and ${others} other ${others === 1 ? 'place' : 'places'}`;
+    return `${resources.length} ${state} in ${oneLine(resources[0] ?? '')}${elsewhere}`;
+  });
+  return counts.join(', ');
 }

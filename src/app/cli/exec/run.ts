@@ -5,6 +5,7 @@ import { createPrivateBroker, keepOpenSecondsOf, startPrivateBroker } from '../b
 import { CommandFailure, type Terminal } from '../terminal/output.js';
 import { whenNpxEnds } from '../terminal/stop-signals.js';
 import { startChild, type Child, type Ending } from './child.js';
+import { RepeatedWarnings } from './repeated-warnings.js';
 import type { Environment } from '../../../input/files/variables.js';
 import { keepOpenNotice } from '../../dev/keep-open.js';
 import { connectionDetails } from '../../dev/private-broker.js';
@@ -28,7 +29,8 @@ export async function runBesideBroker(
   terminal: Terminal,
 ): Promise<void> {
   const keepOpenSeconds = keepOpenSecondsOf(terminal);
-  const { root } = await createPrivateBroker(command, terminal);
+  const warnings = new RepeatedWarnings();
+  const { root } = await createPrivateBroker(command, terminal, { filterLog: (log) => warnings.filter(log) });
   // The lifecycle logs what fails to stop, and the command's result matters more.
   const stop = (): Promise<void> => root.stop(0).catch(() => undefined);
   let child: Child | undefined;
@@ -54,6 +56,7 @@ export async function runBesideBroker(
       if (ending !== 0) terminal.error(await (await import('./problem-report.js')).problemReport(root));
       if (root.strictHits.length > 0)
         terminal.error((await import('./strict-report.js')).strictReport(root.strictHits));
+      terminal.error(warnings.report());
       const { signal } = interrupted;
       if (ending !== 0 && keepOpenSeconds > 0 && !signal.aborted) {
         terminal.error(keepOpenNotice(keepOpenSeconds, connectionDetails(root).endpoints));
