@@ -61,14 +61,15 @@ const ROUTES: Readonly<Record<Tag, readonly string[]>> = {
     DELETE connections/:, GET connections/:/channels, GET connections/username/:, DELETE connections/username/:, GET channels,
     GET channels/:, GET consumers, GET consumers/:, GET vhosts, GET vhosts/:, GET vhosts/:/connections, GET vhosts/:/channels,
     GET policies, GET policies/:, GET policies/:/:, GET operator-policies, GET operator-policies/:, GET operator-policies/:/:,
-    GET federation-links, GET federation-links/:`
+    GET federation-links, GET federation-links/:, GET healthchecks/node/:`
     .split(',')
     .map((route) => route.trim()),
   monitoring: ['GET nodes', 'GET nodes/:', 'GET shovels', 'GET shovels/:'],
   policymaker: ['PUT policies/:/:', 'DELETE policies/:/:'],
   administrator: `
     PUT cluster-name, GET definitions, GET definitions/:, POST definitions, POST definitions/:, GET global-parameters,
-    POST rebalance/queues,
+    POST rebalance/queues, PUT feature-flags/:/enable, POST users/bulk-delete, POST vhosts/:/deletion/protection,
+    DELETE vhosts/:/deletion/protection,
     GET global-parameters/:, PUT global-parameters/:, DELETE global-parameters/:, PUT operator-policies/:/:,
     DELETE operator-policies/:/:, GET parameters, GET parameters/:, GET parameters/:/:, GET parameters/:/:/:,
     PUT parameters/:/:/:, DELETE parameters/:/:/:, GET permissions, GET permissions/:/:, PUT permissions/:/:,

@@ -44,6 +44,7 @@ function ofUsers(path: string, body: object, lists: string) {
 }
 
 const vhost = call('PUT vhosts/$b', {});
+const protect = call('POST vhosts/$b/deletion/protection', {});
 const topicPermission = { exchange: 'x', write: '', read: '' };
 const consuming = [
   queue('$a'),
@@ -72,7 +73,9 @@ export const RABBITMQ_MANAGEMENT: Protocol = {
   refusal: /HTTP 401.*not_authori[sz]ed|HTTP 404.*Not Found/,
   samples: [
     ...gets(`overview cluster-name extensions feature-flags deprecated-features deprecated-features/used auth auth/attempts/node whoami
-      healthchecks/node rebalance/queues vhosts vhosts/%2F`).map((request) => open(request, ...filled)),
+      healthchecks/node healthchecks/node/polymq@localhost rebalance/queues vhosts vhosts/%2F`).map(
+      (request) => open(request, ...filled),
+    ),
     ...[
       'alarms',
       'local-alarms',
@@ -138,6 +141,7 @@ export const RABBITMQ_MANAGEMENT: Protocol = {
         ...gets('nodes nodes/$%node'),
         call('PUT cluster-name', { name: 'other' }),
         call('POST rebalance/queues', {}),
+        call('PUT feature-flags/quorum_queue/enable', {}),
       ],
       keep({ node: '0.name' }, call('GET nodes')),
     ),
@@ -145,7 +149,8 @@ export const RABBITMQ_MANAGEMENT: Protocol = {
       open(failing(/not support federation/, request)),
     ),
     ...administered([vhost]),
-    ...administered([call('DELETE vhosts/$b')], vhost),
+    ...administered([call('DELETE vhosts/$b'), protect], vhost),
+    ...administered([call('DELETE vhosts/$b/deletion/protection')], vhost, protect),
     ...administered(gets('definitions definitions/%2F'), ...bound).map(audited),
     ...['definitions', 'definitions/%2F'].map((path) =>
       guarded(
@@ -183,6 +188,7 @@ export const RABBITMQ_MANAGEMENT: Protocol = {
       ...shovel,
     ),
     ...ofUsers('users/$b', { password: '$secret', tags: '' }, 'users users/$b users/without-permissions'),
+    guarded(WHOLE_BROKER, call('POST users/bulk-delete', { users: ['$a'] }), user),
     ...lifeCycle('user-limits/$a/max-channels', { value: 5 }, 'user-limits user-limits/$a', user),
     ...Object.entries({
       permissions: { configure: '', write: '', read: '' },

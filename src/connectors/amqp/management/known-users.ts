@@ -11,6 +11,11 @@ import { isImported, WHOLE_BROKER } from '../access/imported-users.js';
 
 export const SALT_BYTES = 4;
 
+/** The stored metadata of a virtual host. Only this API reads the protection. */
+export interface VhostMetadata extends Omit<VhostRecord, 'name'> {
+  readonly isProtectedFromDeletion?: boolean;
+}
+
 /** The user who makes a change. `password` is undefined for the import at start and for a migration. */
 export interface Caller {
   readonly identity: Identity;
@@ -126,7 +131,7 @@ export async function storeCaller(api: Api, call: Caller): Promise<void> {
 export async function keepVhost(
   { context, users }: Api,
   { identity }: Caller,
-  { name, ...about }: VhostRecord,
+  { name, ...about }: VhostMetadata & { readonly name: string },
 ): Promise<Vhost> {
   const known = context.topology.vhosts.known(name) !== undefined;
   const vhost = await context.topology.vhosts.create(name, about);

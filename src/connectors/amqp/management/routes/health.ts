@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { realTime } from '../../../../base/clock.js';
 import type { Api } from '../api.js';
-import { badRequest } from '../http-error.js';
+import { badRequest, notFound } from '../http-error.js';
 import { route, type ApiAnswer, type ApiCall, type Route } from './route.js';
 import { NODE } from '../views/views.js';
 import type { Json } from '../../model/clients.js';
@@ -50,6 +50,10 @@ export function healthRoutes(api: Api): readonly Route[] {
     route('GET', 'health/checks/node-is-quorum-critical', ABOUT_BROKER, () => OK),
     route('GET', 'health/checks/ready-to-serve-clients', ABOUT_BROKER, () => OK),
     route('GET', 'healthchecks/node', ABOUT_BROKER, () => OK),
+    route('GET', 'healthchecks/node/:', ABOUT_BROKER, ({ parameters: [name] }) => {
+      if (name !== NODE) throw notFound();
+      return OK;
+    }),
   ];
 }
 

@@ -2,6 +2,7 @@ import { EXCHANGE_TYPES, consumerCount } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import type { Api } from '../api.js';
 import { declareQueue } from '../definitions/declarations.js';
+import { featureRoutes } from './features.js';
 import { failed, healthRoutes, protocolOf } from './health.js';
 import { notFound } from '../http-error.js';
 import { read, text } from '../json-input.js';
@@ -18,22 +19,6 @@ import { ABOUT_BROKER, AMQP_METHOD, MONITOR, VISIBLE, GET_MESSAGES } from './rig
 
 /** Queue of the aliveness test. */
 const TEST_QUEUE = 'aliveness-test';
-
-/** RabbitMQ's flags for the features that exist here. NServiceBus does not start without `stream_queue`. */
-const FEATURE_FLAGS = Object.entries({
-  implicit_default_bindings: 'Every queue is bound to the default exchange',
-  quorum_queue: 'Quorum queues',
-  stream_queue: 'Streams',
-  user_limits: 'Limits on the connections and channels of a user',
-  virtual_host_metadata: 'Descriptions and tags of virtual hosts',
-}).map(([name, desc]) => ({
-  name,
-  desc,
-  doc_url: '',
-  state: 'enabled',
-  stability: 'required',
-  provided_by: 'rabbit',
-}));
 
 /** Routes about the broker as a whole: overview, nodes and health checks. */
 export function overviewRoutes(api: Api): readonly Route[] {
@@ -54,9 +39,7 @@ export function overviewRoutes(api: Api): readonly Route[] {
       return { body: await node(api) };
     }),
     route('GET', 'extensions', ABOUT_BROKER, () => ({ body: [{ javascript: 'dispatcher.js' }] })),
-    route('GET', 'feature-flags', ABOUT_BROKER, () => ({ body: FEATURE_FLAGS })),
-    route('GET', 'deprecated-features', ABOUT_BROKER, () => ({ body: [] })),
-    route('GET', 'deprecated-features/used', ABOUT_BROKER, () => ({ body: [] })),
+    ...featureRoutes(api),
     route('GET', 'auth', ABOUT_BROKER, () => ({ body: { oauth_enabled: false } })),
     route('GET', 'auth/attempts/:', ABOUT_BROKER, () => ({ body: [] })),
     route('GET', 'aliveness-test/:', AMQP_METHOD, (call) => aliveness(api, call)),
@@ -136,7 +119,33 @@ function place(api: Api): Json {
     port,
     socket_opts: {},
   }));
-  return { node: NODE, listeners, contexts: [] };
+  return { node: NODE, listeners, contexts: webContexts(api).map((one) => ({ node: NODE, ...one })) };
+}
+
+/** Where this API is served. RabbitMQ gives the port as text. */
+function webContexts(api: Api): readonly Json[] {
+  return api
+    .listeners()
+    .filter(({ name }) => name === 'amqp-management')
+    .map(({ host, port }) => ({
+      description: 'RabbitMQ Management',
+      path: '/',
+      ip: host,
+      port: String(port),
+    }));
+}
+
+function authMechanisms({ context: { config, tls } }: Api): readonly Json[] {
+  return [
+    { name: 'PLAIN', description: 'A user name and a password', enabled: true },
+    { name: 'AMQPLAIN', description: 'A user name and a password in a field table', enabled: true },
+    { name: 'ANONYMOUS', description: 'No credentials, over AMQP 1.0', enabled: config.amqp10Enable },
+    {
+      name: 'EXTERNAL',
+      description: 'A client certificate',
+      enabled: tls?.credentials.authority !== undefined,
+    },
+  ];
 }
 
 async function node(api: Api): Promise<Json> {
@@ -160,9 +169,9 @@ async function node(api: Api): Promise<Json> {
       'rabbitmq_consistent_hash_exchange',
     ],
     applications: [{ name: 'polymq', description: 'Polymq', version }],
-    auth_mechanisms: [],
+    auth_mechanisms: authMechanisms(api),
     exchange_types: EXCHANGE_TYPES.map((name) => ({ name, description: '', enabled: true })),
-    contexts: [],
+    contexts: webContexts(api),
     config_files: [],
     log_files: [],
     db_dir: '',

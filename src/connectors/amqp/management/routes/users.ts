@@ -1,9 +1,10 @@
+import * as v from 'valibot';
 import type { Table } from '../../../../input/schemas/read.js';
 import type { UserRecord } from '../../access/local-access.js';
 import { DEFAULT_HASHING, hashPassword, isKnownHashing } from '../../access/password.js';
 import type { Api } from '../api.js';
 import { badRequest, notFound } from '../http-error.js';
-import { read, tagList, textOr, text } from '../json-input.js';
+import { objectOrEmpty, read, tagList, textOr, text } from '../json-input.js';
 import { listed, listedPermissions } from '../views/lists.js';
 import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.js';
 import {
@@ -19,6 +20,7 @@ import {
 } from '../known-users.js';
 import type { Json } from '../../model/clients.js';
 import { AMQP_POINTS } from '../../strict-points.js';
+import { limitValues } from './limits.js';
 import { ABOUT_BROKER } from './rights.js';
 import type { TopicPermissionRecord } from '../../access/topic-permissions.js';
 
@@ -45,7 +47,12 @@ export function userRoutes(api: Api): readonly Route[] {
     }),
     adminRoute('GET', 'users/:', (call) => ({ body: userJson(api, userNamed(api, call)) })),
     adminRoute('PUT', 'users/:', (call) => putUser(api, call)),
-    adminRoute('DELETE', 'users/:', (call) => removeUser(api, call)),
+    adminRoute('DELETE', 'users/:', (call) => removeUsers(api, call, [userNamed(api, call).name])),
+    adminRoute('POST', 'users/bulk-delete', (call) => {
+      const { users } = read(call.body, { users: v.array(text, 'is not a list') });
+      const known = [...new Set(users)].filter((name) => knowsUser(api, call, name));
+      return known.length === 0 ? {} : removeUsers(api, call, known);
+    }),
   ];
 }
 
@@ -89,7 +96,7 @@ export function userOf(name: string, values: Table, salt: Uint8Array): UserRecor
 async function putUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const [name = ''] = call.parameters;
   const known = knowsUser(api, call, name) && !isDormant(api, name);
-  api.warnIgnored(call.body, 'limits');
+  const limits = limitValues('user', read(call.body, { limits: objectOrEmpty }).limits);
   if (call.body['password'] && call.body['password_hash'])
     api.context.strict.hit(
       AMQP_POINTS['rabbitmq-password-and-hash'],
@@ -98,21 +105,31 @@ async function putUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
       (_, label) => badRequest(`both_password_and_password_hash_are_provided${label}`),
     );
   await keepUser(api, call, userOf(name, call.body, api.context.ids.bytes(SALT_BYTES)));
+  if (Object.keys(limits).length > 0)
+    await api.context.limits.update('user', name, (values) => ({ ...values, ...limits }));
   return { status: known ? 204 : 201 };
 }
 
+/** Deletes none if one of them is refused. */
+async function removeUsers(api: Api, call: ApiCall, names: readonly string[]): Promise<ApiAnswer> {
+  const { importedUsers, limits } = api.context;
+  for (const name of names) if (importedUsers.isAdmitted(name)) requireRevocable(api, call, name);
+  requireOtherUser(api, names.length);
+  for (const name of names) {
+    // Another request may have deleted users meanwhile.
+    requireOtherUser(api, 1);
+    await api.users.removeUser(name);
+    await limits.put('user', name, {});
+  }
+  return {};
+}
+
 /** The last user cannot be deleted, because passwords would no longer be checked. */
-async function removeUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
-  const { name } = userNamed(api, call);
-  const { access, importedUsers } = api.context;
-  if (importedUsers.isAdmitted(name)) requireRevocable(api, call, name);
-  if (!access.enforced || (api.users.userCount === 1 && importedUsers.standing === 'open'))
+function requireOtherUser({ context: { access, importedUsers }, users }: Api, removed: number): void {
+  if (!access.enforced || (users.userCount <= removed && importedUsers.standing === 'open'))
     throw badRequest(
       'the last user cannot be removed: without any user, passwords would no longer be checked',
     );
-  await api.users.removeUser(name);
-  await api.context.limits.put('user', name, {});
-  return {};
 }
 
 /** Routes to list, get, set and delete topic permissions. */

@@ -2,13 +2,19 @@ import { isObject } from '../../../../base/json.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import { QUEUE_TYPES } from '../../mapping/queue-type.js';
 import { removeShovel, shovelsOf } from '../../shovels/changes.js';
-import { resourceKey, type VhostRecord } from '../../topology/records.js';
+import { resourceKey } from '../../topology/records.js';
 import type { Vhost } from '../../topology/vhost.js';
 import type { Api } from '../api.js';
 import { Firehose } from '../firehose.js';
-import { badRequest, notFound } from '../http-error.js';
+import { badRequest, HttpError, notFound } from '../http-error.js';
 import { flagOr, read, tagList, text, textOr } from '../json-input.js';
-import { keepVhost, permissionsSeenBy, requireGrantable, requireRevocable } from '../known-users.js';
+import {
+  keepVhost,
+  permissionsSeenBy,
+  requireGrantable,
+  requireRevocable,
+  type VhostMetadata,
+} from '../known-users.js';
 import { listedPermissions, paged } from '../views/lists.js';
 import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.js';
 import { CLIENT_STATS, LENGTHS } from '../views/stats.js';
@@ -33,13 +39,27 @@ export function vhostRoutes(api: Api): readonly Route[] {
       const known = api.context.topology.vhosts.known(name) !== undefined;
       const isTracing = api.context.topology.vhosts.known(name)?.tracer !== undefined;
       const { tracing } = read(call.body, { tracing: flagOr(isTracing) });
-      const vhost = await keepVhost(api, call, { name, ...aboutOf(api, call.body) });
+      // As in RabbitMQ, only an import and the routes below change the protection.
+      const about = aboutOf(api, call.body, { setsProtection: false });
+      const vhost = await keepVhost(api, call, { name, ...about });
       vhost.tracer = tracing ? (vhost.tracer ?? new Firehose(api.context, vhost, call.identity)) : undefined;
       if (tracing !== isTracing) await api.context.topology.vhosts.shareTracing(vhost);
       return { status: known ? 204 : 201 };
     }),
     adminRoute('DELETE', 'vhosts/:', (call) => removeVhost(api, call)),
+    adminRoute('POST', 'vhosts/:/deletion/protection', (call) => setProtection(api, call, true)),
+    adminRoute('DELETE', 'vhosts/:/deletion/protection', (call) => setProtection(api, call, false)),
   ];
+}
+
+async function setProtection(api: Api, call: ApiCall, isProtectedFromDeletion: boolean): Promise<ApiAnswer> {
+  const { name } = api.vhost(call.parameters[0], call.identity);
+  await keepVhost(api, call, { name, isProtectedFromDeletion });
+  return {};
+}
+
+function metadataOf({ context }: Api, name: string): VhostMetadata {
+  return context.topology.vhosts.about(name);
 }
 
 /** Routes to list, get, set and delete the permissions of users in virtual hosts. */
@@ -89,9 +109,9 @@ export function permissionRoutes(api: Api): readonly Route[] {
 }
 
 /** The metadata of a virtual host in a request or a definitions file: in the object itself, or under `metadata`. */
-export function aboutOf(api: Api, values: Table): Omit<VhostRecord, 'name'> {
+export function aboutOf(api: Api, values: Table, { setsProtection = true } = {}): VhostMetadata {
   const given = { ...(isObject(values['metadata']) ? values['metadata'] : {}), ...values };
-  api.warnIgnored(given, 'protected_from_deletion');
+  if (!setsProtection) api.warnIgnored(given, 'protected_from_deletion');
   // RabbitMQ's tools send `undefined` for no type, and before 3.12 they call the field `defaultqueuetype`.
   const { defaultqueuetype } = read(given, { defaultqueuetype: textOr('') });
   const type = read(given, { default_queue_type: textOr(defaultqueuetype) }).default_queue_type;
@@ -102,6 +122,11 @@ export function aboutOf(api: Api, values: Table): Omit<VhostRecord, 'name'> {
     ...(('description' in given || 'tags' in given) &&
       read(given, { description: textOr(''), tags: tagList })),
     ...(defaultQueueType && { defaultQueueType }),
+    ...(setsProtection &&
+      'protected_from_deletion' in given && {
+        isProtectedFromDeletion: read(given, { protected_from_deletion: flagOr(false) })
+          .protected_from_deletion,
+      }),
   };
 }
 
@@ -110,8 +135,14 @@ export function aboutJson({
   description = '',
   tags = [],
   defaultQueueType,
-}: Omit<VhostRecord, 'name'>): Json {
-  return { description, tags: [...tags], ...(defaultQueueType && { default_queue_type: defaultQueueType }) };
+  isProtectedFromDeletion,
+}: VhostMetadata): Json {
+  return {
+    description,
+    tags: [...tags],
+    ...(defaultQueueType && { default_queue_type: defaultQueueType }),
+    ...(isProtectedFromDeletion !== undefined && { protected_from_deletion: isProtectedFromDeletion }),
+  };
 }
 
 function vhostView(api: Api, call: ApiCall, options: { isList: boolean }): (vhost: Vhost) => Json {
@@ -123,6 +154,7 @@ function vhostView(api: Api, call: ApiCall, options: { isList: boolean }): (vhos
     return {
       name: vhost.name,
       default_queue_type: api.context.config.defaultQueueType,
+      protected_from_deletion: false,
       ...aboutJson(about),
       metadata: aboutJson(about),
       tracing: vhost.tracer !== undefined,
@@ -136,6 +168,12 @@ function vhostView(api: Api, call: ApiCall, options: { isList: boolean }): (vhos
 async function removeVhost(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const vhost = api.vhost(call.parameters[0], call.identity);
   if (vhost.name === '/') throw badRequest("vhost '/' cannot be removed");
+  if (metadataOf(api, vhost.name).isProtectedFromDeletion === true)
+    throw new HttpError(
+      412,
+      'precondition_failed',
+      `Refusing to delete virtual host '${vhost.name}' because it is protected from deletion`,
+    );
   const clients = (await api.clients()).filter((one) => one.vhost === vhost.name);
   await Promise.all(clients.map((one) => one.close(`vhost '${vhost.name}' is deleted`)));
   const shovels = shovelsOf(api.context, vhost.name);
