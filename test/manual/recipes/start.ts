@@ -128,6 +128,13 @@ export const START: Recipes = {
     setUp: '',
     blocks: {
       ...migration(2),
+      '## Delayed messages': {
+        before: `polymq dev
+polymq resources create amqp-queue reminders
+polymq send amqp.default.reminders '{"order":7}' --delay 3600`,
+        after: 'stop_server',
+        prints: '1 message deleted',
+      },
       'prints the plan': { needs: RABBITMQ, before: `start_rabbitmq\n${SECURED}\n${SAMPLE_ESTATE}` },
       'Will move from': { needs: RABBITMQ },
       '--apply --follow': {

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { connect } from 'amqplib';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.js';
 import { urlOf } from '../../support/broker/server.js';
 import { found, useConsole } from './console-fixture.js';
@@ -29,6 +30,30 @@ describe.skipIf(found === undefined)('messages in the console', () => {
     await page().locator('button.preview').click();
     expect(await dialog().locator('pre').innerText()).toBe('{\n  "id": 1234567890123456789\n}');
     expect(stats('numbers')).toMatchObject({ ready: 1, inFlight: 0, delivered: 0 });
+  });
+
+  it('lists and cancels the messages of a delayed exchange, also those without a queue', async () => {
+    const connection = await connect(`amqp://127.0.0.1:${server().address('amqp').port}`);
+    onTestFinished(() => connection.close());
+    const channel = await connection.createConfirmChannel();
+    await channel.assertExchange('later', 'x-delayed-message', { arguments: { 'x-delayed-type': 'direct' } });
+    await channel.assertQueue('reminders');
+    await channel.bindQueue('reminders', 'later', 'bound');
+    for (const [key, queue] of [
+      ['bound', 'amqp.default.reminders'],
+      ['unbound', 'amqp.default.exchanges:delays'],
+    ] as const) {
+      for (const id of ['first', 'second'])
+        channel.publish('later', key, Buffer.from(id), { messageId: id, headers: { 'x-delay': 3_600_000 } });
+      await channel.waitForConfirms();
+      await go(`#/queues/${queue}?tab=messages&state=delayed`);
+      await expectRows(['first', 'second']);
+      await page().getByLabel('Select message first').check();
+      await press('Delete selected');
+      await confirm('Delete');
+      await expectRows(['second']);
+      expect(stats(queue)).toMatchObject({ delayed: 1 });
+    }
   });
 
   it('shows markup in a message as text, and allows no inline code', async () => {

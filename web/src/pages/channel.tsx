@@ -32,7 +32,8 @@ const ROLES: Readonly<Record<string, readonly string[]>> = {
  */
 export function ChannelPage({ route: { page, name, params } }: { readonly route: Route }) {
   const { data, error } = useApi<Channel>(`channels/${encodeURIComponent(name)}`, 0);
-  const all = data?.resources ?? [];
+  // A resource's page does not show the messages of its internal queue.
+  const all = (data?.resources ?? []).filter(({ role }) => page !== 'queues' || role !== 'internal');
   const preferred = all.filter(({ role }) => ROLES[page]?.includes(role));
   const matches = preferred.length > 0 ? preferred : all;
   const resource = matches.length === 1 ? matches[0] : undefined;

@@ -16,7 +16,16 @@ import { Warnings, warnOfNamesakes } from '../broker/warnings.js';
 const ROWS_DEFAULT = 100;
 
 const shown = v.looseObject(
-  fieldsOf(responses.Message, 'ref', 'messageId', 'body', 'decoded', 'deliveryCount', 'deadLetter'),
+  fieldsOf(
+    responses.Message,
+    'ref',
+    'messageId',
+    'body',
+    'decoded',
+    'deliveryCount',
+    'deadLetter',
+    'delayedUntil',
+  ),
 );
 const progressFields = {
   examined: v.optional(v.number(), 0),
@@ -200,7 +209,7 @@ async function list(api: ApiClient, terminal: Terminal, queue: string, options: 
   warnOfPartlyDecoded(terminal, partlyDecoded);
   if (found === 0) throw new CommandFailure(EXIT.empty, []);
   if (json) return;
-  terminal.out(tableOf(rows));
+  terminal.out(tableOf(rows, state));
   if (cursor !== undefined) terminal.error(`Stopped after ${countOf(found)}. Use --max to list more.\n`);
 }
 
@@ -209,17 +218,23 @@ function warnOfPartlyDecoded(terminal: Terminal, count: number): void {
     new Warnings(terminal).print([`${countOf(count)} did not match, but could be decoded only in part.`]);
 }
 
-function tableOf(rows: readonly v.InferOutput<typeof shown>[]): string {
+function tableOf(rows: readonly v.InferOutput<typeof shown>[], state: string | undefined): string {
   type Row = (typeof rows)[number];
   const deadLetterColumns = [
     { heading: 'SOURCE', value: (row: Row) => row.deadLetter?.source ?? '' },
     { heading: 'REASON', value: (row: Row) => oneLine(row.deadLetter?.reason ?? '') },
   ];
+  const dueColumn = {
+    heading: 'DUE',
+    value: ({ delayedUntil }: Row) =>
+      delayedUntil === undefined ? '' : new Date(delayedUntil).toISOString(),
+  };
   return table(rows, [
     { heading: 'REF', value: (row) => row.ref },
     { heading: 'ID', value: (row) => row.messageId },
     { heading: 'DELIVERIES', value: (row) => row.deadLetter?.deliveryCount ?? row.deliveryCount },
     ...(rows.some((row) => row.deadLetter !== undefined) ? deadLetterColumns : []),
+    ...(state === 'delayed' ? [dueColumn] : []),
     { heading: 'BODY', value: (row) => readableBody(row) },
   ]);
 }
