@@ -85,8 +85,15 @@ export function reserved(): Buffer {
   return Buffer.alloc(2);
 }
 
-export function table(): Buffer {
-  return Buffer.alloc(4);
+export function table(texts: Readonly<Record<string, string>> = {}): Buffer {
+  const fields = Object.entries(texts).flatMap(([name, text]) => [
+    shortText(name),
+    Buffer.from('S'),
+    longText(text),
+  ]);
+  const bytes = Buffer.concat([Buffer.alloc(4), ...fields]);
+  bytes.writeUInt32BE(bytes.length - 4);
+  return bytes;
 }
 
 export function shortText(text: string): Buffer {

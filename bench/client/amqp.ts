@@ -102,12 +102,16 @@ export class AmqpConnection {
   }
 
   /** Declares a durable queue or, with `passive`, only checks that it exists. Resolves with its message count. */
-  async declareQueue(name: string, passive = false): Promise<number> {
+  async declareQueue(
+    name: string,
+    passive = false,
+    texts?: Readonly<Record<string, string>>,
+  ): Promise<number> {
     const bits = passive ? 1 : 2;
     const answer = await this.#call(
       CHANNEL,
       [50, 10, 50, 11],
-      [reserved(), shortText(name), Buffer.from([bits]), table()],
+      [reserved(), shortText(name), Buffer.from([bits]), table(texts)],
     );
     return answer.readUInt32BE(1 + (answer[0] ?? 0));
   }

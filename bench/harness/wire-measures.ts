@@ -336,6 +336,16 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
     against: [{ contender: ownAmqp, load: 'amqp-both', wire: 'amqp', phase: 0, atLeast: 0.5 }],
   },
   {
+    id: 'amqp-groups',
+    load: 'amqp-groups',
+    wire: 'amqp',
+    phases: [
+      'AMQP with 100,000 ordered groups, draining a backlog',
+      'AMQP with 100,000 ordered groups, publishing while consuming',
+    ],
+    against: [0, 1].map((phase) => ({ contender: ownAmqp, load: 'amqp-keys', phase, atLeast: 0.5 })),
+  },
+  {
     id: 'stomp-both',
     load: 'stomp-both',
     wire: 'stomp',

@@ -16,6 +16,7 @@ export interface ExerciseOptions {
   readonly ledger: Ledger;
   /** Durable queues; each has a consumer on a connection of its own. */
   readonly queues: readonly string[];
+  readonly queueArguments?: Readonly<Record<string, string>>;
   /** Without confirms, the server's message count is checked at the end. */
   readonly confirms: boolean;
   readonly template: (sequence: number) => PublishTemplate;
@@ -50,7 +51,7 @@ export class Exercise {
     const publisher = await AmqpConnection.open({ port, ...exercise.#publishing() });
     exercise.#publisher = publisher;
     for (const [at, queue] of queues.entries()) {
-      await publisher.declareQueue(queue);
+      await publisher.declareQueue(queue, false, options.queueArguments);
       const consumer = await AmqpConnection.open({ port, ...exercise.#consuming(at) });
       await consumer.prefetch(PREFETCH);
       exercise.#consumers.push(consumer);

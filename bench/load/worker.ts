@@ -2,6 +2,7 @@
 import { createInterface } from 'node:readline';
 import { END_OF_ANSWER } from '../harness/client-process.js';
 import { loadOfRound } from '../real/round.js';
+import { amqpKeys } from './amqp-keys.js';
 import { amqpBoth, amqpFlood, amqpLatency, amqpPublishThenConsume, amqpTransient } from './amqp.js';
 import { amqpFanOut, amqpTopic } from './amqp-routes.js';
 import { jetStreamClientBoth } from './jetstream-client.js';
@@ -30,6 +31,8 @@ const LOADS: Readonly<Record<string, Load>> = {
   'amqp-both-random': (context) => amqpBoth(context, 'random'),
   'amqp-fanout': amqpFanOut,
   'amqp-flood': amqpFlood,
+  'amqp-groups': (context) => amqpKeys(context, { 'x-group-mode': 'ordered' }),
+  'amqp-keys': (context) => amqpKeys(context, {}),
   'amqp-latency': amqpLatency,
   'amqp-publish': amqpPublishThenConsume,
   'amqp-topic': amqpTopic,

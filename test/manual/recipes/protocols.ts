@@ -138,6 +138,15 @@ export const PROTOCOLS: Recipes = {
       },
     },
   },
+  'docs/message-groups.md': {
+    setUp: devWith('connectors: { amqp: { managementEnable: true } }'),
+    blocks: {
+      'by-customer': {
+        after: 'curl -u guest:guest localhost:15672/api/queues/%2F/orders',
+        prints: '"policy":"by-customer"',
+      },
+    },
+  },
   'docs/shovels.md': { blocks: { 'parameters/shovel': { prints: '"name":"orders"' } } },
   'docs/protocols/mqtt.md': {
     setUp: devWith(

@@ -81,6 +81,19 @@ export const COSTLY_AMQP = costly('amqp', {
       times(scene.size(20, 2), () => channel.publish('amq.headers', '', BODY, { headers }));
     await Promise.all(channels.map((channel) => channel.waitForConfirms()));
   },
+  async groups(scene) {
+    const count = scene.size(300_000, 1000);
+    const channel = await declareQueue(scene, 'grouped');
+    await fill(channel, 'grouped', count, { headers: { tenant: 'flood' } });
+    for (const definition of [{ 'group-mode': 'fair', 'group-header': 'tenant' }, { 'max-length': count }]) {
+      await scene.step(`policy ${Object.keys(definition).join()}`);
+      const policy = { pattern: '^grouped$', definition };
+      await callHttp(scene.port('amqp-management'), 'PUT', '/api/policies/%2F/grouped', policy);
+      await channel.get('grouped', { noAck: true });
+      await sleep(scene.size(2000, 0));
+    }
+    await callHttp(scene.port('amqp-management'), 'DELETE', '/api/policies/%2F/grouped');
+  },
   async consumers(scene) {
     const count = scene.size(100_000, 1000);
     const channel = await declareQueue(scene, 'crowded');

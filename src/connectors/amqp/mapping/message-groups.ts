@@ -14,7 +14,7 @@ export const GROUP_MODES = ['ordered', 'fair'] as const;
 export const GROUP_POLICY_KEYS: readonly string[] = ['group-mode', 'group-header'];
 
 /** A longer key is shortened and ends with its hash, because each group keeps its key in memory. */
-export const GROUP_KEY_CHARS_MAX = 255;
+const GROUP_KEY_CHARS_MAX = 255;
 const HASH_CHARS = 44;
 
 /** Whether AMQP can carry a header with this name. */
