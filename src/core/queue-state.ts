@@ -3,11 +3,19 @@
 import type { BrokerView } from './broker-api.js';
 import { isInternalSubscriptionName, type ChannelName } from './channel-name.js';
 import type { QueueLoad, QueueStats } from './queue-stats-types.js';
-import { isLimited } from './queue/state/bounds.js';
+import { isEmpty, isLimited } from './queue/state/bounds.js';
 import { Room } from './queue/state/room.js';
 import type { RegistryIndex } from './registry/types.js';
 
 export { isEmpty, waitingIn } from './queue/state/bounds.js';
+
+/** Whether a queue meets the `ifEmpty` of this deletion, apart from the messages that are on their way to it. */
+export function isEmptyFor(
+  stats: QueueStats | undefined,
+  { dropsLeased }: { readonly dropsLeased?: boolean | undefined },
+): boolean {
+  return stats !== undefined && dropsLeased === true ? stats.ready + stats.delayed === 0 : isEmpty(stats);
+}
 
 /** The registry kind of routes, whose keys are their names. */
 export const ROUTE_KIND = 'polymq.route';

@@ -51,6 +51,11 @@ export interface OrderingSettings {
   readonly normal: number;
   /** After this many turns, the oldest message has one, whether its priority is normal or the highest. Absent: priorities are strict. */
   readonly priorityTurns?: number;
+  /**
+   * A message with a `dueAt` is treated as a requeued one with a delay, and both belong to the queue while they wait: their TTL runs, and they
+   * count against its length limits. Only ready messages are dropped to make room.
+   */
+  readonly countsDelayed?: true;
 }
 
 /** Settings of a queue channel. All have defaults (`DEFAULT_QUEUE_SETTINGS`). */
@@ -66,6 +71,11 @@ export interface QueueSettings {
   readonly overflow: 'drop-head' | 'reject' | 'reject-dead-letter';
   /** Caps each message's `expirationMs`; 0 = no TTL, `NOTHING` = zero. Expiry follows `deadLetter`. */
   readonly messageTtlMs: number;
+  /**
+   * Where a ready message can expire: as the next of its queue or group, or as the first of its priority. Until then it counts as ready, but
+   * is never delivered. Absent, or with a `groupKey`: anywhere.
+   */
+  readonly expiry?: 'front' | 'priority-front' | undefined;
   /** The topic of the same name, if the queue was made for sends that reached none of its subscribers. The core only stores this. */
   readonly standsInFor?: { readonly kind: string; readonly id: string };
   /** The user whose private queue it is. Others' rights to it allow only sending. */

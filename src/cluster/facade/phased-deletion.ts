@@ -4,7 +4,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { isEmpty, waitingIn } from '../../core/queue-state.js';
+import { isEmptyFor, waitingIn } from '../../core/queue-state.js';
 import { notIdle } from '../../core/registry/conflicts.js';
 import type { Change, Deletion } from '../../core/registry/types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
@@ -85,7 +85,7 @@ function requireCondition(broker: PhasedDeletionParts['broker'], deletion: Delet
   const { channel, ifEmpty } = deletion;
   const stats = broker.queueStats(channel);
   const hasMessages =
-    deletion.do === 'delete-log' ? (broker.logStats(channel)?.events ?? 0) > 0 : !isEmpty(stats);
+    deletion.do === 'delete-log' ? (broker.logStats(channel)?.events ?? 0) > 0 : !isEmptyFor(stats, deletion);
   if (ifEmpty === true && hasMessages) throw new BrokerError('precondition', `'${channel}' is not empty`);
   const last = deletion.do === 'delete-queue' ? deletion.ifLastSequence : undefined;
   if (last !== undefined && (stats?.lastSequence ?? last) !== last) throw notIdle(channel);

@@ -122,7 +122,7 @@ export const amqpConfigSchema = v.object({
     [0],
     0,
     'Milliseconds that a consumer has to acknowledge a delivery before the message is requeued. 0 means no limit. The ' +
-      '`x-consumer-timeout` argument of a queue or a consumer overrides it.',
+      '`x-consumer-timeout` argument of a queue or a consumer overrides it. From `CONNECTORS_AMQP_RABBITMQ_VERSION` 4.3 on, only quorum queues have one.',
   ),
   managementEnable: relaxedInDev(
     switchSetting(

@@ -1,5 +1,5 @@
 /* What each version of RabbitMQ does, where they differ. The comments name the modules of RabbitMQ's source that say so. */
-import type { OrderingSettings } from '../../core/queue-types.js';
+import type { OrderingSettings, QueueSettings } from '../../core/queue-types.js';
 
 export const RABBITMQ_VERSIONS = ['3.13', '4.0', '4.1', '4.2', '4.3', '4.4'] as const;
 export type RabbitMqVersion = (typeof RABBITMQ_VERSIONS)[number];
@@ -16,6 +16,16 @@ export interface RabbitMqRules {
   readonly defaults: VersionDefaults;
   /** The order of a quorum queue's messages (`rabbit_fifo`). Undefined: that of publishing, also after a requeue. */
   readonly quorumOrdering: OrderingSettings | undefined;
+  /** Where a queue's messages expire (`rabbit_amqqueue_process`, `rabbit_fifo`). Undefined: anywhere. */
+  readonly expiry: Readonly<Record<'classic' | 'quorum', QueueSettings['expiry']>>;
+  /** `if-empty` deletes a classic queue that has only unacknowledged messages (`rabbit_amqqueue_process`). */
+  readonly ifEmptyDropsUnacked: boolean;
+  /** An alternate exchange gets only what matches no binding, and not all that reaches no queue (`rabbit_exchange`). */
+  readonly alternateOnlyIfUnmatched: boolean;
+  /** Only quorum queues have a consumer timeout (`rabbit_fifo`, and no longer `rabbit_channel`). */
+  readonly timesOutOnlyOnQuorum: boolean;
+  /** The exchange type `x-modulus-hash` needs no plug-in (`rabbit_exchange_type_modulus_hash`). */
+  readonly hasModulusHash: boolean;
   /** On a quorum queue, a single active consumer gives way to one of higher priority (`rabbit_fifo`). */
   readonly takesOverByPriority: boolean;
   /** A quorum queue holds a message until its `x-opt-delivery-time` (`rabbit_quorum_queue`). */
@@ -44,6 +54,11 @@ export const UNVERSIONED: RabbitMqRules = {
     rabbitmq4Strict: false,
   },
   quorumOrdering: undefined,
+  expiry: { classic: undefined, quorum: undefined },
+  ifEmptyDropsUnacked: false,
+  alternateOnlyIfUnmatched: false,
+  timesOutOnlyOnQuorum: false,
+  hasModulusHash: false,
   takesOverByPriority: true,
   delaysByDeliveryTime: false,
   ignoresExclusiveOnQuorum: false,
@@ -56,6 +71,9 @@ const V3_13: RabbitMqRules = {
   ...UNVERSIONED,
   defaults: { ...UNVERSIONED.defaults, maxMessageSize: 128 * MIB },
   quorumOrdering: { lowest: 0, normal: 0, highest: 0 },
+  expiry: { classic: 'front', quorum: 'front' },
+  ifEmptyDropsUnacked: true,
+  alternateOnlyIfUnmatched: true,
   takesOverByPriority: false,
   ignoresExclusiveOnQuorum: true,
   globalPrefetch: 'until-replaced',
@@ -84,7 +102,10 @@ const V4_2: RabbitMqRules = { ...V4_1, defaults: { ...V4_1.defaults, serverVersi
 const V4_3: RabbitMqRules = {
   ...V4_2,
   defaults: { ...V4_2.defaults, serverVersion: '4.3.5' },
-  quorumOrdering: { lowest: 0, normal: 4, highest: 31 },
+  quorumOrdering: { lowest: 0, normal: 4, highest: 31, countsDelayed: true },
+  expiry: { classic: 'front', quorum: 'priority-front' },
+  timesOutOnlyOnQuorum: true,
+  hasModulusHash: true,
   globalPrefetch: 'per-consumer',
   countsOnlyFailures: true,
   deniesDeprecated: true,

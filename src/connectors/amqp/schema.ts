@@ -17,6 +17,7 @@ export const EXCHANGE_TYPE = choice(
   'topic',
   'headers',
   'x-consistent-hash',
+  'x-modulus-hash',
   'x-delayed-message',
 );
 

@@ -38,7 +38,7 @@ import { DUE_SCHEME, dueRouter } from './topology/stream-delays.js';
 import { FAULT_ERRORS } from './errors.js';
 import type { ShovelContext } from './shovels/shovel.js';
 import { TRANSIENT } from './topology/sharing.js';
-import { upgradeQuorumQueues, upgradeStreams } from './topology/queue-upgrades.js';
+import { upgradeQueues, upgradeStreams } from './topology/queue-upgrades.js';
 import { dropTransient } from './topology/transient.js';
 import type { IdleQueues } from './topology/idle-queues.js';
 import { expireIdleQueues, localLifetimes } from './topology/queue-lifetimes.js';
@@ -115,7 +115,8 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       mapping,
       bridgeQueue: optional.bridgeQueue,
       quorumDeliveryLimit: config.quorumDeliveryLimit,
-      quorumOrdering: rulesOf(config).quorumOrdering,
+      rules: rulesOf(config),
+      strict: context.strict,
       awaitedBindings: (vhost, exchange) => awaitedBindings(this.#shared, vhost, exchange),
       shovelStatuses: () => this.#shared.shovels.statuses(),
     };
@@ -225,7 +226,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     limits.start();
     topology.start();
     // The dead-letter router is not installed yet, so messages that expired while the broker was down stay in their queues until then.
-    if (this.#cluster === undefined) await upgradeQuorumQueues(this.#context.ownBroker, this.#shared);
+    if (this.#cluster === undefined) await upgradeQueues(this.#context.ownBroker, this.#shared);
   }
 
   async #joinBridge(): Promise<void> {
@@ -246,7 +247,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     const { shovels } = this.#shared;
     if (this.#cluster !== undefined)
       await Promise.all([
-        upgradeQuorumQueues(this.#context.ownBroker, this.#shared),
+        upgradeQueues(this.#context.ownBroker, this.#shared),
         upgradeStreams(this.#context.ownBroker, this.#shared),
       ]);
     await this.#delays.start();

@@ -3,6 +3,8 @@ import { strictPoints } from '../../core/strict/points.js';
 const DOCS = 'https://www.rabbitmq.com/docs';
 const RELEASE_4_3 =
   '[RabbitMQ 4.3.0](https://github.com/rabbitmq/rabbitmq-server/blob/main/release-notes/4.3.0.md)';
+const QUORUM_SOURCE =
+  '[`rabbit_quorum_queue.erl`](https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_quorum_queue.erl)';
 const FROM_4_3 = 'If `CONNECTORS_AMQP_SERVER_VERSION` is 4.3.0 or later,';
 
 export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOMP', {
@@ -36,6 +38,18 @@ export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOM
     otherwise: 'They pause.',
     source:
       '[`rabbit_channel.erl`](https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_channel.erl)',
+  },
+  'rabbitmq-quorum-conditional-delete': {
+    level: 'optional',
+    rule: 'A quorum queue cannot be deleted with `if-empty` or `if-unused`. The connection closes with 540.',
+    otherwise: 'The conditions apply, and `if-empty` also counts unacknowledged messages.',
+    source: QUORUM_SOURCE,
+  },
+  'rabbitmq-quorum-reject-publish-dlx': {
+    level: 'optional',
+    rule: 'A full quorum queue with the overflow mode `reject-publish-dlx` drops its oldest messages, as with `drop-head`.',
+    otherwise: 'It refuses and dead-letters new messages, as a classic queue does.',
+    source: QUORUM_SOURCE,
   },
   'rabbitmq-queue-filter': {
     level: 'warning',

@@ -45,6 +45,9 @@ export const LOG_WINDOWS = 'share-groups';
 /** The feature for `QueueSettings.groupKey`. An earlier release would ignore the order, and could not read these groups in a checkpoint. */
 export const GROUP_KEYS = 'message-groups';
 
+/** The feature for a stored `x-modulus-hash` exchange. An earlier release could not route its messages. */
+export const MODULUS_HASH = 'modulus-hash-exchanges';
+
 /** The feature that keeps the old part of a log's index in the journal. */
 export const INDEX_PAGES = 'index-pages';
 
@@ -67,6 +70,7 @@ export const STORE_FEATURES = new Map<string, number>([
   [LOG_WINDOWS, 15],
   [STORED_ACCESS, 16],
   [GROUP_KEYS, 17],
+  [MODULUS_HASH, 18],
 ]);
 
 /** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */

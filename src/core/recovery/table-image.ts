@@ -82,8 +82,10 @@ export function restoreTable(
     queue.groupedQueue.bytes += table.length(slot);
     queue.groupedQueue.bodyBytes += table.bodyBytes(slot);
     if (state === State.ready) queue.countReadyBytes(table.bodyBytes(slot));
-    else if (state === State.delayed && core.queues.isParked(slot)) core.queues.countParked(queue, 1);
-    else if (state === State.inFlight) core.queues.addInFlight(queue, slot);
+    else if (state === State.delayed) {
+      if (core.queues.isParked(slot)) core.queues.countParked(queue, 1);
+      core.queues.countDelayed(queue, slot, 1);
+    } else if (state === State.inFlight) core.queues.addInFlight(queue, slot);
     else if (state === State.picked) {
       queue.countPicked(1);
       picked.push(slot);

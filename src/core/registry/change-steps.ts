@@ -12,7 +12,7 @@ import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../queue-types.js';
 import { notIdle, versionConflict } from './conflicts.js';
 import type { RegistryStore } from './registry-store.js';
 import type { Change, Deletion } from './types.js';
-import { isEmpty, waitingIn } from '../queue/state/bounds.js';
+import { hasOnlyLeases, isEmpty, waitingIn } from '../queue/state/bounds.js';
 
 /** Largest registry value, as JSON. */
 export const REGISTRY_VALUE_BYTES_MAX = 1024 * 1024;
@@ -104,7 +104,7 @@ export class ChangeSteps {
     }
     const groupedQueue = this.#parts.queues.channels.find(channel)?.groupedQueue;
     if (groupedQueue === undefined) return;
-    if (ifEmpty === true && !isEmpty(groupedQueue))
+    if (ifEmpty === true && !(deletion.dropsLeased === true ? hasOnlyLeases : isEmpty)(groupedQueue))
       throw new BrokerError('precondition', `Queue '${channel}' is not empty`);
     if (groupedQueue.nextSequence - 1 > (deletion.ifLastSequence ?? Infinity)) throw notIdle(channel);
   }

@@ -52,6 +52,8 @@ export type Deletion =
       readonly channel: ChannelName;
       /** It has no message in any state, and none is on its way to it. */
       readonly ifEmpty?: boolean;
+      /** With `ifEmpty`: delivered messages that await their settlement do not count, and are dropped with the queue. */
+      readonly dropsLeased?: boolean;
       /** This is still its `lastSequence`, and no message is on its way to it. */
       readonly ifLastSequence?: number;
       /** Its result is the number of ready and delayed messages that went with it. */

@@ -64,12 +64,6 @@ export const PLANTS: readonly Plant<Step>[] = [
     finds: ['repeated', 'm2'],
   },
   {
-    entry: 'messages expire behind the head',
-    steps: [declare(), publish('m1 m2'), publish('m3', { expiration: 0 })],
-    tamper: stealHead(),
-    finds: ['lost', 'm1'],
-  },
-  {
     entry: 'a dead-letter routing key removes CC',
     steps: [
       declare({ 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': '@d0', 'x-max-length': 1 }),

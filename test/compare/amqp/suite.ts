@@ -11,6 +11,7 @@ export const suite: Suite<Step> = {
   page: 'docs/protocols/amqp.md',
   environment: {
     CONNECTORS_AMQP_RABBITMQ_VERSION: '4.2',
+    STRICT_POINTS: 'rabbitmq-quorum-conditional-delete,rabbitmq-quorum-reject-publish-dlx',
     CONNECTORS_AMQP_MANAGEMENT_ENABLE: 'true',
     CONNECTORS_AMQP_SPREAD_VHOSTS: '*',
   },

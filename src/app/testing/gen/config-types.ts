@@ -1005,6 +1005,7 @@ export interface TestBrokerConfig {
                           | 'topic'
                           | 'headers'
                           | 'x-consistent-hash'
+                          | 'x-modulus-hash'
                           | 'x-delayed-message'
                           | (string & {})
                           | undefined;
@@ -1020,6 +1021,7 @@ export interface TestBrokerConfig {
                                 | 'topic'
                                 | 'headers'
                                 | 'x-consistent-hash'
+                                | 'x-modulus-hash'
                                 | 'x-delayed-message'
                                 | (string & {})
                                 | undefined;

@@ -1,5 +1,5 @@
 import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.js';
-import { EXCHANGE_TYPES } from '../model/types.js';
+import { exchangeTypesOf } from '../model/types.js';
 
 const protocolName = 'AMQP 0-9-1';
 
@@ -15,7 +15,10 @@ export const AMQP_EXCHANGE: KindDescription = {
   linksTo: ['amqp-exchange'],
   fields: [
     NAME,
-    field('type', 'choice', 'How it routes messages.', { choices: EXCHANGE_TYPES, default: 'direct' }),
+    field('type', 'choice', 'How it routes messages.', {
+      choices: exchangeTypesOf({ hasModulusHash: true }),
+      default: 'direct',
+    }),
     VHOST,
     DURABLE,
     field('arguments.alternate-exchange', 'text', 'Gets the messages that match no binding.', {

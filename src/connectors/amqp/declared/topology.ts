@@ -18,6 +18,7 @@ import {
 } from '../../kit/resources/resources.js';
 import { FREE_ACCESS, rulesOnly } from '../access/access-policy.js';
 import type { AmqpConfig } from '../config.js';
+import type { QueueDeleteArgs } from '../channel/operations/queue-delete.js';
 import { InProcessClient } from '../management/in-process-client.js';
 import { readable } from '../mapping/edited-properties.js';
 import { METADATA_HEADER } from '../mapping/foreign-message.js';
@@ -122,7 +123,13 @@ function queueOperations(context: AdminContext): ResourceOperations<Declared<'qu
     },
     async delete(actor, resource, ifEmpty = false) {
       const client = await clientOf(context, actor, vhostOf(resource));
-      const args = { ...COMMON, queue: resource.name, ifUnused: false, ifEmpty };
+      const args: QueueDeleteArgs = {
+        ...COMMON,
+        queue: resource.name,
+        ifUnused: false,
+        ifEmpty,
+        isOwn: true,
+      };
       await client.call('queue.delete', args).catch((caught: unknown) => {
         const hasMessages = ifEmpty && caught instanceof ReplyError && caught.code === 406;
         throw hasMessages ? new BrokerError('precondition', caught.message, { cause: caught }) : caught;

@@ -3,12 +3,23 @@ import type { Identity } from './clients.js';
 import { type FieldTable, decodeString, EMPTY_TABLE } from '../wire/field-table.js';
 import type { ExchangeCounts, MessageCounts } from './message-counts.js';
 
-const ROUTING_TYPES = ['direct', 'fanout', 'topic', 'headers', 'x-consistent-hash'] as const;
+const COMMON_ROUTING_TYPES = ['direct', 'fanout', 'topic', 'headers', 'x-consistent-hash'] as const;
+const ROUTING_TYPES = [...COMMON_ROUTING_TYPES, 'x-modulus-hash'] as const;
 /** How an exchange finds the bindings a message follows. */
 export type RoutingType = (typeof ROUTING_TYPES)[number];
 
-export const EXCHANGE_TYPES = [...ROUTING_TYPES, 'x-delayed-message'] as const;
-export type ExchangeType = (typeof EXCHANGE_TYPES)[number];
+/** The types that exist whatever the version of RabbitMQ. */
+export const EXCHANGE_TYPES = [...COMMON_ROUTING_TYPES, 'x-delayed-message'] as const;
+export type ExchangeType = RoutingType | 'x-delayed-message';
+
+export function exchangeTypesOf(rules: { readonly hasModulusHash: boolean }): readonly ExchangeType[] {
+  return rules.hasModulusHash ? [...EXCHANGE_TYPES, 'x-modulus-hash'] : EXCHANGE_TYPES;
+}
+
+/** Whether each message takes only one of the bindings. */
+export function isHashing(type: RoutingType): type is 'x-consistent-hash' | 'x-modulus-hash' {
+  return type === 'x-consistent-hash' || type === 'x-modulus-hash';
+}
 
 /** What an exchange was declared as. */
 export interface ExchangeDefinition {

@@ -19,6 +19,7 @@ import { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { BrokerView } from '../../../core/broker-api.js';
 import { contentOf, roomIn } from '../../../core/queue-state.js';
 import { readable } from '../mapping/edited-properties.js';
+import type { QueueDeleteArgs } from '../channel/operations/queue-delete.js';
 import type { Vhost } from '../topology/vhost.js';
 
 export interface LocalLogin {
@@ -135,7 +136,8 @@ export class LocalSession implements Session {
   }
 
   async deleteQueue(queue: string, ifEmpty: boolean): Promise<void> {
-    await this.#channel.call('queue.delete', { ...COMMON, queue, ifUnused: false, ifEmpty });
+    const args: QueueDeleteArgs = { ...COMMON, queue, ifUnused: false, ifEmpty, isOwn: true };
+    await this.#channel.call('queue.delete', args);
   }
 
   async consume(subscription: Subscription): Promise<void> {

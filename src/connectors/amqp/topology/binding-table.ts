@@ -1,6 +1,6 @@
 import type { Properties } from '../wire/properties.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
-import { chooseByHash, hashedText } from './consistent-hash.js';
+import { chooseByHash, chooseByModulus, hashedText } from './consistent-hash.js';
 import { HeadersIndex } from './headers-index.js';
 import { sameTable, tableKey } from './headers-match.js';
 import { TopicTrie } from './topic-trie.js';
@@ -56,6 +56,30 @@ class FanoutIndex implements BindingIndex {
 class HashIndex extends FanoutIndex {
   override match(exchange: Exchange, key: string, properties: () => Properties): Iterable<Binding> {
     const chosen = chooseByHash(this.all, hashedText(exchange.arguments, key, properties));
+    return chosen === undefined ? NONE : [chosen];
+  }
+}
+
+class ModulusIndex extends FanoutIndex {
+  /** By destination, because the order of binding differs between nodes and after a restart. */
+  #sorted: readonly Binding[] | undefined;
+
+  override add(binding: Binding): void {
+    super.add(binding);
+    this.#sorted = undefined;
+  }
+
+  override remove(binding: Binding): void {
+    super.remove(binding);
+    this.#sorted = undefined;
+  }
+
+  override match(_exchange: Exchange, key: string): Iterable<Binding> {
+    const nameOf = ({ destination }: Binding): string => `${destination.kind} ${destination.name}`;
+    this.#sorted ??= [...this.all].sort(
+      (a, b) => Number(nameOf(a) > nameOf(b)) - Number(nameOf(a) < nameOf(b)),
+    );
+    const chosen = chooseByModulus(this.#sorted, key);
     return chosen === undefined ? NONE : [chosen];
   }
 }
@@ -122,6 +146,7 @@ const INDEXES: Readonly<Record<RoutingType, () => BindingIndex>> = {
   topic: () => new TopicIndex(),
   headers: () => new HeaderIndex(),
   'x-consistent-hash': () => new HashIndex(),
+  'x-modulus-hash': () => new ModulusIndex(),
 };
 
 /** The bindings of one exchange at one moment. It never changes. */

@@ -2,13 +2,14 @@ import { isDeepStrictEqual } from 'node:util';
 import type { BrokerView } from '../../../core/broker-api.js';
 import { channelName, type ChannelName } from '../../../core/channel-name.js';
 import { DEFAULT_LOG_SETTINGS, type LogSettings } from '../../../core/log-types.js';
-import type { OrderingSettings, QueueSettings } from '../../../core/queue-types.js';
+import type { QueueSettings } from '../../../core/queue-types.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue-types.js';
 import type { Change } from '../../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { featuresInUse, GROUP_KEYS, useStoreFeature } from '../../../core/ports/store-features.js';
 import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.js';
-import type { FieldTable } from '../wire/field-table.js';
+import { AMQP_POINTS } from '../strict-points.js';
+import { decodeString, type FieldTable } from '../wire/field-table.js';
 import type { Sharing } from './sharing.js';
 import { delayQueueChanges, delayQueueOf } from './stream-delays.js';
 import type { Queue, QueueDefinition, QueueType } from '../model/types.js';
@@ -27,8 +28,24 @@ const QUEUE_DEFAULTS: Partial<QueueSettings> = {
   groupKey: DEFAULT_QUEUE_SETTINGS.groupKey,
 };
 
-function settingsOf(vhost: string, name: string, effective: FieldTable): Partial<QueueSettings> {
-  return { ...QUEUE_DEFAULTS, ...queueSettings(effective, { vhost, queue: name }) };
+function settingsOf(
+  vhost: Vhost,
+  { name, channel, type, effective }: Pick<Queue, 'name' | 'channel' | 'type' | 'effective'>,
+): Partial<QueueSettings> {
+  const settings = { ...QUEUE_DEFAULTS, ...queueSettings(effective, { vhost: vhost.name, queue: name }) };
+  if (type !== 'quorum' || settings.overflow !== 'reject-dead-letter') return settings;
+  const problem = `Quorum queue '${name}' has the overflow mode reject-publish-dlx, for which RabbitMQ uses drop-head.`;
+  const dropsHead = vhost.strict?.applies(
+    AMQP_POINTS['rabbitmq-quorum-reject-publish-dlx'],
+    channel,
+    problem,
+  );
+  return dropsHead === true ? { ...settings, overflow: 'drop-head' } : settings;
+}
+
+/** The settings that the version of RabbitMQ decides. */
+function versionSettingsOf({ rules }: Vhost, type: 'classic' | 'quorum'): Partial<QueueSettings> {
+  return { expiry: rules.expiry[type], ...(type === 'quorum' && { ordering: rules.quorumOrdering }) };
 }
 
 function logSettingsOf(vhost: string, name: string, effective: FieldTable): Partial<LogSettings> {
@@ -55,28 +72,27 @@ export function unusedChannel(
 /** The changes that create a queue's channel (a log, for a stream) unless it exists. */
 export function creationOf(
   broker: BrokerView,
-  vhost: string,
+  vhost: Vhost,
   queue: QueueDefinition,
   of: {
     readonly type: QueueType;
     readonly effective: FieldTable;
     readonly sharing: Sharing;
-    readonly quorumOrdering?: OrderingSettings | undefined;
   },
 ): readonly Change[] {
   const { name, channel } = queue;
-  const isSpread = of.sharing.spreads(vhost);
+  const isSpread = of.sharing.spreads(vhost.name);
   const place = isSpread ? { isSpread } : ({ at: ON_CONTROLLER } as const);
   if (of.type === 'stream') {
-    const settings = logSettingsOf(vhost, name, of.effective);
+    const settings = logSettingsOf(vhost.name, name, of.effective);
     return [
       { do: 'create-log', channel, settings, ifMissing: true, ...place },
       ...delayQueueChanges(broker, channel, isSpread),
     ];
   }
   const settings = {
-    ...settingsOf(vhost, name, of.effective),
-    ...(of.type === 'quorum' && { ordering: of.quorumOrdering }),
+    ...settingsOf(vhost, { ...of, name, channel }),
+    ...versionSettingsOf(vhost, of.type),
     // A shared queue keeps its messages while its partition changes leaders, because its clients stay connected.
     durable: isDurable(queue) || of.sharing.isShared,
     ...(queue.owner !== undefined && { owner: queue.owner }),
@@ -99,25 +115,26 @@ function ownerChange(broker: BrokerView, { channel, owner }: QueueDefinition): r
 export function deletionOf(
   broker: BrokerView,
   { type, channel }: Queue,
-  { ifEmpty = false, isCounted = false },
+  { ifEmpty = false, dropsLeased = false, isCounted = false },
 ): readonly Change[] {
   // If the name is an operator's alias, the channel belongs to something else, so only the AMQP
   // queue is removed.
   const isOwn = broker.resolve(channel) === channel;
-  if (type !== 'stream') return isOwn ? [{ do: 'delete-queue', channel, ifEmpty, isCounted }] : [];
+  if (type !== 'stream')
+    return isOwn ? [{ do: 'delete-queue', channel, ifEmpty, dropsLeased, isCounted }] : [];
   const delayed: Change = { do: 'delete-queue', channel: delayQueueOf(channel), ifEmpty: ifEmpty && isOwn };
   return isOwn ? [delayed, { do: 'delete-log', channel, ifEmpty }] : [delayed];
 }
 
 /** The changes that apply a queue's effective arguments to its channel. */
-export function updateOf(broker: BrokerView, vhost: string, queue: Queue): readonly Change[] {
+export function updateOf(broker: BrokerView, vhost: Vhost, queue: Queue): readonly Change[] {
   const { name, channel, type, effective } = queue;
   // If the name is an operator's alias, the channel belongs to something else and keeps its
   // settings.
   if (broker.resolve(channel) !== channel) return [];
   if (type === 'stream')
-    return [{ do: 'update-log', channel, settings: logSettingsOf(vhost, name, effective) }];
-  const settings = settingsOf(vhost, name, effective);
+    return [{ do: 'update-log', channel, settings: logSettingsOf(vhost.name, name, effective) }];
+  const settings = settingsOf(vhost, queue);
   return [
     ...groupsFeature(broker, settings.groupKey !== undefined),
     { do: 'update-queue', channel, settings },
@@ -130,24 +147,29 @@ export function groupsFeature({ registry }: BrokerView, isNeeded: boolean): read
 }
 
 /**
- * The update for a stored quorum queue whose settings are out of date: an earlier version ignored the at-least-once strategy, or the
- * default delivery limit or the version of RabbitMQ has changed since the last start.
+ * The update for a stored queue whose settings are out of date: an earlier version ignored the at-least-once strategy, or the
+ * default delivery limit, the version of RabbitMQ or a strict point has changed since the last start.
  */
-export function quorumUpdateOf(
-  broker: BrokerView,
-  vhost: string,
-  queue: Queue,
-  ordering: OrderingSettings | undefined,
-): readonly Change[] {
-  const { name, channel, type, effective } = queue;
-  const stored = type === 'quorum' ? broker.queueStats(channel)?.settings : undefined;
-  if (stored === undefined || broker.resolve(channel) !== channel) return [];
-  const { deadLetter } = settingsOf(vhost, name, effective);
-  const settings = {
-    ...(isOutdated(stored.deadLetter, deadLetter, queue) && { deadLetter }),
-    ...(!isDeepStrictEqual(stored.ordering, ordering) && { ordering }),
+export function upgradeOf(broker: BrokerView, vhost: Vhost, queue: Queue): readonly Change[] {
+  const { channel, type } = queue;
+  const stored = broker.queueStats(channel)?.settings;
+  if (type === 'stream' || stored === undefined || broker.resolve(channel) !== channel) return [];
+  const wanted = {
+    ...versionSettingsOf(vhost, type),
+    ...(type === 'quorum' && quorumUpgradeOf(vhost, queue, stored)),
   };
-  return Object.keys(settings).length > 0 ? [{ do: 'update-queue', channel, settings }] : [];
+  const changed = Object.entries(wanted).filter(
+    ([key, value]) => !isDeepStrictEqual(stored[key as keyof QueueSettings], value),
+  );
+  return changed.length > 0 ? [{ do: 'update-queue', channel, settings: Object.fromEntries(changed) }] : [];
+}
+
+function quorumUpgradeOf(vhost: Vhost, queue: Queue, stored: QueueSettings): Partial<QueueSettings> {
+  const { deadLetter, overflow = stored.overflow } = settingsOf(vhost, queue);
+  return {
+    ...(isOutdated(stored.deadLetter, deadLetter, queue) && { deadLetter }),
+    ...(decodeString(queue.effective.get('x-overflow')) === 'reject-publish-dlx' && { overflow }),
+  };
 }
 
 function isOutdated(

@@ -65,6 +65,11 @@ export function chooseByHash(bindings: Iterable<Binding>, text: string): Binding
   return best;
 }
 
+/** Chooses one of the bindings, all with the same chance. A text gets the same one for as long as the list is the same. */
+export function chooseByModulus(sorted: readonly Binding[], text: string): Binding | undefined {
+  return sorted[Math.floor(unit(text) * sorted.length)];
+}
+
 /**
  * Hashes a text to a number strictly between 0 and 1: FNV-1a, then MurmurHash's finalizer to spread
  * similar texts.

@@ -89,7 +89,7 @@ export class InternalSubscriptions {
         durable,
       };
       const stored: Change[] = [
-        ...creationOf(broker, vhost.name, queue, { ...vhost.resolve(queue), sharing }),
+        ...creationOf(broker, vhost, queue, { ...vhost.resolve(queue), sharing }),
         queueChange(vhost.name, queue),
         ...recorded(sharing, durable, bindingChange(vhost.name, binding)),
       ];

@@ -105,7 +105,7 @@ export class Policies {
     await this.#locks.run({ exclusive: [policyLock(vhost)] }, async (fence) => {
       const set = (policy: Policy | undefined): readonly Queue[] =>
         this.#set(vhost, next.side, next.name, policy);
-      const changes = set(next.policy).flatMap((queue) => updateOf(this.#options.broker, vhost.name, queue));
+      const changes = set(next.policy).flatMap((queue) => updateOf(this.#options.broker, vhost, queue));
       try {
         for (let i = 0; i < changes.length - QUEUES_PER_CHANGE; i += QUEUES_PER_CHANGE) {
           await this.#options.broker.change(changes.slice(i, i + QUEUES_PER_CHANGE));

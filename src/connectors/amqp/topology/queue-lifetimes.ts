@@ -6,7 +6,10 @@ import { IdleQueues, lastUseOf } from './idle-queues.js';
 import type { QueueDeletion, Topology } from './topology.js';
 import type { Vhost } from './vhost.js';
 
-export interface DeletionConditions extends Pick<QueueDeletion, 'ifEmpty' | 'check' | 'onCounted'> {
+export interface DeletionConditions extends Pick<
+  QueueDeletion,
+  'ifEmpty' | 'dropsLeased' | 'check' | 'onCounted'
+> {
   readonly ifUnused: boolean;
 }
 

@@ -2,15 +2,14 @@
 import type { Log } from '../../../base/log.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change } from '../../../core/registry/types.js';
-import { quorumUpdateOf } from './channel-settings.js';
+import { upgradeOf } from './channel-settings.js';
 import { delayQueueChanges } from './stream-delays.js';
+import { inParts } from './transient.js';
 import type { Topology } from './topology.js';
 import type { Queue } from '../model/types.js';
-import type { AmqpConfig } from '../config.js';
-import { rulesOf } from '../rabbitmq-versions.js';
+import type { Vhost } from './vhost.js';
 
 interface Parts {
-  readonly config: AmqpConfig;
   readonly topology: Topology;
   readonly log: Log;
 }
@@ -25,14 +24,13 @@ export function upgradeStreams(broker: Broker, parts: Parts): Promise<void> {
   );
 }
 
-/** Updates the at-least-once strategy, the default delivery limit and the order of messages. */
-export function upgradeQuorumQueues(broker: Broker, parts: Parts): Promise<void> {
-  const { quorumOrdering } = rulesOf(parts.config);
+/** Updates the at-least-once strategy, the default delivery limit, and what the version of RabbitMQ decides. */
+export function upgradeQueues(broker: Broker, parts: Parts): Promise<void> {
   return upgrade(
     broker,
     parts,
-    (vhost, queue) => quorumUpdateOf(broker, vhost, queue, quorumOrdering),
-    'Failed to update the dead-letter strategy or delivery limit of stored quorum queues; they keep the old ones until the next start',
+    (vhost, queue) => upgradeOf(broker, vhost, queue),
+    'Failed to update the settings of stored AMQP queues; they keep the old ones until the next start',
   );
 }
 
@@ -40,12 +38,19 @@ export function upgradeQuorumQueues(broker: Broker, parts: Parts): Promise<void>
 async function upgrade(
   broker: Broker,
   parts: Parts,
-  changesOf: (vhost: string, queue: Queue) => readonly Change[],
+  changesOf: (vhost: Vhost, queue: Queue) => readonly Change[],
   warning: string,
 ): Promise<void> {
-  const changed = parts.topology.vhosts.all
-    .flatMap(({ name, queues }) => Array.from(queues.values(), (queue) => changesOf(name, queue)))
-    .filter((changes) => changes.length > 0)
-    .map((changes) => broker.change(changes));
-  await Promise.all(changed).catch((error: unknown) => parts.log.warn(warning, { error }));
+  const all = parts.topology.vhosts.all.flatMap((vhost) =>
+    Array.from(vhost.queues.values(), (queue) => ({ vhost, queue })),
+  );
+  const failures: unknown[] = [];
+  for (const some of inParts(all)) {
+    const changed = some
+      .map(({ vhost, queue }) => (queue.alive ? changesOf(vhost, queue) : []))
+      .filter((changes) => changes.length > 0)
+      .map((changes) => broker.change(changes).catch((error: unknown) => failures.push(error)));
+    await Promise.all(changed);
+  }
+  if (failures.length > 0) parts.log.warn(warning, { error: failures[0] });
 }

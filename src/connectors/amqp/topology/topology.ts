@@ -3,7 +3,10 @@ import { silentLog, type Log } from '../../../base/log.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { IgnoredSettings } from '../mapping/ignored-settings.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
-import type { OrderingSettings } from '../../../core/queue-types.js';
+import { MODULUS_HASH, useStoreFeature } from '../../../core/ports/store-features.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
+import { routingTypeOf } from '../model/types.js';
+import type { RabbitMqRules } from '../rabbitmq-versions.js';
 import { hasRoute } from '../../../core/queue-state.js';
 import { creationOf, deletionOf, isDurable, updateOf } from './channel-settings.js';
 import { sameTable } from './headers-match.js';
@@ -47,7 +50,8 @@ export interface TopologyParts {
   readonly ids?: IdSource;
   /** The default of quorum queues. */
   readonly quorumDeliveryLimit?: number;
-  readonly quorumOrdering?: OrderingSettings | undefined;
+  readonly rules?: RabbitMqRules;
+  readonly strict?: StrictMode;
   readonly bridgeQueue?: BridgeQueue | undefined;
   /** The bindings that a new exchange has from its first moment, besides those of routes. */
   readonly awaitedBindings?: (vhost: Vhost, exchange: ExchangeDefinition) => readonly Binding[];
@@ -67,6 +71,8 @@ export interface QueueDeletion {
   readonly where: (queue: Queue) => boolean;
   readonly check?: (() => void) | undefined;
   readonly ifEmpty?: boolean;
+  /** With `ifEmpty`: unacknowledged messages do not count. */
+  readonly dropsLeased?: boolean;
   /** Selects auto-delete exchanges that stay although they lose their last binding. */
   readonly keepsExchange?: ((name: string) => boolean) | undefined;
   /** Gets the number of ready and delayed messages that went with the queues. */
@@ -114,6 +120,8 @@ export class Topology {
       bridgeQueue,
       internalSubscriptions,
       quorumDeliveryLimit,
+      rules: parts.rules,
+      strict: parts.strict,
     });
     this.policies = new Policies({
       broker,
@@ -214,11 +222,7 @@ export class Topology {
       ...(sharing.isShared && { expected: 0 }),
     };
     await this.#broker.change([
-      ...creationOf(this.#broker, vhost.name, definition, {
-        ...made,
-        sharing,
-        quorumOrdering: this.#parts.quorumOrdering,
-      }),
+      ...creationOf(this.#broker, vhost, definition, { ...made, sharing }),
       ...recorded(sharing, isDurable(definition), record),
       ...fence,
     ]);
@@ -226,7 +230,7 @@ export class Topology {
     vhost.churn.queuesCreated++;
     // A policy may have changed meanwhile.
     if (!sameTable(queue.effective, made.effective)) {
-      await this.#broker.change(updateOf(this.#broker, vhost.name, queue));
+      await this.#broker.change(updateOf(this.#broker, vhost, queue));
     }
     return queue;
   }
@@ -264,7 +268,7 @@ export class Topology {
    */
   async deleteQueues(vhost: Vhost, names: readonly string[], options: QueueDeletion): Promise<void> {
     if (names.length === 0) return;
-    const { where, check, prepare, onCounted, ifEmpty = false } = options;
+    const { where, check, prepare, onCounted, ifEmpty = false, dropsLeased = false } = options;
     const selected = (): Queue[] =>
       [...new Set(names)].flatMap((name) => vhost.queues.get(name) ?? []).filter(where);
     const bindings = (): Binding[] =>
@@ -279,7 +283,7 @@ export class Topology {
         if (queues.length === 0) return;
         check?.();
         const changes = queues.flatMap((queue) => [
-          ...deletionOf(this.#broker, queue, { ifEmpty, isCounted: onCounted !== undefined }),
+          ...deletionOf(this.#broker, queue, { ifEmpty, dropsLeased, isCounted: onCounted !== undefined }),
           ...recorded(this.sharing, isDurable(queue), {
             do: 'remove',
             kind: QUEUE_KIND,
@@ -313,6 +317,8 @@ export class Topology {
       const awaited = isRestored ? [] : (this.#parts.awaitedBindings?.(vhost, exchange) ?? []);
       const record = recorded(this.sharing, exchange.durable, exchangeChange(vhost.name, exchange));
       if (record.length > 0) {
+        if (routingTypeOf(exchange) === 'x-modulus-hash')
+          await this.#broker.change([useStoreFeature(MODULUS_HASH)]);
         await this.#broker.change([
           ...record,
           ...(internalSubscriptions?.changesFor(vhost, exchange) ?? []),

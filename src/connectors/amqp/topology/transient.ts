@@ -76,13 +76,13 @@ export async function dropTransient(broker: Broker): Promise<void> {
  * former leader, and their clients may still be connected.
  */
 export function restoreChannels(broker: Broker, vhosts: readonly Vhost[], sharing: Sharing): Promise<void> {
-  const changes = vhosts.flatMap(({ name, queues }) =>
-    [...queues.values()]
+  const changes = vhosts.flatMap((vhost) =>
+    [...vhost.queues.values()]
       .filter(
         (one) =>
           !one.durable && one.exclusiveTo === undefined && broker.queueStats(one.channel) === undefined,
       )
-      .flatMap((one) => creationOf(broker, name, one, { ...one, sharing })),
+      .flatMap((one) => creationOf(broker, vhost, one, { ...one, sharing })),
   );
   return changeInParts(broker, changes);
 }

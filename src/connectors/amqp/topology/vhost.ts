@@ -1,4 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
+import { UNVERSIONED, type RabbitMqRules } from '../rabbitmq-versions.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import type { Properties } from '../wire/properties.js';
 import { effectiveArguments } from '../mapping/policy-definition.js';
@@ -19,6 +21,7 @@ import type {
   QueueType,
   Tracer,
 } from '../model/types.js';
+import { routingTypeOf } from '../model/types.js';
 import { MessageCounts, type ExchangeCounts } from '../model/message-counts.js';
 
 /** Exchanges that every virtual host has, with their types. The default exchange `''` is not among them: it has no bindings. */
@@ -44,9 +47,17 @@ interface Walk {
   readonly visited: Map<string, boolean>;
 }
 
+export interface VhostRules {
+  readonly rules?: RabbitMqRules | undefined;
+  readonly strict?: StrictMode | undefined;
+}
+
 /** The resources of one virtual host, and the routing between them. Only `Topology` changes it. */
 export class Vhost {
   readonly name: string;
+  readonly rules: RabbitMqRules;
+  /** For the points that apply to its queues, whoever has declared them. A copy of the topology has none. */
+  readonly strict: StrictMode | undefined;
   readonly exchanges = new Map<string, Exchange>();
   readonly queues = new Map<string, Queue>();
   readonly policies = new PolicySet();
@@ -78,8 +89,10 @@ export class Vhost {
   version = 0;
 
   /** `quorumDeliveryLimit` applies to quorum queues that have no limit of their own; negative means none. */
-  constructor(name: string, quorumDeliveryLimit = -1) {
+  constructor(name: string, quorumDeliveryLimit = -1, { rules = UNVERSIONED, strict }: VhostRules = {}) {
     this.name = name;
+    this.rules = rules;
+    this.strict = strict;
     this.#quorumDeliveryLimit = quorumDeliveryLimit;
     for (const [exchange, type, internal] of SYSTEM_EXCHANGES) {
       this.putExchange({
@@ -251,7 +264,7 @@ export class Vhost {
 
   /**
    * The queues a message reaches, each once. `exchange` is undefined for the default exchange. Cycles between exchanges
-   * are safe; an exchange that reaches no queue hands over to its alternate exchange.
+   * are safe; an exchange that reaches no queue hands over to its alternate exchange, or see `alternateOnlyIfUnmatched`.
    */
   route(
     exchange: Exchange | undefined,
@@ -295,9 +308,13 @@ export class Vhost {
     walk.visited.set(exchange.name, false);
     let isRouted = false;
     const table = this.#sources.get(exchange.name);
-    for (const key of walk.keys) {
+    let hasMatchedExchange = false;
+    // As in RabbitMQ, a message with several keys still takes only one binding of such an exchange.
+    const keys = routingTypeOf(exchange) === 'x-modulus-hash' ? walk.keys.slice(0, 1) : walk.keys;
+    for (const key of keys) {
       for (const { destination } of table?.match(exchange, key, walk.properties) ?? NO_BINDINGS) {
         const { kind, name } = destination;
+        if (kind === 'exchange') hasMatchedExchange = true;
         if (kind === 'queue' ? this.#reachQueue(name, walk) : this.#followName(name, walk)) isRouted = true;
       }
     }
@@ -305,7 +322,8 @@ export class Vhost {
       walk.reached.add(this.bridgeQueue.queue);
       isRouted = true;
     }
-    if (exchange.alternate !== undefined) isRouted ||= this.#followName(exchange.alternate, walk);
+    if (exchange.alternate !== undefined && !(hasMatchedExchange && this.rules.alternateOnlyIfUnmatched))
+      isRouted ||= this.#followName(exchange.alternate, walk);
     walk.visited.set(exchange.name, isRouted);
     return isRouted;
   }

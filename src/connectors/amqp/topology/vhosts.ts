@@ -6,13 +6,13 @@ import { ReplyError } from '../wire/reply.js';
 import { VHOST_KIND, type VhostRecord } from './records.js';
 import { recorded, type Sharing } from './sharing.js';
 import type { BridgeQueue, Queue } from '../model/types.js';
-import { Vhost } from './vhost.js';
+import { Vhost, type VhostRules } from './vhost.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { InternalSubscriptions } from './internal-subscriptions.js';
 import type { Change } from '../../../core/registry/types.js';
 import { TRANSIENT_VHOSTS, vhostChange } from './transient.js';
 
-interface VhostParts {
+interface VhostParts extends VhostRules {
   /** The default of quorum queues; -1 means none. */
   readonly quorumDeliveryLimit: number;
   readonly bridgeQueue: BridgeQueue | undefined;
@@ -41,7 +41,7 @@ export class Vhosts {
   recorded(name: string): Vhost {
     let vhost = this.#byName.get(name);
     if (vhost !== undefined) return vhost;
-    this.#byName.set(name, (vhost = new Vhost(name, this.#parts.quorumDeliveryLimit)));
+    this.#byName.set(name, (vhost = new Vhost(name, this.#parts.quorumDeliveryLimit, this.#parts)));
     vhost.onChanged = (changed) => {
       for (const seen of this.#watchers) seen(this.#parts.mapping.ruleChannel(name, changed));
     };

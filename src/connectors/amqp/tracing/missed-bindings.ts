@@ -4,7 +4,7 @@ import { channelOf, type QueueChannelMapping } from '../mapping/queue-channel.js
 import { type PublishProperties, keysOf } from '../mapping/publish-properties.js';
 import { headersMiss, keyComparer, type Miss } from '../topology/binding-misses.js';
 import type { BindingList } from '../topology/binding-table.js';
-import { routingTypeOf, type Binding, type Exchange, type Queue } from '../model/types.js';
+import { isHashing, routingTypeOf, type Binding, type Exchange, type Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.js';
@@ -124,7 +124,7 @@ class MissedBindings implements MissedRoutes {
     for (const { exchange, list } of this.#passed) {
       const type = routingTypeOf(exchange);
       // A fanout exchange misses no binding, and a hash exchange is meant to choose only one.
-      if (type === 'fanout' || type === 'x-consistent-hash') continue;
+      if (type === 'fanout' || isHashing(type)) continue;
       for (const binding of list.bindings) {
         const { kind, name } = binding.destination;
         if (reached[kind].has(name) || isTarget?.(targetOf(binding)) === false) continue;

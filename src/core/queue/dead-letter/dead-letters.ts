@@ -10,7 +10,7 @@ import { setAsidePicked } from '../state/damaged-bodies.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import { ByteWriter } from '../../../base/bytes.js';
 import type { Bodies } from '../state/bodies.js';
-import { exceeds } from '../state/bounds.js';
+import { countedDelayed, exceeds } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
 import type { Effects } from '../state/effects.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
@@ -35,6 +35,8 @@ const RETRY_MS = 1000;
 const UNSLICED_READS = 500;
 /** More than a send can add, so that its sender finds the queue within its limits. A lowered limit can take several turns. */
 const TRIMMED_AT_ONCE_MAX = 20_000;
+/** How many messages one dispatch removes that have expired behind the front of their queue. The sweeper removes the rest in later turns. */
+const EXPIRED_AT_ONCE_MAX = 10_000;
 
 /** Chooses the target of a dead letter and moves it there in one journal entry. */
 export class DeadLetters {
@@ -52,6 +54,7 @@ export class DeadLetters {
   readonly #slice = new Slice();
   /** The queues whose trimming has paused. */
   readonly #trimming = new WeakSet<Queue>();
+  #expiredAtFront = 0;
 
   constructor(
     core: CoreContext,
@@ -125,6 +128,29 @@ export class DeadLetters {
     if (!this.pastRetention(queue.groupedQueue, slot, now)) return false;
     this.retire(queue, slot);
     return true;
+  }
+
+  /** Starts a new count towards `EXPIRED_AT_ONCE_MAX`. */
+  beginDispatch(): void {
+    this.#expiredAtFront = 0;
+  }
+
+  /** Counts one more expiry at a queue's front. False: leave it to the sweeper. */
+  mayExpireAtFront(): boolean {
+    return this.#expiredAtFront++ < EXPIRED_AT_ONCE_MAX;
+  }
+
+  /** Removes the expired messages that have reached the front of a queue with `QueueSettings.expiry`. */
+  expireFront(queue: Queue, later?: Promise<void>[]): void {
+    const { table, landed } = this.#core.queues;
+    const { expiry, paused } = queue.groupedQueue;
+    if (expiry === undefined || table.extras.size === 0 || paused > 0) return;
+    const now = this.#core.clock.now();
+    for (let slot = queue.next(table); slot >= 0; slot = queue.next(table)) {
+      if (landed.has(slot) || !this.pastLife(slot, now) || !this.mayExpireAtFront()) return;
+      const leaving = this.moveToDeadLetter(queue, slot, 'expired');
+      if (leaving !== undefined) later?.push(leaving);
+    }
   }
 
   /** Removes a message that is past the retention period. */
@@ -287,9 +313,10 @@ export class DeadLetters {
   trim(queue: Queue, mustPause?: () => boolean): boolean {
     const { settings, keyed } = queue.groupedQueue;
     const load = keyed === undefined ? queue : queue.groupedQueue;
+    const delayed = countedDelayed(queue.groupedQueue);
     const isOver = (share: number): boolean =>
-      exceeds(settings.maxLength, load.ready * share) ||
-      exceeds(settings.maxLengthBytes, load.readyBytes * share);
+      exceeds(settings.maxLength, load.ready * share + delayed.messages) ||
+      exceeds(settings.maxLengthBytes, load.readyBytes * share + delayed.bytes);
     const mayPause =
       this.#trimming.delete(queue) ||
       (load.ready > TRIMMED_AT_ONCE_MAX && isOver(1 - TRIMMED_AT_ONCE_MAX / load.ready));
@@ -301,6 +328,7 @@ export class DeadLetters {
       const member = keyed?.oldest() ?? queue;
       void this.moveToDeadLetter(member, member.next(this.#core.queues.table), 'overflow');
     }
+    this.expireFront(queue);
     return true;
   }
 

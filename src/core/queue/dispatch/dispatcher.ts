@@ -12,6 +12,7 @@ import { Consumers } from './consumers.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { EarlyDelivery } from './early-deliveries.js';
 import type { Effects } from '../state/effects.js';
+import { dropsNewAtOnce, waitsForFront } from '../state/front-expiry.js';
 import type { GroupedQueue, Queue, Sorter } from '../state/grouped-queue.js';
 import { GroupSorter } from './group-sorter.js';
 import { Leases } from './leases.js';
@@ -106,6 +107,7 @@ export class Dispatcher {
     // The next commit tries again.
     if (isFarBehind(this.#core)) return;
     this.#serving = true;
+    this.#deadLetters.beginDispatch();
     try {
       do {
         const grown = this.#serveAll();
@@ -140,15 +142,16 @@ export class Dispatcher {
 
   /**
    * A priority counts only among waiting messages. So those that were enqueued together are offered to consumers, and counted against
-   * the length limit, in the order in which they were sent.
+   * the length limit, in the order in which they were sent. The same goes for those that may push expired messages to the front.
    */
   #serveNewlyEnqueued(groupedQueue: GroupedQueue, newlyEnqueued: readonly number[]): void {
     const store = this.#core.queues;
     const { table } = store;
-    const { base, priorityTurns } = groupedQueue;
+    const { base, priorityTurns, expiry } = groupedQueue;
     groupedQueue.newlyEnqueued = undefined;
     const level = table.priority(newlyEnqueued[0] as number);
-    if (newlyEnqueued.every((slot) => table.priority(slot) === level)) return;
+    const mayUncoverExpired = expiry !== undefined && groupedQueue.grown.size > 0 && table.extras.size > 0;
+    if (!mayUncoverExpired && newlyEnqueued.every((slot) => table.priority(slot) === level)) return;
     if (!groupedQueue.consumers.some(hungry) && !dropsHead(groupedQueue.settings)) return;
     const slots = [...new Set(newlyEnqueued)].filter(
       (slot) => table.state(slot) === State.ready && table.queue(slot) === base.id,
@@ -159,7 +162,12 @@ export class Dispatcher {
       this.#picker.putBack([slot]);
       this.#serve(groupedQueue);
       if (base.deleted || groupedQueue.paused > 0) continue;
-      if (store.landed.has(slot) && table.state(slot) === State.ready && table.queue(slot) === base.id)
+      if (expiry !== undefined && !dropsNewAtOnce(groupedQueue)) {
+        store.landed.delete(slot);
+        // As after a requeue, a queue without `ordering` applies its length limit first.
+        if (groupedQueue.settings.ordering !== undefined || !dropsHead(groupedQueue.settings))
+          this.#deadLetters.expireFront(base);
+      } else if (store.landed.has(slot) && table.state(slot) === State.ready && table.queue(slot) === base.id)
         this.#deadLetters.endLife(base, slot, { now: this.#core.clock.now() });
       if (dropsHead(groupedQueue.settings)) this.#deadLetters.trim(base);
     }
@@ -172,7 +180,9 @@ export class Dispatcher {
     const now = this.#core.clock.now();
     for (const slot of landed) {
       const queue = table.state(slot) === State.ready ? store.byId.get(table.queue(slot)) : undefined;
-      if (queue === undefined || this.#deadLetters.endLife(queue, slot, { now })) continue;
+      if (queue === undefined) continue;
+      const mayEnd = !waitsForFront(table, queue, slot) || dropsNewAtOnce(queue.groupedQueue);
+      if (mayEnd && this.#deadLetters.endLife(queue, slot, { now })) continue;
       // The sweeper left its deadline to this check. The settings may have changed, so set it again.
       if (store.deadlines.of(slot) === undefined) store.armLife(queue.groupedQueue, slot);
     }
@@ -208,6 +218,7 @@ export class Dispatcher {
     const allowed = this.#waitForMemory(groupedQueue, request);
     if (allowed !== undefined) return allowed.then(() => this.#searchOn(place, request));
     const holder = (groupedQueue.receivers ??= new Receivers()).polled(request, groupedQueue.lastReceiveAt);
+    this.#deadLetters.beginDispatch();
     // This cannot overtake a waiter: waiters were served when the messages became ready.
     const limits = this.#limitsOf(groupedQueue, request, only);
     this.sorterOf(groupedQueue);

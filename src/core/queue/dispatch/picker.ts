@@ -82,6 +82,7 @@ export class Picker {
         slots.push(slot);
         bytes += length;
       }
+      if (slots.length > before) this.#deadLetters.expireFront(member);
       member.batch = isBatch ? this.#batchOf(slots, before) : undefined;
       groupedQueue.enroll(member);
       if (only !== undefined || (slots.length === before && member.eligible)) break;
@@ -145,6 +146,7 @@ export class Picker {
     const store = this.#core.queues;
     const { table } = store;
     const { retentionMs } = queue.groupedQueue.settings;
+    const { expiry } = queue.groupedQueue;
     for (;;) {
       const slot = selection === undefined ? queue.next(table) : selection.front(queue);
       if (slot < 0) return -1;
@@ -153,6 +155,8 @@ export class Picker {
         const now = expiryTime(this.#core.clock);
         const expiresAt = table.extras.get(slot)?.expiresAt ?? 0;
         if (expiresAt > 0 && expiresAt <= now && !store.landed.has(slot)) {
+          if (expiry !== undefined && selection === undefined && !this.#deadLetters.mayExpireAtFront())
+            return -1;
           void this.#deadLetters.moveToDeadLetter(queue, slot, 'expired');
           continue;
         }

@@ -2,7 +2,7 @@ import type { CoreContext } from '../../core-context.js';
 import type { MessagePolicy, OutgoingMessage } from '../../message.js';
 import type { EnqueueRecord } from '../../records/records.js';
 import { endOfLife } from '../state/bounds.js';
-import { levelOf } from '../state/priority-levels.js';
+import { levelOf, REQUEUED_LEVEL } from '../state/priority-levels.js';
 import type { Queue } from '../state/grouped-queue.js';
 
 /** An enqueue record that is reused for each message of a batch. */
@@ -40,12 +40,13 @@ export function fillEnqueueRecord(
   const policy = message.policy;
   const asked = delayAt(policy, now);
   const delayMs = asked > 0 && queue.isOrdered ? Math.min(asked, settings.orderedDelayMsMax ?? asked) : asked;
+  const isCounted = delayMs > 0 && policy?.dueAt !== undefined && settings.ordering?.countsDelayed === true;
   a.queue = queue.id;
   a.sequence = groupedQueue.nextSequence++;
   a.enqueuedAt = now;
-  a.expiresAt = endOfLife(now + delayMs, policy?.expirationMs, settings.messageTtlMs);
+  a.expiresAt = endOfLife(isCounted ? now : now + delayMs, policy?.expirationMs, settings.messageTtlMs);
   a.delayedTo = delayMs > 0 ? now + delayMs : 0;
-  a.priority = levelOf(settings, message.priority);
+  a.priority = isCounted ? REQUEUED_LEVEL : levelOf(settings, message.priority);
   a.maxReceiveCount = policy?.maxReceiveCount ?? 0;
   a.maxReceiveQueue = policy?.maxReceiveQueue ?? '';
   a.dedupId = settings.dedupWindowMs > 0 ? (message.dedupId ?? '') : '';

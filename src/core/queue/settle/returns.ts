@@ -49,11 +49,14 @@ export class Returns {
     const slots = groupedQueue.members.size > 1 ? this.#recallFollowing(groupedQueue, leases, now) : leases;
     const back: number[] = [];
     let ordered: Set<Queue> | undefined;
+    let withExpired: Set<Queue> | undefined;
     const { settings } = groupedQueue;
     // Sorted by sequence, so that dead letters reach their target in queue order.
     for (const slot of settings.ordering === undefined ? this.#bySequence(slots) : slots) {
       const queue = this.#core.queues.queueOf(slot);
-      if (this.#deadLetters.endLife(queue, slot, { now, later })) continue;
+      if (groupedQueue.expiry !== undefined && this.#deadLetters.pastLife(slot, now))
+        (withExpired ??= new Set()).add(queue);
+      else if (this.#deadLetters.endLife(queue, slot, { now, later })) continue;
       if (how.uncounted !== true && this.#isLeftToNextStart(queue, slot)) continue;
       if (how.wasInterrupted === true) store.table.extrasOf(slot).wasInterrupted = true;
       const isParked = store.isParked(slot);
@@ -73,6 +76,7 @@ export class Returns {
     }
     this.#returnTo(groupedQueue, back, { how, now });
     if (dropsHead(settings) && settings.ordering === undefined && groupedQueue.paused === 0) this.#trim(back);
+    for (const queue of withExpired ?? []) this.#deadLetters.expireFront(queue, later);
     for (const queue of ordered ?? [])
       if (queue.eligible && groupedQueue.paused === 0) this.#deadLetterFront(queue, later);
   }

@@ -3,6 +3,7 @@ import type { CoreContext } from '../../core-context.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import { takeDue } from './due-slots.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import { waitsForFront } from '../state/front-expiry.js';
 import { State } from '../state/message-table.js';
 import type { Returns } from './returns.js';
 import { reportLeasesExpired } from '../reports/deliveries.js';
@@ -96,6 +97,9 @@ export class Sweeper {
     } else if (state === State.ready) {
       // It became ready in this tick. Waiting consumers get it first, and the dispatcher expires it.
       if (store.landed.has(slot)) return;
+      if (waitsForFront(store.table, queue, slot) && this.#deadLetters.pastLife(slot, now)) return;
+      // A dispatch may have stopped at it. See `EXPIRED_AT_ONCE_MAX`.
+      if (queue.groupedQueue.expiry !== undefined) store.touch(queue.groupedQueue);
       // If it has not expired, the settings have changed since its deadline was set, or expiry is suspended.
       if (!this.#deadLetters.endLife(queue, slot, { now }))
         store.armLife(queue.groupedQueue, slot, expiryCheckAt(this.#core.clock, 0));
@@ -110,6 +114,12 @@ export class Sweeper {
   #join(queue: Queue, slot: number): void {
     const store = this.#core.queues;
     const { groupedQueue } = queue;
+    const { expiresAt, delayedTo } = store.table.extrasOf(slot);
+    if (groupedQueue.settings.expiry !== undefined && expiresAt > 0 && expiresAt < delayedTo) {
+      // It has aged during its delay, or its dead letter could not be moved. No consumer gets it, and it must not wait at the tail.
+      store.endDelay(queue, slot);
+      return;
+    }
     store.landed.add(slot);
     const to = groupedQueue.settings.dueTo ?? (queue.isOrdered ? 'origin' : 'tail');
     // During a rewind (`paused`), messages keep their sequence.

@@ -1,4 +1,4 @@
-import type { QueueStats } from '../../queue-stats-types.js';
+import type { QueueLoad, QueueStats } from '../../queue-stats-types.js';
 import { BrokerError } from '../../errors.js';
 import { hungry } from '../dispatch/consumer-rotation.js';
 import { isServed } from '../dispatch/single-active.js';
@@ -20,6 +20,21 @@ export function queueIsFull(name: string): BrokerError {
 /** Whether a queue has no message in any state. A message counts in `bytes` from the start of its write until its removal. */
 export function isEmpty(queue: { readonly bytes: number } | undefined): boolean {
   return queue === undefined || queue.bytes === 0;
+}
+
+/** Like `isEmpty`, if delivered messages that await their settlement do not count. */
+export function hasOnlyLeases(queue: GroupedQueue): boolean {
+  return (
+    queue.ready + queue.delayed.count + queue.picked === 0 &&
+    [...queue.members].every(({ arriving }) => arriving === 0)
+  );
+}
+
+const NO_LOAD: QueueLoad = { messages: 0, bytes: 0 };
+
+/** The delayed messages that count against the length limits. See `OrderingSettings.countsDelayed`. */
+export function countedDelayed({ settings, delayedLoad }: GroupedQueue): QueueLoad {
+  return delayedLoad !== undefined && settings.ordering?.countsDelayed === true ? delayedLoad : NO_LOAD;
 }
 
 /** The messages that no consumer holds, and that one could get now or after their delay. */
@@ -58,9 +73,10 @@ export function refusesDeadLetter({ groupedQueue }: Queue, bodyBytes: number): b
   if (settings.maxLength === 0 && settings.maxLengthBytes === 0) return false;
   const taken = takenAtOnce(groupedQueue);
   if (base.arriving < taken) return false;
+  const delayed = countedDelayed(groupedQueue);
   return (
-    exceeds(settings.maxLength, limited.ready + base.arriving - taken + 1) ||
-    exceeds(settings.maxLengthBytes, limited.readyBytes + base.arrivingBytes + bodyBytes)
+    exceeds(settings.maxLength, limited.ready + delayed.messages + base.arriving - taken + 1) ||
+    exceeds(settings.maxLengthBytes, limited.readyBytes + delayed.bytes + base.arrivingBytes + bodyBytes)
   );
 }
 

@@ -122,6 +122,7 @@ export class Directory {
       keyed.isOutdated = true;
     groupedQueue.settings = settings;
     groupedQueue.hasGroupKey = settings.groupKey !== undefined;
+    groupedQueue.expiry = groupedQueue.hasGroupKey ? undefined : settings.expiry;
     groupedQueue.enroll(base);
     this.#countSeparators(settings.subChannelMarks, 1);
     this.#claimNames(groupedQueue.base.name);

@@ -217,6 +217,8 @@ export class GroupedQueue extends MeteredChannel {
   readonly members = new Set<Queue>();
   /** Whether the settings have a `groupKey`. Each dispatch asks, and settings objects have many shapes. */
   hasGroupKey: boolean;
+  /** The setting `expiry`, where it applies. */
+  expiry: QueueSettings['expiry'];
   /** Undefined until the first dispatch with a `groupKey`, and again after the first without. */
   keyed: KeyedGroups | undefined;
   sorter: Sorter | undefined;
@@ -227,6 +229,8 @@ export class GroupedQueue extends MeteredChannel {
   readonly delayed = new SlotList();
   /** How many of `delayed` are parked. */
   parked = 0;
+  /** Those of `delayed` that will be ready as requeued messages. Read it through `countedDelayed`. */
+  delayedLoad: { messages: number; bytes: number } | undefined;
   /** Undefined until the first search by sequence. */
   index: SequenceIndex | undefined;
   /** Hears of each message that becomes ready. Undefined until a receiver has a selector. */
@@ -274,7 +278,7 @@ export class GroupedQueue extends MeteredChannel {
   rewoundBelow = 0;
   /** Members that may be over their length limit. They are trimmed after waiting consumers are served. */
   readonly grown = new Set<Queue>();
-  /** In a queue with priorities: the slots that have been enqueued since it was last served. */
+  /** In a queue with priorities or expiry at the front: the slots that have been enqueued since it was last served. */
   newlyEnqueued: number[] | undefined;
   /** Whether it is on the list of queues to dispatch from at the end of this tick. */
   dirty = false;
@@ -301,6 +305,7 @@ export class GroupedQueue extends MeteredChannel {
     this.mintId = mintId;
     this.settings = settings;
     this.hasGroupKey = settings.groupKey !== undefined;
+    this.expiry = this.hasGroupKey ? undefined : settings.expiry;
     this.base = new Queue(id, name, this);
   }
 

@@ -11,10 +11,12 @@ import { DedupWindows } from './dedup-windows.js';
 import { ReplayedAcks } from './replayed-acks.js';
 import { Directory } from './directory.js';
 import { EarlyDeliveries } from '../dispatch/early-deliveries.js';
+import { expiringFront } from './front-expiry.js';
 import { GroupStates } from './group-states.js';
 import type { GroupedQueue, Queue } from './grouped-queue.js';
 import { deathOf, HeldDeadLetters, isHeld } from '../dead-letter/held-dead-letters.js';
 import { MessageTable, State } from './message-table.js';
+import { REQUEUED_LEVEL } from './priority-levels.js';
 import { TrackedMessages } from '../reports/tracked-messages.js';
 import { slotsOf, type SlotList } from './slot-list.js';
 import type { QueueSettings } from '../../queue-types.js';
@@ -84,14 +86,18 @@ export class QueueStore {
     const isDelayRaised =
       settings.orderedDelayRaisedAt !== undefined &&
       (settings.orderedDelayMsMax ?? 0) > (groupedQueue.settings.orderedDelayMsMax ?? 0);
+    const { expiry } = groupedQueue;
+    const normal = groupedQueue.settings.ordering?.normal;
     this.directory.setSettings(groupedQueue, settings);
+    const hasOtherFronts =
+      expiry !== undefined && (groupedQueue.expiry !== expiry || settings.ordering?.normal !== normal);
     if (isDelayRaised) this.#raiseDelays(groupedQueue);
     // A lowered length limit also applies to existing messages.
     for (const member of groupedQueue.members) this.#noteGrown(member);
     // Check retention soon, whatever the previous period was.
     if (settings.retentionMs > 0 && groupedQueue.ready > 0) this.retention.set(groupedQueue.base.id, 0);
     else this.retention.remove(groupedQueue.base.id);
-    if (settings.retentionMs > 0) this.#armLives(groupedQueue);
+    if (settings.retentionMs > 0 || hasOtherFronts) this.#armLives(groupedQueue);
     if (settings.orderedDelayMsMax === undefined) return;
     for (let slot = groupedQueue.delayed.head, next = -1; slot >= 0; slot = next) {
       next = this.table.next(slot);
@@ -240,11 +246,14 @@ export class QueueStore {
     queue.groupedQueue.bytesInMemory += (position === -1 ? length : 0) - this.#bytesInMemory(slot);
     queue.groupedQueue.bodyBytes += bodyBytes - table.bodyBytes(slot);
     if (table.state(slot) === State.ready) queue.countReadyBytes(bodyBytes - table.bodyBytes(slot));
+    const isDelayed = table.state(slot) === State.delayed;
+    if (isDelayed) this.countDelayed(queue, slot, -1);
     const c = table.chunk(slot);
     const i = table.index(slot);
     c.position[i] = position;
     c.length[i] = length;
     c.bodyBytes[i] = bodyBytes;
+    if (isDelayed) this.countDelayed(queue, slot, 1);
   }
 
   /** Frees a pending slot whose message will not be enqueued. */
@@ -300,7 +309,9 @@ export class QueueStore {
     this.arrive(queue, slot);
     const { groupedQueue } = queue;
     const { maxPriority, ordering } = groupedQueue.settings;
-    if ((maxPriority > 0 || ordering !== undefined) && groupedQueue.dirty)
+    const mayUncoverExpired =
+      groupedQueue.expiry !== undefined && groupedQueue.grown.size > 0 && this.table.extras.size > 0;
+    if ((maxPriority > 0 || ordering !== undefined || mayUncoverExpired) && groupedQueue.dirty)
       (groupedQueue.newlyEnqueued ??= []).push(slot);
     if (this.table.extras.size > 0 && this.table.extras.has(slot)) this.landed.add(slot);
   }
@@ -324,6 +335,10 @@ export class QueueStore {
     this.table.setState(slot, State.delayed);
     queue.groupedQueue.delayed.append(this.table, slot);
     queue.delayedCount++;
+    if (this.countDelayed(queue, slot, 1)) {
+      this.#noteGrown(queue);
+      this.touch(queue.groupedQueue);
+    }
     if (this.isParked(slot)) {
       this.countParked(queue, 1);
       return;
@@ -336,6 +351,17 @@ export class QueueStore {
         slot,
         bodyBytes: this.table.bodyBytes(slot),
       });
+  }
+
+  /** Counts a delayed message in or out of `GroupedQueue.delayedLoad`. Returns whether it belongs there. */
+  countDelayed({ groupedQueue }: Queue, slot: number, by: 1 | -1): boolean {
+    const { table } = this;
+    if (table.priority(slot) !== REQUEUED_LEVEL || isHeld(table.extras.get(slot)?.delayedTo ?? 0))
+      return false;
+    const load = (groupedQueue.delayedLoad ??= { messages: 0, bytes: 0 });
+    load.messages += by;
+    load.bytes += by * table.bodyBytes(slot);
+    return true;
   }
 
   /** Within a priority, messages are always ordered by sequence, so a restart keeps their order. */
@@ -417,10 +443,12 @@ export class QueueStore {
       queue.ready--;
       queue.countReadyBytes(-table.bodyBytes(slot));
       groupedQueue.ready--;
+      if (groupedQueue.expiry !== undefined && table.extras.size > 0) this.#armFront(queue, level);
     } else if (state === State.delayed) {
       groupedQueue.delayed.remove(table, slot);
       this.heldDeadLetters.remove(groupedQueue, slot);
       queue.delayedCount--;
+      this.countDelayed(queue, slot, -1);
       if (this.isParked(slot)) this.countParked(queue, -1);
       else if (this.wasOut(slot)) queue.held--;
     } else if (state === State.inFlight) {
@@ -439,6 +467,11 @@ export class QueueStore {
     this.deadlines.remove(slot);
     table.setState(slot, State.picked);
     queue.countPicked(1);
+  }
+
+  #armFront(queue: Queue, level: number): void {
+    const front = expiringFront(this.table, queue, level);
+    if (front >= 0 && this.deadlines.of(front) === undefined) this.armLife(queue.groupedQueue, front);
   }
 
   /** Call when a slot is no longer picked. This may let an ordered group dispatch again. */

@@ -1,7 +1,7 @@
 import { BrokerError } from '../../errors.js';
 import type { QueueLoad } from '../../queue-stats-types.js';
 import type { QueueSettings } from '../../queue-types.js';
-import { exceeds, NOTHING, takenAtOnce } from './bounds.js';
+import { countedDelayed, exceeds, NOTHING, takenAtOnce } from './bounds.js';
 import type { GroupedQueue } from './grouped-queue.js';
 import type { QueueStore } from './queue-store.js';
 
@@ -65,10 +65,12 @@ function waitingLoad(store: QueueStore, queue: GroupedQueue, taken = 0): QueueLo
   const { base, limited } = queue;
   const held = store.heldDeadLetters.of(queue);
   const arriving = Math.max(base.arriving - taken, 0);
+  const delayed = countedDelayed(queue);
   return {
-    messages: limited.ready + arriving + (held?.bySlot.size ?? 0),
+    messages: limited.ready + delayed.messages + arriving + (held?.bySlot.size ?? 0),
     bytes:
       limited.readyBytes +
+      delayed.bytes +
       (arriving && (base.arrivingBytes * arriving) / base.arriving) +
       (held?.bodyBytes ?? 0),
   };
@@ -100,8 +102,10 @@ export class Rooms {
     if (!isTransfer && queue.settings.overflow === 'drop-head') return true;
     let room = this.#rooms.get(queue);
     if (room === undefined) {
-      // With a TTL of nothing, a message that no consumer takes leaves at once too.
-      const taken = isTransfer ? 0 : queue.settings.messageTtlMs === NOTHING ? Infinity : takenAtOnce(queue);
+      // With a TTL of nothing, a message that no consumer takes leaves at once too, unless it has to wait for the front.
+      const leavesAtOnce =
+        queue.settings.messageTtlMs === NOTHING && (queue.expiry === undefined || queue.ready === 0);
+      const taken = isTransfer ? 0 : leavesAtOnce ? Infinity : takenAtOnce(queue);
       const load = isTransfer ? losslessLoad(this.#store, queue) : waitingLoad(this.#store, queue, taken);
       room = new Room(queue.settings, load);
       room.credit = taken - queue.base.arriving;

@@ -58,6 +58,8 @@ export const STRICT_POINT_NAMES: readonly string[] = [
   'rabbitmq-mirroring-policy',
   'rabbitmq-password-and-hash',
   'rabbitmq-queue-filter',
+  'rabbitmq-quorum-conditional-delete',
+  'rabbitmq-quorum-reject-publish-dlx',
   'rabbitmq-transient-queue',
   'rabbitmq-unknown-vhost',
   'rabbitmq-user-id',

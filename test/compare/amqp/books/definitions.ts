@@ -47,7 +47,9 @@ export class Queue {
 
   /** If an argument and a policy disagree, either may hold. */
   mayOverflowBy(mode: RegExp): boolean {
-    const modes = this.values('overflow').map(String);
+    const modes = this.values('overflow').map((one) =>
+      this.isQuorum && one === 'reject-publish-dlx' ? 'drop-head' : String(one),
+    );
     return (modes.length === 0 ? ['drop-head'] : modes).some((one) => mode.test(one));
   }
 
@@ -102,11 +104,12 @@ export class Definitions {
     const exchange = this.#exchanges.get(name);
     if (exchange === undefined || visited.has(name)) return [];
     visited.add(name);
-    const found = this.#bindings
-      .filter((one) => one.from === name && keys.some((key) => matches(exchange.type, one, key, headers)))
-      .flatMap(({ to }) => this.queues.get(to) ?? this.route(to, keys, headers, visited));
+    const matched = this.#bindings.filter(
+      (one) => one.from === name && keys.some((key) => matches(exchange.type, one, key, headers)),
+    );
+    const found = matched.flatMap(({ to }) => this.queues.get(to) ?? this.route(to, keys, headers, visited));
     const alternate = [exchange.args, ...this.#policiesOf(name)].find((one) => one?.['alternate-exchange']);
-    return found.length === 0 && alternate !== undefined
+    return matched.length === 0 && alternate !== undefined
       ? this.route(String(alternate['alternate-exchange']), keys, headers, visited)
       : [...new Set(found)];
   }

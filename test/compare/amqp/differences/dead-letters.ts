@@ -1,7 +1,7 @@
 import { withoutCc } from '../../../interop/amqp/rabbitmq-differences.js';
 import type { Difference } from '../../suite.js';
 import { mapLines } from '../../views.js';
-import { SHORT_TTL_MS, stepsOf, type Step } from '../steps.js';
+import { stepsOf, type Step } from '../steps.js';
 import {
   differingQueues,
   has,
@@ -9,10 +9,8 @@ import {
   isConfinedTo,
   isLimited,
   isQuorum,
-  isShort,
   messagesOf,
   pairOf,
-  settingsOf,
   volumeOf,
 } from './situation.js';
 
@@ -42,39 +40,18 @@ export const DEAD_LETTER_DIFFERENCES: readonly Difference<Step>[] = [
       }),
   },
   {
-    name: 'a requeued message that has expired dies of that',
+    name: "a quorum queue's time to live of 0 ends at once",
     reason:
-      'RabbitMQ applies the length limit first, and gives `maxlen` as the reason of some. The dead letters and their order are the same.',
-    documented:
-      'A requeued message whose time to live has ended has the reason `expired`, also in a full queue',
-    rewrite(seen) {
-      const hasRequeued = seen.steps.some(
-        (step) =>
-          /close|disconnect|recover/.test(step.do) ||
-          (step.do === 'settle' && step.settlements.some(({ how, requeue }) => how !== 'ack' && requeue)),
-      );
-      return mapLines(seen.reference, (line, observer) => {
-        const [, queue = ''] = / queue:S"(@\w+)", reason:S"maxlen"/.exec(line) ?? [];
-        const expired = line.replaceAll('reason:S"maxlen"', 'reason:S"expired"');
-        const mayExpire = hasRequeued && has(seen, queue, 'message-ttl', SHORT_TTL_MS);
-        return mayExpire && seen.polymq[observer]?.includes(expired) ? expired : line;
-      });
-    },
-  },
-  {
-    name: 'an expired message at its delivery limit dies of its expiry',
-    reason: 'Both reasons hold when it is requeued, and RabbitMQ checks the delivery limit first.',
-    documented: 'That also holds at its delivery limit',
+      'RabbitMQ adds a millisecond, in which a burst can exceed the length limit. The dead letters and their order are the same.',
+    documented: 'In a quorum queue, a time to live of 0 ends at once',
     rewrite: (seen) =>
       mapLines(seen.reference, (line, observer) => {
-        const [, queue = ''] = / queue:S"(@\w+)", reason:S"delivery_limit"/.exec(line) ?? [];
-        const expired = line.replaceAll('reason:S"delivery_limit"', 'reason:S"expired"');
-        const mayExpire = settingsOf(seen, queue, 'message-ttl').some(isShort);
-        // The next entry decides whether the delivery count may differ too.
-        const isOurs = seen.polymq[observer]?.some(
-          (ours) => ours === expired || ours === asFirstDelivery(expired),
-        );
-        return mayExpire && isOurs ? expired : line;
+        const [, queue = ''] = / queue:S"(@\w+)", reason:S"maxlen"/.exec(line) ?? [];
+        const expired = line.replaceAll('reason:S"maxlen"', 'reason:S"expired"');
+        const hasNoTime = has(seen, queue, 'message-ttl', 0) || line.includes('original-expiration:S"0"');
+        return isQuorum(seen, queue) && hasNoTime && seen.polymq[observer]?.includes(expired)
+          ? expired
+          : line;
       }),
   },
   {

@@ -53,7 +53,7 @@ export class Host implements Connectors {
     const { node, process } = member;
     const { clock } = process;
     const log = world.logOf(coordinator.self.id);
-    const config = CONFIGS[world.seed % 11 < 4 ? 1 : 0]!;
+    const config = CONFIGS[world.hasVersion ? 1 : 0]!;
     const serving = new Serving({ config, clock, ids: new SeededIds(world.random.below(2 ** 32)), log });
     // Clients connect only where they are served, so no connection is forwarded.
     // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- only its cluster is used

@@ -22,6 +22,8 @@ export interface QueueModel {
   readonly source?: QueueModel;
   /** Whether its consumers do not acknowledge. What is on its way to one whose node goes is lost. */
   readonly isNoAck?: boolean;
+  /** Whether it is deleted with its unacknowledged messages, which include what is on its way to a consumer whose node goes. */
+  readonly dropsHeld?: boolean;
   /** Whether a fault may make it get, or deliver, a message twice. */
   readonly mayRepeat?: boolean;
 }
@@ -136,11 +138,11 @@ export class Ledger {
       if (route.includes(queue)) this.#historyOf(message).acking(message.copies[i]!);
   }
 
-  /** Records what may have been on its way to a consumer without acknowledgements when that failed. */
+  /** Records what may have been on its way to a consumer without acknowledgements when that failed, and what a deletion may have dropped. */
   noteDrops(): void {
     for (const message of this.#messages.values())
       for (const queue of message.routes.flat())
-        if (queue.isNoAck === true && this.#mayDrop(message, queue)) this.acknowledged(message, queue);
+        if ((queue.dropsHeld === true && message.latest.get(queue)?.state === 'held') || ((queue.isNoAck ?? queue.dropsHeld) === true && this.#mayDrop(message, queue))) this.acknowledged(message, queue);
   }
 
   /** Checks the messages that were delivered before their publisher learned that they were returned. */

@@ -1,5 +1,6 @@
 import { integerOf } from '../../mapping/queue-arguments.js';
 import type { Queue } from '../../model/types.js';
+import { rulesOf } from '../../rabbitmq-versions.js';
 import type { FieldTable } from '../../wire/field-table.js';
 import type { ChannelHost } from '../host.js';
 
@@ -14,6 +15,7 @@ export function ackTimeoutOf(
   queue: Queue,
   consumerArguments?: FieldTable,
 ): number {
+  if (queue.type !== 'quorum' && rulesOf(host.config).timesOutOnlyOnQuorum) return 0;
   const field = consumerArguments?.get(ARGUMENT) ?? queue.effective.get(ARGUMENT);
   const own = field === undefined ? undefined : integerOf(field);
   return own !== undefined && own >= 0 ? own : host.config.consumerTimeoutMs;

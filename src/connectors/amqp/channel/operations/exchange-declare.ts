@@ -1,7 +1,8 @@
 import { erlangType } from '../../mapping/publish-properties.js';
 import { Equivalence } from '../../topology/equivalence.js';
 import type { ExchangeDefinition, ExchangeType } from '../../model/types.js';
-import { delayedTypeOf, EXCHANGE_TYPES } from '../../model/types.js';
+import { delayedTypeOf, exchangeTypesOf } from '../../model/types.js';
+import { rulesOf } from '../../rabbitmq-versions.js';
 import { checkHashArguments } from '../../topology/consistent-hash.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
@@ -22,15 +23,16 @@ export async function exchangeDeclare(
   if (args.passive) {
     existingExchange(channel, name);
   } else {
+    const types = exchangeTypesOf(rulesOf(host.config));
     const wanted: ExchangeDefinition = {
       name,
-      type: exchangeType(args.type),
+      type: exchangeType(args.type, types),
       durable: args.durable,
       autoDelete: args.autoDelete,
       internal: args.internal,
       arguments: args.arguments,
     };
-    checkTypeArguments(wanted);
+    checkTypeArguments(wanted, types);
     checkAlternate(channel, wanted);
     const redeclaring = host.remoteUses?.redeclare(host.vhost, { kind: 'exchange', name });
     if (redeclaring !== undefined) await redeclaring;
@@ -56,15 +58,22 @@ function checkAlternate({ host }: AmqpChannel, { name, arguments: table }: Excha
   }
 }
 
-function exchangeType(text: string): ExchangeType {
-  const type = EXCHANGE_TYPES.find((known) => known === text);
+function exchangeType(text: string, types: readonly ExchangeType[]): ExchangeType {
+  const type = types.find((known) => known === text);
   if (type !== undefined) return type;
-  throw new ReplyError(406, text === '' ? "invalid exchange type ''" : `unknown exchange type '${text}'`);
+  throw new ReplyError(
+    406,
+    text === '' ? "invalid exchange type ''" : `unknown exchange type '${text}'`,
+    text === 'x-modulus-hash' ? { setting: 'CONNECTORS_AMQP_RABBITMQ_VERSION' } : {},
+  );
 }
 
-function checkTypeArguments({ type, arguments: table }: ExchangeDefinition): void {
+function checkTypeArguments(
+  { type, arguments: table }: ExchangeDefinition,
+  types: readonly ExchangeType[],
+): void {
   const delayedType = type === 'x-delayed-message' ? delayedTypeOf(table) : undefined;
-  if (type === 'x-delayed-message' && delayedType === undefined) {
+  if (type === 'x-delayed-message' && !types.some((one) => one === delayedType)) {
     throw new ReplyError(406, "Invalid argument, 'x-delayed-type' must be an existing exchange type");
   }
   if ((delayedType ?? type) === 'x-consistent-hash') checkHashArguments(table);

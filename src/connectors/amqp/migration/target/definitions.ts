@@ -24,7 +24,7 @@ import { percentEncode } from '../../../../base/percent.js';
 import { ownBrokerOf } from '../../../../core/access/own-authority.js';
 import type { Change } from '../../../../core/registry/types.js';
 import { estateOf, factsOf } from './estate.js';
-import { upgradeQuorumQueues } from '../../topology/queue-upgrades.js';
+import { upgradeQueues } from '../../topology/queue-upgrades.js';
 
 /** The sections whose entries an import would replace, with their name in the singular and the fields that identify an entry. */
 const SECTIONS = {
@@ -106,7 +106,7 @@ async function limitDeliveries({ context }: Api, vhosts: readonly Table[]): Prom
   const { quorumDeliveryLimit } = RABBITMQ_4_DEFAULTS;
   for (const vhost of vhosts)
     await context.topology.vhosts.create(readText(vhost, 'name'), { quorumDeliveryLimit });
-  if (vhosts.length > 0) await upgradeQuorumQueues(ownBrokerOf(context), context);
+  if (vhosts.length > 0) await upgradeQueues(ownBrokerOf(context), context);
 }
 
 async function refuseOwnConnection(api: Api, name: string): Promise<void> {

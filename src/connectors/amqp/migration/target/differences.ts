@@ -17,6 +17,7 @@ const WITH_EFFECT = [...EFFECTIVE['queue argument'], ...DELAYED_RETRY_KEYS.map((
 
 const OF_EXCHANGES = new Map([
   ['x-consistent-hash', 'Consistent hashing picks other queues, so a key can change its queue once'],
+  ['x-modulus-hash', 'Modulus hashing picks other queues, so a key can change its queue once'],
   [
     'x-delayed-message',
     'A delayed message is routed when it is published. Those that wait in RabbitMQ move when they are due',

@@ -13,7 +13,7 @@ import { tableToJson } from '../../mapping/json-headers.js';
 import { EVERY_MESSAGE } from '../../topology/binding-table.js';
 import { isDurable } from '../../topology/channel-settings.js';
 import type { Topology } from '../../topology/topology.js';
-import { routingTypeOf, type Binding, type Queue } from '../../model/types.js';
+import { isHashing, routingTypeOf, type Binding, type Queue } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 import { labelOf, type Answers, type Requests, type Subscriber } from '../steps.js';
@@ -174,9 +174,9 @@ function suitsProxy(vhost: Vhost, queue: Queue, binding: Binding): boolean {
   // A stream takes only copies that have an offset.
   if (exchange === undefined || queue.type === 'stream') return false;
   const type = routingTypeOf(exchange);
-  if (isTemporary(queue)) return type !== 'x-consistent-hash' || binding.destination.kind === 'queue';
+  if (isTemporary(queue)) return !isHashing(type) || binding.destination.kind === 'queue';
   // The proxy queue would take messages away from RabbitMQ's own queues.
-  if (type === 'x-consistent-hash' || exchange.alternate !== undefined) return false;
+  if (isHashing(type) || exchange.alternate !== undefined) return false;
   // No binding in RabbitMQ matches every key of a direct exchange.
   return type !== 'direct' || !binding.arguments.has(EVERY_MESSAGE);
 }

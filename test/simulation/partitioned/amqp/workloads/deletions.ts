@@ -7,20 +7,21 @@ import type { Workload } from './index.js';
 
 const EXCHANGE = 'orders';
 const EXPIRING = 'expiring-orders';
-const RETIRED: QueueModel = { name: 'orders-v*' };
 const SPARE: QueueModel = { name: 'unrouted-orders' };
 
 /**
  * An operator replaces a queue again and again, and deletes the old one with `if-empty` while messages and dead letters are on their
- * way to it. Each must be delivered, returned or passed to the alternate exchange.
+ * way to it. Each must be delivered, returned or passed to the alternate exchange. With a version of RabbitMQ, the deletion drops those that are unacknowledged.
  */
 export class Deletions implements Workload {
   readonly #world: AmqpWorld;
   readonly #hasAlternate: boolean;
+  readonly #retired: QueueModel;
   #isDeleting = false;
 
   constructor(world: AmqpWorld) {
     this.#world = world;
+    this.#retired = { name: 'orders-v*', dropsHeld: world.hasVersion };
     this.#hasAlternate = world.random.chance(0.5);
   }
 
@@ -45,9 +46,9 @@ export class Deletions implements Workload {
     const next = (): Publish => {
       if (this.#isDeleting) world.reach('a publish meets a deletion');
       const lossRule = 'loss at a deletion';
-      if (!this.#hasAlternate) return { exchange: EXCHANGE, routes: [[RETIRED]], lossRule };
+      if (!this.#hasAlternate) return { exchange: EXCHANGE, routes: [[this.#retired]], lossRule };
       const to = world.random.chance(0.3) ? { routingKey: EXPIRING } : { exchange: EXCHANGE };
-      return { ...to, routes: [[RETIRED, SPARE]], lossRule };
+      return { ...to, routes: [[this.#retired, SPARE]], lossRule };
     };
     for (let i = 0; i < 2; i++) clients.produce(next, { pauseMs: 90, burst: 1 });
     const handle = (holding: Holding): void => {
@@ -87,7 +88,7 @@ export class Deletions implements Workload {
       clients.later(holding, 'acknowledged', calls.pause(random.below(10)));
     try {
       await clients.consume(channel, {
-        model: RETIRED,
+        model: this.#retired,
         queue,
         prefetch: 5,
         handle,
