@@ -152,7 +152,8 @@ export class Dispatcher {
     const level = table.priority(newlyEnqueued[0] as number);
     const mayUncoverExpired = expiry !== undefined && groupedQueue.grown.size > 0 && table.extras.size > 0;
     if (!mayUncoverExpired && newlyEnqueued.every((slot) => table.priority(slot) === level)) return;
-    if (!groupedQueue.consumers.some(hungry) && !dropsHead(groupedQueue.settings)) return;
+    const hasExpired = expiry !== undefined && newlyEnqueued.some((slot) => store.isExpiredOnArrival(slot));
+    if (!hasExpired && !groupedQueue.consumers.some(hungry) && !dropsHead(groupedQueue.settings)) return;
     const slots = [...new Set(newlyEnqueued)].filter(
       (slot) => table.state(slot) === State.ready && table.queue(slot) === base.id,
     );

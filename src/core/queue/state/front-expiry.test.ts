@@ -41,6 +41,12 @@ describe('expiry at the front', () => {
     expect(ready()).toBe(count);
   });
 
+  it('ends a TTL of 0 before a higher priority of the same batch gets ahead', async () => {
+    const { broker, ready } = await open({ expiry: 'front', maxPriority: 1 });
+    await broker.send([message('a', 0), message('b', undefined, 1)]);
+    expect(ready()).toBe(1);
+  });
+
   it('drops the oldest message for an expired one, which then leaves as expired', async () => {
     const { broker, ready } = await open({ expiry: 'front', maxLength: 2 });
     await broker.send([message('a'), message('b', 0), message('c'), message('d')]);

@@ -309,11 +309,21 @@ export class QueueStore {
     this.arrive(queue, slot);
     const { groupedQueue } = queue;
     const { maxPriority, ordering } = groupedQueue.settings;
+    if (groupedQueue.expiry !== undefined && this.isExpiredOnArrival(slot)) {
+      // A later message of higher priority must not get ahead of it, even if nobody consumes.
+      groupedQueue.attended = true;
+      this.touch(groupedQueue);
+    }
     const mayUncoverExpired =
       groupedQueue.expiry !== undefined && groupedQueue.grown.size > 0 && this.table.extras.size > 0;
     if ((maxPriority > 0 || ordering !== undefined || mayUncoverExpired) && groupedQueue.dirty)
       (groupedQueue.newlyEnqueued ??= []).push(slot);
     if (this.table.extras.size > 0 && this.table.extras.has(slot)) this.landed.add(slot);
+  }
+
+  isExpiredOnArrival(slot: number): boolean {
+    const { table } = this;
+    return table.extras.size > 0 && table.extras.get(slot)?.expiresAt === table.enqueuedAt(slot);
   }
 
   /** Takes a pending message straight to `picked`, for early dispatch. */

@@ -95,6 +95,23 @@ export const QUEUE_DIFFERENCES: readonly Difference<Step>[] = [
     explains: differsAtLimit,
   },
   {
+    name: "a get's count of a quorum queue leaves out what then expires",
+    reason: 'RabbitMQ counts before it expires the messages that were behind the one that it delivers.',
+    documented: 'The count in `basic.get-ok` leaves out the expired messages that the get brings to the head',
+    rewrite(seen) {
+      const last = seen.steps.at(-1)!;
+      if (last.do !== 'get' || !isQuorum(seen, last.queue) || !expires(seen, last.queue))
+        return seen.reference;
+      const left = readyOf(seen.reference, last.queue);
+      return mapLines(seen.reference, (line, observer) =>
+        Number(/^basic\.get-ok (\d+)$/.exec(line)?.[1]) > left &&
+        seen.polymq[observer]?.includes(`basic.get-ok ${left}`)
+          ? `basic.get-ok ${left}`
+          : line,
+      );
+    },
+  },
+  {
     name: 'a message that expires at once takes room while it is stored',
     reason:
       'RabbitMQ expires it before it takes the next publish. Polymq admits a burst together, and confirms only what it has stored.',
