@@ -1,5 +1,5 @@
 import type { MetricSample } from '../../../base/duration-histogram.js';
-import { inSlices } from '../../../base/slices.js';
+import { inSlices, mapInSteps, Slice } from '../../../base/slices.js';
 import { BrokerError } from '../../../core/errors.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import type { MetricFamily } from '../../kit/connector.js';
@@ -56,21 +56,26 @@ async function readSamples({ ownBroker: broker, placement, clock, coordinated }:
     if (!(error instanceof BrokerError)) throw error;
   });
   const samples: Samples = { records: [], bytes: [], partitionLag: [], groupLag: [], members: [] };
-  await inSlices(topics, ({ topic, logs }) => {
+  const slice = new Slice();
+  for (const { topic, logs } of topics) {
+    if (slice.isSpent()) await slice.next();
     const stats = logs.map((log) => broker.logStats(log));
     samples.records.push({ labels: { topic }, value: sum(stats.map((one) => one?.events ?? 0)) });
     samples.bytes.push({ labels: { topic }, value: sum(stats.map((one) => one?.bytes ?? 0)) });
-  });
-  await inSlices(groups, ({ group, registry }) => {
-    if (shared.has(group) && shared.get(group) === undefined) return;
-    const lags = offsetsOf(registry, group).map(({ topic, partition, offset, finished }) => ({
-      labels: { group, topic, partition: String(partition) },
-      value: lagOf(offset, broker.logStats(channelOf(topic, partition)), finished),
-    }));
+  }
+  for (const { group, registry } of groups) {
+    if (slice.isSpent()) await slice.next();
+    if (shared.has(group) && shared.get(group) === undefined) continue;
+    const lags = await slice.run(
+      mapInSteps(offsetsOf(registry, group), ({ topic, partition, offset, finished }) => ({
+        labels: { group, topic, partition: String(partition) },
+        value: lagOf(offset, broker.logStats(channelOf(topic, partition)), finished),
+      })),
+    );
     for (const lag of lags) samples.partitionLag.push(lag);
     samples.groupLag.push({ labels: { group }, value: sum(lags.map(({ value }) => value)) });
     samples.members.push({ labels: { group }, value: storedGroup(registry, group).members.length });
-  });
+  }
   return samples;
 }
 

@@ -1,3 +1,4 @@
+import { Slice } from '../../../../base/slices.js';
 import { failureOf, TOPIC_CODES } from '../../session/failures.js';
 import type { Call } from '../../session/handler.js';
 import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.js';
@@ -31,7 +32,9 @@ export function changeEach<Item, Fields extends object>(
 ): Promise<(Fields & Outcome)[]> {
   const keyOf = (item: Item): string => subjects.keyOf(item);
   const repeated = repeatedKeys(items, keyOf);
+  const slice = new Slice();
   const outcomeOf = async (item: Item): Promise<Fields & Outcome> => {
+    if (items.length > 1 && slice.mustQueue()) await slice.next();
     const fields = subjects.fieldsOf(item);
     try {
       if (repeated.has(keyOf(item)))
