@@ -6,7 +6,6 @@ import type { ConsumerState, Rotation } from '../dispatch/consumer-rotation.js';
 import type { Receivers } from '../dispatch/receivers.js';
 import type { Waiter } from '../dispatch/waits.js';
 import type { HeldLock, QueueLocks } from '../locks/held-lock.js';
-import type { KeyedGroups } from './keyed-groups.js';
 import type { MessageTable } from './message-table.js';
 import { REQUEUED_LEVEL } from './priority-levels.js';
 import type { SequenceIndex } from './sequence-index.js';
@@ -197,6 +196,14 @@ export class Queue {
   }
 }
 
+/** See `KeyedGroups`. */
+export interface Keyed {
+  readonly byKey: Map<string | null, Queue>;
+  isOutdated: boolean;
+  noteReady(member: Queue): void;
+  oldest(): Queue;
+}
+
 /** See `GroupSorter`. */
 export interface Sorter {
   readonly paused: Promise<void> | undefined;
@@ -220,7 +227,7 @@ export class GroupedQueue extends MeteredChannel {
   /** The setting `expiry`, where it applies. */
   expiry: QueueSettings['expiry'];
   /** Undefined until the first dispatch with a `groupKey`, and again after the first without. */
-  keyed: KeyedGroups | undefined;
+  keyed: Keyed | undefined;
   sorter: Sorter | undefined;
   /** The leases of all members, as a map from sequence to slot. */
   readonly inFlight = new NumberMap<number>();

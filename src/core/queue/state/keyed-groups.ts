@@ -1,6 +1,6 @@
 import { DeadlineHeap } from '../../../base/deadline-heap.js';
 import type { Steps } from '../../../base/slices.js';
-import type { Queue } from './grouped-queue.js';
+import type { Keyed, Queue } from './grouped-queue.js';
 import { State } from './message-table.js';
 import type { QueueStore } from './queue-store.js';
 import { slotsOf } from './slot-list.js';
@@ -12,7 +12,7 @@ const MESSAGES_PER_STEP = 256;
  * The groups of a queue with `QueueSettings.groupKey` (ADR-0095). Messages are stored in the base queue, and are moved into these groups
  * on their way to a consumer. No journal record names such a group, and it has the name of its queue.
  */
-export class KeyedGroups {
+export class KeyedGroups implements Keyed {
   /** The messages without a key share the group of `null`. */
   readonly byKey = new Map<string | null, Queue>();
   /** The groups were formed under other settings or came from a checkpoint, so they must be dissolved before the next dispatch. */
