@@ -16,6 +16,7 @@ const GROUPS = {
     limits: 'scripts/write-limits-page.ts',
     checks: 'test/interop/test-kit/resources/write-table.ts',
     kafka: 'scripts/generate-kafka.ts',
+    crc: 'scripts/write-crc-module.ts',
     pubsub: 'scripts/generate-pubsub-protos.ts',
     native: 'scripts/write-native-descriptors.ts',
     screenshots: 'scripts/screenshots.ts',

@@ -1,0 +1,45 @@
+import { readFileSync } from 'node:fs';
+import { expect, it, vi } from 'vitest';
+import { CRC_MODULE_FILE, crcModuleSource } from '../../../../../scripts/crc-module.js';
+import { randomFrom } from '../../../../../test/support/harness/random.js';
+import { FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, loadFold } from './crc-fold.js';
+import { crc32cWith } from './crc32c.js';
+
+/** The definition, one bit at a time. */
+function reference(bytes: Uint8Array): number {
+  let crc = -1;
+  for (const byte of bytes) {
+    crc ^= byte;
+    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0);
+  }
+  return ~crc >>> 0;
+}
+
+const around = (length: number) => Array.from({ length: 19 }, (_, i) => length - 1 + i);
+
+it.each([
+  ['with WebAssembly', loadFold()!],
+  ['with the tables alone', undefined],
+])('computes CRC-32C %s, at any length and alignment', (name, fold) => {
+  expect(fold === undefined).toBe(name.includes('alone'));
+  const random = randomFrom(1);
+  const bytes = Uint8Array.from({ length: 3 * FOLDED_BYTES_MAX }, () => random.below(256));
+  const lengths = [1, FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, FOLDED_BYTES_MAX + FOLDED_BYTES_MIN].flatMap(
+    around,
+  );
+  for (const length of [...lengths, ...Array.from({ length: 20 }, () => random.below(bytes.length - 8))]) {
+    const part = bytes.subarray(random.below(8)).subarray(0, length);
+    expect(crc32cWith(fold, part), `${length} bytes`).toBe(reference(part));
+  }
+});
+
+it('does without WebAssembly where it cannot be used', () => {
+  vi.stubGlobal('WebAssembly', undefined);
+  const fold = loadFold();
+  vi.unstubAllGlobals();
+  expect(fold).toBeUndefined();
+});
+
+it('has the module that its text compiles to', async () => {
+  expect(readFileSync(CRC_MODULE_FILE, 'utf8')).toBe(await crcModuleSource());
+});
