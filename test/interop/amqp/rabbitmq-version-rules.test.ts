@@ -161,6 +161,16 @@ describe('a time to live on each message', ONE_NODE, () => {
     expect(await takeAll('dead')).toBe('late');
   });
 
+  it('lets a burst of dead letters pass a small queue in which they expire at once', async () => {
+    const limit = { 'x-max-length': 1, 'x-overflow': 'reject-publish' };
+    const { raw, declare, takeAll } = await withRetries('4.2', { ...limit, 'x-message-ttl': 0 });
+    await declare('jobs', { ...TO_DEAD, 'x-dead-letter-routing-key': 'retry' });
+    for (const body of 'ab') raw.publish('jobs', body);
+    for (let i = 0; i < 2; i++) await raw.get('jobs', false);
+    raw.send(1, 'basic.nack', { deliveryTag: 2, multiple: true, requeue: false });
+    expect(await takeAll('dead')).toBe('a b');
+  });
+
   it('follows a change of the version in a stored classic queue', async () => {
     const first = await withRetries(undefined);
     const second = await restarted(first, '4.2');

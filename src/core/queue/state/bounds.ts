@@ -74,9 +74,13 @@ export function refusesDeadLetter({ groupedQueue }: Queue, bodyBytes: number): b
   const taken = takenAtOnce(groupedQueue);
   if (base.arriving < taken) return false;
   const delayed = countedDelayed(groupedQueue);
+  // With a TTL of nothing and no backlog, each arriving message is at the front, and leaves before the next one.
+  const leaveAtOnce =
+    groupedQueue.expiry !== undefined && settings.messageTtlMs === NOTHING && limited.ready === 0;
+  const arriving = leaveAtOnce ? NO_LOAD : { messages: base.arriving - taken, bytes: base.arrivingBytes };
   return (
-    exceeds(settings.maxLength, limited.ready + delayed.messages + base.arriving - taken + 1) ||
-    exceeds(settings.maxLengthBytes, limited.readyBytes + delayed.bytes + base.arrivingBytes + bodyBytes)
+    exceeds(settings.maxLength, limited.ready + delayed.messages + arriving.messages + 1) ||
+    exceeds(settings.maxLengthBytes, limited.readyBytes + delayed.bytes + arriving.bytes + bodyBytes)
   );
 }
 

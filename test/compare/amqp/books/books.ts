@@ -68,7 +68,7 @@ export class Books {
     this.#later(channel, () => {
       const { held, hasEnded } = this.#stateOf(channel);
       if (hasEnded && !from.noAck) return;
-      const copy = this.#copies.deliver(body, origin, from.queue);
+      const copy = this.#copies.deliver(body, origin, from.queue, line.includes('x-death'));
       if (copy !== undefined && from.noAck) this.#copies.settle(copy, 'ack');
       else if (copy !== undefined) held.set(tag, copy);
     });

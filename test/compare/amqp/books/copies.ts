@@ -68,7 +68,7 @@ export class Copies {
   }
 
   /** Returns undefined if no copy can be there, which is a violation. */
-  deliver(body: string, origin: string, queue: string): Copy | undefined {
+  deliver(body: string, origin: string, queue: string, isDeadLetter: boolean): Copy | undefined {
     const history = this.#history;
     const isThere = (place: Place): boolean => place.queue.name === queue;
     const own = this.#all.filter((one) => one.body === body && one.origin === origin);
@@ -85,7 +85,8 @@ export class Copies {
     history.arrived(copy.number, { heldUntil: Infinity });
     history.kept(copy.number);
     this.#confirm(copy);
-    copy.heldFrom = copy.places.findLast(isThere);
+    // A cycle of dead letters may lead back to its first queue, but only the first place has the message's own time to live.
+    copy.heldFrom = isDeadLetter ? copy.places.findLast(isThere) : copy.places.find(isThere);
     copy.places = [];
     copy.rejectedAt = undefined;
     copy.generation = 0;

@@ -117,8 +117,12 @@ export function hasSameMessages(seen: Seen, mayDropMore = false): boolean {
   const { reference, polymq } = seen;
   const isSame = (queue: string): boolean => {
     const isSameVolume = volumeOf(reference, queue) === volumeOf(polymq, queue);
+    // The order also decides whether a message with its own time to live is at the head, where it expires.
+    const mayWaitBehind =
+      Math.abs(surplusOf(seen, queue)) <=
+      messagesOf(seen).filter(({ expiration }) => isShort(expiration)).length;
     if (mayDropByOrder(seen, queue))
-      return isSameVolume || mayDropMore || pairOf(queue).some((one) => has(seen, one, 'max-length-bytes'));
+      return mayWaitBehind || mayDropMore || pairOf(queue).some((one) => has(seen, one, 'max-length-bytes'));
     const isEmptied = readyOf(reference, queue) === 0 || readyOf(polymq, queue) === 0;
     return isSameVolume && (!isEmptied || isOneAhead(seen, queue));
   };
