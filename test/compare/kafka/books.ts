@@ -95,6 +95,12 @@ export class Books {
     return this.#in(at).some((one) => one.offset === offset && one.removedBy === 'deletion');
   }
 
+  /** The first of the compacted offsets that directly precede this one, or else the offset itself. */
+  gapBefore(at: string, offset: number): number {
+    const last = this.#in(at).findLast((one) => one.offset < offset && one.removedBy !== 'compaction');
+    return (last?.offset ?? -1) + 1;
+  }
+
   /** The batch in which the partition starts, with the number of its records that were deleted. */
   firstBatch(at: string): { baseOffset: number; deleted: number; isAborted: boolean } | undefined {
     const first = this.#in(at).find(({ removedBy }) => removedBy !== 'deletion');

@@ -62,6 +62,12 @@ export class ShareBooks {
       const open = [...this.received(at).filter(({ lock }) => lock), ...this.unfinished(at)];
       const end = Math.min(...open.map(({ offset }) => offset)) + Number(size);
       this.#context.note(`facts of ${at}`, 'compacted, with a small window', `its window ends at ${end}`);
+      const first = this.unfinished(at)[0]?.offset ?? 0;
+      const gap = this.#context.books.gapBefore(at, first);
+      this.#context.note(
+        `facts of ${at}`,
+        `a gap takes the room from ${gap + Number(size)} to ${first + Number(size)}`,
+      );
     }
     return isNew;
   }

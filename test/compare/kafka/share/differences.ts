@@ -62,6 +62,17 @@ function adoptingSizes(fact: string) {
   return adopting((kafka, polymq) => kafka.includes(fact) && totalOf(kafka) === totalOf(polymq));
 }
 
+/** Polymq's copy in place of Kafka's tombstone, if the tombstones of consecutive offsets lead back to one that both have. */
+function copyOfTombstone(line: string, kafka: readonly string[], polymq: readonly string[]): string {
+  const [, partition, headers] = /^(d\d) null=null( __dlq.*)$/.exec(line) ?? [];
+  if (headers === undefined) return line;
+  let earlier = line;
+  while (kafka.includes(earlier) && !polymq.includes(earlier))
+    earlier = earlier.replace(/(?<=errors\.offset:')\d+/, (offset) => String(Number(offset) - 1));
+  if (earlier === line || !kafka.includes(earlier)) return line;
+  return polymq.find((one) => one.startsWith(`${partition} `) && one.endsWith(headers)) ?? line;
+}
+
 export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
   {
     name: 'start offset before the first acknowledgement',
@@ -187,6 +198,18 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
       ),
   },
   {
+    name: 'window that begins with compacted offsets',
+    reason:
+      "While a member holds earlier records, Kafka's start stays before the gap, which then counts against the limit.",
+    documented: 'Kafka can also count such a gap before the first unfinished record against that limit',
+    explains: (outcome) =>
+      partsAtRecord(outcome, ({ at, offset, isKafkas }) => {
+        const [, from, to] =
+          /room from (\d+) to (\d+)/.exec(String(outcome.reference[`facts of ${at}`])) ?? [];
+        return !isKafkas && offset >= Number(from) && offset < Number(to);
+      }),
+  },
+  {
     name: 'refused reset of a missing group',
     reason: 'A request that is refused must leave nothing behind.',
     documented: 'A reset whose partitions are all refused does not create its group',
@@ -204,6 +227,18 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
           ([observer]) => !observer.startsWith('deleted records of ') || observer in outcome.polymq,
         ),
       ),
+  },
+  {
+    name: 'dead letters behind a deleted record',
+    reason: 'Kafka copies none of a range of records if it cannot read the first.',
+    documented: 'Kafka copies none of the records that are archived together if the first was deleted',
+    rewrite: ({ reference, polymq: { 'dead letters': own = [] } }) => {
+      const lines = reference['dead letters'] ?? [];
+      const copies = lines.map((line) => copyOfTombstone(line, lines, own));
+      return copies.every((line, i) => line === lines[i])
+        ? reference
+        : { ...reference, 'dead letters': copies.sort() };
+    },
   },
   {
     name: 'stall in a partly deleted batch',
