@@ -32,6 +32,8 @@ export const QUEUE_ARGUMENTS = argumentsWith({
   'x-dead-letter-routing-key': 'text',
   'x-delivery-limit': 'number',
   'x-expires': 'number',
+  'x-group-header': 'text',
+  'x-group-mode': choice('ordered', 'fair'),
   'x-max-age': 'text',
   'x-max-length': 'number',
   'x-max-length-bytes': 'number',

@@ -258,6 +258,18 @@ it('orders the deliveries of AMQP 1.0 and STOMP, and ends a drain while all grou
   expect((await stomp.next()).body.toString()).toBe('a2');
 });
 
+it("takes the arguments from STOMP's headers, so that /queue/NAME can repeat the declaration", async () => {
+  const { server, send } = await start(ORDERED);
+  await send('a1 a2 b1');
+  const stomp = await RawStomp.open(server.address('stomp').port);
+  onTestFinished(() => void stomp.socket.destroy());
+  const table = Object.entries(ORDERED).map((entry) => entry.join(':'));
+  stomp.send('CONNECT', ['accept-version:1.2', 'host:/']);
+  stomp.send('SUBSCRIBE', ['id:1', 'destination:/queue/jobs', 'ack:client-individual', ...table]);
+  await stomp.next();
+  expect([(await stomp.next()).body.toString(), (await stomp.next()).body.toString()]).toEqual(['a1', 'b1']);
+});
+
 it('names the group and the message that it waits for', async () => {
   const { server, send, consume, expectNext } = await start(ORDERED, { config: { trace: { enable: true } } });
   await consume();

@@ -1046,6 +1046,8 @@ export interface TestBrokerConfig {
                               readonly 'x-dead-letter-routing-key'?: string | number | boolean | undefined;
                               readonly 'x-delivery-limit'?: string | number | boolean | undefined;
                               readonly 'x-expires'?: string | number | boolean | undefined;
+                              readonly 'x-group-header'?: string | number | boolean | undefined;
+                              readonly 'x-group-mode'?: 'ordered' | 'fair' | (string & {}) | undefined;
                               readonly 'x-max-age'?: string | number | boolean | undefined;
                               readonly 'x-max-length'?: string | number | boolean | undefined;
                               readonly 'x-max-length-bytes'?: string | number | boolean | undefined;

@@ -23,6 +23,8 @@ const QUEUE_ARGUMENTS: Readonly<Record<string, Convert>> = {
   'x-dead-letter-exchange': text,
   'x-dead-letter-routing-key': text,
   'x-expires': integer,
+  'x-group-header': text,
+  'x-group-mode': text,
   'x-max-age': text,
   'x-max-length': integer,
   'x-max-length-bytes': integer,
