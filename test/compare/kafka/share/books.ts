@@ -30,6 +30,8 @@ export class ShareBooks {
   readonly #deadLetters: DeadLetters;
   readonly #entries = new Map<string, Map<number, Entry>>();
   readonly #connected = new Set<string>();
+  /** The base offset of the last partly deleted batch that the group has read. */
+  readonly #cutBatches = new Map<string, number>();
   readonly #facts = new Map<string, Set<string>>();
 
   constructor(context: Context, group: string, settings: Settings, deadLetters: DeadLetters) {
@@ -52,6 +54,7 @@ export class ShareBooks {
     if (deleted > 0 && this.received(at).every(({ offset }) => offset < baseOffset)) {
       if (isAborted && this.#settings.isCommitted)
         this.remember(at, `skipped ${deleted} deleted records at ${baseOffset}`);
+      this.#cutBatches.set(at, baseOffset);
       if (recordLimit < deleted) this.remember(at, LOW_LIMIT);
     }
     if (this.factsOf(at).includes(LOW_LIMIT)) this.#context.noteOnce(`facts of ${at}`, LOW_LIMIT);
@@ -62,14 +65,29 @@ export class ShareBooks {
       const open = [...this.received(at).filter(({ lock }) => lock), ...this.unfinished(at)];
       const end = Math.min(...open.map(({ offset }) => offset)) + Number(size);
       this.#context.note(`facts of ${at}`, 'compacted, with a small window', `its window ends at ${end}`);
-      const first = this.unfinished(at)[0]?.offset ?? 0;
-      const gap = this.#context.books.gapBefore(at, first);
-      this.#context.note(
-        `facts of ${at}`,
-        `a gap takes the room from ${gap + Number(size)} to ${first + Number(size)}`,
-      );
     }
     return isNew;
+  }
+
+  /** Call it after a poll. It notes which offsets would not fit a small window if records that are gone counted against it. */
+  fetched(at: string): void {
+    const { books } = this.#context;
+    const size = this.#settings.get(WINDOW);
+    const first = this.unfinished(at)[0]?.offset;
+    if (size === undefined || first === undefined) return;
+    const held = this.received(at).find(({ lock, offset }) => lock && books.isDeleted(at, offset));
+    const firstBatch = held && books.firstBatch(at);
+    const starts = {
+      'a gap': books.isCompacted(at) ? books.gapBefore(at, first) : undefined,
+      'a partly deleted batch': this.#cutBatches.get(at),
+      'a held deleted record': firstBatch && firstBatch.baseOffset + firstBatch.deleted,
+    };
+    for (const [taker, start] of Object.entries(starts))
+      if (start !== undefined)
+        this.#context.note(
+          `facts of ${at}`,
+          `${taker} takes the room from ${start + Number(size)} to ${first + Number(size)}`,
+        );
   }
 
   /** Keeps a fact for the listed differences, until the group starts again in this partition. */
@@ -84,13 +102,14 @@ export class ShareBooks {
   reset(at: string, start: number): void {
     this.starts.reset(at, start);
     this.#facts.delete(at);
+    this.#cutBatches.delete(at);
     this.#entries.delete(at);
   }
 
   /** Without a topic, the whole group was deleted. */
   forget(topic?: string): void {
     this.starts.forget(topic);
-    for (const map of [this.#entries, this.#facts])
+    for (const map of [this.#entries, this.#facts, this.#cutBatches])
       for (const at of map.keys()) if (at.startsWith(topic ?? '')) map.delete(at);
   }
 

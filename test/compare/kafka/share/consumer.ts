@@ -165,6 +165,7 @@ export class ShareConsumer {
       empty = isEmpty ? empty + 1 : 0;
       maxWaitMs = isEmpty && isOwed ? RETRY_WAIT_MS[context.pace] : 0;
     }
+    for (const at of step.from) books.fetched(at);
     return fetches;
   }
 

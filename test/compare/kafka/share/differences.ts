@@ -56,6 +56,15 @@ function stalls({ reference, polymq }: Outcome<Step>, fact: string): boolean {
   });
 }
 
+/** Whether only Polymq has delivered a record that fits the window unless `taker` counts against it. */
+function lacksRoom(outcome: Outcome<Step>, taker: string): boolean {
+  const fact = new RegExp(`${taker} takes the room from (\\d+) to (\\d+)`);
+  return partsAtRecord(outcome, ({ at, offset, isKafkas }) => {
+    const [, from, to] = fact.exec(String(outcome.reference[`facts of ${at}`])) ?? [];
+    return !isKafkas && offset >= Number(from) && offset < Number(to);
+  });
+}
+
 /** Accepts other sizes of a poll's fetches, but not another total. */
 function adoptingSizes(fact: string) {
   const totalOf = (line: string): number => Number(/^(\d+) in all, /.exec(line)?.[1]);
@@ -202,12 +211,19 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
     reason:
       "While a member holds earlier records, Kafka's start stays before the gap, which then counts against the limit.",
     documented: 'Kafka can also count such a gap before the first unfinished record against that limit',
-    explains: (outcome) =>
-      partsAtRecord(outcome, ({ at, offset, isKafkas }) => {
-        const [, from, to] =
-          /room from (\d+) to (\d+)/.exec(String(outcome.reference[`facts of ${at}`])) ?? [];
-        return !isKafkas && offset >= Number(from) && offset < Number(to);
-      }),
+    explains: (outcome) => lacksRoom(outcome, 'a gap'),
+  },
+  {
+    name: 'window behind a partly deleted batch',
+    reason: "Kafka's start stays at the deleted records that it has acquired, so its window fills up.",
+    documented: 'Those records can also keep its window from moving',
+    explains: (outcome) => lacksRoom(outcome, 'a partly deleted batch'),
+  },
+  {
+    name: 'window behind a held deleted record',
+    reason: "Until that lock ends, Kafka's start stays at the log's, so its window fills up.",
+    documented: "A lock on a deleted record keeps Kafka's window from moving",
+    explains: (outcome) => lacksRoom(outcome, 'a held deleted record'),
   },
   {
     name: 'refused reset of a missing group',
