@@ -92,8 +92,8 @@ export interface QueueSettings {
   /** Where an expired lease requeues its message. `origin` and ordered groups keep the old position. */
   readonly expiredLeaseTo: 'tail' | 'origin';
   /**
-   * Where a message goes when the delay of its send ends. At the tail it gets a new sequence. Absent: `origin` in an ordered group, and
-   * otherwise `tail`.
+   * Where a message goes when the delay of its send ends. At the tail it gets a new sequence. Absent: `origin` in an ordered group
+   * that its sender has named, and otherwise `tail`.
    */
   readonly dueTo?: 'tail' | 'origin' | undefined;
   /** Absent: no backoff. It does not apply to a nack that is uncounted or has its own delay. */
@@ -484,6 +484,8 @@ export interface PurgeScope {
   readonly client?: string | undefined;
   readonly ready: boolean;
   readonly delayed: boolean;
+  /** Without `delayed`: also the messages that were requeued with a delay. They count as delayed in the result. */
+  readonly retries?: boolean | undefined;
   readonly inFlight: boolean;
 }
 

@@ -47,8 +47,8 @@ export const CALLS = {
   }),
   purge: row({
     kind: Ask.purge,
-    toPlain: (channel: ChannelName, { ready, delayed, inFlight, client }: PurgeScope) =>
-      [channel, { ready, delayed, inFlight, client }] as const,
+    toPlain: (channel: ChannelName, { ready, delayed, retries, inFlight, client }: PurgeScope) =>
+      [channel, { ready, delayed, retries, inFlight, client }] as const,
     run: ({ partition }, request) => partition.purge(...request),
   }),
   readLog: row({

@@ -108,7 +108,7 @@ export class QueueService {
     this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission: this.admission, dispatcher });
     this.#lapsed = lapsed;
     const serveDirty = (): void => dispatcher.serveDirty();
-    this.browser = new Browser(core, { channels, bodies, effects, mover, serveDirty });
+    this.browser = new Browser(core, { channels, bodies, effects, mover, deadLetters, serveDirty });
     const returns = new Returns(core, { effects, deadLetters, lapsed, admission: this.admission });
     this.returns = returns;
     this.#sweeper = new Sweeper(core, { deadLetters, returns });

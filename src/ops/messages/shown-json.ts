@@ -30,7 +30,8 @@ export function shownJson(
     priority: browsed.message.priority || undefined,
     deliveryCount: browsed.receiveCount,
     enqueuedAt: browsed.enqueuedAt,
-    delayedUntil: delayedTo > 0 && delayedTo !== PARKED ? delayedTo : undefined,
+    // A held dead letter's delay ends even later than a parked message's.
+    delayedUntil: delayedTo > 0 && delayedTo < PARKED ? delayedTo : undefined,
     parked: delayedTo === PARKED || undefined,
     expiresAt: browsed.expiresAt || undefined,
     deadLetter: shown.deadLetter && deadLetterJson(reader, shown.deadLetter),

@@ -74,7 +74,10 @@ function meant(suggestion: string | undefined): string {
   return suggestion === undefined ? '' : ` (did you mean ${suggestion}?)`;
 }
 
-export function nearLines({ channel, messageId, body = '', differences, events }: NearMessage): string[] {
+export function nearLines(
+  { channel, messageId, body = '', differences, events }: NearMessage,
+  waiting: readonly Json<'Waiting'>[],
+): string[] {
   return [
     `- ${messageId || 'a message'} at ${channel}: ${body}`,
     ...differences.map((difference) => `    differs: ${difference}`),
@@ -86,6 +89,9 @@ export function nearLines({ channel, messageId, body = '', differences, events }
         meant(suggestion),
       ].join(''),
     ),
+    ...waiting
+      .filter((one) => events.some((event) => event.messageId === one.messageId))
+      .map(({ resource, sentence }) => `    waiting at ${resource}: ${sentence}`),
   ];
 }
 

@@ -3,11 +3,13 @@ import type { Clock } from '../../base/clock.js';
 import { globMatcher } from '../../base/glob.js';
 import type { MovableClock } from '../../base/movable-clock.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import { OpenGate } from '../../core/access/gatekeeper.js';
 import type { OpenBroker } from '../../core/broker-types.js';
 import { channelNameProblem, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { runWaiting, type WaitingSteps } from '../messages/decode/waiting-steps.js';
 import type { Tracer } from '../trace/tracer.js';
+import { waitingOf, type CopyWaiting } from '../trace/waiting.js';
 import { Backlog, type BusyQueue } from './backlog.js';
 import { ChannelMap } from './channel-map.js';
 import { aliasViewsOf, ChannelPattern, namingOf, type Naming } from './channel-pattern.js';
@@ -15,7 +17,7 @@ import { shortened, shown } from './differences.js';
 import { doubtsAbout, requireOwnSpelling, whyImpossible } from './doubts.js';
 import { ExpectationFailed } from './expectation-failed.js';
 import { MessageSearch, type FoundMessage } from './message-search.js';
-import { nearestTo, nearLines, refusalLines } from './nearest.js';
+import { nearestTo, nearLines, refusalLines, type NearMessage } from './nearest.js';
 import { IDLE_TIMEOUT_MS, TEST_API_LIMITS, type IdleQuery, type MessageQuery } from './requests.js';
 import type { RouteHost } from '../routes/host.js';
 import { blockedRoutes, withRoutes } from './busy-routes.js';
@@ -92,6 +94,8 @@ export class Waits {
     }
     if (search.found !== undefined) return search.found;
     const nearest = await runWaiting(nearestTo(search, store));
+    // Only a wait for a later event can fail because the message is still in a queue.
+    const waiting = query.event === undefined ? [] : await this.#waitingOf(nearest);
     const channels = await this.channels();
     const meant = channels.suggestionFor(search.pattern.address.channel, search.isChannel);
     const impossible = whyImpossible(search, channels);
@@ -109,9 +113,18 @@ export class Waits {
       nearest.length === 0
         ? 'No message has been traced since the start or the last reset.'
         : 'Nearest messages:',
-      ...nearest.flatMap(nearLines),
+      ...nearest.flatMap((near) => nearLines(near, waiting)),
     ];
     throw new ExpectationFailed('timeout', lines.join('\n'), { nearest });
+  }
+
+  #waitingOf(nearest: readonly NearMessage[]): Promise<CopyWaiting[]> {
+    const { broker } = this.#parts;
+    const inQueues = nearest
+      .flatMap(({ events }) => events)
+      .map(({ event, messageId, resource }) => ({ event, messageId, resource: resource as ChannelName }))
+      .filter(({ resource }) => broker.queueStats(resource) !== undefined);
+    return waitingOf(inQueues, new OpenGate(broker).clientOf(''));
   }
 
   /** Resolves with its warnings, as the other checks do. */

@@ -62,7 +62,7 @@ async function start(table: object | undefined, options: ServerOptions & { amqp?
         arrived.push(message!.content.toString());
       }),
     /** Waits for these deliveries, and for a later message without a group, to show that no others come. */
-    async expectNext(texts: string) {
+    expectNext: async (texts: string) => {
       const expected = texts.split(' ').filter(Boolean);
       await expect.poll(() => arrived.length).toBeGreaterThanOrEqual(expected.length);
       const mark = String(1000 + marks++);
@@ -72,7 +72,7 @@ async function start(table: object | undefined, options: ServerOptions & { amqp?
       await channel.checkQueue('jobs');
       expect(arrived.splice(0).sort()).toEqual([...expected, mark].sort());
     },
-    async getAll(queue: string) {
+    getAll: async (queue: string) => {
       const texts: string[] = [];
       for (let got; (got = await channel.get(queue, { noAck: true }));) texts.push(got.content.toString());
       return texts;
@@ -190,6 +190,75 @@ it('frees a group when its acknowledgement is committed, and keeps its order whe
   await expectNext('a2');
   await worker.close();
   await expectNext('b1');
+});
+
+it('keeps the order of messages that were held when the policy came, whichever returns first', async () => {
+  const { send, open, policy, getAll } = await start(
+    { ...QUORUM, 'x-delivery-limit': 20 },
+    { amqp: { rabbitmqVersion: '4.3' } },
+  );
+  await send('a1 a2 a3');
+  const workers = [await open(), await open()];
+  for (const worker of workers) await worker.get('jobs');
+  await policy({ 'group-mode': 'ordered', 'group-header': 'customer' });
+  for (const worker of workers.reverse()) await worker.close();
+  const got: string[] = [];
+  await expect.poll(async () => got.push(...(await getAll('jobs')))).toBe(3);
+  expect(got).toEqual(['a1', 'a2', 'a3']);
+});
+
+it('puts a delayed message at the end of its group when it is due', async () => {
+  const { server, send, channel, getAll } = await start(ORDERED);
+  await send('a1', { headers: { customer: 'a', 'x-delay': 500 } });
+  await send('a2');
+  const first = (await channel.get('jobs')) as ConsumeMessage;
+  await expect.poll(() => server.broker.queueStats(CHANNEL)).toMatchObject({ delayed: 0, ready: 1 });
+  channel.nack(first);
+  // On a slow machine, a1 was due before a2 came.
+  expect((await getAll('jobs'))[0]).toBe(first.content.toString());
+});
+
+it.each([ORDERED, {}])('purges a message that waits for its delayed retry, with %o', async (groups) => {
+  const retries = { 'x-delayed-retry-type': 'all', 'x-delayed-retry-min': 600_000 };
+  const { server, send, channel, getAll } = await start({ ...groups, ...QUORUM, ...retries });
+  await send('a1 a2');
+  await send('b1', { headers: { 'x-delay': 600_000 } });
+  channel.reject((await channel.get('jobs')) as ConsumeMessage);
+  expect(await channel.purgeQueue('jobs')).toEqual({ messageCount: 2 });
+  await send('a3');
+  expect(await getAll('jobs')).toEqual(['a3']);
+  expect(server.broker.queueStats(CHANNEL)).toMatchObject({ delayed: 1 });
+});
+
+it('shows no due time for a dead letter that waits for its target', async () => {
+  const { server, send, channel } = await start({
+    ...ORDERED,
+    ...QUORUM,
+    'x-dead-letter-exchange': 'missing',
+    'x-dead-letter-strategy': 'at-least-once',
+    'x-overflow': 'reject-publish',
+  });
+  await send('a1');
+  channel.reject((await channel.get('jobs')) as ConsumeMessage, false);
+  await expect.poll(() => server.broker.queueStats(CHANNEL)).toMatchObject({ heldDeadLetters: 1 });
+  const found = await new AdminApi(server).call('POST', `queues/${CHANNEL}/search`, { state: 'delayed' });
+  expect(found).toMatchObject({ messages: [{ messageId: 'a1' }] });
+  expect(JSON.stringify(found)).not.toContain('delayedUntil');
+});
+
+it('says in a failed wait what the message waits for', async () => {
+  const config = { trace: { enable: true }, testApi: { enable: true } };
+  const { server, send, consume, expectNext } = await start(ORDERED, { config });
+  await consume();
+  await send('a1 a2');
+  await expectNext('a1');
+  const query = { channel: CHANNEL, messageId: 'a2', event: 'delivered', timeoutMs: 1 };
+  const failure = await fetch(`${urlOf(server, 'api')}/api/v1/test/wait`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(query),
+  });
+  expect(await failure.text()).toContain("its message group 'a' is blocked by message a1");
 });
 
 it('serves a quiet group before the rest of a flood in the fair mode', async () => {

@@ -4,7 +4,7 @@ import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-vers
 import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
 import { featuresInUse } from '../../../src/core/ports/store-features.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { metricsOf, urlOf } from '../../support/broker/server.js';
+import { metricsOf, startServer, urlOf } from '../../support/broker/server.js';
 import { startStrictServer } from '../../support/broker/strict.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import { ONE_NODE, startAmqpServer, type AmqpServerOptions } from './amqp-server.js';
@@ -240,6 +240,20 @@ describe('x-modulus-hash', () => {
   it.each([undefined, '4.2'] as const)('is unknown in %s', async (version) => {
     const { raw } = await start(version);
     expect(await raw.exchange('shards', 'x-modulus-hash')).toContain('unknown exchange type');
+  });
+
+  it('is imported and listed by the management API', async () => {
+    const amqp = { managementEnable: true, managementPort: 0, rabbitmqVersion: '4.3' } as const;
+    const server = await startServer({ connectors: ['amqp'], config: { connectors: { amqp } } });
+    onTestFinished(() => server.stop(0));
+    const call = async (path: string, more?: RequestInit) => {
+      const headers = { authorization: `Basic ${btoa('guest:guest')}` };
+      return (await fetch(`${urlOf(server, 'amqp-management')}/api/${path}`, { headers, ...more })).text();
+    };
+    const exchanges = [{ name: 'shards', vhost: '/', type: 'x-modulus-hash', durable: true }];
+    await call('definitions', { method: 'POST', body: JSON.stringify({ exchanges }) });
+    expect(await call('exchanges/%2F/shards')).toContain('x-modulus-hash');
+    expect(await call('overview')).toContain('x-modulus-hash');
   });
 
   it('gives each key one queue, whatever the order of binding', async () => {

@@ -30,6 +30,17 @@ describe('polymq exec', () => {
     expect(error).toMatch(/can enforce:\s+unknown-channel: .*must name a channel.*\n {2}sqs\.misspelt: /);
   });
 
+  it('counts the messages that were not consumed, if none had a problem', async () => {
+    const { error } = await launch(
+      node(`
+        await fetch(process.env.AWS_ENDPOINT_URL + '/?Action=CreateQueue&QueueName=jobs');
+        for (const n of [1, 2])
+          await fetch(process.env.AWS_ENDPOINT_URL + '/000000000000/jobs?Action=SendMessage&MessageBody=' + n);
+        process.exit(7);`),
+    ).ended;
+    expect(error).toContain('some were not consumed: 2 waiting in sqs.jobs.');
+  });
+
   it('shows few problems and warnings, and counts the rest', async () => {
     const { error } = await launch(
       node(`

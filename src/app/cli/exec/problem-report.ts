@@ -29,22 +29,22 @@ async function describeProblems(root: SingleNodeRoot): Promise<string> {
   const { traces } = root;
   const gate = new OpenGate(root.broker);
   const client = gate.clientOf('');
-  const {
-    messages = [],
-    truncated,
-    warnings = [],
-  } = await searchJson(
-    { filter: { fields: {}, attributes: {} }, onlyProblems: true, max: FOUND_MAX, channel: undefined },
-    client,
-    {
-      gate,
-      traces,
-      resources: { open: () => root.openResources() },
-      clock: { now: () => started(root.testApi).now().now },
-    },
-  );
+  const search = (onlyProblems: boolean): Promise<Json<'Trace'>> =>
+    searchJson(
+      { filter: { fields: {}, attributes: {} }, onlyProblems, max: FOUND_MAX, channel: undefined },
+      client,
+      {
+        gate,
+        traces,
+        resources: { open: () => root.openResources() },
+        clock: { now: () => started(root.testApi).now().now },
+      },
+    );
+  const { messages = [], truncated, warnings = [] } = await search(true);
   const shown = likeliestCauses(messages);
-  const parts = shown.length === 0 ? [] : ['\npolymq: These messages had problems:\n'];
+  const parts = [
+    shown.length === 0 ? unconsumed(await search(false)) : '\npolymq: These messages had problems:\n',
+  ];
   for (const { messageId, preview } of shown) {
     const { events, waiting = [] } = await journeyJson(messageId, client, traces);
     parts.push(
@@ -59,6 +59,14 @@ async function describeProblems(root: SingleNodeRoot): Promise<string> {
         'POLYMQ_KEEP_OPEN_SECONDS=300 keeps their traces open.\n',
     );
   return [...parts, ...warnings.map((warning) => `polymq: ${warning}\n`)].join('');
+}
+
+/** A test usually fails long before such a message counts as stuck. */
+function unconsumed({ messages = [], truncated }: Json<'Trace'>): string {
+  const waiting = messages.filter(({ outcome }) => outcome.state === 'waiting');
+  if (waiting.length === 0) return '';
+  const which = truncated ? `some of the newest ${messages.length}` : 'some';
+  return `polymq: No message had a problem, but ${which} were not consumed: ${countByOutcome(waiting)}.\n`;
 }
 
 /** The newest message of each outcome and resource. Outcomes that a test may have wanted are chosen only if there are no others. */

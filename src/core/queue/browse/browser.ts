@@ -12,6 +12,7 @@ import { DamagedBytes } from '../../ports/journal.js';
 import { notLeader } from '../../ports/leadership.js';
 import type { Mover } from '../dead-letter/mover.js';
 import { MessageOut } from '../dispatch/delivery.js';
+import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import { reportDrop } from '../reports/drops.js';
 import { refuseWhenFarBehind } from '../state/backlog.js';
 import type { Bodies } from '../state/bodies.js';
@@ -25,6 +26,7 @@ interface Parts {
   readonly bodies: Bodies;
   readonly effects: Effects;
   readonly mover: Mover;
+  readonly deadLetters: DeadLetters;
   readonly serveDirty: () => void;
 }
 
@@ -117,6 +119,10 @@ export class Browser {
       queues.remove(queue, slot);
       return { status: 'taken' };
     }
+    // An expired message can still be waiting to reach the front.
+    const now = this.#core.clock.now();
+    const mayHaveExpired = queue.groupedQueue.expiry !== undefined && search.stateOf(found) === 'ready';
+    if (mayHaveExpired && this.#parts.deadLetters.endLife(queue, slot, { now })) return { status: 'gone' };
     try {
       const reading = this.#parts.mover.move(queue, slot, {
         target: to,

@@ -32,7 +32,7 @@ async function start(settings: Partial<QueueSettings> = {}, options: MemoryJourn
     clock,
     journal,
     register: () => broker.registerTranslator('test', TRANSLATOR),
-    async send(ids: readonly string[]) {
+    send: async (ids: readonly string[]) => {
       for (let i = 0; i < ids.length; i += 1000)
         await broker.send(ids.slice(i, i + 1000).map((id) => ({ channel, id, body: Buffer.from(id) })));
     },

@@ -1,5 +1,6 @@
 import { Slice } from '../../../base/slices.js';
 import type { ChannelName } from '../../channel-name.js';
+import { PARKED } from '../../commit-types.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError, shuttingDown } from '../../errors.js';
 import { notLeader } from '../../ports/leadership.js';
@@ -67,6 +68,8 @@ export class Purger {
       // A purge record covers neither a single group nor messages behind a pending one.
       if (member !== undefined || below < groupedQueue.nextSequence)
         this.#removeEach(groupedQueue, { bits, member, gone });
+      if (scope.retries === true)
+        this.#removeEach(groupedQueue, { bits: PurgeBits.delayed, member, gone, isPurged: this.#isRetry });
     };
     reportRemoval(this.#core, groupedQueue, purged, remove);
     this.#parts.serveDirty();
@@ -115,16 +118,28 @@ export class Purger {
     return count;
   }
 
+  /** Parked messages and held dead letters have a delay too, which never ends. */
+  readonly #isRetry = (slot: number): boolean => {
+    const { queues } = this.#core;
+    return queues.wasOut(slot) && (queues.table.extras.get(slot)?.delayedTo ?? 0) < PARKED;
+  };
+
   #removeEach(
     groupedQueue: GroupedQueue,
-    order: { bits: number; member: Queue | undefined; gone: Mutable<PurgeResult> },
+    order: {
+      bits: number;
+      member: Queue | undefined;
+      gone: Mutable<PurgeResult>;
+      isPurged?: (slot: number) => boolean;
+    },
   ): void {
     const { queues } = this.#core;
     const { table } = queues;
     const members = order.member === undefined ? [...groupedQueue.members] : [order.member];
     const ready = members.flatMap((member) => member.lists.flatMap((list) => [...slotsOf(table, list)]));
     const isOurs = (slot: number): boolean =>
-      order.member === undefined || table.queue(slot) === order.member.id;
+      (order.member === undefined || table.queue(slot) === order.member.id) &&
+      order.isPurged?.(slot) !== false;
     const delayed = [...slotsOf(table, groupedQueue.delayed)].filter(isOurs);
     const inFlight = groupedQueue.inFlight.values().filter(isOurs);
     const take = (bit: number, slots: readonly number[]): number => {

@@ -133,7 +133,8 @@ export class Returns {
     const delayedTo = (how.delayMs ?? 0) > 0 ? now + (how.delayMs ?? 0) : 0;
     const uncounted = how.uncounted === true;
     const place = { newSequence: 0, delayedTo, uncounted };
-    if (how.to === 'origin' && groupedQueue.settings.ordering !== undefined && groupedQueue.paused === 0) {
+    const isInReturnOrder = groupedQueue.settings.ordering !== undefined && !groupedQueue.base.isOrdered;
+    if (how.to === 'origin' && isInReturnOrder && groupedQueue.paused === 0) {
       // New sequences put them in the order of their return. The second record then moves them ahead of the other messages.
       const newSequence = groupedQueue.nextSequence;
       groupedQueue.nextSequence += back.length;
@@ -253,7 +254,9 @@ export function placeBack(core: Pick<CoreContext, 'queues'>, slots: readonly num
     if (queue === undefined) continue;
     store.pick(queue, slot);
     if (back.uncounted) store.uncount(slot);
-    if (queue.groupedQueue.settings.ordering !== undefined && store.wasOut(slot))
+    const { settings, hasGroupKey } = queue.groupedQueue;
+    // With groups, a message whose first delay ends does not go first, even under `countsDelayed`.
+    if (settings.ordering !== undefined && (store.wasOut(slot) || (hasGroupKey && next > 0)))
       table.chunk(slot).priority[table.index(slot)] = next > 0 ? 0 : REQUEUED_LEVEL;
     if (next > 0) store.renumber(slot, next++);
     if (back.delayedTo > 0) store.putDelayed(queue, slot, back.delayedTo);

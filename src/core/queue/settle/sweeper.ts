@@ -121,7 +121,7 @@ export class Sweeper {
       return;
     }
     store.landed.add(slot);
-    const to = groupedQueue.settings.dueTo ?? (queue.isOrdered ? 'origin' : 'tail');
+    const to = groupedQueue.settings.dueTo ?? (queue.isOrdered && queue.isGroup ? 'origin' : 'tail');
     // During a rewind (`paused`), messages keep their sequence.
     if (to === 'origin' || groupedQueue.paused > 0) store.endDelay(queue, slot);
     else

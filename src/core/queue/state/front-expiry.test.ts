@@ -41,6 +41,26 @@ describe('expiry at the front', () => {
     expect(ready()).toBe(count);
   });
 
+  it('does not let an operator move an expired message from behind the front', async () => {
+    const { broker, clock } = await open({ expiry: 'front' });
+    const to = channelName('target');
+    await broker.change([{ do: 'create-queue', channel: to, settings: {} }]);
+    await broker.send([message('a'), message('b', 10)]);
+    clock.advance(10);
+    const { messages } = await broker.browse({
+      channel,
+      select: { state: 'ready', after: 0 },
+      max: 9,
+      maxBytes: 999,
+    });
+    const orders = messages.map(({ sequence, enqueuedAt }) => ({ sequence, enqueuedAt, to }));
+    expect(await broker.take({ channel, orders, reason: 'test', client: 'test' })).toEqual([
+      { status: 'taken' },
+      { status: 'gone' },
+    ]);
+    expect(broker.queueStats(channel)).toMatchObject({ ready: 0, expired: 1 });
+  });
+
   it('ends a TTL of 0 before a higher priority of the same batch gets ahead', async () => {
     const { broker, ready } = await open({ expiry: 'front', maxPriority: 1 });
     await broker.send([message('a', 0), message('b', undefined, 1)]);

@@ -4,7 +4,7 @@ import type { AmqpChannel } from '../amqp-channel.js';
 import { queueName, usableQueue, noteChange } from '../checks.js';
 import { grantRead } from '../../access/grants.js';
 
-/** queue.purge removes the ready messages. Unacknowledged messages stay. */
+/** queue.purge removes the ready messages, and those that wait for a delayed retry. Unacknowledged messages stay. */
 export async function queuePurge(channel: AmqpChannel, args: MethodArgs<'queue.purge'>): Promise<void> {
   const name = queueName(channel, args.queue);
   const grant = grantRead(channel.host, name);
@@ -20,9 +20,10 @@ export async function queuePurge(channel: AmqpChannel, args: MethodArgs<'queue.p
     client: channel.host.identity.user,
     ready: true,
     delayed: false,
+    retries: true,
     inFlight: false,
   });
   noteChange(channel.host, 'queue.purge', name);
   if (args.nowait) return;
-  channel.answer('queue.purge-ok', { messageCount: purged.ready });
+  channel.answer('queue.purge-ok', { messageCount: purged.ready + purged.delayed });
 }

@@ -7,7 +7,7 @@ import { isArgumentOf, queueTypeOf } from '../../mapping/queue-type.js';
 import { putShovel } from '../../shovels/changes.js';
 import { InvalidShovel } from '../../shovels/plan.js';
 import { SHOVEL_COMPONENT } from '../../model/shovels.js';
-import { EXCHANGE_TYPES } from '../../model/types.js';
+import { EXCHANGE_TYPES, exchangeTypesOf } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { Api } from '../api.js';
@@ -16,7 +16,7 @@ import { dryRunOf } from './dry-run.js';
 import { HttpError, httpErrorOf } from '../http-error.js';
 import type { InProcessClient } from '../in-process-client.js';
 import { fieldTable, objectOrEmpty, read } from '../json-input.js';
-import { isFromRabbitMq4 } from '../../rabbitmq-versions.js';
+import { isFromRabbitMq4, rulesOf } from '../../rabbitmq-versions.js';
 import { keepVhost, type Caller } from '../known-users.js';
 import { isKnownComponent, putGlobalParameter, putParameter } from '../routes/parameters.js';
 import { importedPolicy } from '../routes/policies.js';
@@ -242,7 +242,10 @@ class Import {
     }
     const type = readText(item, 'type');
     const table = item['arguments'];
-    const pluginType = [type, isObject(table) ? table['x-delayed-type'] : undefined].find(isPluginType);
+    const served: readonly string[] = exchangeTypesOf(rulesOf(this.#api.context.config));
+    const pluginType = [type, isObject(table) ? table['x-delayed-type'] : undefined]
+      .filter(isPluginType)
+      .find((one) => !served.includes(one));
     if (pluginType !== undefined) {
       this.#skippedExchanges.add(JSON.stringify([client.vhost.name, name]));
       this.#skip('exchange', item, name, `unsupported exchange type: ${pluginType}`);

@@ -1,4 +1,5 @@
-import { EXCHANGE_TYPES, consumerCount } from '../../model/types.js';
+import { consumerCount, exchangeTypesOf } from '../../model/types.js';
+import { rulesOf } from '../../rabbitmq-versions.js';
 import type { Vhost } from '../../topology/vhost.js';
 import type { Api } from '../api.js';
 import { declareQueue } from '../definitions/declarations.js';
@@ -95,7 +96,7 @@ async function overview(api: Api, { identity, query }: ApiCall): Promise<Json> {
     enable_queue_totals: false,
     is_op_policy_updating_enabled: true,
     default_queue_type: context.config.defaultQueueType,
-    exchange_types: EXCHANGE_TYPES.map((name) => ({ name, description: '', enabled: true })),
+    exchange_types: exchangeTypes(context.config),
     message_stats: statistics.show(totals, CLIENT_STATS, 'msg_rates'),
     churn_rates: statistics.show(totals, CHURN, 'msg_rates'),
     queue_totals: statistics.show(totals, LENGTHS, 'lengths'),
@@ -148,6 +149,10 @@ function authMechanisms({ context: { config, tls } }: Api): readonly Json[] {
   ];
 }
 
+function exchangeTypes(config: Api['context']['config']): Json[] {
+  return exchangeTypesOf(rulesOf(config)).map((name) => ({ name, description: '', enabled: true }));
+}
+
 async function node(api: Api): Promise<Json> {
   const { version, config } = api.context;
   return {
@@ -170,7 +175,7 @@ async function node(api: Api): Promise<Json> {
     ],
     applications: [{ name: 'polymq', description: 'Polymq', version }],
     auth_mechanisms: authMechanisms(api),
-    exchange_types: EXCHANGE_TYPES.map((name) => ({ name, description: '', enabled: true })),
+    exchange_types: exchangeTypes(config),
     contexts: webContexts(api),
     config_files: [],
     log_files: [],
