@@ -90,7 +90,7 @@ export class GroupSorter {
     for (let count = 1, slot = this.#next(); slot >= 0; count++, slot = this.#next()) {
       if (count % MESSAGES_PER_STEP === 0 && this.#yields()) return;
       const loaded = this.#loaded?.position === core.queues.table.position(slot) ? this.#loaded : undefined;
-      const bytes = loaded?.bytes ?? bodies.peek(slot);
+      const bytes = loaded?.bytes ?? bodies.peek(slot, true);
       if (bytes === undefined && loaded === undefined) {
         this.#pause(this.#load(slot));
         return;

@@ -18,12 +18,12 @@ export class Bodies {
     this.#core = core;
   }
 
-  /** The message's bytes, if they are in memory. */
-  peek(slot: number): Uint8Array | undefined {
+  /** The message's bytes, if they are in memory. See `Journal.peek` for `isBorrowed`. */
+  peek(slot: number, isBorrowed?: boolean): Uint8Array | undefined {
     const { table, unwritten } = this.#core.queues;
     const position = table.position(slot);
     if (position < 0) return table.memory.get(slot) ?? EMPTY;
-    return unwritten.get(slot) ?? this.#core.journal.peek(position, table.length(slot));
+    return unwritten.get(slot) ?? this.#core.journal.peek(position, table.length(slot), isBorrowed);
   }
 
   async read(slot: number): Promise<Uint8Array> {
