@@ -117,7 +117,9 @@ export class ClientChannel {
   acknowledgeAll(): void {
     this.acksAtOnce = true;
     this.#recorder.books?.settled(this.channel, tagsOf(this.held), 'ack');
-    this.channel.send('basic.ack', { deliveryTag: 0, multiple: true });
+    // The tag 0 would also cover a delivery that is on its way, which would then be acknowledged twice.
+    const last = this.held.at(-1);
+    if (last !== undefined) this.channel.send('basic.ack', { deliveryTag: last.tag, multiple: true });
   }
 
   settleAll(settlements: readonly Settlement[]): void {
