@@ -88,12 +88,10 @@ function settle(model: Model, queue: Resource, copy: Copy, settlement: Settlemen
       retryMinutes * Math.max(deliveries!, 1),
       protocol === 'pubsub' ? 10 : RETRY_MINUTES_MAX,
     );
-    model
-      .copies(queue)
-      .push({
-        ...((queue.isGrouped ?? queue.groups === 'ordered') ? returned : unordered(returned)),
-        dueAt: model.now + minutes,
-      });
+    model.copies(queue).push({
+      ...((queue.isGrouped ?? queue.groups === 'ordered') ? returned : unordered(returned)),
+      dueAt: model.now + minutes,
+    });
   } else if (postponed) model.copies(queue).push({ ...returned, dueAt: model.now + postponed });
   else model.copies(queue).push(returned);
   model.copies(queue).sort((a, b) => a.serial! - b.serial!);

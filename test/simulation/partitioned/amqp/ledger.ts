@@ -142,7 +142,11 @@ export class Ledger {
   noteDrops(): void {
     for (const message of this.#messages.values())
       for (const queue of message.routes.flat())
-        if ((queue.dropsHeld === true && message.latest.get(queue)?.state === 'held') || ((queue.isNoAck ?? queue.dropsHeld) === true && this.#mayDrop(message, queue))) this.acknowledged(message, queue);
+        if (
+          (queue.dropsHeld === true && message.latest.get(queue)?.state === 'held') ||
+          ((queue.isNoAck ?? queue.dropsHeld) === true && this.#mayDrop(message, queue))
+        )
+          this.acknowledged(message, queue);
   }
 
   /** Checks the messages that were delivered before their publisher learned that they were returned. */
