@@ -230,7 +230,7 @@ it.each([ORDERED, {}])('purges a message that waits for its delayed retry, with 
   expect(server.broker.queueStats(CHANNEL)).toMatchObject({ delayed: 1 });
 });
 
-it('shows no due time for a dead letter that waits for its target', async () => {
+it('keeps a held dead letter through a purge, and shows no due time for it', async () => {
   const { server, send, channel } = await start({
     ...ORDERED,
     ...QUORUM,
@@ -241,6 +241,7 @@ it('shows no due time for a dead letter that waits for its target', async () => 
   await send('a1');
   channel.reject((await channel.get('jobs')) as ConsumeMessage, false);
   await expect.poll(() => server.broker.queueStats(CHANNEL)).toMatchObject({ heldDeadLetters: 1 });
+  expect(await channel.purgeQueue('jobs')).toEqual({ messageCount: 0 });
   const found = await new AdminApi(server).call('POST', `queues/${CHANNEL}/search`, { state: 'delayed' });
   expect(found).toMatchObject({ messages: [{ messageId: 'a1' }] });
   expect(JSON.stringify(found)).not.toContain('delayedUntil');
