@@ -1,5 +1,4 @@
-import { crc32 } from 'node:zlib';
-import { ByteReader } from '../../base/bytes.js';
+import { crc32 } from '../../base/crc/crc32.js';
 import { ENTRY_HEADER_BYTES, type Position } from '../../core/ports/journal.js';
 
 /**
@@ -52,7 +51,7 @@ export interface EntryStamp {
   readonly kind: EntryKind;
 }
 
-/** Writes the header of `entry`. One native call and no allocation: this runs for every entry. */
+/** Writes the header of `entry`. Nothing is allocated for a small one: this runs for every entry. */
 export function stampEntry(
   entry: Uint8Array,
   position: Position,
@@ -76,19 +75,6 @@ function seal(entry: Uint8Array, position: Position, behind: number, kind: Entry
   put32(entry, 12, position >>> 0);
   put32(entry, 16, high | (kind << 21) | (MAGIC << 24));
   put32(entry, 0, crc32(entry));
-}
-
-/** Rewrites an entry's header with the current durable position. */
-export function restampEntry(
-  entry: Uint8Array,
-  position: Position,
-  epoch: number,
-  syncedBelow: Position,
-): void {
-  // Most writes begin before another commit has ended, and a second checksum would then change nothing.
-  if (new ByteReader(entry, 8).u32() === position - syncedBelow) return;
-  const kind = (((entry[18] as number) >>> 5) & 7) as EntryKind;
-  stampKind(entry, { position, epoch, syncedBelow, kind });
 }
 
 /** Checks the bytes at `at` for the entry of `position`. Returns its total length or a negative code. */

@@ -1,4 +1,4 @@
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../../../base/crc/crc32.js';
 import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
 import type { Position } from '../../../core/ports/journal.js';
 import {

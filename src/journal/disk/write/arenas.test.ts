@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EntryWriter } from '../../../core/records/entry-writer.js';
 import { Arenas } from '../../recent/arenas.js';
+import { DATA } from '../entry.js';
 import { Batch } from './batch.js';
 import { RecentBytes } from '../../recent/recent-bytes.js';
 import type { Segment } from '../segments.js';
@@ -37,7 +38,7 @@ class Scene {
     const entry = w.take();
     this.memory.add(entry.buffer);
     const position = this.#batch.end;
-    this.#batch.add(entry);
+    this.#batch.add(entry, DATA);
     this.entries.push({ position, length: entry.byteLength, hash: hash(entry) });
     if (read) {
       const bytes = this.recent.view(position, entry.byteLength)!;

@@ -1,7 +1,7 @@
-import { performance } from 'node:perf_hooks';
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Batch } from './batch.js';
 import type { Committer } from './committer.js';
+import { Gathering } from './gathering.js';
 
 /** A batch of this size is written before the tick ends, in parallel with the write in progress. */
 const BATCH_BYTES_MAX = 512 * 1024;
@@ -9,11 +9,6 @@ const BATCH_BYTES_MAX = 512 * 1024;
 const BATCH_RUNS_MAX = 1000;
 /** How long an unsynced entry waits to share the commit of a synced one. */
 const UNSYNCED_DELAY_MS = 2;
-/**
- * How long a commit waits for the callers that the previous commit just answered to send again. A commit
- * costs more CPU than a dozen entries, so one large commit is cheaper than two small ones.
- */
-const GATHER_MS = 0.5;
 /** A batch with this many entries is committed while the previous commit's callers are being answered. */
 const WORTH_ENTRIES = 64;
 /** A batch of this size is written at the end of the tick without waiting, even if it has few entries. */
@@ -41,11 +36,12 @@ export class BatchQueue {
   readonly #committer: Committer;
   #full: Batch[] = [];
   #isTickEndScheduled = false;
-  /** The number of entries in the last batch whose write began. */
+  /** The number of entries and of callers in the last batch whose write began. */
   #takenEntries = 0;
+  #takenCallers = 0;
   /** Entries expected soon: as many as the last commit had, plus those that waited for it. */
   #expected = 0;
-  #committedAt = -Infinity;
+  readonly #gathering = new Gathering(() => this.commitAtTickEnd());
   #due = false;
   #unsyncedDue = false;
   #timer: Timer | undefined;
@@ -58,7 +54,7 @@ export class BatchQueue {
   /** An entry was added to the open batch. */
   added(batch: Batch, bytes: number, needsSync: boolean): void {
     this.pendingBytes += bytes;
-    if (needsSync) batch.needsSync = true;
+    if (needsSync) batch.callers++;
     if (batch.bytes >= BATCH_BYTES_MAX || batch.runs >= BATCH_RUNS_MAX) {
       this.#sendOpen();
     } else if (needsSync) {
@@ -96,6 +92,8 @@ export class BatchQueue {
 
   take(batch: Batch): void {
     this.#takenEntries = batch.entries;
+    this.#takenCallers = batch.callers;
+    this.#gathering.end(batch.callers);
     if (batch === this.open) this.open = undefined;
     else this.#full.shift();
     if (this.open === undefined) {
@@ -108,7 +106,7 @@ export class BatchQueue {
   committed(answer: () => void): void {
     this.pendingBytes = this.#full.reduce((sum, batch) => sum + batch.bytes, this.open?.bytes ?? 0);
     this.#expected = this.#takenEntries + (this.open?.entries ?? 0);
-    this.#committedAt = performance.now();
+    this.#gathering.expect(Math.min(this.#takenCallers + (this.open?.callers ?? 0), WORTH_ENTRIES));
     answer();
     if (this.open?.needsSync === true && !this.#due && !this.#isTickEndScheduled) this.commitAtTickEnd();
   }
@@ -124,9 +122,10 @@ export class BatchQueue {
 
   close(): void {
     this.#timer?.cancel();
+    this.#gathering.end(0);
   }
 
-  /** Schedules a commit for the end of this tick, or a later tick while more entries are expected. */
+  /** Schedules a commit for the end of this tick. It waits longer while more callers are expected. */
   commitAtTickEnd(): void {
     if (this.#isTickEndScheduled) return;
     this.#isTickEndScheduled = true;
@@ -137,14 +136,10 @@ export class BatchQueue {
     this.#options.onTickEnded();
     if (this.open?.needsSync === true && this.open.bytes >= WORTH_BYTES && this.#committer.hasRoom)
       this.#sendOpen();
-    const pending = this.open?.entries ?? 0;
-    if (pending > 0 && pending < this.#expected && performance.now() - this.#committedAt < GATHER_MS) {
-      setImmediate(this.#tickEnded);
-      return;
-    }
     this.#isTickEndScheduled = false;
     // The batch being written checks again when it finishes, and more entries may arrive until then.
-    if (this.#committer.busy && !this.#committer.hurried) return;
+    const mayWait = !this.#committer.hurried;
+    if (mayWait && (this.#committer.busy || this.#gathering.waits(this.open?.callers ?? 0))) return;
     // The open batch may already have been written, right after the previous one.
     this.hurry();
     this.#committer.pump();

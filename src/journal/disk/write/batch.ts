@@ -1,5 +1,6 @@
 import type { Position } from '../../../core/ports/journal.js';
 import type { RecentBytes } from '../../recent/recent-bytes.js';
+import type { EntryKind } from '../entry.js';
 import type { Segment } from '../segments.js';
 
 /** Entries that follow each other in one segment and are written together. */
@@ -7,15 +8,16 @@ export class Batch {
   readonly segment: Segment;
   readonly start: Position;
   end: Position;
-  needsSync = false;
+  /** Its synced entries, for each of which a caller waits. */
+  callers = 0;
   entries = 0;
   state: 'gathering' | 'writing' | 'written' | 'failed' = 'gathering';
   /** This is the last batch of its segment. */
   last = false;
   durable = false;
   startedAt = 0;
-  /** The first entry, whose header is updated with the durable position when the write begins. */
-  first: Uint8Array | undefined;
+  /** The first entry. Its header is written when the write begins, so that it has the latest durable position. */
+  first: { readonly entry: Uint8Array; readonly kind: EntryKind } | undefined;
   /** The number of contiguous buffers that hold its entries. */
   runs = 0;
   readonly #recent: RecentBytes;
@@ -28,13 +30,17 @@ export class Batch {
     this.end = start;
   }
 
+  get needsSync(): boolean {
+    return this.callers > 0;
+  }
+
   get bytes(): number {
     return this.end - this.start;
   }
 
-  add(entry: Uint8Array): void {
+  add(entry: Uint8Array, kind: EntryKind): void {
     if (this.#recent.add(this.end, entry) || this.runs === 0) this.runs += 1;
-    this.first ??= entry;
+    this.first ??= { entry, kind };
     this.end += entry.length;
     this.entries += 1;
   }

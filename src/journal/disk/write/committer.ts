@@ -2,7 +2,7 @@ import { DurationHistogram } from '../../../base/duration-histogram.js';
 import { performance } from 'node:perf_hooks';
 import type { Position } from '../../../core/ports/journal.js';
 import type { Batch } from './batch.js';
-import { restampEntry } from '../entry.js';
+import { stampKind } from '../entry.js';
 import type { Done } from '../files/file-layer.js';
 import { Preallocator } from './preallocator.js';
 import type { Segment, SegmentStore } from '../segments.js';
@@ -11,8 +11,6 @@ import type { Segment, SegmentStore } from '../segments.js';
 const IN_FLIGHT_MAX = 3;
 /** With this many writes in progress, only a full batch starts another. */
 const IN_FLIGHT_USUAL = 2;
-/** A batch's first entry gets an updated header at write time if it is at most this large. */
-const RESTAMP_BYTES_MAX = 64 * 1024;
 /** An unsynced batch of up to this size is synced anyway when it follows a synced one. */
 const EXTRA_SYNC_BYTES_MAX = 64 * 1024;
 
@@ -188,9 +186,9 @@ export class Committer {
     batch.state = 'writing';
     batch.startedAt = performance.now();
     const { first } = batch;
-    if (first !== undefined && first.byteLength <= RESTAMP_BYTES_MAX) {
-      restampEntry(first, batch.start, this.#options.epoch, this.#synced);
-    }
+    const { epoch } = this.#options;
+    if (first !== undefined)
+      stampKind(first.entry, { position: batch.start, epoch, syncedBelow: this.#synced, kind: first.kind });
     const ownBytesOnly = batch.durable && this.#dirty.length === 0;
     if (!ownBytesOnly) this.#markDirty(batch.segment);
     this.#syncing = batch.durable && !ownBytesOnly;

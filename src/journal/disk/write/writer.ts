@@ -6,7 +6,17 @@ import type { Arenas } from '../../recent/arenas.js';
 import { Batch } from './batch.js';
 import { BatchQueue } from './batch-queue.js';
 import { Committer, type BatchSource } from './committer.js';
-import { BEGIN_BYTES, beginEntry, END, END_BYTES, stampEntry, stampKind } from '../entry.js';
+import {
+  BEGIN,
+  BEGIN_BYTES,
+  beginEntry,
+  DATA,
+  END,
+  END_BYTES,
+  stampEntry,
+  stampKind,
+  type EntryKind,
+} from '../entry.js';
 import type { RecentBytes } from '../../recent/recent-bytes.js';
 import type { Segment, SegmentStore } from '../segments.js';
 import { assertPositionRises } from '../../../core/ports/invariants.js';
@@ -129,8 +139,10 @@ export class Writer implements BatchSource {
     const length = entry.length;
     if (this.#segment === undefined || this.#next + length > this.#limit) this.#roll(length);
     const position = this.#next;
-    stampEntry(entry, position, this.#options.epoch, this.#committer.synced);
-    this.#add(entry, needsSync);
+    // The committer stamps the first entry of a batch.
+    if (this.#batches.open !== undefined)
+      stampEntry(entry, position, this.#options.epoch, this.#committer.synced);
+    this.#add(entry, DATA, needsSync);
     return position + ENTRY_HEADER_BYTES;
   }
 
@@ -231,13 +243,13 @@ export class Writer implements BatchSource {
     if (from !== undefined) this.#listener?.lost(from, stall);
   }
 
-  #add(entry: Uint8Array, needsSync: boolean): void {
+  #add(entry: Uint8Array, kind: EntryKind, needsSync: boolean): void {
     let batch = this.#batches.open;
     if (batch === undefined) {
       batch = new Batch(this.#segment as Segment, this.#next, this.#options.recent);
       this.#begin(batch);
     }
-    batch.add(entry);
+    batch.add(entry, kind);
     this.#next = batch.end;
     this.#logEnd = batch.end;
     this.entries += 1;
@@ -265,6 +277,7 @@ export class Writer implements BatchSource {
     const batch = new Batch(segment, segment.start, recent);
     batch.add(
       beginEntry({ position: segment.start, epoch, syncedBelow: this.#committer.synced }, this.#logEnd),
+      BEGIN,
     );
     this.#begin(batch);
     this.#next = batch.end;
@@ -293,7 +306,7 @@ export class Writer implements BatchSource {
     const entry = new Uint8Array(END_BYTES);
     const { synced } = this.#committer;
     stampKind(entry, { position: this.#next, epoch: this.#options.epoch, syncedBelow: synced, kind: END });
-    this.#add(entry, true);
+    this.#add(entry, END, true);
   }
 
   #armSync(): void {

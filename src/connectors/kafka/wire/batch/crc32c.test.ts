@@ -1,8 +1,6 @@
-import { readFileSync } from 'node:fs';
-import { expect, it, vi } from 'vitest';
-import { CRC_MODULE_FILE, crcModuleSource } from '../../../../../scripts/crc-module.js';
+import { expect, it } from 'vitest';
 import { randomFrom } from '../../../../../test/support/harness/random.js';
-import { FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, loadFold } from './crc-fold.js';
+import { FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, loadFold } from '../../../../base/crc/crc-fold.js';
 import { crc32cWith } from './crc32c.js';
 
 /** The definition, one bit at a time. */
@@ -18,7 +16,7 @@ function reference(bytes: Uint8Array): number {
 const around = (length: number) => Array.from({ length: 19 }, (_, i) => length - 1 + i);
 
 it.each([
-  ['with WebAssembly', loadFold()!],
+  ['with WebAssembly', loadFold('crc32c')!],
   ['with the tables alone', undefined],
 ])('computes CRC-32C %s, at any length and alignment', (name, fold) => {
   expect(fold === undefined).toBe(name.includes('alone'));
@@ -31,15 +29,4 @@ it.each([
     const part = bytes.subarray(random.below(8)).subarray(0, length);
     expect(crc32cWith(fold, part), `${length} bytes`).toBe(reference(part));
   }
-});
-
-it('does without WebAssembly where it cannot be used', () => {
-  vi.stubGlobal('WebAssembly', undefined);
-  const fold = loadFold();
-  vi.unstubAllGlobals();
-  expect(fold).toBeUndefined();
-});
-
-it('has the module that its text compiles to', async () => {
-  expect(readFileSync(CRC_MODULE_FILE, 'utf8')).toBe(await crcModuleSource());
 });

@@ -1,4 +1,4 @@
-import { FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, loadFold, type Fold } from './crc-fold.js';
+import { FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, loadFold, type Fold } from '../../../../base/crc/crc-fold.js';
 
 const POLYNOMIAL = 0x82f63b78;
 
@@ -18,7 +18,7 @@ let loaded: { readonly fold: Fold | undefined } | undefined;
 
 /** The CRC-32C of the bytes from `start` on. */
 export function crc32c(bytes: Uint8Array, start = 0): number {
-  if (bytes.length >= FOLDED_BYTES_MIN) loaded ??= { fold: loadFold() };
+  if (bytes.length >= FOLDED_BYTES_MIN) loaded ??= { fold: loadFold('crc32c') };
   return crc32cWith(loaded?.fold, bytes, start);
 }
 

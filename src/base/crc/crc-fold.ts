@@ -1,16 +1,17 @@
 /*
- * Shortens long input of CRC-32C with WebAssembly's SIMD, which has XOR but no carry-less multiplication.
+ * Shortens long input of a CRC with WebAssembly's SIMD, which has XOR but no carry-less multiplication.
  *
- * x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the CRC's polynomial, and so is its 32nd power, in which every exponent counts
+ * x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of CRC-32C's polynomial, and so is its 32nd power, in which every exponent counts
  * four bytes. Removing the first byte and XORing it into five later ones therefore leaves the CRC as it was. That is repeated until only
- * the last 836 bytes remain.
+ * the last 836 bytes remain. For CRC-32, the same holds for the 16th power of x^300 + x^155 + x^117 + x^89 + 1, which spans 600 bytes.
  */
-import { CRC_FOLD_MODULE } from '../gen/crc-fold-module.js';
+import { CRC_FOLD_MODULE } from './gen/crc-fold-module.js';
 
-const SPAN_BYTES = 836;
+const SPAN_BYTES = { crc32: 600, crc32c: 836 } as const;
+export type CrcName = keyof typeof SPAN_BYTES;
+
 const VECTOR_BYTES = 16;
 
-/** Shorter input is faster with the tables alone. */
 export const FOLDED_BYTES_MIN = 1536;
 export const FOLDED_BYTES_MAX = 64 * 1024;
 
@@ -18,9 +19,8 @@ export const FOLDED_BYTES_MAX = 64 * 1024;
 const INPUT_AT = 1024;
 const REMAINDER_AT = 2 * INPUT_AT + FOLDED_BYTES_MAX;
 
-interface Exports {
+interface Exports extends Record<CrcName, (target: number, end: number, source: number) => void> {
   readonly memory: { readonly buffer: ArrayBuffer };
-  readonly fold: (target: number, end: number, source: number) => void;
 }
 
 /** TypeScript declares this global only together with the DOM. */
@@ -36,25 +36,26 @@ declare const WebAssembly: {
 export type Fold = (bytes: Uint8Array, state: number) => Uint8Array;
 
 /** Undefined without WebAssembly or its SIMD, or where a limit on virtual memory leaves no room for an instance. */
-export function loadFold(): Fold | undefined {
+export function loadFold(name: CrcName): Fold | undefined {
   let exports: Exports;
   try {
     ({ exports } = new WebAssembly.Instance(new WebAssembly.Module(Buffer.from(CRC_FOLD_MODULE, 'base64'))));
   } catch {
     return undefined;
   }
-  const { fold } = exports;
+  const fold = exports[name];
+  const span = SPAN_BYTES[name];
   const memory = new Uint8Array(exports.memory.buffer);
   const view = new DataView(memory.buffer);
   return (bytes, state) => {
-    const kept = SPAN_BYTES + ((bytes.length - SPAN_BYTES) % VECTOR_BYTES);
+    const kept = span + ((bytes.length - span) % VECTOR_BYTES);
     const end = INPUT_AT + bytes.length - kept;
     memory.set(bytes, INPUT_AT);
     view.setInt32(INPUT_AT, view.getInt32(INPUT_AT, true) ^ state, true);
     memory.copyWithin(REMAINDER_AT, end, end + kept);
     memory.fill(0, end, end + kept);
-    fold(INPUT_AT, end, INPUT_AT - SPAN_BYTES);
-    fold(REMAINDER_AT, REMAINDER_AT + kept, end - SPAN_BYTES);
+    fold(INPUT_AT, end, INPUT_AT - span);
+    fold(REMAINDER_AT, REMAINDER_AT + kept, end - span);
     return memory.subarray(REMAINDER_AT, REMAINDER_AT + kept);
   };
 }
