@@ -125,6 +125,8 @@ export interface BatchReadRequest {
   readonly atLeastOne: boolean;
   /** Stop at the stable offset, and list the aborted transactions. Their batches are returned like any others. */
   readonly committedOnly: boolean;
+  /** Supplies the memory that the page's batches are copied into. It does not cross nodes. */
+  readonly allocate?: ((bytes: number) => Buffer) | undefined;
 }
 
 export interface StoredBatch extends BatchHeader {

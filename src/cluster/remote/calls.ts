@@ -97,7 +97,8 @@ export const CALLS = {
   }),
   batches: row({
     kind: Ask.batches,
-    toPlain: (call: BatchCall) => call,
+    toPlain: (call: BatchCall): BatchCall =>
+      call[0] === 'read' ? [call[0], Object.assign({}, call[1], { allocate: undefined })] : call,
     run: ({ partition: { batches } }, call, signalOf) =>
       call[0] === 'wait' ? batches.wait({ ...call[1], signal: signalOf() }) : callBatches(batches, ...call),
   }),

@@ -47,6 +47,21 @@ describe('produce and fetch', () => {
     expect(await behind).toMatchObject({ baseOffset: 201 });
   });
 
+  it("keeps a slow reader's response whole while other readers reuse the buffers of theirs", async () => {
+    const [wire, slow] = [await withTopic('large'), await wireOf(server())];
+    const values = [...'abcdefghijkl'].map((letter) => letter.repeat(900_000));
+    for (const value of values) await produce(wire, 'large', batchOf([value]));
+    const isWhole = (offset: number) => (got: { values: string[] }) =>
+      got.values.join() === `${offset}:${values[offset]}`;
+    slow.socket.pause();
+    // More than the sockets' buffers hold, so the broker still has a response when it serves the other reader.
+    const waiting = values.map((_, offset) => fetchFrom(slow, 'large', offset).then(isWhole(offset)));
+    for (const offset of [...values.keys()].reverse())
+      expect(await fetchFrom(wire, 'large', offset).then(isWhole(offset))).toBe(true);
+    slow.socket.resume();
+    expect(await Promise.all(waiting)).not.toContain(false);
+  });
+
   it('waits until it has the least number of bytes', async () => {
     const [wire, other] = [await withTopic('least'), await wireOf(server())];
     const waiting = fetchFrom(wire, 'least', 0, { maxWaitMs: 60_000, minBytes: 500 });

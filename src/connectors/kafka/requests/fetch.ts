@@ -5,6 +5,7 @@ import type { BatchPage, BatchPosition } from '../../../core/batch-types.js';
 import { wirePageOf } from '../records/wire-batches.js';
 import { failureOf } from '../session/failures.js';
 import type { Call, Handler } from '../session/handler.js';
+import { allocatePage } from '../session/page-buffers.js';
 import { requireTopic, requireTopicById } from '../session/rights.js';
 import { channelOf } from '../topics/names.js';
 import { partitionLog, type Topic } from '../topics/topics.js';
@@ -187,6 +188,7 @@ async function readMore(reading: Reading, budget: Budget, call: Call, atLeastOne
       maxBytes,
       atLeastOne,
       committedOnly,
+      allocate: allocatePage,
     };
     const read = (): Promise<BatchPage> => call.client.broker.batches.read(request);
     const { page, records } = wirePageOf(await call.shared.leaderWaits.read(request.channel, read), request);

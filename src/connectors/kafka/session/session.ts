@@ -1,3 +1,4 @@
+import { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -10,6 +11,7 @@ import { Connection } from './connection.js';
 import { incomingOf, refusalOfOversized, type Incoming } from './dispatch.js';
 import { FrameReader } from './frames.js';
 import type { Handlers } from './handler.js';
+import { releasePages } from './page-buffers.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
 import { writeOutput } from '../../../transport/net/socket-memory.js';
 
@@ -29,6 +31,14 @@ interface Running {
   readonly request: Incoming;
   isDone: boolean;
   response: Uint8Array[] | undefined;
+}
+
+function writeResponse(socket: Socket, response: readonly Uint8Array[]): void {
+  // A forwarded socket may still read a chunk after it has reported the write.
+  const mayRelease = response.length > 1 && socket instanceof Socket;
+  const release = (error?: Error | null): void => void (error ?? releasePages(response));
+  for (const [i, chunk] of response.entries())
+    writeOutput(socket, chunk, mayRelease && i === response.length - 1 ? release : undefined);
 }
 
 /** One connection. It starts requests in order, and writes their responses in that order. */
@@ -217,7 +227,7 @@ export class KafkaSession implements Session {
     while (this.#running[0]?.isDone === true) {
       const { request, response = [] } = this.#running.shift() as Running;
       this.#runningBytes -= request.bytes;
-      if (socket.writable) for (const chunk of response) writeOutput(socket, chunk);
+      if (socket.writable) writeResponse(socket, response);
     }
     // Responses that one commit completes go out together.
     process.nextTick(() => socket.uncork());

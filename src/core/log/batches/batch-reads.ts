@@ -88,7 +88,7 @@ async function readPart(
   const { first, end, bytes, next } = plan(part, request, limit);
   if (bytes === 0 && next === part.page?.end) return readPage(source, log, { ...request, offset: next });
   const aborted = request.committedOnly ? abortedIn(log, part, offset, next) : [];
-  const copies = Buffer.allocUnsafe(bytes);
+  const copies = request.allocate?.(bytes) ?? Buffer.allocUnsafe(bytes);
   let used = 0;
   for (let sequence = first; sequence < end; sequence++) {
     const length = index.length(sequence);
