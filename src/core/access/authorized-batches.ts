@@ -1,3 +1,4 @@
+import { rejecting } from '../../base/rejecting.js';
 import type { BatchLogs } from '../batch-types.js';
 import type { ChannelName } from '../channel-name.js';
 import type { Client } from './gatekeeper.js';
@@ -13,10 +14,11 @@ export function authorizedBatches(
       access: Access,
       call: (request: Request) => Promise<Result>,
     ) =>
-    async (request: Request): Promise<Result> => {
-      client.require('log', access, request.channel);
-      return call(request);
-    };
+    (request: Request): Promise<Result> =>
+      rejecting(() => {
+        client.require('log', access, request.channel);
+        return call(request);
+      });
   return {
     append: checked('write', (batch) => batches.append(batch)),
     read: checked('read', (request) => batches.read(request)),

@@ -1,6 +1,7 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { Handler } from '../session/handler.js';
 import { AT, BATCH_HEADER_BYTES } from '../wire/batch/header.js';
+import { asBuffer } from '../wire/bytes.js';
 import { ErrorCode } from '../wire/errors.js';
 import type { ProduceRequest, ProduceResponse } from '../wire/gen/messages.js';
 
@@ -24,8 +25,8 @@ function hasFirstBatch({ topicData }: ProduceRequest): boolean {
   return topicData.some(({ partitionData }) =>
     partitionData.some(({ records }) => {
       if (records === null || records.length < BATCH_HEADER_BYTES) return false;
-      const header = new DataView(records.buffer, records.byteOffset, BATCH_HEADER_BYTES);
-      return header.getInt32(AT.baseSequence) === 0 && header.getInt8(AT.producerId) >= 0;
+      const header = asBuffer(records);
+      return header.readInt32BE(AT.baseSequence) === 0 && header.readInt8(AT.producerId) >= 0;
     }),
   );
 }

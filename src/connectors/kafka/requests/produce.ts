@@ -7,7 +7,7 @@ import { requireTopic } from '../session/rights.js';
 import { timestampRangeOf, topicRulesOf, type TopicRules } from '../topics/topic-config.js';
 import { partitionLog } from '../topics/topics.js';
 import { reportRefusedBatch } from '../tracing/refusals.js';
-import { setLogAppendTime, setMaxTimestamp } from '../wire/batch/header.js';
+import { isCompressed, setLogAppendTime, setMaxTimestamp } from '../wire/batch/header.js';
 import { RecordError, validateInSlices, type ValidBatch } from '../wire/batch/validate.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type {
@@ -24,6 +24,8 @@ const FIRST_VERSION = 3;
 const FIRST_VERSION_WITH_ZSTD = 7;
 /** The latest time that a JavaScript date can have. Later timestamps are stored, but searched for as this one. */
 const TIME_MAX = 8.64e15;
+/** Such a request takes a few milliseconds at most. */
+const LIGHT = { batchesMax: 64, bytesMax: 2 ** 20 };
 const CODES = { ...TOPIC_CODES, unavailable: ErrorCode.KAFKA_STORAGE_ERROR };
 
 const REFUSALS: Readonly<Record<BatchRefusal, readonly [code: number, message: string]>> = {
@@ -58,7 +60,7 @@ export const produce: Handler<'Produce'> = {
       budget: budgetOf(request),
       largeBatches: 0,
     };
-    const results = await produceAll(request, call);
+    const results = await (produceAtOnce(request, call) ?? produceAll(request, call));
     let next = 0;
     const responses = request.topicData.map(({ name, partitionData }) => ({
       name,
@@ -75,6 +77,32 @@ export const produce: Handler<'Produce'> = {
     return undefined;
   },
 };
+
+/** Checks and stores the batches of a request that cannot need a pause. Returns undefined, with nothing done, for any other. */
+function produceAtOnce(
+  request: ProduceRequest,
+  call: ProduceCall,
+): Promise<ProduceResponsePartition[]> | undefined {
+  if (!isLight(request) || quotaOf(call, 'send') !== undefined) return undefined;
+  const responses = [];
+  for (const { name, partitionData } of request.topicData)
+    for (const data of partitionData) responses.push(produceTo(name, data, request, call));
+  return Promise.all(responses);
+}
+
+/** A compressed batch is not, because it may expand to much. */
+function isLight({ topicData }: ProduceRequest): boolean {
+  let batches = 0;
+  let bytes = 0;
+  for (const { partitionData } of topicData) {
+    for (const { records } of partitionData) {
+      if (records === null || isCompressed(records)) return false;
+      batches++;
+      bytes += records.length;
+    }
+  }
+  return batches <= LIGHT.batchesMax && bytes <= LIGHT.bytesMax;
+}
 
 /** Checks and stores the batches in order. If it takes several turns to begin them all, the connection's later requests wait. */
 async function produceAll(request: ProduceRequest, call: ProduceCall): Promise<ProduceResponsePartition[]> {

@@ -8,9 +8,11 @@ import {
   type Api,
   type ApiName,
   type Requests,
+  type Responses,
 } from '../wire/codec.js';
 import { ErrorCode, KafkaError, MalformedRequest } from '../wire/errors.js';
 import type { ProduceOutline } from '../wire/oversized-produce.js';
+import { readProduce, writeProduce } from '../wire/produce-codec.js';
 import type { Connection } from './connection.js';
 import type { Handler, Handlers, OpenHandler } from './handler.js';
 import { KAFKA_RIGHTS } from './declarations.js';
@@ -60,7 +62,9 @@ export function incomingOf(
     // A login would take several ticks, during which a later request could overtake this one.
     const isPipelined = mayPipeline(handler, shared) && connection.login.client !== undefined;
     const { maxTopics, maxPartitions } = shared.config;
-    const request = decodeRequest(api, version, body, Math.max(maxTopics + maxPartitions, ELEMENTS_MIN));
+    const request =
+      (api.name === 'Produce' ? readProduce(version, body) : undefined) ??
+      decodeRequest(api, version, body, Math.max(maxTopics + maxPartitions, ELEMENTS_MIN));
     const decoded = { api, version, correlationId, clientId: clientId ?? '', request };
     return { bytes, isPipelined, run: () => run(decoded, handler, connection, shared) };
   }
@@ -165,5 +169,10 @@ async function run(
       rights: KAFKA_RIGHTS[api.name],
     });
   }
-  return response && encodeResponse(api, version, correlationId, response);
+  if (response === undefined) return undefined;
+  const frame =
+    api.name === 'Produce'
+      ? writeProduce(version, correlationId, response as Responses['Produce'])
+      : undefined;
+  return frame === undefined ? encodeResponse(api, version, correlationId, response) : [frame];
 }

@@ -30,6 +30,7 @@ const REQUEST_HEADER: readonly Field[] = [
   { name: 'correlationId', type: 'int32' },
   { name: 'clientId', type: 'string', nullableFrom: 0 },
 ];
+const CLIENT_ID_AT = 10;
 const RESPONSE_HEADER: readonly Field[] = [{ name: 'correlationId', type: 'int32' }];
 
 const APIS_BY_KEY = new Map<number, Api>(Object.values(APIS).map((api) => [api.key, api]));
@@ -66,6 +67,24 @@ function finishFrame(writer: MessageWriter): Uint8Array[] {
 
 /** `frame` is one request without its size prefix. */
 export function readRequestHeader(frame: Uint8Array): RequestHeader {
+  return readProduceHeader(asBuffer(frame)) ?? readHeaderByTable(frame);
+}
+
+/** Takes the header of a Produce request with a short client id and no tagged fields. */
+function readProduceHeader(frame: Buffer): RequestHeader | undefined {
+  const api = APIS.Produce;
+  const idEnd = CLIENT_ID_AT + (frame[CLIENT_ID_AT - 1] ?? 0);
+  if (frame.length <= idEnd || frame.readInt16BE(0) !== api.key || frame[CLIENT_ID_AT - 2] !== 0)
+    return undefined;
+  const apiVersion = frame.readInt16BE(2);
+  const isFlexible = apiVersion >= api.flexibleFrom;
+  if (!hasVersion(api, apiVersion) || (isFlexible && frame[idEnd] !== 0)) return undefined;
+  const clientId = frame.toString('utf8', CLIENT_ID_AT, idEnd);
+  const body = frame.subarray(isFlexible ? idEnd + 1 : idEnd);
+  return { apiKey: api.key, apiVersion, correlationId: frame.readInt32BE(4), clientId, api, body };
+}
+
+export function readHeaderByTable(frame: Uint8Array): RequestHeader {
   const reader = new MessageReader(frame, 1, false, 'the request header');
   const { apiKey, apiVersion, correlationId, clientId } = reader.struct(
     REQUEST_HEADER,

@@ -1,4 +1,5 @@
 import { realTime } from '../../../base/clock.js';
+import { rejecting } from '../../../base/rejecting.js';
 import type {
   BatchDescribeRequest,
   BatchLogDescription,
@@ -75,7 +76,11 @@ export class BatchService implements BatchLogs {
     return log;
   }
 
-  async append(batch: NewBatch): Promise<BatchOutcome> {
+  append(batch: NewBatch): Promise<BatchOutcome> {
+    return rejecting(() => this.#append(batch));
+  }
+
+  #append(batch: NewBatch): Promise<BatchOutcome> {
     const log = this.#require(batch.channel);
     requireValid(batch);
     // A marker passes a resource alarm, because an open transaction blocks the log's readers.

@@ -124,6 +124,11 @@ export function splitBatches(records: Uint8Array | null): Uint8Array[] {
   return batches;
 }
 
+/** For a batch that is not validated yet. */
+export function isCompressed(batch: Uint8Array): boolean {
+  return ((batch[AT.attributes + 1] ?? 0) & ATTRIBUTE.compression) !== 0;
+}
+
 export function hasValidCrc(batch: Uint8Array): boolean {
   return asBuffer(batch).readUInt32BE(AT.crc) === crc32c(batch, AT.attributes);
 }
