@@ -29,6 +29,7 @@ import type {
   LogReadRequest,
   LogStats,
   LogSubscription,
+  PackedEvents,
   SubscribeRequest,
 } from './log-types.js';
 import type { Change, RegistryView } from './registry/types.js';
@@ -110,6 +111,8 @@ export interface Broker {
   // Logs -----------------------------------------------------------------------------------------------------
   /** Atomically appends events to their logs and fan-out targets, and resolves when they are durable. */
   append(events: readonly OutgoingMessage[], options?: AppendOptions): Promise<readonly AppendResult[]>;
+  /** Like `append` of the unpacked events, but it need not make an object for each. */
+  appendPacked(events: PackedEvents): Promise<unknown>;
   subscribe(request: SubscribeRequest): LogSubscription;
   readLog(request: LogReadRequest): Promise<readonly LogEvent[]>;
   /** Sequence of the first event stored at or after `time`; last + 1 when there is none. A promise if the store must be read. */

@@ -23,6 +23,7 @@ import {
   type RewindResult,
   type SubscribeRequest,
   type SubscriberLag,
+  type PackedEvents,
 } from './log-types.js';
 import type { OutgoingMessage, Translator } from './message.js';
 import type { OutboxRouter } from './outbox/outbox-router.js';
@@ -206,6 +207,11 @@ export class LocalBroker implements OpenBroker {
   append(events: readonly OutgoingMessage[], options: AppendOptions = {}): Promise<readonly AppendResult[]> {
     if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return (this.#outboxPort ?? this.#logs).append(events, options);
+  }
+
+  appendPacked(events: PackedEvents): Promise<unknown> {
+    const isDirect = this.#core.leadership.held && this.#outboxPort === undefined;
+    return isDirect ? this.#logs.appendPacked(events) : this.append(events.unpack());
   }
 
   subscribe(request: SubscribeRequest): LogSubscription {

@@ -1,6 +1,6 @@
 import type { MessageRef } from './browse-types.js';
 import type { ChannelName } from './channel-name.js';
-import type { StoredMessage } from './message.js';
+import type { OutgoingMessage, StoredMessage } from './message.js';
 import type { ConsumerConnection } from './waiting-types.js';
 import type { Numbered } from './call-types.js';
 
@@ -154,6 +154,19 @@ export interface FanOutTarget {
   readonly route?: (message: StoredMessage, sequence: number) => ChannelName | undefined;
   /** Says why `route` filtered a message out. Called only for message events. */
   readonly explain?: ((message: StoredMessage) => string | undefined) | undefined;
+}
+
+/** Events for one log that are still in their request's buffer. Each has only origin bytes and a body. */
+export interface PackedEvents {
+  readonly channel: ChannelName;
+  /** Of the origin bytes. */
+  readonly protocol: string;
+  readonly originLengths: readonly number[];
+  readonly bodyLengths: readonly number[];
+  /** Writes an event's origin bytes to `target`, and its body behind them. */
+  copyTo(index: number, target: Buffer, at: number): void;
+  /** The same events as objects, for whatever needs more than their bytes. */
+  unpack(): readonly OutgoingMessage[];
 }
 
 export interface AppendOptions extends Numbered {

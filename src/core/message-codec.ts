@@ -1,5 +1,6 @@
 import { ByteReader, type ByteWriter } from '../base/bytes.js';
 import type { ChannelName } from './channel-name.js';
+import type { PackedEvents } from './log-types.js';
 import {
   NO_TAGS,
   type MessagePolicy,
@@ -110,6 +111,25 @@ export function encodeMessage(
     w.block(origin.bytes);
   }
   w.bytes(message.body);
+}
+
+/** Writes what `encodeMessage` would for one of the unpacked events. */
+export function encodePackedEvent(
+  w: ByteWriter,
+  events: PackedEvents,
+  index: number,
+  { channelId, sequence }: { readonly channelId: number; readonly sequence: number },
+): void {
+  const originLength = events.originLengths[index] as number;
+  const length = originLength + (events.bodyLengths[index] as number);
+  w.u8(HAS_ORIGIN);
+  w.u32(channelId);
+  w.u64(sequence);
+  w.text(events.protocol);
+  w.varint(originLength);
+  w.reserve(length);
+  events.copyTo(index, w.buffer, w.length);
+  w.length += length;
 }
 
 /** What sequences of one channel have in common: all but their lowest 24 bits. */

@@ -298,6 +298,10 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     return this.#access.pass(() => append(this.#dispatcher, events, options?.createMissing === true));
   }
 
+  appendPacked(events: logs.PackedEvents): Promise<unknown> {
+    return this.append(events.unpack());
+  }
+
   subscribe({ createMissing = false, ...request }: logs.SubscribeRequest): logs.LogSubscription {
     const { channel } = request;
     const own = this.ledPartitionOf('log', channel);

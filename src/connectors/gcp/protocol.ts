@@ -210,8 +210,8 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
       refusal: statusOf,
       sentBy: (method, request) => {
         if (method !== 'publish') return undefined;
-        const { messages, bytes } = request as PublishRequestView;
-        return { messages: messages.length, bytes };
+        const { count, bytes } = request as PublishRequestView;
+        return { messages: count, bytes };
       },
       check: (client, method, request) => {
         try {

@@ -5,7 +5,13 @@ import type { ChannelName } from '../channel-name.js';
 import type { Commit, CommitResult } from '../commit-types.js';
 import { BrokerError } from '../errors.js';
 import type { GroupLocks, GroupLock } from '../lock-types.js';
-import type { AppendResult, LogStats, LogSubscription, SubscribeRequest } from '../log-types.js';
+import type {
+  AppendResult,
+  LogStats,
+  LogSubscription,
+  SubscribeRequest,
+  PackedEvents,
+} from '../log-types.js';
 import type { OutgoingMessage } from '../message.js';
 import type { QueueStats } from '../queue-stats-types.js';
 import type {
@@ -202,6 +208,11 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
   ): Promise<readonly AppendResult[]> {
     this.#requireLogs(events);
     return this.#broker.append(events, options);
+  }
+
+  async appendPacked(events: PackedEvents): Promise<unknown> {
+    this.#require('log', 'write', events.channel);
+    return this.#broker.appendPacked(events);
   }
 
   #requireLogs(events: readonly OutgoingMessage[]): void {

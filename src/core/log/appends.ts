@@ -2,19 +2,21 @@ import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
-import { encodeMessage, mintedId } from '../message-codec.js';
+import { mintedId } from '../message-codec.js';
 import type { PendingOperation } from '../records/pipeline.js';
 import { RecordType, writeSequences } from '../records/records.js';
 import type { EventsAlong } from '../queue/enqueue/along.js';
+import { sizeOfPacked } from '../queue/enqueue/batch-size.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { PartedEvents } from '../queue/enqueue/outbox-port.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { isReporting } from '../queue/reports/reporting.js';
 import { AppendReport } from './append-reports.js';
 import { admitMessages } from './batches/message-admission.js';
+import { ObjectList, PackedList, type EventList } from './event-list.js';
 import type { EventLog } from './event-log.js';
 import { FanOut, type Copies } from './fan-out.js';
-import type { AppendOptions, AppendResult } from '../log-types.js';
+import type { AppendOptions, AppendResult, PackedEvents } from '../log-types.js';
 import type { CallNumber } from '../call-types.js';
 
 /** Estimated bytes that an entry needs for each event and each copy, besides the content. */
@@ -52,6 +54,7 @@ const ADMITTED: Manner = { createMissing: false, refusable: false };
 
 /** What appends need from the log service. */
 export interface AppendHost {
+  find(name: ChannelName): EventLog | undefined;
   /** Finds a log. A missing one throws `not-found` unless `createMissing`. */
   forAppend(name: ChannelName, createMissing: boolean): EventLog;
   /** Called when an append to the log is durable. */
@@ -110,11 +113,26 @@ export class Appends {
     const bytes = this.#queues.admission.check(events);
     this.#queues.admission.quotas?.check(events);
     const operation = this.#operation(events, createMissing ? MAKING : SENT);
-    this.write(operation, events, bytes, call);
-    return new Promise((resolve, reject) => {
-      operation.resolve = resolve;
-      operation.reject = reject;
-    });
+    this.#write(operation, new ObjectList(operation.parted?.here ?? events), bytes, call);
+    return operation.outcome();
+  }
+
+  /** For a broker without outboxes. Message events and the rules of a batch log need objects. */
+  appendPacked(events: PackedEvents): Promise<unknown> {
+    if (isReporting(this.#core) || this.#host.find(events.channel)?.batches !== undefined)
+      return this.append(events.unpack(), {});
+    try {
+      const { admission } = this.#queues;
+      const bytes = admission.checkSize(sizeOfPacked(events));
+      admission.quotas?.check([events]);
+      const log = this.#host.forAppend(events.channel, false);
+      const operation = new AppendOperation(this, [{ log, at: 0, first: 0, end: 0 }]);
+      operation.packedCount = events.bodyLengths.length;
+      this.#write(operation, new PackedList(events), bytes);
+      return operation.outcome();
+    } catch (caught) {
+      return Promise.reject(BrokerError.from(caught));
+    }
   }
 
   /**
@@ -130,9 +148,9 @@ export class Appends {
     operation.ended = ended;
     // The remove record must follow the deferred record of its delivery.
     this.#core.pipeline.flushDeferred();
-    this.write(
+    this.#write(
       operation,
-      events,
+      new ObjectList(operation.parted?.here ?? events),
       events.reduce((sum, event) => sum + eventBytes(event), 0),
     );
   }
@@ -148,7 +166,8 @@ export class Appends {
     return this.#along(this.#operation([event], ADMITTED), [event], eventBytes(event));
   }
 
-  #along(operation: AppendOperation, events: readonly OutgoingMessage[], bytes: number): EventsAlong {
+  #along(operation: AppendOperation, all: readonly OutgoingMessage[], bytes: number): EventsAlong {
+    const events = new ObjectList(operation.parted?.here ?? all);
     return {
       bytes: bytes + this.#overhead(operation, events),
       get slots() {
@@ -207,12 +226,7 @@ export class Appends {
   }
 
   /** Writes the batch as one entry. If a copy's channel is rejected, undoes everything and throws. */
-  write(
-    operation: AppendOperation,
-    events: readonly OutgoingMessage[],
-    bytes: number,
-    call?: CallNumber,
-  ): void {
+  #write(operation: AppendOperation, events: EventList, bytes: number, call?: CallNumber): void {
     const { main } = this.#core.pipeline;
     main.begin(bytes + this.#overhead(operation, events));
     this.#fill(operation, events);
@@ -220,15 +234,14 @@ export class Appends {
   }
 
   /** Estimated bytes of the entry besides the events' content. */
-  #overhead(operation: AppendOperation, events: readonly OutgoingMessage[]): number {
+  #overhead(operation: AppendOperation, events: EventList): number {
     let targets = 0;
     for (const run of operation.runs) targets += run.log.targets.length;
     return events.length * (EVENT_BYTES + targets * COPY_BYTES);
   }
 
-  /** Writes events and copies into the open entry. On error, abandons the entry and undoes everything. */
-  #fill(operation: AppendOperation, all: readonly OutgoingMessage[]): void {
-    const events = operation.parted?.here ?? all;
+  /** Writes events and copies into the open entry. `events` are those for this partition. On error, abandons the entry and undoes everything. */
+  #fill(operation: AppendOperation, events: EventList): void {
     const { main } = this.#core.pipeline;
     try {
       operation.acks?.write(main);
@@ -251,7 +264,7 @@ export class Appends {
   }
 
   /** Positions are offsets into the entry until it is appended. */
-  #writeEvents(operation: AppendOperation, events: readonly OutgoingMessage[]): void {
+  #writeEvents(operation: AppendOperation, events: EventList): void {
     const now = this.#core.clock.now();
     const { runs, results } = operation;
     for (let r = 0; r < runs.length; r++) {
@@ -262,14 +275,14 @@ export class Appends {
       run.first = run.end = log.index.end;
       log.lastStoredAt = storedAt;
       for (let i = run.at; i < behind; i++) {
-        const event = events[i] as OutgoingMessage;
-        this.#writeEvent(log, event, storedAt);
-        results.push(new Appended(log, run.end++, storedAt, event.id));
+        this.#writeEvent(log, events, i, storedAt);
+        if (operation.packedCount === 0) results.push(new Appended(log, run.end, storedAt, events.at(i).id));
+        run.end++;
       }
     }
   }
 
-  #writeEvent(log: EventLog, event: OutgoingMessage, storedAt: number): void {
+  #writeEvent(log: EventLog, events: EventList, index: number, storedAt: number): void {
     const { main } = this.#core.pipeline;
     const sequence = log.index.end;
     main.u8(RecordType.logAppend);
@@ -279,7 +292,7 @@ export class Appends {
     const lengthAt = main.offset;
     main.u32(0);
     const at = main.offset;
-    encodeMessage(main, event, log.mintId, sequence);
+    events.encode(index, main, log.mintId, sequence);
     const length = main.offset - at;
     main.patchU32(lengthAt, length);
     log.index.push(at, length, storedAt);
@@ -375,6 +388,8 @@ export class AppendOperation implements PendingOperation {
   ended: ((written: boolean) => void) | undefined;
   /** Set when some of its events are for other partitions. */
   parted: PartedEvents | undefined;
+  /** Packed events get no results. */
+  packedCount = 0;
   refusable = true;
   isTransfer = false;
   readonly from: Sender | undefined;
@@ -387,7 +402,14 @@ export class AppendOperation implements PendingOperation {
   }
 
   get size(): number {
-    return this.results.length;
+    return this.results.length + this.packedCount;
+  }
+
+  outcome(): Promise<readonly AppendResult[]> {
+    return new Promise((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
   }
 
   /** The removal of a dead letter from its source queue, in the same entry. */

@@ -11,6 +11,7 @@ import type { Address, OutboxPort } from '../queue/enqueue/outbox-port.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { AppendReport } from './append-reports.js';
 import type { Run } from './appends.js';
+import type { EventList } from './event-list.js';
 import type { FanOutTarget } from '../log-types.js';
 import { isLimited } from '../queue/state/bounds.js';
 import { Rooms } from '../queue/state/room.js';
@@ -53,7 +54,7 @@ export class FanOut {
   }
 
   /** Writes the copies of a run, one target at a time. Throws if a copy's channel is rejected. */
-  write(run: Run, events: readonly OutgoingMessage[], append: Append): void {
+  write(run: Run, events: EventList, append: Append): void {
     const { copies } = append;
     const { outboxPort } = this.#queues.channels;
     this.#views = [];
@@ -81,7 +82,7 @@ export class FanOut {
           base === undefined || target.route === undefined ? base : this.#routed(target.route, run, s);
         if (queue !== undefined && append.refusable) this.#queues.admission.quotas?.require(target.queue);
         if (queue === undefined) copies.report?.routed.push({ index, target, base });
-        else if (!hasLimit || this.#admits(queue, events[index] as OutgoingMessage, append))
+        else if (!hasLimit || this.#admits(queue, events.at(index), append))
           this.#copy(queue, run, { sequence: s, events, copies });
       }
       this.#close();
@@ -101,7 +102,7 @@ export class FanOut {
   #outboxPort(
     run: Run,
     { outboxPort, address, target }: { outboxPort: OutboxPort; address: Address; target: FanOutTarget },
-    { events, append }: { events: readonly OutgoingMessage[]; append: Append },
+    { events, append }: { events: EventList; append: Append },
   ): void {
     const { copies } = append;
     const refusable = (append.refusable && !append.isTransfer) || undefined;
@@ -115,7 +116,7 @@ export class FanOut {
         continue;
       }
       if (append.refusable) this.#queues.admission.quotas?.require(target.queue);
-      const { priority, body } = events[run.at + s - run.first] as OutgoingMessage;
+      const { priority, body } = events.at(run.at + s - run.first);
       const enqueued = outboxPort.enter(
         outboxPort.within(address, channel),
         { priority, provenance, refusable },
@@ -144,27 +145,23 @@ export class FanOut {
     return route(view, sequence);
   }
 
-  #copy(
-    queue: Queue,
-    run: Run,
-    what: { sequence: number; events: readonly OutgoingMessage[]; copies: Copies },
-  ): void {
-    const event = what.events[run.at + what.sequence - run.first] as OutgoingMessage;
+  #copy(queue: Queue, run: Run, what: { sequence: number; events: EventList; copies: Copies }): void {
+    const eventIndex = run.at + what.sequence - run.first;
     const { index } = run.log;
     const at = index.position(what.sequence);
     const length = index.length(what.sequence);
     const enqueued = this.#enqueued;
     // A copy ignores the event's own delay and TTL. Only the queue's settings apply.
     fillEnqueueRecord(enqueued, queue, NO_POLICY, index.storedAt(what.sequence));
-    enqueued.priority = levelOf(queue.groupedQueue.settings, event.priority);
+    enqueued.priority = levelOf(queue.groupedQueue.settings, what.events.priority(eventIndex));
     if (enqueued.expiresAt === 0 && enqueued.priority === 0) this.#add(queue, at, length);
     else this.#addSingle(enqueued, at, length);
-    const stored = { length, bodyBytes: event.body.length };
+    const stored = { length, bodyBytes: what.events.bodyBytes(eventIndex) };
     const slot = this.#core.queues.allocateUnplaced(queue, enqueued, at, stored);
     setExtras(this.#core, slot, enqueued);
     what.copies.slots.push(slot);
     what.copies.queues.push(queue);
-    what.copies.report?.routed.push({ index: run.at + what.sequence - run.first, queue, slot });
+    what.copies.report?.routed.push({ index: eventIndex, queue, slot });
   }
 
   /** Adds a plain copy to the open record if its sequence is the next one there, else to a new record. */

@@ -28,6 +28,7 @@ import {
   type LogSubscription,
   type StartPosition,
   type SubscribeRequest,
+  type PackedEvents,
 } from '../log-types.js';
 import { isReporting } from '../queue/reports/reporting.js';
 import { reportRead } from './append-reports.js';
@@ -166,6 +167,10 @@ export class LogService {
 
   append(events: readonly OutgoingMessage[], options: AppendOptions): Promise<readonly AppendResult[]> {
     return this.#appends.append(events, options);
+  }
+
+  appendPacked(events: PackedEvents): Promise<unknown> {
+    return this.#appends.appendPacked(events);
   }
 
   /** See `Appends.admitted`. */

@@ -69,6 +69,10 @@ export class World {
     this.#limits = limits;
   }
 
+  get journal(): MemoryJournal {
+    return this.#journal!;
+  }
+
   /** The faults to inject into the journal. */
   get faults(): MemoryFaults {
     return this.#journal?.faults ?? {};

@@ -1,6 +1,8 @@
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 
+export const ID_STEP = 10;
+
 export interface MessageIdSource {
   /** Reserves ids in the background. */
   prepare?(): void;
@@ -10,6 +12,8 @@ export interface MessageIdSource {
    */
   ready?(count: number): Promise<void> | undefined;
   next(): string;
+  /** Takes `count` ids of one length, each `ID_STEP` above the one before, and returns the first. Undefined if it has no such run. */
+  nextRun?(count: number): string | undefined;
 }
 
 /**
@@ -28,7 +32,19 @@ export class MessageIds implements MessageIdSource {
   }
 
   next(): string {
-    this.#micros = Math.max(this.#micros + 1, this.#clock.now() * 1000);
+    this.#micros = this.#nextMicros();
     return String(this.#micros) + this.#lastDigit;
+  }
+
+  nextRun(count: number): string | undefined {
+    const first = this.#nextMicros();
+    const last = first + count - 1;
+    if (!Number.isSafeInteger(first) || String(first).length !== String(last).length) return undefined;
+    this.#micros = last;
+    return String(first) + this.#lastDigit;
+  }
+
+  #nextMicros(): number {
+    return Math.max(this.#micros + 1, this.#clock.now() * 1000);
   }
 }

@@ -49,7 +49,7 @@ export function publishRequestOf(topic: string, messages: readonly PublishedMess
   let bytes = 0;
   for (const { data, attributes, orderingKey } of messages)
     bytes += attributes.reduce((sum, { field }) => sum + field.length, data.length + orderingKey.length);
-  return { topic, messages, bytes };
+  return { topic, count: messages.length, messages, bytes };
 }
 
 /** Makes the checks of Publish, and applies the topic's schema and transforms. */

@@ -4,15 +4,18 @@ import type { TopicInfo } from '../registry/records.js';
 import type { PublishedMessage, PublishRequestView } from '../wire/publish.js';
 
 export function checkRequest(request: PublishRequestView, bytesMax: number): void {
-  const { messages, bytes } = request;
+  const { count, bytes } = request;
   const { publishMessagesMax } = GCP_LIMITS;
-  if (messages.length === 0) throw badCount(0, 'small', 1);
-  if (messages.length > publishMessagesMax) throw badCount(messages.length, 'large', publishMessagesMax);
+  if (count === 0) throw badCount(0, 'small', 1);
+  if (count > publishMessagesMax) throw badCount(count, 'large', publishMessagesMax);
   if (bytes > bytesMax) {
     throw invalidArgument(
       `Request payload size exceeds the limit: ${bytesMax} bytes. See CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES.`,
     );
   }
+  // Only valid messages get an outline.
+  if (request.outline !== undefined) return;
+  const { messages } = request;
   const key = messages[0]?.orderingKey ?? new Uint8Array(0);
   for (const message of messages) {
     checkMessage(message);

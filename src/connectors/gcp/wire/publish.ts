@@ -1,6 +1,7 @@
 import { ProtobufReader } from '../../../base/protobuf/reader.js';
 import { MAP_KEY, MAP_VALUE, tagOf, WIRE_LENGTH } from '../../../base/protobuf/tags.js';
 import { ProtobufWriter } from '../../../base/protobuf/writer.js';
+import { GCP_LIMITS } from '../config.js';
 
 /** Codec of google.pubsub.v1.PublishRequest and PublishResponse. Bodies and attributes stay where they arrived. */
 
@@ -25,9 +26,25 @@ export interface AttributeView {
 
 export interface PublishRequestView {
   readonly topic: string;
+  readonly count: number;
+  /** May be decoded on first use. */
   readonly messages: readonly PublishedMessage[];
   /** Size of the whole request. */
   readonly bytes: number;
+  /** Absent unless the request can be stored without `messages`. */
+  readonly outline?: PublishOutline;
+}
+
+/** Where the messages are in a request whose messages are all valid, and have one ordering key and no special attribute. */
+export interface PublishOutline {
+  readonly request: Buffer;
+  readonly dataStarts: number[];
+  readonly dataLengths: number[];
+  /** All `attributes` fields of a message. */
+  readonly attributeStarts: number[];
+  readonly attributeLengths: number[];
+  /** UTF-8; empty when there is none. */
+  orderingKey: Uint8Array;
 }
 
 const REQUEST_TOPIC = tagOf(1, WIRE_LENGTH);
@@ -40,7 +57,119 @@ const RESPONSE_MESSAGE_IDS = tagOf(1, WIRE_LENGTH);
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_ATTRIBUTES: readonly AttributeView[] = [];
 
+/** The first bytes of the attribute keys that are refused or dropped, and of a few others. */
+const SPECIAL_KEY_PREFIXES = [Buffer.from('goog').readInt32BE(), Buffer.from('_pub').readInt32BE()];
+
 export function decodePublishRequest(bytes: Uint8Array): PublishRequestView {
+  return outlinePublishRequest(bytes) ?? decodeEachMessage(bytes);
+}
+
+class OutlinedRequest implements PublishRequestView {
+  readonly topic: string;
+  readonly count: number;
+  readonly bytes: number;
+  readonly outline: PublishOutline;
+  #messages: readonly PublishedMessage[] | undefined;
+
+  constructor(topic: string, outline: PublishOutline) {
+    this.topic = topic;
+    this.count = outline.dataStarts.length;
+    this.bytes = outline.request.length;
+    this.outline = outline;
+  }
+
+  get messages(): readonly PublishedMessage[] {
+    return (this.#messages ??= decodeEachMessage(this.outline.request).messages);
+  }
+}
+
+/** Makes no object for a message. */
+function outlinePublishRequest(bytes: Uint8Array): PublishRequestView | undefined {
+  const reader = new ProtobufReader(bytes);
+  let topic = '';
+  const outline: PublishOutline = {
+    request: reader.buffer,
+    dataStarts: [],
+    dataLengths: [],
+    attributeStarts: [],
+    attributeLengths: [],
+    orderingKey: NO_BYTES,
+  };
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === REQUEST_TOPIC) topic = reader.string();
+    else if (tag !== REQUEST_MESSAGES) reader.skip(tag);
+    else if (!outlineMessage(reader, outline)) return undefined;
+  }
+  return new OutlinedRequest(topic, outline);
+}
+
+/** Adds a PubsubMessage to the outline, or returns false. */
+function outlineMessage(reader: ProtobufReader, outline: PublishOutline): boolean {
+  const outerEnd = reader.enter();
+  let dataStart = 0;
+  let dataEnd = 0;
+  let keyStart = 0;
+  let keyEnd = 0;
+  let attributeStart = 0;
+  let attributeEnd = 0;
+  let attributes = 0;
+  while (reader.at < reader.end) {
+    const start = reader.at;
+    const tag = reader.tag();
+    if (tag === MESSAGE_DATA) {
+      dataStart = reader.span();
+      dataEnd = reader.at;
+    } else if (tag === MESSAGE_ATTRIBUTES) {
+      if (attributes++ === 0) attributeStart = start;
+      else if (start !== attributeEnd) return false;
+      if (attributes > GCP_LIMITS.attributesMax || !skipPlainAttribute(reader)) return false;
+      attributeEnd = reader.at;
+    } else if (tag === MESSAGE_ORDERING_KEY) {
+      keyStart = reader.utf8Span();
+      keyEnd = reader.at;
+    } else reader.skip(tag);
+  }
+  reader.leave(outerEnd);
+  outline.dataStarts.push(dataStart);
+  outline.dataLengths.push(dataEnd - dataStart);
+  outline.attributeStarts.push(attributeStart);
+  outline.attributeLengths.push(attributeEnd - attributeStart);
+  return (dataEnd > dataStart || attributes > 0) && takeOrderingKey(outline, keyStart, keyEnd);
+}
+
+/** Whether the key is valid, and that of the first message. */
+function takeOrderingKey(outline: PublishOutline, start: number, end: number): boolean {
+  const { request, dataStarts } = outline;
+  if (dataStarts.length === 1 && end > start) outline.orderingKey = request.subarray(start, end);
+  const { orderingKey } = outline;
+  if (end - start !== orderingKey.length || orderingKey.length > GCP_LIMITS.orderingKeyBytesMax) return false;
+  for (let i = 0; i < orderingKey.length; i++) if (request[start + i] !== orderingKey[i]) return false;
+  return true;
+}
+
+/** Reads a map entry, and tells whether it is within the limits and can be stored as it came. */
+function skipPlainAttribute(reader: ProtobufReader): boolean {
+  const outerEnd = reader.enter();
+  let keyStart = 0;
+  let keyLength = 0;
+  let valueLength = 0;
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === MAP_KEY) {
+      keyStart = reader.utf8Span();
+      keyLength = reader.at - keyStart;
+    } else if (tag === MAP_VALUE) {
+      const valueStart = reader.utf8Span();
+      valueLength = reader.at - valueStart;
+    } else reader.skip(tag);
+  }
+  reader.leave(outerEnd);
+  if (keyLength >= 4 && SPECIAL_KEY_PREFIXES.includes(reader.buffer.readInt32BE(keyStart))) return false;
+  const isValidKey = keyLength > 0 && keyLength <= GCP_LIMITS.attributeKeyBytesMax;
+  return isValidKey && valueLength <= GCP_LIMITS.attributeValueBytesMax;
+}
+
+/** Decodes any request. The result has no outline. */
+export function decodeEachMessage(bytes: Uint8Array): PublishRequestView {
   const reader = new ProtobufReader(bytes);
   let topic = '';
   const messages: PublishedMessage[] = [];
@@ -49,7 +178,7 @@ export function decodePublishRequest(bytes: Uint8Array): PublishRequestView {
     else if (tag === REQUEST_TOPIC) topic = reader.string();
     else reader.skip(tag);
   }
-  return { topic, messages, bytes: bytes.length };
+  return { topic, count: messages.length, messages, bytes: bytes.length };
 }
 
 /** Reads a length-delimited PubsubMessage. */

@@ -11,6 +11,7 @@ type FaultyCalls = Pick<
   Broker,
   | 'send'
   | 'append'
+  | 'appendPacked'
   | 'receive'
   | 'consume'
   | 'settle'
@@ -28,7 +29,7 @@ export function withFaults(broker: Broker, faults: Faults): Broker {
 
 function faultyCalls(broker: Broker, faults: Faults): FaultyCalls {
   const { calls } = faults;
-  return {
+  const faulty: FaultyCalls = {
     send: (messages, options) => {
       if (!faults.isActive) return broker.send(messages, options);
       const subjects = messages.map(({ channel, id }) => ({ resource: channel, messageId: id }));
@@ -53,6 +54,7 @@ function faultyCalls(broker: Broker, faults: Faults): FaultyCalls {
         (results) => subjects.map((subject, i) => ({ ...subject, messageId: results[i]?.id })),
       );
     },
+    appendPacked: (events) => faulty.append(events.unpack()),
     receive: (request) => calls.receive(broker, request),
     receiveParked: (request) =>
       calls.receive(
@@ -69,6 +71,7 @@ function faultyCalls(broker: Broker, faults: Faults): FaultyCalls {
         ? calls.acknowledge(request.tokens, () => broker.settle(request))
         : broker.settle(request),
   };
+  return faulty;
 }
 
 /** Sends the messages that no `partial` fault refuses. */

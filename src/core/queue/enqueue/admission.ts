@@ -2,13 +2,14 @@ import type { Holding, StoredState } from '../../../base/memory/account.js';
 import { storedShareBytes } from '../../../base/memory/stored-share.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError, TooLarge, NOT_ADMITTED, shuttingDown } from '../../errors.js';
-import { sharesContent, type OutgoingMessage } from '../../message.js';
+import type { OutgoingMessage } from '../../message.js';
 import { BEHIND, crowdsOut, isBehind } from '../state/backlog.js';
 import { exceeds } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
 import { SLOT_BYTES } from '../state/message-table.js';
 import type { ResourceAlarm } from '../../queue-types.js';
+import { sizeOf, type BatchSize } from './batch-size.js';
 import { QuotaCheck } from './quota-check.js';
 import { LOW_MEMORY, refusalOfOne, SendTargets } from './send-targets.js';
 
@@ -160,27 +161,27 @@ export class Admission implements StoredState {
    * For `isShared`, see `SendOptions`.
    */
   check(messages: readonly OutgoingMessage[], isMove = false, isShared = false): number {
+    return this.checkSize(sizeOf(messages), isMove, isShared);
+  }
+
+  /** Like `check`, for a batch that has been measured. */
+  checkSize(
+    { count, bytes, sharedBytes, largestBytes }: BatchSize,
+    isMove = false,
+    isShared = false,
+  ): number {
     const { limits } = this.#core;
     if (this.draining) throw shuttingDown();
-    if (messages.length > limits.batchMax) {
+    if (count > limits.batchMax) {
       throw new TooLarge(`A batch may contain at most ${String(limits.batchMax)} messages`);
     }
     const resourceAlarm = this.resourceAlarm();
     if (resourceAlarm !== undefined && !isMove)
       throw new BrokerError('unavailable', resourceAlarm, NOT_ADMITTED);
-    let bytes = 0;
-    let sharedBytes = 0;
-    let previous: OutgoingMessage | undefined;
-    for (const message of messages) {
-      const size = messageBytes(message);
-      if (size > limits.messageBytesMax) {
-        throw new TooLarge(`Message is too large: the limit is ${String(limits.messageBytesMax)} bytes`, {
-          errorCode: 'message-too-large',
-        });
-      }
-      bytes += size;
-      if (sharesContent(message, previous)) sharedBytes += size;
-      previous = message;
+    if (largestBytes > limits.messageBytesMax) {
+      throw new TooLarge(`Message is too large: the limit is ${String(limits.messageBytesMax)} bytes`, {
+        errorCode: 'message-too-large',
+      });
     }
     if (bytes > limits.batchBytesMax) {
       throw new TooLarge(`Batch is too large: the limit is ${String(limits.batchBytesMax)} bytes`);
@@ -212,13 +213,4 @@ function describeQueue(queue: GroupedQueue): Holding {
     dedup.size * DEDUP_ID_BYTES +
     (settings.durable ? 0 : queue.bytesInMemory + messages * KEPT_MESSAGE_BYTES);
   return { kind: 'queue', name: base.name, bytes };
-}
-
-/** Estimated size. Strings count one byte per character, since the worst case of three would overstate it. */
-function messageBytes(message: OutgoingMessage): number {
-  let bytes = message.body.length + (message.origin?.bytes.length ?? 0) + (message.metadata?.length ?? 0);
-  if (message.tags !== undefined && message.tags.size > 0) {
-    for (const [key, value] of message.tags) bytes += key.length + value.length;
-  }
-  return bytes;
 }

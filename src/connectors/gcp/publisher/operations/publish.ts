@@ -1,5 +1,6 @@
 import { reportDroppedByTopic } from '../../messages/message-events.js';
 import { outgoingMessages, type PublishBatch } from '../../messages/message-mapping.js';
+import { PackedPublish } from '../../messages/packed-publish.js';
 import type { TopicInfo } from '../../registry/records.js';
 import { topicChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
@@ -21,9 +22,15 @@ export async function publish(services: GcpServices, request: PublishRequestView
   const topic = catalog.requireTopic(request.topic);
   checkRequest(request, config.maxMessageBytes);
   checkPublishStrictly(services.strict, request.topic, request.bytes);
-  const idsReady = ids.ready?.(request.messages.length);
+  const idsReady = ids.ready?.(request.count);
   if (idsReady !== undefined) await idsReady;
   if (hasPublishSteps(topic)) return publishStepwise(services, topic, request.messages);
+  const packed = pack(services, topic, request);
+  if (packed !== undefined) {
+    await services.broker.appendPacked(packed);
+    counters.published += request.count;
+    return packed.response;
+  }
   const { id } = topic;
   const { messages } = request;
   const messageIds = messages.map(() => ids.next());
@@ -37,6 +44,28 @@ export async function publish(services: GcpServices, request: PublishRequestView
   return encodePublishResponse(messageIds);
 }
 
+/** Returns undefined if the messages are needed as objects: for their events, for faults, or to be stored in parts. */
+function pack(
+  services: GcpServices,
+  topic: TopicInfo,
+  request: PublishRequestView,
+): PackedPublish | undefined {
+  const { clock, events, faults, messageIds } = services;
+  const { outline, count } = request;
+  if (outline === undefined || events.isObserved || faults?.isActive === true) return undefined;
+  const firstId = count <= messagesPerEntry(services, topic) ? messageIds.nextRun?.(count) : undefined;
+  if (firstId === undefined) return undefined;
+  return new PackedPublish(request, outline, {
+    channel: topicChannel(topic.id),
+    firstId,
+    publishTime: clock.now(),
+  });
+}
+
+function messagesPerEntry({ catalog }: GcpServices, topic: TopicInfo): number {
+  return Math.ceil(COPIES_PER_ENTRY / catalog.subscriptionCountOf(topic.id));
+}
+
 function append(services: GcpServices, topic: TopicInfo, batch: PublishBatch): Promise<unknown> {
   const { broker, faults, client } = services;
   // With the id outside the origin bytes, the core reports events without decoding them.
@@ -44,7 +73,7 @@ function append(services: GcpServices, topic: TopicInfo, batch: PublishBatch): P
     batch,
     services.events.isObserved ? { clientId: client?.clientId } : undefined,
   );
-  const size = Math.ceil(COPIES_PER_ENTRY / services.catalog.subscriptionCountOf(topic.id));
+  const size = messagesPerEntry(services, topic);
   const store = (): Promise<unknown> =>
     events.length <= size ? broker.append(events) : appendInParts(services, events, size);
   if (faults?.isActive !== true) return store();
