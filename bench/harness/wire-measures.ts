@@ -47,8 +47,13 @@ export interface WireMeasure {
   readonly wire: string;
   /** Default: one durable node. */
   readonly ours?: Contender;
-  /** A second configuration of Polymq for the first phase. Its `atLeast` replaces the targets in `against`. */
-  readonly variant?: { readonly contender: Contender; readonly title: string; readonly atLeast: number };
+  /** A second configuration of Polymq for the first phase. Its `target` replaces those in `against`, for its figure (default: the rate). */
+  readonly variant?: {
+    readonly contender: Contender;
+    readonly title: string;
+    readonly figure?: Figure;
+    readonly target: number;
+  };
   /** The title of each phase of the load. */
   readonly phases: readonly string[];
   /** The rows of each phase. Default: one for the rate, under the phase's title. */
@@ -77,7 +82,7 @@ function traced(load: string, wire: string, phases: readonly [string, ...string[
     variant: {
       contender: polymqTracedContent,
       title: `${phases[0]}, traced with bodies`,
-      atLeast: TRACED_RATIO_MIN,
+      target: TRACED_RATIO_MIN,
     },
     against: phases.map((_, phase) => ({ contender: untraced, phase, atLeast: TRACED_RATIO_MIN })),
   };
@@ -90,7 +95,7 @@ function sqsSend(id: string, title: string, durableAtLeast: number): WireMeasure
     load: id,
     wire: 'aws',
     phases: [`${title}, durable`],
-    variant: { contender: polymqDev, title: `${title}, \`dev\``, atLeast: 1.5 },
+    variant: { contender: polymqDev, title: `${title}, \`dev\``, target: 1.5 },
     against: [
       { contender: fauxqs, phase: 0, atLeast: durableAtLeast },
       { contender: elasticmq, phase: 0 },

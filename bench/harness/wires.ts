@@ -47,6 +47,10 @@ export function measureWire(wire: WireMeasure, options: BenchOptions): Promise<M
   );
 }
 
+function targetOf({ atLeast, atMost }: Against, figure: Figure): number | undefined {
+  return figure === 'rate' ? atLeast : atMost?.[figure];
+}
+
 function columnsOf({ phases, figures, against, variant }: WireMeasure): Column[] {
   const targets = (phase: number, of: (one: Against) => number | undefined): Column['against'] =>
     Object.fromEntries(
@@ -57,14 +61,15 @@ function columnsOf({ phases, figures, against, variant }: WireMeasure): Column[]
       measure: figures === undefined ? title : `${title}, ${FIGURES[figure].title}`,
       phase,
       figure,
-      against: targets(phase, (one) => (figure === 'rate' ? one.atLeast : one.atMost?.[figure])),
+      against: targets(phase, (one) => targetOf(one, figure)),
     })),
   );
   if (variant === undefined) return columns;
-  const ofVariant = targets(0, ({ atLeast }) => atLeast && variant.atLeast);
+  const { figure = 'rate' } = variant;
+  const ofVariant = targets(0, (one) => targetOf(one, figure) && variant.target);
   return [
     ...columns,
-    { measure: variant.title, phase: 0, figure: 'rate', ours: variant.contender.name, against: ofVariant },
+    { measure: variant.title, phase: 0, figure, ours: variant.contender.name, against: ofVariant },
   ];
 }
 

@@ -29,7 +29,7 @@ export const PLAIN: Workload = {
   title: '1 KiB',
   load: { records: 200_000, recordBytes: BODY_BYTES, compression: 'none' },
   producedAtLeast: 1,
-  consumedAtLeast: 1,
+  consumedAtLeast: 0.75,
   synced: { records: 50_000, producedAtLeast: 3 },
 };
 

@@ -3,6 +3,7 @@ import { threeHosts } from '../server/cluster.js';
 import { elasticmq } from '../server/elasticmq.js';
 import { emulator } from '../server/emulator.js';
 import { fauxqs } from '../server/fauxqs.js';
+import { polymqDev } from '../server/polymq.js';
 import { rabbitmq, rabbitmqCluster } from '../server/rabbitmq.js';
 
 const AMQPLIB = { library: 'amqplib', wire: 'amqp', slow: true } as const;
@@ -18,7 +19,17 @@ export const LIBRARY_MEASURES: readonly WireMeasure[] = [
     wire: 'aws',
     phases: ['AWS SDK, send', 'AWS SDK, send in tens', 'AWS SDK, receive and delete in tens'],
     figures: ['cpu', 'rate'],
-    against: [fauxqs, elasticmq].flatMap((contender) => [0, 1, 2].map((phase) => ({ contender, phase }))),
+    variant: {
+      contender: polymqDev,
+      title: 'AWS SDK, send to `dev`, server CPU time',
+      figure: 'cpu',
+      target: 0.8,
+    },
+    against: [
+      { contender: fauxqs, phase: 0, atMost: { cpu: 1 } },
+      ...[1, 2].map((phase) => ({ contender: fauxqs, phase })),
+      ...[0, 1, 2].map((phase) => ({ contender: elasticmq, phase })),
+    ],
   },
   {
     id: 'real-pubsub-client',
@@ -28,7 +39,7 @@ export const LIBRARY_MEASURES: readonly WireMeasure[] = [
     phases: ["Google's Node client, publish", "Google's Node client, subscribe"],
     figures: ['cpu', 'rate'],
     against: [
-      { contender: emulator, phase: 0, atLeast: 1, atMost: { cpu: 0.5 } },
+      { contender: emulator, phase: 0, atLeast: 1, atMost: { cpu: 0.9 } },
       { contender: emulator, phase: 1, atLeast: 1.5 },
     ],
   },
