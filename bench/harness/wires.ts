@@ -5,7 +5,7 @@ import { pidsOf, type Contender, type Server } from '../server/server.js';
 import { withClient, type ClientProcess } from './client-process.js';
 import type { Column } from './comparison.js';
 import { compareServers, contendersOf } from './contenders.js';
-import { FIGURES } from './figures.js';
+import { FIGURES, type Figure } from './figures.js';
 import type { BenchOptions } from './options.js';
 import { benchModule, PRODUCT_FLAGS } from './paths.js';
 import { GENERATOR_CORE } from './process.js';

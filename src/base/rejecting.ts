@@ -3,6 +3,6 @@ export function rejecting<T>(start: () => Promise<T>): Promise<T> {
   try {
     return start();
   } catch (caught) {
-    return Promise.reject(caught as Error);
+    return Promise.reject(caught);
   }
 }

@@ -49,7 +49,7 @@ describe('produce and fetch', () => {
 
   it("keeps a slow reader's response whole while other readers reuse the buffers of theirs", async () => {
     const [wire, slow] = [await withTopic('large'), await wireOf(server())];
-    const values = [...'abcdefghijkl'].map((letter) => letter.repeat(900_000));
+    const values = 'abcdefghijkl'.split('').map((letter) => letter.repeat(900_000));
     for (const value of values) await produce(wire, 'large', batchOf([value]));
     const isWhole = (offset: number) => (got: { values: string[] }) =>
       got.values.join() === `${offset}:${values[offset]}`;

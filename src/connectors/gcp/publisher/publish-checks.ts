@@ -1,7 +1,7 @@
 import { GCP_LIMITS } from '../config.js';
 import { invalidArgument } from '../errors.js';
 import type { TopicInfo } from '../registry/records.js';
-import type { PublishedMessage, PublishRequestView } from '../wire/publish.js';
+import type { PublishedMessage, PublishOutline, PublishRequestView } from '../wire/publish.js';
 
 export function checkRequest(request: PublishRequestView, bytesMax: number): void {
   const { count, bytes } = request;
@@ -13,8 +13,7 @@ export function checkRequest(request: PublishRequestView, bytesMax: number): voi
       `Request payload size exceeds the limit: ${bytesMax} bytes. See CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES.`,
     );
   }
-  // Only valid messages get an outline.
-  if (request.outline !== undefined) return;
+  if (request.outline !== undefined && isWithinLimits(request.outline)) return;
   const { messages } = request;
   const key = messages[0]?.orderingKey ?? new Uint8Array(0);
   for (const message of messages) {
@@ -25,6 +24,15 @@ export function checkRequest(request: PublishRequestView, bytesMax: number): voi
       );
     }
   }
+}
+
+function isWithinLimits({ largest, orderingKey }: PublishOutline): boolean {
+  return (
+    largest.attributes <= GCP_LIMITS.attributesMax &&
+    largest.keyBytes <= GCP_LIMITS.attributeKeyBytesMax &&
+    largest.valueBytes <= GCP_LIMITS.attributeValueBytesMax &&
+    orderingKey.length <= GCP_LIMITS.orderingKeyBytesMax
+  );
 }
 
 export function hasPublishSteps({ resource }: TopicInfo): boolean {

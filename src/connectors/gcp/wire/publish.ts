@@ -1,7 +1,6 @@
 import { ProtobufReader } from '../../../base/protobuf/reader.js';
 import { MAP_KEY, MAP_VALUE, tagOf, WIRE_LENGTH } from '../../../base/protobuf/tags.js';
 import { ProtobufWriter } from '../../../base/protobuf/writer.js';
-import { GCP_LIMITS } from '../config.js';
 
 /** Codec of google.pubsub.v1.PublishRequest and PublishResponse. Bodies and attributes stay where they arrived. */
 
@@ -35,7 +34,7 @@ export interface PublishRequestView {
   readonly outline?: PublishOutline;
 }
 
-/** Where the messages are in a request whose messages are all valid, and have one ordering key and no special attribute. */
+/** Where the messages are in a request whose messages are not empty, and have one ordering key and no special attribute. */
 export interface PublishOutline {
   readonly request: Buffer;
   readonly dataStarts: number[];
@@ -45,6 +44,8 @@ export interface PublishOutline {
   readonly attributeLengths: number[];
   /** UTF-8; empty when there is none. */
   orderingKey: Uint8Array;
+  /** The most attributes of one message, and the bytes of the longest key and value. */
+  readonly largest: { attributes: number; keyBytes: number; valueBytes: number };
 }
 
 const REQUEST_TOPIC = tagOf(1, WIRE_LENGTH);
@@ -94,6 +95,7 @@ function outlinePublishRequest(bytes: Uint8Array): PublishRequestView | undefine
     attributeStarts: [],
     attributeLengths: [],
     orderingKey: NO_BYTES,
+    largest: { attributes: 0, keyBytes: 0, valueBytes: 0 },
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === REQUEST_TOPIC) topic = reader.string();
@@ -122,7 +124,7 @@ function outlineMessage(reader: ProtobufReader, outline: PublishOutline): boolea
     } else if (tag === MESSAGE_ATTRIBUTES) {
       if (attributes++ === 0) attributeStart = start;
       else if (start !== attributeEnd) return false;
-      if (attributes > GCP_LIMITS.attributesMax || !skipPlainAttribute(reader)) return false;
+      if (!skipPlainAttribute(reader, outline)) return false;
       attributeEnd = reader.at;
     } else if (tag === MESSAGE_ORDERING_KEY) {
       keyStart = reader.utf8Span();
@@ -130,6 +132,7 @@ function outlineMessage(reader: ProtobufReader, outline: PublishOutline): boolea
     } else reader.skip(tag);
   }
   reader.leave(outerEnd);
+  outline.largest.attributes = Math.max(outline.largest.attributes, attributes);
   outline.dataStarts.push(dataStart);
   outline.dataLengths.push(dataEnd - dataStart);
   outline.attributeStarts.push(attributeStart);
@@ -137,18 +140,18 @@ function outlineMessage(reader: ProtobufReader, outline: PublishOutline): boolea
   return (dataEnd > dataStart || attributes > 0) && takeOrderingKey(outline, keyStart, keyEnd);
 }
 
-/** Whether the key is valid, and that of the first message. */
+/** Whether the key is that of the first message. */
 function takeOrderingKey(outline: PublishOutline, start: number, end: number): boolean {
   const { request, dataStarts } = outline;
   if (dataStarts.length === 1 && end > start) outline.orderingKey = request.subarray(start, end);
   const { orderingKey } = outline;
-  if (end - start !== orderingKey.length || orderingKey.length > GCP_LIMITS.orderingKeyBytesMax) return false;
+  if (end - start !== orderingKey.length) return false;
   for (let i = 0; i < orderingKey.length; i++) if (request[start + i] !== orderingKey[i]) return false;
   return true;
 }
 
-/** Reads a map entry, and tells whether it is within the limits and can be stored as it came. */
-function skipPlainAttribute(reader: ProtobufReader): boolean {
+/** Reads a map entry, and tells whether it can be stored as it came. */
+function skipPlainAttribute(reader: ProtobufReader, { largest }: PublishOutline): boolean {
   const outerEnd = reader.enter();
   let keyStart = 0;
   let keyLength = 0;
@@ -164,8 +167,9 @@ function skipPlainAttribute(reader: ProtobufReader): boolean {
   }
   reader.leave(outerEnd);
   if (keyLength >= 4 && SPECIAL_KEY_PREFIXES.includes(reader.buffer.readInt32BE(keyStart))) return false;
-  const isValidKey = keyLength > 0 && keyLength <= GCP_LIMITS.attributeKeyBytesMax;
-  return isValidKey && valueLength <= GCP_LIMITS.attributeValueBytesMax;
+  largest.keyBytes = Math.max(largest.keyBytes, keyLength);
+  largest.valueBytes = Math.max(largest.valueBytes, valueLength);
+  return keyLength > 0;
 }
 
 /** Decodes any request. The result has no outline. */

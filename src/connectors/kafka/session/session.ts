@@ -36,7 +36,9 @@ interface Running {
 function writeResponse(socket: Socket, response: readonly Uint8Array[]): void {
   // A forwarded socket may still read a chunk after it has reported the write.
   const mayRelease = response.length > 1 && socket instanceof Socket;
-  const release = (error?: Error | null): void => void (error ?? releasePages(response));
+  const release = (error?: Error | null): void => {
+    if (!error) releasePages(response);
+  };
   for (const [i, chunk] of response.entries())
     writeOutput(socket, chunk, mayRelease && i === response.length - 1 ? release : undefined);
 }

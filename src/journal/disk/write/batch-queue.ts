@@ -22,6 +22,7 @@ const HALF_ENTRIES = 128;
 export interface BatchQueueOptions {
   readonly committer: Committer;
   readonly clock: Clock;
+  readonly gatherClock: Clock;
   /** Called at the end of a tick in which `commitAtTickEnd` was called. */
   readonly onTickEnded: () => void;
 }
@@ -41,7 +42,7 @@ export class BatchQueue {
   #takenCallers = 0;
   /** Entries expected soon: as many as the last commit had, plus those that waited for it. */
   #expected = 0;
-  readonly #gathering = new Gathering(() => this.commitAtTickEnd());
+  readonly #gathering: Gathering;
   #due = false;
   #unsyncedDue = false;
   #timer: Timer | undefined;
@@ -49,6 +50,7 @@ export class BatchQueue {
   constructor(options: BatchQueueOptions) {
     this.#options = options;
     this.#committer = options.committer;
+    this.#gathering = new Gathering(options.gatherClock, () => this.commitAtTickEnd());
   }
 
   /** An entry was added to the open batch. */

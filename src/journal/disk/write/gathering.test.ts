@@ -1,5 +1,6 @@
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
+import { nextTurn } from '../../../base/turn.js';
 import { Arenas } from '../../recent/arenas.js';
 import { RecentBytes } from '../../recent/recent-bytes.js';
 import { DATA } from '../entry.js';
@@ -14,9 +15,11 @@ class Rig {
   /** The callers of each write that has begun. */
   readonly writes: number[] = [];
   readonly committer = { busy: false, hurried: false, hasRoom: true, pump: () => this.#pump() };
+  readonly clock = new ManualClock();
   readonly queue = new BatchQueue({
     committer: this.committer as unknown as Committer,
     clock: new ManualClock(),
+    gatherClock: this.clock,
     onTickEnded: () => undefined,
   });
 
@@ -29,78 +32,80 @@ class Rig {
   }
 
   /** Appends entries in one tick. */
-  send(count = 1, synced = true): void {
+  async send(count = 1, synced = true): Promise<void> {
     for (let i = 0; i < count; i++) {
       const batch = (this.queue.open ??= new Batch({} as Segment, 0, new RecentBytes(0, new Arenas())));
       batch.add(new Uint8Array(100), DATA);
       this.queue.added(batch, 100, synced);
     }
-    vi.advanceTimersByTime(0);
+    await nextTurn();
   }
 
-  commit(): void {
+  async pass(ms: number): Promise<void> {
+    this.clock.advance(ms);
+    await nextTurn();
+  }
+
+  async commit(): Promise<void> {
     this.committer.busy = false;
     this.queue.committed(() => undefined);
-    vi.advanceTimersByTime(0);
+    await nextTurn();
   }
 }
 
 let rig: Rig;
 
 beforeEach(() => {
-  vi.useFakeTimers();
   rig = new Rig();
 });
 
-afterEach(() => vi.useRealTimers());
-
-it('never keeps a single caller waiting, whatever unsynced entries it causes', () => {
+it('never keeps a single caller waiting, whatever unsynced entries it causes', async () => {
   for (let round = 1; round <= 5; round++) {
-    rig.send(3, false);
-    rig.send();
+    await rig.send(3, false);
+    await rig.send();
     expect(rig.writes).toHaveLength(round);
-    rig.commit();
+    await rig.commit();
   }
 });
 
-it('waits for the callers that the last commit answered, and no longer', () => {
-  rig.send(2);
-  rig.send();
-  rig.commit();
-  rig.send();
-  expect([rig.writes, vi.getTimerCount()]).toEqual([[2], 1]);
-  rig.send();
-  expect([rig.writes, vi.getTimerCount()]).toEqual([[2, 3], 0]);
+it('waits for the callers that the last commit answered, and no longer', async () => {
+  await rig.send(2);
+  await rig.send();
+  await rig.commit();
+  await rig.send();
+  expect(rig.writes).toEqual([2]);
+  await rig.send();
+  expect(rig.writes).toEqual([2, 3]);
 });
 
-it('goes on without the callers that stay away', () => {
-  rig.send(3);
-  rig.commit();
-  rig.send();
-  vi.advanceTimersByTime(GATHER_MS - 1);
+it('goes on without the callers that stay away', async () => {
+  await rig.send(3);
+  await rig.commit();
+  await rig.send();
+  await rig.pass(GATHER_MS - 1);
   expect(rig.writes).toEqual([3]);
-  vi.runAllTimers();
+  await rig.pass(1);
   expect(rig.writes).toEqual([3, 1]);
 });
 
-it('does not wait when the last commit is long past, or for a flush', () => {
-  rig.send(3);
-  rig.commit();
-  vi.advanceTimersByTime(GATHER_MS);
-  rig.send(2);
-  rig.commit();
+it('does not wait when the last commit is long past, or for a flush', async () => {
+  await rig.send(3);
+  await rig.commit();
+  await rig.pass(GATHER_MS);
+  await rig.send(2);
+  await rig.commit();
   rig.committer.hurried = true;
-  rig.send();
+  await rig.send();
   expect(rig.writes).toEqual([3, 2, 1]);
 });
 
-it('rarely waits for a client whose bursts vary, and which sends nothing until it is answered', () => {
+it('rarely waits for a client whose bursts vary, and which sends nothing until it is answered', async () => {
   let waits = 0;
   for (let round = 0; round < 1000; round++) {
-    rig.send(round % 2 === 0 ? 5 : 2);
+    await rig.send(round % 2 === 0 ? 5 : 2);
     if (!rig.committer.busy) waits++;
-    vi.runAllTimers();
-    rig.commit();
+    await rig.pass(GATHER_MS);
+    await rig.commit();
   }
   expect(waits).toBeGreaterThan(0);
   expect(waits).toBeLessThan(25);

@@ -17,6 +17,7 @@ import {
   stampKind,
   type EntryKind,
 } from '../entry.js';
+import { GATHER_CLOCK } from './gathering.js';
 import type { RecentBytes } from '../../recent/recent-bytes.js';
 import type { Segment, SegmentStore } from '../segments.js';
 import { assertPositionRises } from '../../../core/ports/invariants.js';
@@ -91,6 +92,7 @@ export class Writer implements BatchSource {
     this.#batches = new BatchQueue({
       committer: this.#committer,
       clock,
+      gatherClock: GATHER_CLOCK,
       onTickEnded: () => this.#reportRefused(),
     });
   }
