@@ -33,10 +33,13 @@ export function contendersOf(
   peers: readonly Contender[],
   options: BenchOptions,
 ): Contender[] {
-  const { baseline } = options;
+  const { baseline, baselineNode } = options;
   const contenders = [ours, ...peers.filter((peer) => wanted(peer, options))];
   if (baseline === undefined) return contenders;
-  return [...contenders, { ...ours, name: BASELINE, start: () => ours.start(productMain(baseline)) }];
+  return [
+    ...contenders,
+    { ...ours, name: BASELINE, start: () => ours.start(productMain(baseline), baselineNode) },
+  ];
 }
 
 /** Starts the servers, compares them, and stops them. One that cannot start gets rows without its figures. */

@@ -11,6 +11,8 @@ export interface BenchOptions {
   readonly build: string | undefined;
   /** Another built checkout of Polymq to compare with. */
   readonly baseline: string | undefined;
+  /** The Node.js that runs it, where it is one server. Default: the benchmark's own. */
+  readonly baselineNode: string | undefined;
   readonly seconds: number;
   /** The least number of rounds. */
   readonly runs: number;
@@ -67,6 +69,7 @@ export const HELP = `npm run bench -- [options]
   --build DIR          measure the build in DIR/dist instead of this checkout
   --baseline DIR       also measure the build in DIR/dist, with the target of 90 % of its throughput;
                        --baseline . compares Polymq with itself
+  --baseline-node FILE run the baseline with this Node.js, in the rows of one server under load
   --seconds N          length of a timed phase (default ${FULL.seconds}; ${HEADLINE.seconds} with --headline, ${QUICK.seconds} with --quick)
   --runs N             the least number of rounds (default ${FULL.runs}; ${QUICK.runs} with --quick)
   --time-limit N       further rounds follow for up to N seconds, until every ratio's confidence interval is
@@ -85,6 +88,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
       peers: { type: 'string', default: ALL_PEERS.join() },
       build: { type: 'string' },
       baseline: { type: 'string' },
+      'baseline-node': { type: 'string' },
       seconds: { type: 'string' },
       runs: { type: 'string' },
       'time-limit': { type: 'string' },
@@ -105,6 +109,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
     peers: list(values.peers),
     build: builtCheckout('--build', values.build),
     baseline: builtCheckout('--baseline', values.baseline),
+    baselineNode: values['baseline-node'],
     seconds: positive('--seconds', values.seconds ?? defaults.seconds),
     runs: positive('--runs', values.runs ?? defaults.runs),
     timeLimit: positive('--time-limit', values['time-limit'] ?? defaults.timeLimit),

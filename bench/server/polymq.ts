@@ -64,7 +64,8 @@ function contender(name: string, command: readonly string[], settings: Settings)
   return {
     name,
     absent: () => (existsSync(productMain()) ? undefined : `${productMain()} is missing: run npm run build`),
-    start: (main = productMain()) => launch(polymqLaunch(main, command, settings)),
+    start: (main = productMain(), node = process.execPath) =>
+      launch({ ...polymqLaunch(main, command, settings), command: node }),
   };
 }
 

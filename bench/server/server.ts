@@ -34,8 +34,8 @@ export interface Contender {
   readonly isSlowToStart?: boolean;
   /** True for several processes, which are not pinned to a core. */
   readonly isCluster?: boolean;
-  /** `main` is the `dist/app/main.js` of another build of Polymq. Other servers ignore it. */
-  start(main?: string): Promise<Server>;
+  /** `main` is the `dist/app/main.js` of another build of Polymq, and `node` the program that runs it. Other servers ignore them. */
+  start(main?: string, node?: string): Promise<Server>;
 }
 
 /** How to start one server process. */
