@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../../test/support/harness/free-port.js';
 import { listenersOf, requireLoopback } from '../harness/loopback.js';
-import { PRODUCT_FLAGS, productMain } from '../harness/paths.js';
+import { productMain } from '../harness/paths.js';
 import { Child } from '../harness/process.js';
 import { LOOPBACK_SETTINGS, readyPorts, SERVE_ALL } from '../server/polymq.js';
 import type { Ports } from '../server/server.js';
@@ -106,7 +106,7 @@ export class Cluster {
       CONNECTORS_AMQP_SPREAD_VHOSTS: '*',
       ...settings,
     };
-    const args = [...PRODUCT_FLAGS, main, ...SERVE_ALL];
+    const args = [main, ...SERVE_ALL];
     const child = new Child({ command: process.execPath, args, env, cwd: this.nats.folder });
     this.#children.push(child);
     const ports = await readyPorts(child);

@@ -35,3 +35,31 @@ it('does not take collections of the young generation for heavy load', () => {
 it('gives the heap more room after the second full collection in a short time', () => {
   expect(growthAfter(['major', 'major'])).toEqual([200, 200, 600]);
 });
+
+/** The capacity of the young generation in MiB, after a load whose objects survive. V8 itself would allow 64. */
+function youngMiBUnderLoad(isChosen: boolean): number {
+  const script = `
+    import { setImmediate as nextTurn } from 'node:timers/promises';
+    import v8 from 'node:v8';
+    if (!${String(isChosen)}) process.execArgv = [];
+    const { growWithUse } = await import(${JSON.stringify(new URL('v8-settings.ts', import.meta.url).href)});
+    growWithUse();
+    const kept = [];
+    for (let turn = 0; turn < 1500; turn++) {
+      kept.push(new Array(8192).fill(turn));
+      await nextTurn();
+    }
+    const young = v8.getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
+    console.log((young.space_used_size + young.space_available_size) / 2 ** 20);`;
+  const flags = ['--max-semi-space-size=64', '--import', 'tsx', '--input-type=module'];
+  const env = { ...process.env, NODE_OPTIONS: '' };
+  return Number(execFileSync(process.execPath, [...flags, '--eval', script], { encoding: 'utf8', env }));
+}
+
+it('stops the growth of the young generation at 16 MiB', () => {
+  expect(Math.ceil(youngMiBUnderLoad(false))).toBe(16);
+});
+
+it("lets the young generation grow to the user's own limit", () => {
+  expect(youngMiBUnderLoad(true)).toBeGreaterThan(16);
+});

@@ -27,6 +27,21 @@ const BUSY_MS = 2000;
 const SMALL_HEAP_BYTES = 16 << 20;
 let collectedAt = -Infinity;
 
+/** The most that Node.js 20 gives each half of the young generation. Node.js 24 would take four times as much. */
+const SEMI_SPACE_BYTES_MAX = 16 << 20;
+const NODE_FLAGS = [...process.execArgv, process.env['NODE_OPTIONS']].join(' ');
+const IS_SEMI_SPACE_CHOSEN = /--max[-_]semi[-_]space[-_]size/.test(NODE_FLAGS);
+let youngGrowthFactor = 1;
+
+/** V8 reads `--max-semi-space-size` only before a program starts, but the growth factor at each collection. */
+function limitYoungGeneration(): void {
+  const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
+  const capacity = young === undefined ? 0 : young.space_used_size + young.space_available_size;
+  const factor = IS_SEMI_SPACE_CHOSEN || 2 * capacity <= SEMI_SPACE_BYTES_MAX ? 2 : 1;
+  if (factor !== youngGrowthFactor) setFlagsFromString(`--semi-space-growth-factor=${factor}`);
+  youngGrowthFactor = factor;
+}
+
 /** V8 takes the allowance as a percentage of the live heap. A heap larger than the headroom gets V8's default. */
 function setHeadroom(headroom: number, heapBytes: number): void {
   const percent = heapBytes < headroom ? (100 * headroom) / Math.max(heapBytes, SMALL_HEAP_BYTES) : 0;
@@ -34,6 +49,7 @@ function setHeadroom(headroom: number, heapBytes: number): void {
 }
 
 function afterCollection({ detail }: PerformanceEntry & { readonly detail?: { kind: number } }): void {
+  limitYoungGeneration();
   if (detail?.kind !== constants.NODE_PERFORMANCE_GC_MAJOR) return;
   const headroom = performance.now() - collectedAt < BUSY_MS ? BUSY_HEADROOM_BYTES : HEADROOM_BYTES;
   collectedAt = performance.now();
@@ -48,7 +64,7 @@ let isServing = false;
 export function growWithUse(): void {
   if (isServing) return;
   isServing = true;
-  setFlagsFromString('--semi-space-growth-factor=2');
+  limitYoungGeneration();
   if (Number.parseInt(process.versions.v8, 10) < V8_COUNTS_CALLS_FROM)
     setFlagsFromString(`--interrupt-budget=${OPTIMIZE_AFTER_BYTES}`);
   setHeadroom(HEADROOM_BYTES, SMALL_HEAP_BYTES);
