@@ -17,7 +17,7 @@ import type { NatsConnection } from '@nats-io/transport-node';
 import { realTime, type Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import { withWorkarounds, type ServerStream } from './compat/index.js';
+import { supports, withWorkarounds, type ServerStream } from './compat/index.js';
 import { withCompression } from './compression.js';
 import { DamageWatch, type ProblemList } from './damage-watch.js';
 import { avoidingSilentReplicas, hedged, unlessOverdue, type HedgingParts } from './hedging.js';
@@ -43,6 +43,11 @@ const FULL: ReadonlySet<number> = new Set([10077, 10002, 10047, 10023, 10028, 10
 const NOT_DELETED: ReadonlySet<number> = new Set([10043, 10057]);
 /** JetStream's error code while its servers have no leader. */
 const TEMPORARILY_UNAVAILABLE = 10008;
+/**
+ * Every server holds the file blocks that it writes or purges in memory. They have 4 MiB instead of 8 if a stream limits the messages of
+ * a subject, and not its size. This limit is never reached.
+ */
+const SMALL_BLOCKS = { max_msgs_per_subject: Number.MAX_SAFE_INTEGER } as const;
 
 export interface NatsStreamOptions {
   readonly nc: NatsConnection;
@@ -81,6 +86,7 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
         num_replicas: replicas,
         allow_direct: true,
         discard: DiscardPolicy.New,
+        ...(supports(nc.info?.version, 'smallBlocks') ? SMALL_BLOCKS : {}),
         ...(bytesMax === undefined ? {} : { max_bytes: bytesMax }),
       });
     } catch (refused) {

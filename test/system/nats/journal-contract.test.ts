@@ -1,3 +1,4 @@
+import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
@@ -11,7 +12,7 @@ import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.js';
 import { connectSubjects } from '../../../src/cluster/nats/bus-connection.js';
 import { journalNames, openJetStreamJournal, openNatsStream } from '../../../src/journal/jetstream/index.js';
 import { PublishError, type Expected, type FencedStream } from '../../../src/journal/jetstream/stream.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { natsIsAtLeast, natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { busContract } from '../../contract/bus.contract.js';
 import { coordinatorContract } from '../../contract/coordinator.contract.js';
 import { journalContract } from '../../contract/journal.contract.js';
@@ -145,6 +146,16 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
     await stream.purge(`${name}.b`);
     expect(await seqs()).toEqual([5, 6]);
     await nc.close();
+  });
+
+  it.skipIf(!natsIsAtLeast(12))('stores a new stream in file blocks of 4 MiB', async () => {
+    const nc = await connectNats({ servers: nats.url.split(','), name: 'test', log: silentLog });
+    const name = 'blocks';
+    const stream = await openNatsStream({ nc, clock: new SystemClock(), name, subject: name, replicas: 1 });
+    for (let i = 0; i < 12; i++) await stream.publish(name, Buffer.alloc(512 << 10), {});
+    await nc.close();
+    const files = readdirSync(nats.storeDir(0), { recursive: true, encoding: 'utf8' });
+    expect(files.filter((file) => file.includes(name) && file.endsWith('.blk'))).toHaveLength(2);
   });
 
   describe('frames that were lost in transit', () => {

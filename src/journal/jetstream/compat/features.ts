@@ -16,6 +16,8 @@ const FIRST_RELEASE = {
   safeRejection: [2, 12],
   /** A stream's leader steps down in favour of a named server, and reports since when it has led. */
   leaderPlacement: [2, 12],
+  /** A limit for each subject gives a stream smaller file blocks. Older servers keep the stream settings that they were tested with. */
+  smallBlocks: [2, 12],
 } as const;
 
 export type NatsFeature = keyof typeof FIRST_RELEASE;
