@@ -8,7 +8,7 @@ import type { ControllerElection, ElectionParts } from '../../src/cluster/partit
 import type { JournalRequest } from '../../src/cluster/partitions/replica.js';
 import { BrokerError } from '../../src/core/errors.js';
 import type { Journal } from '../../src/core/ports/journal.js';
-import { openJetStreamJournal } from '../../src/journal/jetstream/index.js';
+import { JournalCache, openJetStreamJournal } from '../../src/journal/jetstream/index.js';
 import { SimulatedBucketClient } from '../support/simulated/bucket.js';
 import { SimulatedConnection, type SimulatedStream } from '../support/simulated/stream.js';
 import { ProcessClock, type ClockFaults } from '../support/simulated/time.js';
@@ -17,7 +17,9 @@ import { Violation } from '../rig/history/violation.js';
 
 export const TIMES = { leaseMs: 500, beatMs: 100 };
 export const START_AGAIN_MS = 100;
-const JOURNAL_SIZES = { extentBytes: 8192, giveUpMs: 400, freshBytesMax: 4096 };
+const JOURNAL_SIZES = { extentBytes: 8192, giveUpMs: 400 };
+/** Small, so that a process's journals evict each other's entries and fetch them again. */
+const CACHE_BYTES = 8192;
 /** The limits are small, so that checkpoints, compaction and discards happen all the time. */
 export const LIMITS = { checkpointEveryBytes: 6000, cleanBelowShare: 0.6, cleanBytesPerRound: 8192 };
 /** The sizes are small, so that large entries and checkpoints are split into parts. */
@@ -43,6 +45,7 @@ export abstract class BaseProcess {
   onCheckpoint: (() => void) | undefined;
   /** Whether this node leads the controller partition. */
   abstract readonly isLeader: boolean;
+  #cache: JournalCache | undefined;
   readonly #world: BaseWorld;
   readonly #journals: readonly Connected[];
   readonly #bucket: SimulatedBucketClient;
@@ -129,6 +132,7 @@ export abstract class BaseProcess {
   protected openJournal({ partition, ...request }: JournalRequest): Promise<Journal> {
     const { clock } = this;
     const own = {
+      cache: (this.#cache ??= new JournalCache(clock, CACHE_BYTES)),
       clock,
       monotonicMs: clock.monotonicMs,
       log: this.#world.logOf(this.name).child({ partition }),

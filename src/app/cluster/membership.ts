@@ -11,7 +11,11 @@ import { LEAVING } from '../../transport/net/tcp-listener.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Journal } from '../../core/ports/journal.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { openJetStreamJournal, type JetStreamJournalOptions } from '../../journal/jetstream/index.js';
+import {
+  openJetStreamJournal,
+  type JetStreamJournalOptions,
+  type JournalCache,
+} from '../../journal/jetstream/index.js';
 import type { ClusterSource, ClusterStatus } from '../../ops/cluster-status.js';
 import { type InstanceParts, started } from '../instance.js';
 import type { Stage } from '../serving/lifecycle.js';
@@ -21,6 +25,7 @@ import { VERSION } from '../version.js';
 import { prepareToServe } from './inventory/prepare-to-serve.js';
 import { formatClusterId } from './inventory/findings.js';
 import { joinCluster, type Cluster } from './join.js';
+import { createJournalCache } from './journal-cache.js';
 import { natsFileExpiries } from './nats-files.js';
 import { peersOn } from './peers.js';
 import type { StandbyListeners } from './standby/listeners.js';
@@ -39,6 +44,7 @@ export class Membership {
   standbyAddresses: readonly Address[] | undefined;
   readonly #parts: MembershipParts;
   readonly #id: string;
+  readonly #cache: JournalCache;
   readonly #ownConnectors = deferred<Admit>();
   #cluster: Cluster | undefined;
   #standby: StandbyListeners | undefined;
@@ -49,6 +55,7 @@ export class Membership {
   constructor(parts: MembershipParts) {
     this.#parts = parts;
     this.#id = parts.ids.uuid();
+    this.#cache = createJournalCache(parts.clock);
   }
 
   get hasJoined(): boolean {
@@ -111,6 +118,7 @@ export class Membership {
     return openJetStreamJournal({
       ...request,
       ...streams,
+      cache: this.#cache,
       minFreeBytes,
       placesLeaders: true,
       isPatient: config.nats.partitions > 1,

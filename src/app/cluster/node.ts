@@ -11,12 +11,10 @@ import type { Membership } from './membership.js';
 
 /**
  * Sizes for every partition except the controller's. One node may lead all of them, and after a crash another node replays several at
- * once. So each keeps less in memory, and checkpoints more often, than a journal that has a node to itself.
+ * once. So each has smaller extents, and checkpoints more often, than a journal that has a node to itself.
  */
 const PARTITION_SIZES = {
   extentBytes: 8 << 20,
-  freshBytesMax: 16 << 20,
-  cacheBytesMax: 16 << 20,
   checkpointEveryBytes: 32 << 20,
   /** Fraction of the write backlog that a single journal is allowed. */
   backlogShare: 1 / 4,
@@ -30,7 +28,7 @@ export function createNode(
   mayLead: () => boolean,
 ): ClusterNode {
   const { config, clock, clusterClock = clock, ids } = parts;
-  const { checkpointEveryBytes, backlogShare, ...journalSizes } = PARTITION_SIZES;
+  const { checkpointEveryBytes, backlogShare, extentBytes } = PARTITION_SIZES;
   const limits = clusterLimits(config);
   const backlogBytesMax = (limits.backlogBytesMax ?? DEFAULT_CORE_LIMITS.backlogBytesMax) * backlogShare;
   const node = new ClusterNode({
@@ -38,7 +36,7 @@ export function createNode(
     partitions: config.nats.partitions,
     controllerPrefixes: CONTROLLER_PREFIXES,
     leaseMs: config.nats.leaseMs,
-    openJournal: (request) => membership.openJournal({ ...request, ...journalSizes }),
+    openJournal: (request) => membership.openJournal({ ...request, extentBytes }),
     format: membership.cluster.inventory,
     generationOf: (partition) => membership.cluster.guard.generationOf(partition),
     limitsOf: (partition) => ({

@@ -8,12 +8,10 @@ import type { Journal } from '../../core/ports/journal.js';
 import { openJetStreamJournal } from '../../journal/jetstream/index.js';
 import { problemOf } from './inventory/findings.js';
 import { joinAsTool } from './join-as-tool.js';
+import { createJournalCache } from './journal-cache.js';
 import type { StoppedStoreParts } from '../store/stopped-store.js';
 import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from '../store/store-file.js';
 import { restoreRouting, targetsBy } from '../store/stored-channels.js';
-
-/** Total cache for recently written bytes, shared among all journals. */
-const FRESH_BYTES_MAX = 64 << 20;
 
 /** Exports all existing partitions into one file, however many the configuration names. */
 export function exportFromNats(parts: StoppedStoreParts, file: string): Promise<PortableStats> {
@@ -50,6 +48,7 @@ async function withCluster<T>(
 ): Promise<T> {
   const cluster = await joinAsTool({ config, clock, ids, log }, mustExist);
   const opened: Journal[] = [];
+  const cache = createJournalCache(clock);
   try {
     const { inventory, guard } = cluster;
     const isNew = !mustExist && !inventory.hasJournals;
@@ -64,7 +63,7 @@ async function withCluster<T>(
       const leaderEpoch = (leaderships[partition] as AcquiredLeadership).epoch;
       const journal = await openJetStreamJournal({
         ...(await guard.admit({ partition, leaderEpoch })),
-        freshBytesMax: Math.floor(FRESH_BYTES_MAX / partitions),
+        cache,
         clock,
         monotonicMs: () => performance.now(),
         log,

@@ -5,7 +5,7 @@ import { EntryWriter } from '../../core/records/entry-writer.js';
 import { ENTRY_HEADER_BYTES, type Journal } from '../../core/ports/journal.js';
 import { randomFrom } from '../../../test/support/harness/random.js';
 import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
-import { openJetStreamJournal } from './index.js';
+import { JournalCache, openJetStreamJournal } from './index.js';
 import { journalNames } from './names.js';
 
 const MIB = 1 << 20;
@@ -26,7 +26,7 @@ class Scene {
     const parts = { stream, checkpoints: scene.#connect(), names: journalNames('sim', 0), log: silentLog };
     const times = { clock, monotonicMs: () => clock.now(), giveUpMs: GIVE_UP_MS };
     const journal = await scene.finish(
-      openJetStreamJournal({ ...parts, ...times, leaderEpoch: 1, freshBytesMax: MIB }),
+      openJetStreamJournal({ ...parts, ...times, leaderEpoch: 1, cache: new JournalCache(clock, MIB) }),
     );
     await scene.finish(journal.replay(0, () => undefined));
     journal.start({ committed: () => undefined, lost: () => undefined });

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { deferred } from '../../base/deferred.js';
 import type { Journal } from '../../core/ports/journal.js';
+import { JournalCache } from './cache.js';
 import { readGroup } from './group.js';
 import { JetStreamJournal, type JetStreamJournalParts } from './journal.js';
 import type { JournalIdentity } from './identity.js';
@@ -10,6 +11,7 @@ import { closedWhileFollowing, writeFencingRecord } from './fencing-records.js';
 import type { SharedStorage } from './stream-space.js';
 import type { FencedStream } from './stream.js';
 
+export { CACHE_BYTES_MAX, JournalCache } from './cache.js';
 export { journalNames, partitionCount } from './names.js';
 export { serverStateIn } from './stream-leader.js';
 export { isStreamMissing, natsStreamNames, openNatsStream } from './nats-stream.js';
@@ -18,7 +20,6 @@ const FIRST_RECORD_POLL_MS = 100;
 /** After this many polls, a follower suspects that the fencing record exists and is not shown. */
 const FIRST_RECORD_POLLS = 20;
 const DEFAULT_GIVE_UP_MS = 10_000;
-const DEFAULT_FRESH_BYTES_MAX = 64 << 20;
 
 export interface JetStreamJournalOptions {
   readonly stream: FencedStream;
@@ -32,9 +33,8 @@ export interface JetStreamJournalOptions {
   readonly leaderEpoch: number | Promise<number>;
   /** The extent size for a new journal. An existing journal keeps its own. */
   readonly extentBytes?: number;
-  /** Memory limits for recently written entries and for entries that were read back from the stream. */
-  readonly freshBytesMax?: number;
-  readonly cacheBytesMax?: number;
+  /** Holds recently written entries and those that were read back from the stream. By default the journal has its own. */
+  readonly cache?: JournalCache;
   /** The journal raises a resource alarm when the stream has fewer free bytes than this. */
   readonly minFreeBytes?: number;
   readonly storage?: SharedStorage | undefined;
@@ -123,7 +123,7 @@ function journalOf(
     ...options,
     extentBytes,
     ...lifecycle,
-    freshBytesMax: options.freshBytesMax ?? DEFAULT_FRESH_BYTES_MAX,
+    cache: options.cache ?? new JournalCache(options.clock),
     minFreeBytes: options.minFreeBytes ?? 0,
     giveUpMs: options.giveUpMs ?? DEFAULT_GIVE_UP_MS,
     onFollow: options.onFollow,

@@ -10,8 +10,8 @@ import type {
   Position,
 } from '../../core/ports/journal.js';
 import { checkEntry } from '../../core/ports/journal.js';
-import { Arenas } from '../recent/arenas.js';
 import { RecentBytes } from '../recent/recent-bytes.js';
+import type { JournalCache } from './cache.js';
 import { Checkpoints, type LoadedCheckpoint } from './checkpoints.js';
 import { Committer } from './committer.js';
 import { ExtentIndex } from './extent-index.js';
@@ -32,8 +32,6 @@ const PENDING_BYTES_MAX = 64 << 20;
 /** How long `close` waits for pending commits and for a running checkpoint. */
 const CLOSE_MS = 3_000;
 const CLOSE_PURGES_MS = 50;
-/** The number is small because a node has one journal for each partition. */
-const SPARE_ARENAS_MAX = 2;
 
 export interface JetStreamJournalParts {
   readonly stream: FencedStream;
@@ -41,8 +39,7 @@ export interface JetStreamJournalParts {
   readonly names: JournalNames;
   readonly identity?: JournalIdentity | undefined;
   readonly extentBytes: number;
-  readonly freshBytesMax: number;
-  readonly cacheBytesMax?: number;
+  readonly cache: JournalCache;
   readonly minFreeBytes: number;
   readonly storage?: SharedStorage | undefined;
   readonly giveUpMs: number;
@@ -65,7 +62,6 @@ export class JetStreamJournal implements Journal {
   readonly extentBytes: number;
   readonly #parts: JetStreamJournalParts;
   readonly #checkpoints: Checkpoints;
-  readonly #arenas = new Arenas(SPARE_ARENAS_MAX);
   readonly #recent: RecentBytes;
   readonly #index: ExtentIndex;
   readonly #reader: Reader;
@@ -92,7 +88,7 @@ export class JetStreamJournal implements Journal {
     this.#parts = parts;
     this.extentBytes = parts.extentBytes;
     this.#checkpoints = new Checkpoints({ ...parts, stream: parts.checkpoints });
-    this.#recent = new RecentBytes(parts.freshBytesMax, this.#arenas);
+    this.#recent = new RecentBytes(parts.cache.bytesMax, parts.cache.arenas);
     this.#index = new ExtentIndex(this.extentBytes);
     this.#reader = new Reader(parts, this.#recent, this.#index);
     this.#space = new StreamSpace(parts);
@@ -140,7 +136,7 @@ export class JetStreamJournal implements Journal {
     const reached = Math.ceil(Math.max(reader.reached, reader.end) / this.extentBytes);
     this.#writer = new Writer({
       recent: this.#recent,
-      arenas: this.#arenas,
+      arenas: this.#parts.cache.arenas,
       extentBytes: this.extentBytes,
       payloadBytesMax: stream.payloadBytesMax,
       // An extent is never reused, even if it holds only void messages.
@@ -179,6 +175,7 @@ export class JetStreamJournal implements Journal {
       stored: (batch) => batch.place(this.#index),
       committed: (below) => {
         writer.committed(below);
+        this.#reader.committed(below);
         if (this.#discarded.length > 0) this.#freeDiscarded();
       },
       failed: (error) => writer.failed(error),
@@ -199,7 +196,7 @@ export class JetStreamJournal implements Journal {
   }
 
   arena(bytes: number, former: Buffer): Buffer {
-    return this.#arenas.take(bytes, former);
+    return this.#parts.cache.arenas.take(bytes, former);
   }
 
   append(entry: Uint8Array, synced: boolean): Position {
@@ -315,6 +312,7 @@ export class JetStreamJournal implements Journal {
     await Promise.race([this.flush().catch(() => undefined), late]);
     this.#committer?.close();
     this.#writer?.closed();
+    this.#reader.close();
     await Promise.race([this.#checkpointing, late]);
     this.#parts.onClosed?.();
     // The wait is short because the next leader is waiting for this close, and it removes whatever is left.

@@ -3,13 +3,19 @@ import { sampleBy } from '../../../test/support/simulated/stream.js';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import type { RecentBytes } from '../recent/recent-bytes.js';
+import { JournalCache } from './cache.js';
 import { ExtentIndex } from './extent-index.js';
 import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.js';
 import { Reader } from './reader.js';
 import type { FencedStream, StoredMessage } from './stream.js';
 
 const EXTENT_BYTES = 4096;
-const NOTHING_RECENT = { view: () => undefined, bytesFrom: () => 0 } as unknown as RecentBytes;
+const NOTHING_RECENT = { bytes: 0, view: () => undefined, bytesFrom: () => 0 } as unknown as RecentBytes;
+
+function readerOf(stream: FencedStream, index: ExtentIndex): Reader {
+  const clock = new ManualClock();
+  return new Reader({ stream, clock, cache: new JournalCache(clock), log: silentLog }, NOTHING_RECENT, index);
+}
 
 function stored(seq: number, start: number, text: string): StoredMessage {
   const payload = Buffer.concat([Buffer.alloc(GROUP_HEADER_BYTES), Buffer.from(text)]);
@@ -38,7 +44,7 @@ function read(replicas: (StoredMessage | undefined)[], leader: StoredMessage[]):
 async function readFrom(stream: FencedStream): Promise<string> {
   const index = new ExtentIndex(EXTENT_BYTES);
   index.add({ seq: 2, start: 0, end: 5 }, 0);
-  const reader = new Reader({ stream, clock: new ManualClock(), log: silentLog }, NOTHING_RECENT, index);
+  const reader = readerOf(stream, index);
   return Buffer.from(await reader.read(0, 5)).toString();
 }
 
@@ -77,7 +83,7 @@ describe('where replicas may differ', () => {
     const held = [0, 1, 900, 2, 3, 4].map((start, i) => stored(i + 1, start, String(start)));
     const get = (seq: number) => Promise.resolve(held[seq - 1]);
     const stream = { get, next: get, sample: sampleBy(get), mayDiffer: true } as unknown as FencedStream;
-    const reader = new Reader({ stream, clock: new ManualClock(), log: silentLog }, NOTHING_RECENT, index);
+    const reader = readerOf(stream, index);
     expect(Buffer.from(await reader.read(0, 5)).toString()).toBe('01234');
   });
 
@@ -105,7 +111,7 @@ it('finds every message of a thinned index, in order with one request each, and 
   const requestsFor = async (wanted: typeof written): Promise<number> => {
     const get = vi.fn((seq: number) => Promise.resolve(messages.get(seq)));
     const stream = { get } as unknown as FencedStream;
-    const reader = new Reader({ stream, clock: new ManualClock(), log: silentLog }, NOTHING_RECENT, index);
+    const reader = readerOf(stream, index);
     for (const { start, text } of wanted)
       expect(Buffer.from(await reader.read(start, text.length)).toString()).toBe(text);
     return get.mock.calls.length;

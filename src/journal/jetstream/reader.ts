@@ -2,6 +2,7 @@ import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import type { RecentBytes } from '../recent/recent-bytes.js';
+import type { CacheShare, JournalCache } from './cache.js';
 import type { ExtentIndex, Place } from './extent-index.js';
 import { GROUP_HEADER_BYTES, readGroup, type GroupHeader } from './group.js';
 import { readMessage, type ReadParts } from './range.js';
@@ -10,8 +11,10 @@ import { firstFrom } from './survey.js';
 import { byVote } from './vote.js';
 import { guessSeq, RunSearch } from './run-search.js';
 
-/** The default size of the cache of fetched messages. */
-const CACHE_BYTES_MAX = 64 << 20;
+/** A journal that is neither written nor read during this many sweeps is at rest. */
+export const IDLE_SWEEPS = 10;
+/** A sweep leaves this much of the newest entries, so that a journal with little traffic rarely has to fetch. */
+const RECENT_BYTES_AT_REST = 1 << 20;
 /** The number of messages that are prefetched for a sequential reader. */
 const AHEAD = 3;
 /** Attempts for a fetch that gets no answer. They are few because the caller tries again later. */
@@ -26,7 +29,7 @@ const COPY_WITHIN = 32;
 /** Enough for any run, because every third guess halves it. */
 const GUESSES_MAX = 64;
 
-type ReaderParts = ReadParts & { readonly cacheBytesMax?: number; readonly log: Log };
+type ReaderParts = ReadParts & { readonly cache: JournalCache; readonly log: Log };
 
 interface Block {
   readonly place: Place;
@@ -37,7 +40,7 @@ interface Block {
  * Reads the log by position, from memory if possible, and otherwise by fetching the stream message that holds the
  * position.
  */
-export class Reader {
+export class Reader implements CacheShare {
   readonly #parts: ReaderParts;
   readonly #recent: RecentBytes;
   readonly #index: ExtentIndex;
@@ -45,8 +48,13 @@ export class Reader {
   readonly #blocks = new Map<number, Block>();
   readonly #loading = new Map<number, Promise<Block>>();
   readonly #runs = new RunSearch();
-  #bytes = 0;
+  #blockBytes = 0;
   #last: Block | undefined;
+  #committed: Position = 0;
+  /** The lowest position that was read since the last sweep. */
+  #lowestRead: Position = Infinity;
+  #idleSweeps = 0;
+  #isClosed = false;
 
   constructor(parts: ReaderParts, recent: RecentBytes, index: ExtentIndex) {
     this.#parts = parts;
@@ -54,7 +62,42 @@ export class Reader {
     this.#index = index;
   }
 
+  get bytes(): number {
+    return this.#recent.bytes + this.#blockBytes;
+  }
+
+  /** The recent entries below this position may now be evicted. */
+  committed(below: Position): void {
+    this.#committed = below;
+    this.#grew();
+  }
+
+  evict(bytes: number): void {
+    if (this.#recent.bytes > this.#blockBytes) this.#recent.trim(this.#committed, this.#recent.bytes - bytes);
+    else this.#trimBlocks(this.#blockBytes - bytes);
+  }
+
+  /** Readers move forward, so the recent entries that all of them have passed are rarely read again. */
+  sweep(): void {
+    if (this.#lowestRead !== Infinity) {
+      this.#recent.trim(Math.min(this.#lowestRead, this.#committed), RECENT_BYTES_AT_REST);
+      this.#lowestRead = Infinity;
+      this.#idleSweeps = 0;
+    } else if (++this.#idleSweeps >= IDLE_SWEEPS) {
+      this.#recent.trim(this.#committed, RECENT_BYTES_AT_REST);
+      this.#trimBlocks(0);
+      this.#last = undefined;
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#trimBlocks(0);
+    this.#parts.cache.remove(this);
+  }
+
   peek(position: Position, length: number): Uint8Array | undefined {
+    if (position < this.#lowestRead) this.#lowestRead = position;
     const last = this.#last === undefined ? undefined : view(this.#last, position, length);
     if (last !== undefined) return last;
     const recent = this.#recent.view(position, length);
@@ -182,16 +225,26 @@ export class Reader {
   }
 
   #keep(block: Block): void {
+    if (this.#isClosed) return;
     this.#blocks.set(block.place.seq, block);
-    this.#bytes += block.bytes.byteLength;
+    this.#blockBytes += block.bytes.byteLength;
+    this.#grew();
+  }
+
+  #grew(): void {
+    this.#idleSweeps = 0;
+    if (!this.#isClosed) this.#parts.cache.grew(this);
+  }
+
+  #trimBlocks(bytesMax: number): void {
     for (const seq of this.#blocks.keys()) {
-      if (this.#bytes <= (this.#parts.cacheBytesMax ?? CACHE_BYTES_MAX)) return;
+      if (this.#blockBytes <= bytesMax) return;
       this.#remove(seq);
     }
   }
 
   #remove(seq: number): void {
-    this.#bytes -= this.#blocks.get(seq)?.bytes.byteLength ?? 0;
+    this.#blockBytes -= this.#blocks.get(seq)?.bytes.byteLength ?? 0;
     this.#blocks.delete(seq);
   }
 }

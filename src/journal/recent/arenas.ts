@@ -1,5 +1,5 @@
 /** Only arenas of this size are reused. It is the size that the core requests under load. */
-const ARENA_BYTES = 1 << 20;
+export const ARENA_BYTES = 1 << 20;
 /** The most free arenas that are kept. More become free only when the write rate drops. */
 const SPARES_MAX = 8;
 
@@ -35,6 +35,8 @@ export class Arenas {
   readonly #uses = new WeakMap<ArrayBufferLike, ArenaUse>();
   readonly #spares: Buffer[] = [];
   readonly #sparesMax: number;
+  /** The fewest spares that there have been since the last call of `releaseUnusedSpares`. */
+  #unusedSpares = 0;
 
   constructor(sparesMax = SPARES_MAX) {
     this.#sparesMax = sparesMax;
@@ -53,6 +55,7 @@ export class Arenas {
 
   #take(): Buffer {
     const arena = this.#spares.pop() ?? Buffer.allocUnsafeSlow(ARENA_BYTES);
+    this.#unusedSpares = Math.min(this.#unusedSpares, this.#spares.length);
     this.#uses.set(arena.buffer, { arena, runs: 0, open: true, shared: false, copiedBytes: 0 });
     return arena;
   }
@@ -72,6 +75,12 @@ export class Arenas {
 
   releaseSpares(): void {
     this.#spares.length = 0;
+  }
+
+  /** Releases the spares that were not needed since the last call. */
+  releaseUnusedSpares(): void {
+    this.#spares.splice(0, this.#unusedSpares);
+    this.#unusedSpares = this.#spares.length;
   }
 
   #reuse({ arena, runs, open, shared }: ArenaUse): void {

@@ -34,6 +34,12 @@ export class RecentBytes {
     this.#arenas = arenas;
   }
 
+  /** The distance from the oldest entry in memory to the end of the newest. */
+  get bytes(): number {
+    const oldest = this.#runs[this.#first];
+    return oldest === undefined ? 0 : endOf(this.#newest) - oldest.start;
+  }
+
   /** Adds the entry at `position`, which must be after all others. Returns true if it begins a new run. */
   add(position: Position, entry: Uint8Array): boolean {
     const { buffer: memory, byteOffset: offset, length } = entry;
