@@ -12,7 +12,12 @@ import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.js';
 import { connectSubjects } from '../../../src/cluster/nats/bus-connection.js';
 import { journalNames, openJetStreamJournal, openNatsStream } from '../../../src/journal/jetstream/index.js';
 import { PublishError, type Expected, type FencedStream } from '../../../src/journal/jetstream/stream.js';
-import { natsIsAtLeast, natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import {
+  natsIsAtLeast,
+  natsMissing,
+  startNats,
+  type NatsServers,
+} from '../../support/cluster/nats-server.js';
 import { busContract } from '../../contract/bus.contract.js';
 import { coordinatorContract } from '../../contract/coordinator.contract.js';
 import { journalContract } from '../../contract/journal.contract.js';
