@@ -25,7 +25,7 @@ const SCENARIO: Scenario = {
   figures: [
     ['rate', 2.5],
     ['p99', 1],
-    ['memory', 1.3],
+    ['memory', 1.7],
   ],
 };
 

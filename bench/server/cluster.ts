@@ -1,3 +1,4 @@
+import { partitionsFor } from '../../src/app/cli/cluster-init/partitions.js';
 import { startNats } from '../cluster/nats-servers.js';
 import { startCluster, type Cluster, type Shape } from '../cluster/nodes.js';
 import { nats as singleNats } from './nats.js';
@@ -56,12 +57,13 @@ function cluster(name: string, shape: Shape, entry: number): Contender {
   };
 }
 
+const THREE_HOSTS: Shape = { leaders: 3, settings: { NATS_PARTITIONS: String(partitionsFor(3)) } };
 const TWO_LEADERS: Shape = { leaders: 2, sharesServer: true };
 const WITH_GATEWAY: Shape = { leaders: 1, gateways: 1, sharesServer: true };
 const APART: Shape = { leaders: 1, gateways: 1 };
 
-/** Three nodes, each with a NATS server of its own. */
-export const threeHosts = cluster('polymq', { leaders: 3 }, 0);
+/** Three nodes, each with a NATS server of its own, and the partitions of `polymq cluster init`. */
+export const threeHosts = cluster('polymq', THREE_HOSTS, 0);
 /** The leader of the controller partition in a cluster of two nodes. */
 export const clusterOwner = cluster('cluster-owner', TWO_LEADERS, 0);
 /** The other node, which forwards its AMQP traffic to that leader. */

@@ -30,6 +30,8 @@ x-polymq: &polymq
     NATS_URL: nats-1:4222,nats-2:4222,nats-3:4222
     NATS_MONITOR_URL: http://nats-1:8222,http://nats-2:8222,http://nats-3:8222
     NATS_REPLICAS: '3'
+    # The controller, and one partition for each node. A cluster that already has more keeps them.
+    NATS_PARTITIONS: '4'
     # Spreads new AMQP queues over the nodes. Read about transactions in docs/settings.md before you add it to a cluster in use.
     # CONNECTORS_AMQP_SPREAD_VHOSTS: '*'
   depends_on:

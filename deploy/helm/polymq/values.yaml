@@ -24,6 +24,8 @@ persistence:
 
 # Used in cluster mode only.
 cluster:
+  # NATS_PARTITIONS is one more than this, from 4 to 16, unless `settings` or `config` sets it or there is an existingConfigSecret.
+  # A cluster that already has more partitions keeps them.
   replicas: 3
   nats:
     # Required. Comma-separated servers, NATS 2.12 or later with the settings in deploy/README.md.

@@ -39,6 +39,8 @@ const BEATS_PER_LEASE = 5;
 
 /** A node's membership in a cluster. */
 export interface Cluster {
+  /** The number of partitions that this node serves. See `partitionsToServe`. */
+  readonly partitions: number;
   readonly coordinator: Coordinator;
   readonly bus: Bus;
   readonly connections: ForwardedConnections;
@@ -79,6 +81,8 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     // An existing cluster is read as it is, whatever NATS_PARTITIONS says.
     const partitions = parts.mustExist === true ? 0 : nats.partitions;
     const streams = await planClusterStreams({ nc, config: parts.config, partitions, problems, clock, log });
+    const served = { ...nats, partitions: partitionsToServe(nats.partitions, streams.partitionsFound) };
+    const config = { ...parts.config, nats: served };
     const records = await openRecords(nc, bucketName(parts.config));
     if (parts.mustExist !== true && parts.isPatient !== true)
       await refuseOlderNodes(records, parts.config, clock);
@@ -92,8 +96,8 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
       id,
       about: () => withFeatures({ ...about(), ...problems.about(), ...aboutBlocked(guard.blocked) }),
       bucket: bucketName(parts.config),
-      streams: streamNames(parts.config),
-      witnessCandidates: () => (partitions > 0 ? witnessCandidates(nc, parts.config) : []),
+      streams: streamNames(config),
+      witnessCandidates: () => (partitions > 0 ? witnessCandidates(nc, config) : []),
       problems,
       bytesMax: streams.bucketBytes,
       replicas: nats.replicas,
@@ -108,8 +112,9 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     };
     await inventory.load().catch(leave);
     const bus = await openNatsBus({ subjects, coordinator, prefix: nats.name, clock, log }).catch(leave);
-    const health = await createHealthMonitor({ ...parts, nc, coordinator, bus });
+    const health = await createHealthMonitor({ ...parts, config, nc, coordinator, bus });
     return {
+      partitions: partitionsToServe(served.partitions, inventory.partitionCount),
       coordinator,
       bus,
       problems,
@@ -123,7 +128,7 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
       inventory,
       guard,
       health,
-      ownServer: watchOwnServer(nc, coordinator, parts),
+      ownServer: watchOwnServer(nc, coordinator, { ...parts, config }),
       close: async () => {
         health.stop();
         await guard.close();
@@ -136,6 +141,14 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     await nc.close();
     throw explainDenial(error);
   }
+}
+
+/**
+ * A cluster keeps the partitions that it has, so the files that deploy a new cluster also fit an older one with more. A node with one
+ * partition is assembled differently before it joins, so it cannot serve more.
+ */
+function partitionsToServe(configured: number, existing: number): number {
+  return configured > 1 ? Math.max(configured, existing) : configured;
 }
 
 function watchOwnServer(nc: NatsConnection, coordinator: Coordinator, parts: JoinParts): OwnServer {

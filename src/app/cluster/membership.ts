@@ -201,13 +201,16 @@ export class Membership {
   }
 
   async #join(isRetry: boolean): Promise<Cluster> {
-    const { config, isPatient = false } = this.#parts;
+    const { config, log, isPatient = false } = this.#parts;
     const cluster = await joinCluster({ ...this.#parts, id: this.#id, isRetry });
     try {
-      requirePartitions(config, cluster.inventory.partitionCount);
+      const { partitions } = cluster;
+      if (partitions > config.nats.partitions)
+        log.info('The cluster keeps its partitions, which are more than NATS_PARTITIONS', { partitions });
+      else requirePartitions(config, cluster.inventory.partitionCount);
       // Now, so that a node never reports ready and then finds that a partition's streams cannot be created.
       await prepareToServe(cluster.inventory, {
-        partitions: config.nats.gateway ? 1 : config.nats.partitions,
+        partitions: config.nats.gateway ? 1 : partitions,
         isPatient,
         requireExisting: config.nats.requireExisting,
       });

@@ -33,7 +33,7 @@ export function createNode(
   const backlogBytesMax = (limits.backlogBytesMax ?? DEFAULT_CORE_LIMITS.backlogBytesMax) * backlogShare;
   const node = new ClusterNode({
     ...membership.cluster,
-    partitions: config.nats.partitions,
+    partitions: membership.cluster.partitions,
     controllerPrefixes: CONTROLLER_PREFIXES,
     leaseMs: config.nats.leaseMs,
     openJournal: (request) => membership.openJournal({ ...request, extentBytes }),
@@ -41,7 +41,7 @@ export function createNode(
     generationOf: (partition) => membership.cluster.guard.generationOf(partition),
     limitsOf: (partition) => ({
       ...limits,
-      ...indexLimits((limits.memoryBytesMax ?? Infinity) / config.nats.partitions),
+      ...indexLimits((limits.memoryBytesMax ?? Infinity) / membership.cluster.partitions),
       ...(partition !== CONTROLLER && { checkpointEveryBytes, backlogBytesMax }),
       ...parts.limits,
     }),

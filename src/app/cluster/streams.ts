@@ -9,6 +9,7 @@ import {
   journalNames,
   natsStreamNames,
   openNatsStream,
+  partitionCount,
   type JetStreamJournalOptions,
 } from '../../journal/jetstream/index.js';
 import type { Config } from '../settings.js';
@@ -23,6 +24,8 @@ export type Streams = Pick<JetStreamJournalOptions, 'names' | 'stream' | 'checkp
 export interface ClusterStreams {
   /** The size limit for a new key-value bucket, if the account requires one. */
   readonly bucketBytes: number | undefined;
+  /** The number of partitions that had a journal when the streams were planned. */
+  readonly partitionsFound: number;
   /** All streams of the account. */
   names(): Promise<readonly string[]>;
   /** Rejects with `not-found` if a stream of the partition is missing. */
@@ -86,6 +89,7 @@ export async function planClusterStreams(parts: {
   };
   return {
     bucketBytes: sizes.bucket,
+    partitionsFound: partitionCount(name, [...existing]),
     names: () => natsStreamNames(nc),
     open: (partition) => open(partition, true),
     create: async (partitions) => {

@@ -43,8 +43,8 @@ export const natsSettings = v.object({
     [1, 256],
     16,
     'Number of partitions that channels are spread over, the same on all nodes. Each partition has one leader node. ' +
-      'The number can be raised but never lowered. With 1, one node does all the work and the others forward their ' +
-      'clients to it.',
+      'The number can be raised but never lowered: a cluster that has more keeps them. With 1, one node does all the ' +
+      'work and the others forward their clients to it.',
   ),
   inOrder: switchSetting(
     'Try the servers of `NATS_URL` in the listed order instead of in random order. Use it to prefer the nearest ' +

@@ -26,7 +26,7 @@ const FAULTS: readonly Fault[] = [
 ];
 const ROUNDS = Math.max(SAMPLE.length, scaled(FAULTS.length));
 /** The default of 16 takes longer to rebalance after each fault. */
-const PARTITIONS = ROUNDS > SAMPLE.length ? undefined : 4;
+const PARTITIONS = ROUNDS > SAMPLE.length ? 16 : 4;
 const SEED = seedOr(1);
 /** Leaves two cores some idle time, so that the faults are the only cause of elections. */
 const BETWEEN_SENDS_MS = 1_500;

@@ -135,11 +135,40 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
       await expect.poll(async () => (await ask(owner, '/ready/consumers')).status, PATIENTLY).toBe(200);
     });
 
-    it('exits with the reason when it is configured with fewer partitions than the cluster has', async () => {
+    it.runIf(partitions === 1)('exits with the reason when the cluster has more partitions', async () => {
       await node('ready', { NATS_PARTITIONS: String(partitions + 1) });
       const said = await node('standby').then(() => 'it serves', String);
       expect(said).toContain(`NATS_PARTITIONS: the cluster polymq has ${partitions + 1} partitions`);
     });
+
+    it.runIf(partitions > 1)(
+      'serves all partitions of a cluster that has more than its setting',
+      async () => {
+        const sqs = async (to: BrokerProcess, action: string, input: object): Promise<unknown> => {
+          const headers = {
+            'content-type': 'application/x-amz-json-1.0',
+            'x-amz-target': `AmazonSQS.${action}`,
+          };
+          const url = `http://127.0.0.1:${to.port('aws')}`;
+          return (await fetch(url, { method: 'POST', headers, body: JSON.stringify(input) })).json();
+        };
+        const first = await node('ready', { NATS_PARTITIONS: '6' });
+        const urls: string[] = [];
+        for (const QueueName of ['a', 'b', 'c', 'd', 'e', 'f']) {
+          const { QueueUrl } = (await sqs(first, 'CreateQueue', { QueueName })) as { QueueUrl: string };
+          await sqs(first, 'SendMessage', { QueueUrl, MessageBody: QueueUrl });
+          urls.push(QueueUrl);
+        }
+        await first.kill();
+        const second = await node('ready');
+        for (const QueueUrl of urls)
+          expect(await sqs(second, 'ReceiveMessage', { QueueUrl, WaitTimeSeconds: 10 })).toMatchObject({
+            Messages: [{ Body: QueueUrl }],
+          });
+        const status = (await (await ask(second, '/api/v1/cluster')).json()) as { partitions: unknown[] };
+        expect(status.partitions).toHaveLength(6);
+      },
+    );
 
     it('refuses to export a cluster that does not exist', () => {
       const file = join(folder.path, 'backup.polymq');

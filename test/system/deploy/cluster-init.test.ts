@@ -87,6 +87,7 @@ describe('polymq cluster init', () => {
       nats: {
         url: 'tls://[2001:db8::3]:4222,tls://mq-1.example.com:4222,tls://192.0.2.2:4222',
         inOrder: true,
+        partitions: 4,
       },
     });
   });
@@ -154,6 +155,16 @@ describe('polymq cluster init', () => {
     await init(copy, `${HOSTS.join()},mq-4,mq-5`, '--add');
     const spreadOn = (host: string) => parse(read(copy, host, 'polymq.yaml')).connectors.amqp.spreadVhosts;
     expect(['mq-4', 'mq-5'].map(spreadOn)).toEqual(['*', undefined]);
+  });
+
+  it("gives an added host the cluster's partitions, and says when they are too few", async () => {
+    const copy = copyOfCluster('partitions');
+    expect((await init(copy, `${HOSTS.join()},mq-4`, '--add')).output).toContain('Set `partitions: 5`');
+    const file = join(copy, 'secrets.json');
+    writeFileSync(file, JSON.stringify({ ...JSON.parse(read(file)), partitions: undefined }));
+    expect((await init(copy, `${HOSTS.join()},mq-4,mq-5`, '--add')).output).not.toContain('too few');
+    const partitionsOn = (host: string) => parse(read(copy, host, 'polymq.yaml')).nats.partitions;
+    expect(['mq-4', 'mq-5'].map(partitionsOn)).toEqual([4, undefined]);
   });
 
   it("writes a host's folder that works wherever it is mounted", async () => {

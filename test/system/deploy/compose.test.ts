@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
+import { partitionsFor } from '../../../src/app/cli/cluster-init/partitions.js';
 import { configuredEndpoints } from '../../../src/connectors/kafka/network/advertised.js';
 import { ascending, deployedConfig, openPorts } from '../../support/deploy/deployed-settings.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
@@ -111,11 +112,15 @@ describe('the NATS servers of cluster.yaml', () => {
     expect(natsConf).toContain('store_dir: "/data"');
   });
 
-  it('are the store of every node, with three replicas', async () => {
+  it('are the store of every node, with three replicas and the partitions of cluster init', async () => {
     for (const { environment = {} } of servicesOf('cluster.yaml', 'polymq')) {
       expect(await deployedConfig(environment)).toMatchObject({
         store: { engine: 'nats' },
-        nats: { url: servers.map(({ name }) => `${name}:4222`).join(','), replicas: 3 },
+        nats: {
+          url: servers.map(({ name }) => `${name}:4222`).join(','),
+          replicas: 3,
+          partitions: partitionsFor(3),
+        },
       });
     }
   });

@@ -174,6 +174,21 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
     expect(await config()).toMatchObject({ store: { engine: 'nats' }, nats: CLUSTER.cluster.nats });
   });
 
+  it.each([
+    [{}, 4],
+    [{ cluster: { ...CLUSTER.cluster, replicas: 2 } }, 4],
+    [{ cluster: { ...CLUSTER.cluster, replicas: 7 } }, 8],
+    [{ cluster: { ...CLUSTER.cluster, replicas: 20 } }, 16],
+    [{ settings: { NATS_PARTITIONS: 1 } }, 1],
+    [{ config: { nats: { partitions: 2 } } }, 2],
+  ])('gives a cluster with the values %j %i partitions', async (values, partitions) => {
+    expect(await render({ ...CLUSTER, ...values }).config()).toMatchObject({ nats: { partitions } });
+  });
+
+  it('leaves the partitions to a configuration file that it cannot read', () => {
+    expect(render({ ...CLUSTER, existingConfigSecret: 'own' }).env).not.toHaveProperty('NATS_PARTITIONS');
+  });
+
   it.each([{}, CLUSTER])(
     'runs without root or service links, and stays ready during an alarm: %j',
     (values) => {

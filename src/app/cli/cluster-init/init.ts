@@ -23,6 +23,7 @@ import type { Terminal } from '../terminal/output.js';
 import { size } from '../terminal/table.js';
 import { bindAddressOf } from './hosts.js';
 import { natsClientSettings, natsConfig } from './nats-config.js';
+import { partitionsFor } from './partitions.js';
 import { createSecrets, formatSecrets, readSecrets, SECRETS_FILE, type ClusterSecrets } from './secrets.js';
 import { START_NATS, START_NODE, SYSTEMD_UNITS } from './systemd-units.js';
 
@@ -55,6 +56,7 @@ export async function initCluster(request: InitRequest, storageBytes: number): P
       administratorVerifier: administrator.verifier,
       systemPublicKey: systemUser.getPublicKey(),
       storageBytes,
+      partitions: partitionsFor(hosts.length),
       settings: Object.fromEntries(
         DESCRIPTORS.flatMap(({ recommendedInCluster = {} }) => Object.entries(recommendedInCluster)),
       ),
@@ -99,7 +101,16 @@ export async function addHosts(request: InitRequest, storageBytes: number | unde
   terminal.out(`Wrote to ${folder}:
 ${folders.map(({ summary }) => summary).join('\n')}
 
-${nextSteps(folder, secrets)}`);
+${nextSteps(folder, secrets)}${partitionsAdvice(hosts.length, secrets)}`);
+}
+
+function partitionsAdvice(hosts: number, { partitions = Infinity }: ClusterSecrets): string {
+  const wanted = partitionsFor(hosts);
+  if (partitions >= wanted) return '';
+  return `
+The cluster was set up with ${partitions} partitions, which are too few for each of ${hosts} hosts to lead queues.
+Set \`partitions: ${wanted}\` or more under \`nats\` in every host's polymq.yaml, and restart the hosts one by one.
+`;
 }
 
 /** The hosts that have a folder in the cluster's. */

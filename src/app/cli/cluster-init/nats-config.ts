@@ -24,6 +24,7 @@ export function natsClientSettings(
     'nats.url': preferred.map(natsUrlOf).join(','),
     'nats.inOrder': true,
     'nats.replicas': REPLICAS,
+    ...(secrets.partitions !== undefined && { 'nats.partitions': secrets.partitions }),
     'nats.user': USER,
     'nats.password': secrets.natsPassword,
     'nats.caFilename': besideConfig('ca.pem'),

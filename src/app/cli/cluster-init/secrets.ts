@@ -23,6 +23,8 @@ const secretsSchema = v.object({
   /** The public NKey of NATS's system user. With a password, every host's configuration would reveal that login. */
   systemPublicKey: word,
   storageBytes: v.pipe(v.number(), v.safeInteger(), v.minValue(1)),
+  /** Absent if the cluster was set up with the default of `NATS_PARTITIONS`. */
+  partitions: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
   /** The recommended settings at the time of the set-up. A host that a later release adds must have the same ones. */
   settings: v.optional(v.record(v.string(), v.string())),
 });
@@ -30,7 +32,7 @@ const secretsSchema = v.object({
 export type ClusterSecrets = v.InferOutput<typeof secretsSchema>;
 
 export async function createSecrets(
-  given: Pick<ClusterSecrets, 'administratorVerifier' | 'systemPublicKey' | 'storageBytes' | 'settings'>,
+  given: Omit<ClusterSecrets, 'authority' | 'natsPassword' | 'routePassword'>,
   now: number,
 ): Promise<ClusterSecrets> {
   return {
