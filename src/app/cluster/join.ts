@@ -39,7 +39,7 @@ const BEATS_PER_LEASE = 5;
 
 /** A node's membership in a cluster. */
 export interface Cluster {
-  /** The number of partitions that this node serves. See `partitionsToServe`. */
+  /** The number of partitions that this node serves. See `keepingPartitions`. */
   readonly partitions: number;
   readonly coordinator: Coordinator;
   readonly bus: Bus;
@@ -81,16 +81,13 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     // An existing cluster is read as it is, whatever NATS_PARTITIONS says.
     const partitions = parts.mustExist === true ? 0 : nats.partitions;
     const streams = await planClusterStreams({ nc, config: parts.config, partitions, problems, clock, log });
-    const served = { ...nats, partitions: partitionsToServe(nats.partitions, streams.partitionsFound) };
-    const config = { ...parts.config, nats: served };
+    const config = keepingPartitions(parts.config, streams.partitionsFound);
     const records = await openRecords(nc, bucketName(parts.config));
-    if (parts.mustExist !== true && parts.isPatient !== true)
-      await refuseOlderNodes(records, parts.config, clock);
+    if (parts.mustExist !== true && parts.isPatient !== true) await refuseOlderNodes(records, config, clock);
     const isPartitioned = partitions > 1;
     const inventory = new Inventory({ name: nats.name, nodeId: id, isPartitioned, records, streams, clock });
     const guard = new JournalGuard({ inventory, problems, clock, log });
-    const identity = { ...natsAccess(parts.config), name: `polymq ${id} bus` };
-    const subjects = await connectSubjects({ beside: nc, identity, clock, log });
+    const subjects = await connectBus(nc, parts);
     const coordinator = await openNatsCoordinator({
       nc,
       id,
@@ -114,7 +111,7 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     const bus = await openNatsBus({ subjects, coordinator, prefix: nats.name, clock, log }).catch(leave);
     const health = await createHealthMonitor({ ...parts, config, nc, coordinator, bus });
     return {
-      partitions: partitionsToServe(served.partitions, inventory.partitionCount),
+      partitions: keepingPartitions(config, inventory.partitionCount).nats.partitions,
       coordinator,
       bus,
       problems,
@@ -147,8 +144,18 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
  * A cluster keeps the partitions that it has, so the files that deploy a new cluster also fit an older one with more. A node with one
  * partition is assembled differently before it joins, so it cannot serve more.
  */
-function partitionsToServe(configured: number, existing: number): number {
-  return configured > 1 ? Math.max(configured, existing) : configured;
+function keepingPartitions(config: Config, existing: number): Config {
+  const { nats } = config;
+  if (nats.partitions === 1 || nats.partitions >= existing) return config;
+  return { ...config, nats: { ...nats, partitions: existing } };
+}
+
+function connectBus(
+  beside: NatsConnection,
+  { config, id, clock, log }: JoinParts,
+): ReturnType<typeof connectSubjects> {
+  const identity = { ...natsAccess(config), name: `polymq ${id} bus` };
+  return connectSubjects({ beside, identity, clock, log });
 }
 
 function watchOwnServer(nc: NatsConnection, coordinator: Coordinator, parts: JoinParts): OwnServer {

@@ -37,13 +37,13 @@ it('gives the heap more room after the second full collection in a short time', 
 });
 
 /** The capacity of the young generation in MiB, after a load whose objects survive. V8 itself would allow 64. */
-function youngMiBUnderLoad(isChosen: boolean): number {
+function youngMiBUnderLoad(nodeOptions: string): number {
   const script = `
     import { setImmediate as nextTurn } from 'node:timers/promises';
     import v8 from 'node:v8';
-    if (!${String(isChosen)}) process.execArgv = [];
+    process.execArgv = [];
     const { growWithUse } = await import(${JSON.stringify(new URL('v8-settings.ts', import.meta.url).href)});
-    growWithUse();
+    growWithUse({ NODE_OPTIONS: ${JSON.stringify(nodeOptions)} });
     const kept = [];
     for (let turn = 0; turn < 1500; turn++) {
       kept.push(new Array(8192).fill(turn));
@@ -57,9 +57,9 @@ function youngMiBUnderLoad(isChosen: boolean): number {
 }
 
 it('stops the growth of the young generation at 16 MiB', () => {
-  expect(Math.ceil(youngMiBUnderLoad(false))).toBe(16);
+  expect(Math.ceil(youngMiBUnderLoad(''))).toBe(16);
 });
 
 it("lets the young generation grow to the user's own limit", () => {
-  expect(youngMiBUnderLoad(true)).toBeGreaterThan(16);
+  expect(youngMiBUnderLoad('--max-semi-space-size=64')).toBeGreaterThan(16);
 });

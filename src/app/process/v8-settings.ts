@@ -29,15 +29,14 @@ let collectedAt = -Infinity;
 
 /** The most that Node.js 20 gives each half of the young generation. Node.js 24 would take four times as much. */
 const SEMI_SPACE_BYTES_MAX = 16 << 20;
-const NODE_FLAGS = [...process.execArgv, process.env['NODE_OPTIONS']].join(' ');
-const IS_SEMI_SPACE_CHOSEN = /--max[-_]semi[-_]space[-_]size/.test(NODE_FLAGS);
+let hasOwnSemiSpaceSize = false;
 let youngGrowthFactor = 1;
 
 /** V8 reads `--max-semi-space-size` only before a program starts, but the growth factor at each collection. */
 function limitYoungGeneration(): void {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
   const capacity = young === undefined ? 0 : young.space_used_size + young.space_available_size;
-  const factor = IS_SEMI_SPACE_CHOSEN || 2 * capacity <= SEMI_SPACE_BYTES_MAX ? 2 : 1;
+  const factor = hasOwnSemiSpaceSize || 2 * capacity <= SEMI_SPACE_BYTES_MAX ? 2 : 1;
   if (factor !== youngGrowthFactor) setFlagsFromString(`--semi-space-growth-factor=${factor}`);
   youngGrowthFactor = factor;
 }
@@ -61,9 +60,11 @@ function afterCollection({ detail }: PerformanceEntry & { readonly detail?: { ki
 let isServing = false;
 
 /** Call this once the broker serves. From then on the heap grows with the load, and hot functions are optimized early. */
-export function growWithUse(): void {
+export function growWithUse(environment: Readonly<Record<string, string | undefined>> = {}): void {
   if (isServing) return;
   isServing = true;
+  const nodeFlags = [...process.execArgv, environment['NODE_OPTIONS']].join(' ');
+  hasOwnSemiSpaceSize = /--max[-_]semi[-_]space[-_]size/.test(nodeFlags);
   limitYoungGeneration();
   if (Number.parseInt(process.versions.v8, 10) < V8_COUNTS_CALLS_FROM)
     setFlagsFromString(`--interrupt-budget=${OPTIMIZE_AFTER_BYTES}`);

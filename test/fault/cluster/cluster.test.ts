@@ -25,7 +25,7 @@ const FAULTS: readonly Fault[] = [
   'deafen-owner',
 ];
 const ROUNDS = Math.max(SAMPLE.length, scaled(FAULTS.length));
-/** The default of 16 takes longer to rebalance after each fault. */
+/** Sixteen partitions take longer to rebalance after each fault. */
 const PARTITIONS = ROUNDS > SAMPLE.length ? 16 : 4;
 const SEED = seedOr(1);
 /** Leaves two cores some idle time, so that the faults are the only cause of elections. */

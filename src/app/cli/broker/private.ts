@@ -27,7 +27,7 @@ export async function servePrivately(command: Command, terminal: Terminal): Prom
       log.warn('Stopping, because standard input is closed. Give a private broker a pipe, and keep it open');
     stopped.ask();
   });
-  await startPrivateBroker(root, command).catch((error: unknown) => {
+  await startPrivateBroker(root, command, terminal).catch((error: unknown) => {
     if (!stopped.asked()) throw error;
   });
   isReady = !stopped.asked();
@@ -77,7 +77,11 @@ export async function createPrivateBroker(
 }
 
 /** Rejects with CommandFailure. A failed init script fails the start, because the tests would miss its resources. */
-export async function startPrivateBroker(root: SingleNodeRoot, command: Command): Promise<void> {
+export async function startPrivateBroker(
+  root: SingleNodeRoot,
+  command: Command,
+  terminal: Terminal,
+): Promise<void> {
   try {
     await (command.getOptionValue('standardPorts') === true ? startOnStandardPorts(root) : root.start());
     const failed = root.initScripts.find(({ state }) => state === 'failed');
@@ -90,7 +94,7 @@ export async function startPrivateBroker(root: SingleNodeRoot, command: Command)
     const reason = explained instanceof Error ? explained.message : String(explained);
     throw new CommandFailure(EXIT.failed, [`cannot start: ${reason}`]);
   }
-  growWithUse();
+  growWithUse(terminal.environment);
 }
 
 async function endOf(input: AsyncIterable<Buffer>): Promise<void> {

@@ -80,7 +80,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
       log,
       isPatient,
       waitsForNats: true,
-      onStandby: growWithUse,
+      onStandby: () => growWithUse(terminal.environment),
       onStopRequest: () => stopped.ask(),
     });
   let instance: Instance | undefined;
@@ -100,7 +100,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
       stopAsked: () => stopped.asked(),
       stopped: stopped.done,
       onReady: (running) => {
-        growWithUse();
+        growWithUse(terminal.environment);
         log.info('ready', readyFields(running));
         if (banner !== undefined) output.write(banner(running, terminal.environment));
       },

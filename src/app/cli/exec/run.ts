@@ -47,7 +47,7 @@ export async function runBesideBroker(
   for (const signal of PASSED_SIGNALS) process.on(signal, onSignal);
   whenNpxEnds(terminal, () => onSignal('SIGTERM'));
   try {
-    await startPrivateBroker(root, command).catch((error: unknown) => {
+    await startPrivateBroker(root, command, terminal).catch((error: unknown) => {
       if (ending === undefined) throw error;
     });
     if (ending === undefined) {
