@@ -34,7 +34,7 @@ import { Mover } from './dead-letter/mover.js';
 import { Purger } from './settle/purger.js';
 import { Returns } from './settle/returns.js';
 import { Settlements } from './settle/settlements.js';
-import { slotsOf } from './state/slot-list.js';
+import { slotsBySequence, slotsOf } from './state/slot-list.js';
 import { Sweeper } from './settle/sweeper.js';
 import { UnansweredSettlements } from './settle/unanswered-settlements.js';
 import type { QueueStats } from '../queue-stats-types.js';
@@ -357,12 +357,14 @@ export class QueueService {
     const one = only === undefined ? undefined : byName.get(only);
     if (only !== undefined && one === undefined) return;
     if (state === 'ready') {
-      const [base, ...groups] = one === undefined ? groupedQueue.members : [one];
-      // Messages that have not been sorted into their groups are the newer ones.
-      for (const member of groupedQueue.keyed === undefined
-        ? [base as Queue, ...groups]
-        : [...groups, base as Queue])
-        for (const list of member.listsByPriority) yield* slotsOf(table, list);
+      const members = one === undefined ? [...groupedQueue.members] : [one];
+      if (groupedQueue.keyed !== undefined)
+        yield* slotsBySequence(
+          table,
+          members.flatMap(({ lists }) => lists),
+        );
+      else
+        for (const member of members) for (const list of member.listsByPriority) yield* slotsOf(table, list);
       return;
     }
     const slots = state === 'delayed' ? slotsOf(table, groupedQueue.delayed) : groupedQueue.inFlight.values();

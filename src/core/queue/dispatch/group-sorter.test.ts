@@ -49,6 +49,15 @@ it('keeps all messages in one group until the translator has been registered', a
   expect(idsOf(await take(9))).toEqual(['b-1']);
 });
 
+it('shows the oldest messages to a peek, whatever their groups', async () => {
+  const { broker, send, take, register } = await start();
+  register();
+  await send(['a-1', 'b-1', 'c-1', 'a-2', 'b-2', 'a-3']);
+  expect(idsOf(await take(2))).toEqual(['a-1', 'b-1']);
+  await send(['d-1']);
+  expect(idsOf(await broker.peek(channel, 9))).toEqual(['c-1', 'a-2', 'b-2', 'a-3', 'd-1']);
+});
+
 it('lets a receive that does not wait see behind a long group on disk', async () => {
   shortenSlices(1);
   const { send, take, register } = await start({}, { peekBytesMax: 5000 });

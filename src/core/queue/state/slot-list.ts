@@ -1,3 +1,4 @@
+import { DeadlineHeap } from '../../../base/deadline-heap.js';
 import type { MessageTable } from './message-table.js';
 import { NO_SLOT } from './message-table.js';
 
@@ -100,6 +101,19 @@ export class SlotList {
 
 export function* slotsOf(table: MessageTable, list: SlotList): Generator<number> {
   for (let slot = list.head; slot >= 0; slot = table.next(slot)) yield slot;
+}
+
+/** Merges lists that are sorted by sequence. */
+export function* slotsBySequence(table: MessageTable, lists: readonly SlotList[]): Generator<number> {
+  const heads = lists.map(({ head }) => head).filter((head) => head !== NO_SLOT);
+  const order = new DeadlineHeap();
+  heads.forEach((head, i) => order.set(i, table.sequence(head)));
+  for (let i = order.pop(Infinity); i >= 0; i = order.pop(Infinity)) {
+    const slot = heads[i] as number;
+    yield slot;
+    const next = (heads[i] = table.next(slot));
+    if (next !== NO_SLOT) order.set(i, table.sequence(next));
+  }
 }
 
 function prevOf(table: MessageTable, slot: number): number {
