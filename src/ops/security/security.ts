@@ -222,7 +222,7 @@ export class Security {
           else
             this.#logRefusal(
               oidc.issuer === '' ? keySetting : 'AUTHENTICATION_OIDC_ISSUER',
-              'the token is expired, malformed or signed with another key, or has another audience or issuer',
+              'the token is expired, malformed or signed with another key, has another audience or issuer, or lacks the claim that names its client',
             );
           throw caught;
         }),
