@@ -38,6 +38,8 @@ const LOADS: Readonly<Record<string, Load>> = {
   'amqp-topic': amqpTopic,
   'amqp-transient': amqpTransient,
   'amqplib-one-at-a-time': async (context) => (await import('../real/amqplib.js')).oneAtATime(context),
+  'amqplib-one-at-a-time-both-ways': async (context) =>
+    (await import('../real/amqplib.js')).oneAtATimeBothWays(context),
   'amqplib-six-queues': async (context) => (await import('../real/amqplib.js')).sixQueues(context),
   'aws-sdk': loadOfRound(() => import('../real/aws-sdk.js')),
   'google-client': loadOfRound(() => import('../real/google-client.js')),

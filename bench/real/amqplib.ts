@@ -30,12 +30,15 @@ interface Setup {
   readonly ledger: Ledger;
   /** Resolves with the confirm. */
   readonly publish: (channel: ConfirmChannel, queue: string) => Promise<void>;
+  /** Gives each queue a consumer on the next node. */
+  readonly consume: () => Promise<void>;
 }
 
 /** Each queue has a publisher with a window of unconfirmed messages. */
 export const sixQueues: Load = (context) =>
-  withQueues(context, ({ queues, publish, ledger }) =>
-    phase('publish and consume', context.job, async () => {
+  withQueues(context, async ({ queues, publish, consume, ledger }) => {
+    await consume();
+    const timed = await phase('publish and consume', context.job, async () => {
       const isOver = timerOf(context.job);
       const keepPublishing = async ({ channel, name }: Setup['queues'][number]): Promise<void> => {
         while (!isOver()) await publish(channel, name);
@@ -45,36 +48,56 @@ export const sixQueues: Load = (context) =>
       );
       await waitUntil(() => ledger.complete, context.job.drainSecondsMax);
       return ledger.received;
-    }),
-  );
+    });
+    return [timed];
+  });
+
+/** Each publish finds a waiting consumer. */
+export const oneAtATime: Load = (context) =>
+  withQueues(context, async (setup) => {
+    await setup.consume();
+    return [await timeConfirms('publish and confirm', context.job, setup)];
+  });
+
+/** The same, after a phase in which the queues have no consumers. */
+export const oneAtATimeBothWays: Load = (context) =>
+  withQueues(context, async (setup) => {
+    const { job } = context;
+    const unattended = await timeConfirms('publish and confirm without consumers', job, setup);
+    await setup.consume();
+    await waitUntil(() => setup.ledger.complete, job.drainSecondsMax);
+    return [await timeConfirms('publish and confirm', job, setup), unattended];
+  });
 
 /** Times each publish until its confirm. Every node publishes to every queue in turn, so the place of a leader favours neither server. */
-export const oneAtATime: Load = (context) =>
-  withQueues(context, async ({ open, queues, publish }) => {
-    const channels = await Promise.all(context.job.nodePorts.map((_, node) => open(node)));
-    const timesMs: number[] = [];
-    const timed = await phase('publish and confirm', context.job, async () => {
-      for (const isOver = timerOf(context.job); !isOver();) {
-        for (const channel of channels) {
-          for (const { name } of queues) {
-            const start = performance.now();
-            await publish(channel, name);
-            timesMs.push(performance.now() - start);
-          }
+async function timeConfirms(title: string, job: LoadJob, { open, queues, publish }: Setup): Promise<Phase> {
+  const channels = await Promise.all(job.nodePorts.map((_, node) => open(node)));
+  const timesMs: number[] = [];
+  const timed = await phase(title, job, async () => {
+    for (const isOver = timerOf(job); !isOver();) {
+      for (const channel of channels) {
+        for (const { name } of queues) {
+          const start = performance.now();
+          await publish(channel, name);
+          timesMs.push(performance.now() - start);
         }
       }
-      return timesMs.length;
-    });
-    return { ...timed, latencyMs: { p50: percentile(timesMs, 0.5), p99: percentile(timesMs, 0.99) } };
+    }
+    return timesMs.length;
   });
+  return { ...timed, latencyMs: { p50: percentile(timesMs, 0.5), p99: percentile(timesMs, 0.99) } };
+}
 
 function timerOf({ seconds }: LoadJob): () => boolean {
   const end = performance.now() + seconds * 1000;
   return () => performance.now() >= end;
 }
 
-/** Declares quorum queues, which both servers sync before they confirm. Each has a consumer on the next node. */
-async function withQueues({ job, label }: RunContext, work: (setup: Setup) => Promise<Phase>): Promise<Run> {
+/** Declares quorum queues, which both servers sync before they confirm. */
+async function withQueues(
+  { job, label }: RunContext,
+  work: (setup: Setup) => Promise<Phase[]>,
+): Promise<Run> {
   const ledger = new Ledger();
   const connections: ChannelModel[] = [];
   const open: Open = async (node) => {
@@ -97,24 +120,29 @@ async function withQueues({ job, label }: RunContext, work: (setup: Setup) => Pr
         } else reject(error);
       });
     });
-  try {
-    const queues: Setup['queues'][number][] = [];
-    for (let node = 0; node < QUEUES; node++) {
-      const name = `bench-${label}-${node}`;
-      const [channel, consumer] = await Promise.all([open(node), open(node + 1)]);
-      await channel.assertQueue(name, { arguments: { 'x-queue-type': 'quorum' } });
+  const queues: Setup['queues'][number][] = [];
+  const consume: Setup['consume'] = async () => {
+    for (const [node, { name }] of queues.entries()) {
+      const consumer = await open(node + 1);
       await consumer.prefetch(PREFETCH);
       await consumer.consume(name, (message) => {
         if (message === null) return;
         ledger.receive(Number(message.content.toString('latin1', 0, SEQUENCE_DIGITS)));
         consumer.ack(message);
       });
+    }
+  };
+  try {
+    for (let node = 0; node < QUEUES; node++) {
+      const name = `bench-${label}-${node}`;
+      const channel = await open(node);
+      await channel.assertQueue(name, { arguments: { 'x-queue-type': 'quorum' } });
       queues.push({ name, channel });
     }
-    const timed = await work({ open, queues, ledger, publish });
+    const phases = await work({ open, queues, ledger, publish, consume });
     await waitUntil(() => ledger.complete, job.drainSecondsMax);
     for (const { name, channel } of queues) await channel.deleteQueue(name);
-    return { phases: [timed], counts: ledger.counts(), drained: true };
+    return { phases, counts: ledger.counts(), drained: true };
   } finally {
     await Promise.allSettled(connections.map((connection) => connection.close()));
   }

@@ -66,9 +66,16 @@ export const LIBRARY_MEASURES: readonly WireMeasure[] = [
   {
     ...ONE_AT_A_TIME,
     id: 'cluster-confirm',
+    load: 'amqplib-one-at-a-time-both-ways',
     ours: threeHosts,
-    phases: ['Three hosts, amqplib, one confirmed publish at a time'],
-    against: [{ ...NO_SLOWER, contender: rabbitmqCluster }],
+    phases: [
+      'Three hosts, amqplib, one confirmed publish at a time',
+      'Three hosts, amqplib, one confirmed publish at a time without a consumer',
+    ],
+    against: [
+      { ...NO_SLOWER, contender: rabbitmqCluster },
+      { contender: rabbitmqCluster, phase: 1, atMost: { p50: 1.5 } },
+    ],
   },
   {
     ...AMQPLIB,
