@@ -184,7 +184,8 @@ export class BrokerLife {
       this.#outboxPort = new OutboxPort(this.core, peerPartitions, state);
     this.queues.deadLetters.resume();
     this.queues.heldLeases.markInterrupted();
-    if (!this.#inheritsLeases) this.queues.heldLeases.requeueRest();
+    if (this.#inheritsLeases) this.core.calls.holdsFloors = true;
+    else this.queues.heldLeases.requeueRest();
     this.#outboxPort?.poll();
     for (const log of this.logs.byId.values()) {
       this.logs.retain(log);

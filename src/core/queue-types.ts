@@ -212,6 +212,7 @@ export interface SendOptions extends Numbered {
   /**
    * Lets waiting consumers that also set `early` get the messages before they are durable and the send
    * resolves. A crash can then lose a delivered message. A disk error cannot, because the write is retried.
+   * With `call`, it applies only to a single message: see `EarlyEntry`.
    */
   readonly early?: boolean;
   /**
@@ -355,8 +356,11 @@ export interface ConsumeRequest extends Receiver {
   readonly groupBatches?: boolean;
   /** Accepts early dispatch (see `SendOptions.early`). All consumers of the queue must set it. */
   readonly early?: boolean;
-  /** Gets at least one delivery. It runs in the broker's tick, so it must be fast and must not throw. */
-  readonly onDeliveries: (deliveries: readonly Delivery[]) => void;
+  /**
+   * Gets at least one delivery. It runs in the broker's tick, so it must be fast and must not throw. Only the cluster reads `entry`: see
+   * `EarlyEntry`.
+   */
+  readonly onDeliveries: (deliveries: readonly Delivery[], entry?: Uint8Array) => void;
   /** In a cluster: it has lost its leader or its link. Calls can overtake it until `sent` resolves, which never rejects. */
   readonly onReattach?: (sent: Promise<void>) => void;
   /** Called when the queue is deleted. No deliveries follow. */

@@ -1,3 +1,4 @@
+import type { ChannelName } from './channel-name.js';
 import type { AcquiredLock } from './lock-types.js';
 import type { LeaseToken } from './queue-types.js';
 import type { NamedConsumer } from './waiting-types.js';
@@ -7,6 +8,12 @@ export type ReclaimedLock = AcquiredLock & NamedConsumer;
 export interface ReclaimedLease extends LeaseToken {
   /** Absent if it has no deadline. */
   readonly endsAt?: number;
+}
+
+/** The journal entry of a numbered send whose message was dispatched before that entry was committed. */
+export interface EarlyEntry {
+  readonly queue: ChannelName;
+  readonly bytes: Uint8Array;
 }
 
 /** The node that a delivery went to. The cluster adds what else it needs to know. */
@@ -20,6 +27,8 @@ export interface LeaseHolder {
  */
 export interface NodeLeases {
   assign(holder: LeaseHolder, deliveries: readonly LeaseToken[]): void;
+  /** Until `requeueRest`, it writes the entries that the journal lacks, and puts their messages in flight. Call it before `reclaim`. */
+  restoreEntries(entries: readonly EarlyEntry[]): void;
   /**
    * Gives a node its leases back, and returns those that have ended. Until `requeueRest`, it also restores the locks, and the deliveries that the
    * journal lacks.

@@ -63,7 +63,7 @@ export class ClusterConsumers {
           if (catalog.find('queue', channel)?.incarnation !== record.incarnation)
             throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
           try {
-            begin((next) => partition.consume({ ...this.#tracked(next, leader), place }));
+            begin((next) => partition.consume({ ...this.#tracked(next, record, leader), place }));
           } catch (error) {
             throw (refusal = BrokerError.from(error));
           }
@@ -83,12 +83,20 @@ export class ClusterConsumers {
     throw refusal;
   }
 
-  #tracked(request: ConsumeRequest, leader: Member | undefined): ConsumeRequest {
-    if (request.isIntermediary === true) return request;
+  #tracked(
+    request: ConsumeRequest,
+    { partition }: ChannelRecord,
+    leader: Member | undefined,
+  ): ConsumeRequest {
+    if (request.isIntermediary === true) return { ...request, early: false };
+    const { holdings } = this.#parts;
     return {
       ...request,
-      onDeliveries: (deliveries) => {
-        this.#parts.holdings.received(deliveries, leader !== undefined);
+      onDeliveries: (deliveries, bytes) => {
+        const [first] = deliveries;
+        if (first !== undefined && bytes !== undefined)
+          holdings.keepEntry(partition, { queue: first.channel, bytes });
+        holdings.received(deliveries, leader !== undefined || bytes !== undefined);
         request.onDeliveries(deliveries);
       },
     };

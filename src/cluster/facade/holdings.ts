@@ -4,7 +4,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError, isOutage } from '../../core/errors.js';
 import type { GroupLock } from '../../core/lock-types.js';
 import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../core/queue-types.js';
-import type { ReclaimedLease } from '../../core/reclaim-types.js';
+import type { EarlyEntry, ReclaimedLease } from '../../core/reclaim-types.js';
 import { asUnknown, type Claim, type ClaimAnswer, type Partition } from '../partitions/partition.js';
 import type { TrackedLocks } from '../partitions/tracked-locks.js';
 import { REPEATABLE, type Routes } from './route.js';
@@ -32,12 +32,13 @@ interface HeldQueue {
   readonly attempts: NumberMap<number>;
 }
 
-/** A settlement, or a delivery with a deadline, that a crash of the leader could still undo. */
+/** A settlement, a delivery with a deadline or the entry of an early delivery, which a crash of the leader could still undo. */
 interface Unconfirmed {
   readonly queue: ChannelName;
   readonly request?: SettleRequest;
   readonly leases?: readonly ReclaimedLease[];
   readonly lock?: GroupLock | undefined;
+  readonly entry?: EarlyEntry;
   /** Whether the present leader has applied it. */
   isApplied: boolean;
 }
@@ -72,15 +73,22 @@ export class Holdings {
       if (kind !== 'queue' || was === undefined || is?.incarnation === was.incarnation) return;
       this.#queues.delete(name);
       const unconfirmed = this.#unconfirmed.get(was.partition);
-      for (const one of unconfirmed ?? []) if (one.queue === name) unconfirmed?.delete(one);
+      // An entry stays, or its repeated send would be routed to another queue.
+      for (const one of unconfirmed ?? [])
+        if (one.queue === name && one.entry === undefined) unconfirmed?.delete(one);
     });
     parts.routes.onConnect = (number, partition) => this.#claimAt(number, partition);
   }
 
-  /** Call before a client gets these deliveries, which are of one queue. */
-  received(deliveries: readonly Delivery[], isRemote: boolean, lock?: GroupLock): void {
+  keepEntry(partition: number, entry: EarlyEntry): void {
+    this.#remember({ name: entry.queue, partition }, { entry });
+  }
+
+  /** Call before a client gets these deliveries, which are of one queue. Unless they are remote or early, only leases without a deadline are kept. */
+  received(deliveries: readonly Delivery[], isRemoteOrEarly: boolean, lock?: GroupLock): void {
     const [first] = deliveries;
-    const queue = first && (isRemote || first.leaseEndsAt === 0) ? this.#queueOf(first.channel) : undefined;
+    const queue =
+      first && (isRemoteOrEarly || first.leaseEndsAt === 0) ? this.#queueOf(first.channel) : undefined;
     if (queue === undefined) return;
     const endsAt = first?.leaseEndsAt;
     if (endsAt === 0) {
@@ -223,7 +231,7 @@ export class Holdings {
     return count;
   }
 
-  #remember({ name, partition }: HeldQueue, step: Partial<Unconfirmed>): void {
+  #remember({ name, partition }: Omit<HeldQueue, 'attempts'>, step: Partial<Unconfirmed>): void {
     const unconfirmed = this.#unconfirmed.get(partition) ?? new Set();
     this.#unconfirmed.set(partition, unconfirmed.add({ queue: name, isApplied: true, ...step }));
     this.#confirmSoon(partition);
@@ -262,7 +270,8 @@ export class Holdings {
     const ids = new Set(locks.map(({ id }) => id));
     const leased = unconfirmed.flatMap(({ leases = [], lock }) => (!lock || ids.has(lock.id) ? leases : []));
     const settled = unconfirmed.flatMap(({ request = [] }) => request);
-    return { node: this.#parts.coordinator.self.id, held, leased, settled, locks };
+    const entries = unconfirmed.flatMap(({ entry = [] }) => entry);
+    return { node: this.#parts.coordinator.self.id, held, leased, settled, locks, entries };
   }
 
   /**

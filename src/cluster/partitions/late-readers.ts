@@ -73,12 +73,12 @@ export class LateConsumer implements Consumer {
       ...this.request,
       credit: this.#credit,
       ...(this.#creditBytes !== undefined && { creditBytes: this.#creditBytes }),
-      onDeliveries: (deliveries) => {
+      onDeliveries: (deliveries, entry) => {
         this.hasReceived = true;
         this.#credit -= deliveries.length;
         if (this.#creditBytes !== undefined)
           for (const { message } of deliveries) this.#creditBytes -= message.body.length;
-        this.request.onDeliveries(deliveries);
+        this.request.onDeliveries(deliveries, entry);
       },
       onCancel: (reason) => this.#ended(reason),
     });

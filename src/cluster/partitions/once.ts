@@ -33,28 +33,37 @@ export const RESULTS = {
   settle: { write: answers.writeSettled, read: answers.readSettled, runsAgain: true },
 } as const;
 
+/** Resolves with a call's stored result, once its effects are durable. */
+export async function recall<T>(
+  { broker, leadership }: Opened,
+  codec: ResultCodec<T>,
+  stored: Uint8Array,
+): Promise<T> {
+  await broker.flush();
+  await broker.outboxesDelivered();
+  if (!leadership.held) throw notLeader();
+  return codec.read(new ByteReader(stored));
+}
+
 /** Runs a numbered call, unless this leader or an earlier one has. A repeated call gets its first answer. */
 export function once<T>(
-  { broker, leadership }: Opened,
+  opened: Opened,
   call: CallNumber | undefined,
   codec: ResultCodec<NoInfer<T>>,
   run: () => Promise<T>,
 ): Promise<T> {
   if (call === undefined) return run();
-  const outcome = broker.calls.of(call);
+  const outcome = opened.broker.calls.of(call);
   if (outcome === undefined)
     return Promise.reject(new BrokerError('unavailable', 'The node has given up on this call'));
   if (outcome.answer !== undefined) return outcome.answer as Promise<T>;
-  const recall = async (bytes: Uint8Array): Promise<T> => {
+  const repeat = async (bytes: Uint8Array): Promise<T> => {
     if (codec.runsAgain) await run();
-    await broker.flush();
-    await broker.outboxesDelivered();
-    if (!leadership.held) throw notLeader();
-    return codec.read(new ByteReader(bytes));
+    return recall(opened, codec, bytes);
   };
   const { stored } = outcome;
   outcome.encode = stored === undefined ? codec.write : undefined;
-  const answer = (stored === undefined ? run() : recall(stored)).catch((caught: unknown) => {
+  const answer = (stored === undefined ? run() : repeat(stored)).catch((caught: unknown) => {
     if (!isOutage(caught) || caught instanceof NotHere) throw caught;
     // A write that failed here may still reach the next leader, so a later refusal proves nothing.
     outcome.isInDoubt ||=

@@ -40,7 +40,7 @@ import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 import { TakeOver, type TakeOverParts } from './take-over.js';
 import { INTERRUPTED } from '../../core/queue-types.js';
 import type { LeaseHolder, NodeLeases } from '../../core/reclaim-types.js';
-import { once, RESULTS, type ResultCodec } from './once.js';
+import { once, recall, RESULTS, type ResultCodec } from './once.js';
 import type { CallNumber } from '../../core/call-types.js';
 
 export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'>, Patience {
@@ -181,16 +181,22 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     need: Need,
     run: () => Promise<T>,
   ): Promise<T> {
-    const inTurn = (): Promise<T> =>
-      call === undefined || this.broker.calls.takeTurn(call)
-        ? run()
-        : Promise.reject(new BrokerError('unavailable', 'An earlier write has failed', OUTCOME_UNKNOWN));
+    const inTurn = (): Promise<T> => {
+      if (call === undefined) return run();
+      const { calls } = this.broker;
+      // A claim may have restored its entry while it waited for the take-over.
+      const stored = calls.of(call)?.stored;
+      if (stored !== undefined) return recall(this, codec, stored);
+      if (calls.takeTurn(call)) return run();
+      return Promise.reject(new BrokerError('unavailable', 'An earlier write has failed', OUTCOME_UNKNOWN));
+    };
     return once(this, call, codec, () => this.#pass(need, inTurn));
   }
 
   async reclaim(claim: Claim, holder: LeaseHolder = { node: claim.node }): Promise<ClaimAnswer> {
-    const { held, leased = [], settled, locks } = claim;
+    const { held, leased = [], settled, locks, entries = [] } = claim;
     if (this.#hasEnded) throw new NotHere();
+    this.leases.restoreEntries(entries);
     this.leases.reclaim(holder, [...leased, ...settled.flatMap(({ tokens }) => tokens)], locks);
     const ended = this.leases.reclaim(holder, held, []);
     // The node's next confirmation repeats them.
@@ -220,7 +226,10 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     const events = options?.append;
     const all = events !== undefined && events.length > 0;
     const need: Need = { kind: 'queue', of: messages, anywhere: options?.together === true, all, events };
-    return this.#store(options?.call, RESULTS.send, need, () => this.broker.send(messages, options));
+    // Without a number, the next leader could not recognize a send whose message has been delivered.
+    const checked =
+      options?.early === true && options.call === undefined ? { ...options, early: false } : options;
+    return this.#store(options?.call, RESULTS.send, need, () => this.broker.send(messages, checked));
   }
 
   receive(request: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {

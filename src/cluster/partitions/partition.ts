@@ -5,7 +5,13 @@ import type { LogStats } from '../../core/log-types.js';
 import type { QueueStats } from '../../core/queue-stats-types.js';
 import type { ChannelCallName } from '../../core/channel-calls.js';
 import type { Consumer, ConsumeRequest, LeaseToken, SettleRequest } from '../../core/queue-types.js';
-import type { LeaseHolder, NodeLeases, ReclaimedLease, ReclaimedLock } from '../../core/reclaim-types.js';
+import type {
+  EarlyEntry,
+  LeaseHolder,
+  NodeLeases,
+  ReclaimedLease,
+  ReclaimedLock,
+} from '../../core/reclaim-types.js';
 import { NotLeader } from '../../core/ports/leadership.js';
 
 /** A snapshot of channel stats. Channels that do not exist are omitted. */
@@ -27,6 +33,8 @@ export interface Claim {
   /** Settlements that may be missing from the journal. Repeating them does no harm. */
   readonly settled: readonly SettleRequest[];
   readonly locks: readonly ReclaimedLock[];
+  /** The entries of early deliveries that may be missing from the journal. */
+  readonly entries?: readonly EarlyEntry[];
   /** The number of the last batch of deliveries that has arrived from this leader. */
   readonly received?: number;
 }

@@ -24,7 +24,7 @@ interface Call {
 
 /** Receives the events that the partition's leader sends to one consumer. */
 export interface ConsumerListener {
-  deliver(deliveries: RemoteDelivery[]): void;
+  deliver(deliveries: RemoteDelivery[], entry: Uint8Array | undefined): void;
   activate(active: boolean): void;
   cancelled(reason: BrokerError): void;
 }
@@ -151,7 +151,7 @@ export class Attachment implements SessionListener, Reading {
         const deliveries = this.readDeliveries(r);
         const consumer = this.consumers.get(id);
         if (consumer === undefined) this.requeue(deliveries);
-        else consumer.deliver(deliveries);
+        else consumer.deliver(deliveries, r.done ? undefined : r.block());
         return;
       }
       case Tell.active:

@@ -123,7 +123,7 @@ describe("the link's codecs decode what they encoded", () => {
     expect(w.length).toBeLessThan(1500);
   });
 
-  it('send options, except `early`', () => {
+  it('send options, with `early` only for a numbered call, which 0.6.0 never gets', () => {
     const yes = fc.constant(true);
     const all = {
       createMissing: yes,
@@ -139,6 +139,11 @@ describe("the link's codecs decode what they encoded", () => {
           readSendOptions,
         );
         expect(read).toEqual(options);
+        const numbered = { ...options, early: true, call: { session: 's', number: 1, floor: 1 } };
+        expect(trip((w, names) => writeSendOptions(w, names, numbered), readSendOptions)).toEqual({
+          ...options,
+          early: true,
+        });
       }),
     );
   });

@@ -72,6 +72,7 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
       isIntermediary: request.isIntermediary,
       selectorSource: request.selectorSource,
       place: request.place,
+      keepsEntries: request.early,
     };
     attachment.tell(Ask.consume, this.#id, (w) => writeValue(w, remoteRequest));
     attachment.consumers.set(this.#id, this);
@@ -95,9 +96,9 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
     if (this.#leave(false)) this.#attachment.tell(Ask.cancel, this.#id);
   }
 
-  deliver(deliveries: RemoteDelivery[]): void {
+  deliver(deliveries: RemoteDelivery[], entry: Uint8Array | undefined): void {
     this.#attachment.ackIfAuto(deliveries, this.#request.dispatchMode);
-    this.#attachment.guarded(() => this.#request.onDeliveries(deliveries));
+    this.#attachment.guarded(() => this.#request.onDeliveries(deliveries, entry));
   }
 
   activate(active: boolean): void {

@@ -55,12 +55,12 @@ const QUOTAS_EACH = 64;
 const QUOTAS_PASS = 128;
 /** All eight bits are taken. This combination, which no options have, goes in front of the flags. */
 const VALID_ACKS_PREFIX = QUOTAS_EACH | QUOTAS_PASS;
+/** Another such combination, which goes first. Only a numbered call has it, so it never reaches 0.6.0. */
+const EARLY_PREFIX = VALID_ACKS_PREFIX | 1;
 
-/**
- * The `early` option is not sent, because early dispatch needs both the sender and the consumer on the leader's node.
- */
 export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOptions): void {
   const { acks, append } = options;
+  if (options.early === true && options.call !== undefined) w.u8(EARLY_PREFIX);
   if (options.needsValidAcks === true) w.u8(VALID_ACKS_PREFIX);
   w.u8(
     (options.createMissing === true ? CREATE_MISSING : 0) |
@@ -79,6 +79,10 @@ export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOp
 export function readSendOptions(r: ByteReader, names: NamesIn): SendOptions {
   let flags = r.u8();
   const options: Mutable<SendOptions> = {};
+  if (flags === EARLY_PREFIX) {
+    options.early = true;
+    flags = r.u8();
+  }
   if (flags === VALID_ACKS_PREFIX) {
     options.needsValidAcks = true;
     flags = r.u8();

@@ -26,6 +26,8 @@ export interface RemoteConsumeRequest extends Receiver {
   readonly perSubChannelMax: number;
   readonly selectorSource?: string | undefined;
   readonly place?: ConsumerPlace | undefined;
+  /** `ConsumeRequest.early`. Under that name, 0.6.0 would dispatch early without sending the entry. */
+  readonly keepsEntries?: boolean | undefined;
 }
 
 export interface ConsumerHost {
@@ -99,15 +101,16 @@ export class ServedConsumer {
     this.placeId = request.place?.id;
     this.#isActive = beginsActive(request);
     host.consumers.set(id, this);
-    const { leaseMs, ...rest } = request;
+    const { leaseMs, keepsEntries = false, ...rest } = request;
     const hasRoom = !host.out.session.isCongested;
     try {
       this.#consumer = host.partition.consume({
         ...rest,
+        early: keepsEntries,
         dispatchMode: { kind: 'lease', leaseMs },
         credit: hasRoom ? this.#messages.pass() : 0,
         creditBytes: hasRoom ? this.#bytes.pass() : 0,
-        onDeliveries: (deliveries) => this.#deliver(deliveries),
+        onDeliveries: (deliveries, entry) => this.#deliver(deliveries, entry),
         onCancel: (reason) => this.#refuse(reason),
       });
     } catch (caught) {
@@ -154,7 +157,7 @@ export class ServedConsumer {
     this.#host.out.end();
   }
 
-  #deliver(deliveries: readonly Delivery[]): void {
+  #deliver(deliveries: readonly Delivery[], entry: Uint8Array | undefined): void {
     const host = this.#host;
     if (this.#isCancelled) {
       host.requeue(deliveries);
@@ -164,7 +167,9 @@ export class ServedConsumer {
     let bytes = 0;
     try {
       for (const { message } of deliveries) bytes += viewOf(message).bodyBytes;
-      host.writeDeliveries(host.out.begin(Tell.deliveries, this.#id), deliveries);
+      const w = host.out.begin(Tell.deliveries, this.#id);
+      host.writeDeliveries(w, deliveries);
+      if (entry !== undefined) w.block(entry);
       host.out.end();
     } catch (caught) {
       this.#refuse(forCaller(caught, host.log));

@@ -48,6 +48,8 @@ export interface JournalListener {
   tick?(): void;
   /** An estimate of the bytes that acknowledging every message and then writing a checkpoint would take. */
   recoveryBytes?(): number;
+  /** Whether the uncommitted entries are worth holding back for longer than a few ms, to share a later commit. */
+  mayDelay?(): boolean;
 }
 
 /** A consistent image of the state after all entries below `position`. */
@@ -101,6 +103,8 @@ export interface Journal {
   readonly givesCheckpointAway?: boolean;
   /** `read` may reject with `DamagedBytes`. */
   readonly detectsDamage?: boolean;
+  /** An unsynced entry is durable too once it is committed. */
+  readonly syncsEveryCommit?: boolean;
 
   /** The newest intact checkpoint, or undefined. */
   checkpoint(): Promise<Checkpoint | undefined>;

@@ -32,6 +32,11 @@ interface Session {
 
 /** The outcomes of numbered calls. Each is in the journal entry of its call's effects, so a new leader has both or neither. */
 export class CallOutcomes {
+  /**
+   * Set while a new leader waits for the nodes' claims. An acknowledgement can answer a send that the journal lacks, so a floor that rose
+   * meanwhile would keep that send's entry from being restored.
+   */
+  holdsFloors = false;
   readonly #pipeline: Pipeline;
   readonly #sessions = new Map<string, Session>();
   readonly #encoded = new ByteWriter(0);
@@ -47,10 +52,10 @@ export class CallOutcomes {
 
   /** Forgets the calls below this one's floor. Returns undefined if the node has given up on this call. */
   of({ session: name, number, floor }: CallNumber): CallOutcome | undefined {
-    const session = this.#sessions.get(name) ?? this.#begin(name, floor);
+    const session = this.#sessions.get(name) ?? this.#begin(name);
     const { calls } = session;
     session.usedAt = ++this.#uses;
-    for (; session.floor < floor; session.floor++) calls.delete(session.floor);
+    if (!this.holdsFloors) raiseFloor(session, floor);
     if (number < session.floor) return undefined;
     if (!calls.has(number)) calls.set(number, {});
     return calls.get(number);
@@ -75,9 +80,14 @@ export class CallOutcomes {
     encoded.length = 0;
     outcome.encode(encoded, result as never);
     outcome.stored = Buffer.from(encoded.buffer.subarray(0, encoded.length));
-    w.u8(RecordType.callOutcome);
-    writeOutcome(w, call, outcome.stored);
+    this.write(w, call, outcome.stored);
     return outcome;
+  }
+
+  /** Adds the record of an encoded result to an open entry. */
+  write(w: ByteWriter, { session, number, floor }: CallNumber, stored: Uint8Array): void {
+    w.u8(RecordType.callOutcome);
+    writeOutcome(w, { session, number, floor: this.#sessions.get(session)?.floor ?? floor }, stored);
   }
 
   /** Appends the main entry with a call's result, which is forgotten if the write fails. */
@@ -101,17 +111,21 @@ export class CallOutcomes {
 
   /** Reads one outcome of a journal entry or a checkpoint. */
   restore(r: ByteReader): void {
-    const outcome = this.of({ session: r.text(), number: r.varint(), floor: r.varint() });
-    const stored = Buffer.from(r.block());
+    const { call, stored } = readOutcome(r);
+    const outcome = this.of(call);
     if (outcome !== undefined) outcome.stored = stored;
   }
 
   /** The last part of a checkpoint's description. */
   save(w: ByteWriter): void {
     if (this.isEmpty) return;
-    const all = this.#byAge().flatMap(([session, { floor, calls }]) =>
-      [...calls].flatMap(([number, { stored }]) => (stored ? { session, number, floor, stored } : [])),
-    );
+    const all = this.#byAge().flatMap(([session, { floor, calls }]) => {
+      const outcomes = [...calls].flatMap(([number, { stored }]) =>
+        stored ? { session, number, floor, stored } : [],
+      );
+      // A call below the floor keeps the floor itself, without which a finished call would look like one that was never stored.
+      return outcomes.length > 0 ? outcomes : { session, number: 0, floor, stored: new Uint8Array(0) };
+    });
     w.varint(all.length);
     for (const one of all) writeOutcome(w, one, one.stored);
   }
@@ -132,9 +146,9 @@ export class CallOutcomes {
     if (isDue) session.turn = Math.min(session.turn, number);
   }
 
-  #begin(name: string, floor: number): Session {
+  #begin(name: string): Session {
     for (const [oldest] of this.#byAge().slice(0, 1 - CALL_SESSIONS_MAX)) this.#sessions.delete(oldest);
-    const session = { floor, turn: floor, usedAt: 0, calls: new NumberMap<CallOutcome>() };
+    const session = { floor: 1, turn: 1, usedAt: 0, calls: new NumberMap<CallOutcome>() };
     this.#sessions.set(name, session);
     return session;
   }
@@ -142,6 +156,20 @@ export class CallOutcomes {
   #byAge(): readonly (readonly [string, Session])[] {
     return [...this.#sessions].sort(([, a], [, b]) => a.usedAt - b.usedAt);
   }
+}
+
+function raiseFloor(session: Session, floor: number): void {
+  const { calls } = session;
+  if (floor - session.floor > calls.size) {
+    for (const number of calls.keys()) if (number < floor) calls.delete(number);
+    session.floor = floor;
+  }
+  for (; session.floor < floor; session.floor++) calls.delete(session.floor);
+}
+
+export function readOutcome(r: ByteReader): { call: CallNumber; stored: Uint8Array } {
+  const call = { session: r.text(), number: r.varint(), floor: r.varint() };
+  return { call, stored: Buffer.from(r.block()) };
 }
 
 function writeOutcome(w: ByteWriter, { session, number, floor }: CallNumber, stored: Uint8Array): void {

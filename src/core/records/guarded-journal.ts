@@ -22,6 +22,7 @@ export class GuardedJournal implements Journal {
   readonly extentBytes: number;
   readonly givesCheckpointAway: boolean;
   readonly detectsDamage: boolean;
+  readonly syncsEveryCommit: boolean;
   // The core acts differently if a journal lacks one of these.
   readonly arena?: NonNullable<Journal['arena']>;
   readonly scan?: NonNullable<Journal['scan']>;
@@ -45,6 +46,7 @@ export class GuardedJournal implements Journal {
     this.extentBytes = inner.extentBytes;
     this.givesCheckpointAway = inner.givesCheckpointAway === true;
     this.detectsDamage = inner.detectsDamage === true;
+    this.syncsEveryCommit = inner.syncsEveryCommit === true;
     if (inner.scan !== undefined) this.scan = inner.scan.bind(inner);
     const arena = inner.arena?.bind(inner);
     // The core may read a refused entry again, so its arena must not be reused.

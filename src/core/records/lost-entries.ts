@@ -5,6 +5,8 @@ import type { Position } from '../ports/journal.js';
 export interface Lasting {
   readonly entry: Uint8Array;
   readonly synced: boolean;
+  /** Its sender waits for a consumer, and appends a synced entry when it begins to wait for the commit. */
+  readonly isPatient?: boolean;
   readonly slots?: readonly number[];
   /** Called with the payload's position each time the entry is written. */
   readonly placed?: (position: Position) => void;

@@ -31,6 +31,15 @@ class LastingOperation implements PendingOperation {
     this.size = lasting.size ?? 0;
   }
 
+  get isPatient(): boolean {
+    return this.#lasting.isPatient === true;
+  }
+
+  /** Whether no caller waits for its commit. */
+  get isIdle(): boolean {
+    return this.isPatient || this.#lasting.commit === NOTHING;
+  }
+
   commit(): void {
     this.#lasting.commit();
   }
@@ -382,6 +391,15 @@ export class Pipeline implements JournalListener {
       this.#pending = this.#pending.slice(this.#head);
       this.#head = 0;
     }
+  }
+
+  /** See `JournalListener`. Only patient sends make it worthwhile, because they would otherwise cost one commit each. */
+  mayDelay(): boolean {
+    const waiting = this.waiting();
+    const idle = waiting.filter(
+      (one): one is LastingOperation => one instanceof LastingOperation && one.isIdle,
+    );
+    return idle.length === waiting.length && idle.some(({ isPatient }) => isPatient);
   }
 
   /** Operations that wait for their commit, oldest first. */

@@ -125,7 +125,7 @@ function writeGroupedQueue(
   w.u32(groupedQueue.base.id);
   w.text(groupedQueue.base.name);
   w.block(bytesOf(groupedQueue.settings));
-  w.u64(groupedQueue.nextSequence);
+  w.u64(Math.max(groupedQueue.nextSequence, groupedQueue.reservedBelow));
   writeList(w, groupedQueue.delayed);
   dedup.write(w, groupedQueue, (bytes) => tables.insert(w, bytes));
   w.varint(groupedQueue.members.size);

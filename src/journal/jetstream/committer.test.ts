@@ -233,3 +233,21 @@ it('reports an unknown outcome for the entries in flight when the journal closes
   writer.closed();
   expect(losses).toEqual([[0, 'outcome-unknown']]);
 });
+
+it.each([
+  { mayDelay: false, delayMs: 10 },
+  { mayDelay: true, delayMs: 100 },
+])('holds an unsynced entry for $delayMs ms if mayDelay is $mayDelay', ({ mayDelay, delayMs }) => {
+  const clock = new ManualClock();
+  const arenas = new Arenas();
+  const recent = new RecentBytes(0, arenas);
+  const sizes = { extentBytes: EXTENT_BYTES, payloadBytesMax: 1 << 20 };
+  const writer = new Writer({ recent, arenas, clock, ...sizes, nextExtent: 0, logEnd: 0 });
+  const committer = committerOf({ ...silentStream(), publish: () => deferred<number>().promise }, { clock });
+  writer.start({ committed: () => undefined, lost: () => undefined, mayDelay: () => mayDelay }, committer);
+  writer.append(new Uint8Array(100), false);
+  for (let ms = 1; ms < delayMs; ms++) clock.advance(1);
+  expect(committer.inFlight).toBe(0);
+  clock.advance(1);
+  expect(committer.inFlight).toBe(1);
+});

@@ -59,6 +59,7 @@ export interface JetStreamJournalParts {
 
 /** The journal of one partition, stored in a JetStream stream. docs/adr/0011 specifies the protocol. */
 export class JetStreamJournal implements Journal {
+  readonly syncsEveryCommit = true;
   readonly extentBytes: number;
   readonly #parts: JetStreamJournalParts;
   readonly #checkpoints: Checkpoints;
@@ -189,7 +190,8 @@ export class JetStreamJournal implements Journal {
       this.#discardRequested.clear();
       listener.lost(from, error);
     };
-    writer.start({ committed: (below) => listener.committed(below), lost }, committer);
+    const mayDelay = (): boolean => listener.mayDelay?.() === true;
+    writer.start({ committed: (below) => listener.committed(below), lost, mayDelay }, committer);
     this.#space.start(writer, () => listener.lacksSpace?.());
     if (this.#parts.placesLeaders === true)
       this.#placements = [stream, this.#parts.checkpoints].map((one) => keepLeaderPlaced(one, clock));

@@ -20,6 +20,8 @@ const CONCURRENT_BATCH_BYTES_MIN = 256 * 1024;
  * costs work on every server.
  */
 const UNSYNCED_DELAY_MS = 10;
+/** The longest that it is held while the listener allows that. See `JournalListener.mayDelay`. */
+const UNSYNCED_DELAY_MS_MAX = 100;
 /** Room for NATS's own headers within `max_payload`. */
 const WIRE_BYTES = 1024;
 
@@ -278,9 +280,13 @@ export class Writer {
     });
   }
 
-  #sendAfterDelay(): void {
+  #sendAfterDelay(totalMs = UNSYNCED_DELAY_MS): void {
     this.#timer ??= this.#parts.clock.after(UNSYNCED_DELAY_MS, () => {
       this.#timer = undefined;
+      if (totalMs < UNSYNCED_DELAY_MS_MAX && this.#listener?.mayDelay?.() === true) {
+        this.#sendAfterDelay(totalMs + UNSYNCED_DELAY_MS);
+        return;
+      }
       this.#due = this.#open !== undefined;
       this.#pump();
     });

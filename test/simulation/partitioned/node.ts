@@ -238,7 +238,10 @@ export class PartitionedProcess extends BaseProcess {
     broker.receive = (request) => receive(request).then(watcher());
     broker.consume = (request) => {
       const seen = watcher();
-      return consume({ ...request, onDeliveries: (deliveries) => request.onDeliveries(seen(deliveries)) });
+      return consume({
+        ...request,
+        onDeliveries: (deliveries, entry) => request.onDeliveries(seen(deliveries), entry),
+      });
     };
     return broker;
   }

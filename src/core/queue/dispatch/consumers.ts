@@ -124,7 +124,7 @@ export class Consumers {
   }
 
   /** Dispatches a message before it is durable. Returns undefined if no consumer has credit. */
-  handEarly(queue: Queue, slot: number): EarlyDelivery | undefined {
+  handEarly(queue: Queue, slot: number, entry?: Uint8Array): EarlyDelivery | undefined {
     const store = this.#core.queues;
     const body = this.#bodies.peek(slot);
     const consumer = body === undefined ? undefined : this.#next(queue.groupedQueue);
@@ -137,7 +137,7 @@ export class Consumers {
     consumer.credit--;
     if (consumer.creditBytes !== Infinity) consumer.creditBytes -= store.table.length(slot);
     queue.groupedQueue.rotation?.served(consumer);
-    this.#hand(queue.groupedQueue, { consumer, slots: [slot] }, [body]);
+    this.#hand(queue.groupedQueue, { consumer, slots: [slot] }, [body], entry);
     return delivery;
   }
 
@@ -274,7 +274,12 @@ export class Consumers {
     for (const slot of slots) consumer.creditBytes += this.#core.queues.table.length(slot);
   }
 
-  #hand(groupedQueue: GroupedQueue, { consumer, slots }: Run, bodies: Uint8Array[]): void {
+  #hand(
+    groupedQueue: GroupedQueue,
+    { consumer, slots }: Run,
+    bodies: Uint8Array[],
+    entry?: Uint8Array,
+  ): void {
     const deliveries = this.#leases.grant(groupedQueue, slots, {
       bodies,
       request: consumer.request,
@@ -287,7 +292,7 @@ export class Consumers {
     }
     if (deliveries.length === 0) return;
     try {
-      consumer.request.onDeliveries(deliveries);
+      consumer.request.onDeliveries(deliveries, entry);
     } catch (caught) {
       this.#core.log.error('Failed to dispatch messages to a consumer', { error: String(caught) });
     }

@@ -339,8 +339,8 @@ export class Dispatcher {
   }
 
   /** Dispatches a message that passed `takesEarly`. Returns undefined if no consumer has credit. */
-  handEarly(queue: Queue, slot: number): EarlyDelivery | undefined {
-    return this.#consumers.handEarly(queue, slot);
+  handEarly(queue: Queue, slot: number, entry?: Uint8Array): EarlyDelivery | undefined {
+    return this.#consumers.handEarly(queue, slot, entry);
   }
 
   #complete(groupedQueue: GroupedQueue, waiter: Waiter, slots: number[]): void {

@@ -6,6 +6,7 @@ import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { AcksAlong } from './acks-along.js';
 import { NOTHING_ALONG, type Along, type EventsAlong, type LogsAlong, type SourceAlong } from './along.js';
 import type { Admission } from './admission.js';
+import { checkReservation, isRestorable } from './early-entries.js';
 import { blankEnqueueRecord, fillEnqueueRecord, setExtras } from './enqueue-record.js';
 import { EnqueueWriter } from './enqueue-writer.js';
 import { isLimited, queueIsFull } from '../state/bounds.js';
@@ -84,7 +85,7 @@ export class Enqueuer {
     if (faults !== undefined) operation.onEnqueued = faults.sent.bind(faults, messages);
     // A fault may hold a message back when it is enqueued, which is too late for an early dispatch.
     const mayBeEarly = options.early === true && written && along === NOTHING_ALONG && faults === undefined;
-    const early = mayBeEarly ? this.#early(outcomes) : NOBODY;
+    const early = mayBeEarly ? this.#early(messages, outcomes, options) : NOBODY;
     if (isReporting(this.#core)) {
       const report = (): void => reportSent(this.#core, messages, outcomes);
       // An early delivery must not be reported before its message.
@@ -92,8 +93,7 @@ export class Enqueuer {
       else operation.report = report;
     }
     if (early.length > 0) {
-      this.#core.calls.record(this.#core.pipeline.main, options.call, outcomes);
-      this.#appendEarly(operation, early, synced);
+      this.#appendEarly(operation, early, synced, options);
     } else if (written) {
       const position = this.#core.calls.append(options.call, outcomes, operation, synced);
       events?.place(position);
@@ -148,17 +148,30 @@ export class Enqueuer {
   }
 
   /** The messages that may be dispatched before they are durable. */
-  #early(outcomes: readonly SendOutcome[]): readonly Acceptance[] {
+  #early(
+    messages: readonly OutgoingMessage[],
+    outcomes: readonly SendOutcome[],
+    { call }: SendOptions,
+  ): readonly Acceptance[] {
     const early: Acceptance[] = [];
     for (const outcome of outcomes)
       if (outcome instanceof Acceptance && this.#dispatcher.takesEarly(outcome.queue, outcome.slot))
         early.push(outcome);
-    return early;
+    const [first] = early;
+    if (call === undefined || first === undefined) return early;
+    return isRestorable(this.#core, messages, call) && checkReservation(this.#core, first) ? early : NOBODY;
   }
 
   /** Appends an entry and dispatches early. A dispatch cannot be undone, so failed writes are retried. */
-  #appendEarly(operation: SendOperation, early: readonly Acceptance[], synced: boolean): void {
-    const { pipeline, queues } = this.#core;
+  #appendEarly(
+    operation: SendOperation,
+    early: readonly Acceptance[],
+    synced: boolean,
+    { call }: SendOptions,
+  ): void {
+    const { pipeline, queues, calls } = this.#core;
+    calls.record(pipeline.main, call, operation.outcomes);
+    const entry = call && Buffer.from(pipeline.main.view(0, pipeline.main.offset));
     const all = operation.outcomes.filter((outcome) => outcome instanceof Acceptance);
     const slots = all.filter((one) => !early.includes(one)).map(({ slot }) => slot);
     const patient =
@@ -168,6 +181,7 @@ export class Enqueuer {
     let base = -1;
     pipeline.appendKept(pipeline.main, {
       synced: synced && patient === undefined,
+      isPatient: patient !== undefined && call !== undefined,
       size: operation.size,
       slots,
       placed: (position) => {
@@ -181,14 +195,16 @@ export class Enqueuer {
       },
       commit: () => {
         if (patient === undefined) operation.commit();
-        else patient.written();
+        else patient.written(this.#core.journal.syncsEveryCommit === true);
       },
       refused: (error) => operation.refuse(error),
     });
     for (const acceptance of early) {
-      acceptance.early = this.#dispatcher.handEarly(acceptance.queue, acceptance.slot);
+      acceptance.early = this.#dispatcher.handEarly(acceptance.queue, acceptance.slot, entry);
       if (acceptance.early === undefined) slots.push(acceptance.slot);
+      else acceptance.queue.groupedQueue.sent++;
     }
+    if (call !== undefined) patient?.limitWait(this.#core.clock);
     patient?.dispatched();
   }
 
@@ -407,8 +423,7 @@ export class Enqueuer {
   }
 
   /** Like `land`, for a message that was dispatched early. */
-  landEarly(queue: Queue, slot: number, early: EarlyDelivery): void {
-    queue.groupedQueue.sent++;
+  landEarly(slot: number, early: EarlyDelivery): void {
     const deliveries = this.#core.queues.early;
     if (deliveries.isOf(slot, early)) deliveries.end(slot);
   }
@@ -418,6 +433,8 @@ export class Enqueuer {
     const store = this.#core.queues;
     if (accepted?.dedupId !== undefined)
       store.dedupIds.forget(queue.groupedQueue, accepted.dedupId, accepted.sequence);
+    // Its entry may have held a reservation.
+    queue.groupedQueue.reservedBelow = 0;
     store.abandon(queue, slot);
     store.dropIfEmpty(queue);
   }

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
 import { silentLog } from '../../../base/log.js';
 import { nextTurn } from '../../../base/turn.js';
@@ -8,7 +8,9 @@ import type { OpenBroker } from '../../broker.js';
 import { openBroker } from '../../broker.js';
 import type { ChannelName } from '../../channel-name.js';
 import { BrokerError } from '../../errors.js';
+import type { JournalListener } from '../../ports/journal.js';
 import type { Delivery, DispatchMode, SendOutcome, Settlement } from '../../queue-types.js';
+import { CLUSTER_PATIENCE_MS } from './patient-send.js';
 
 const orders = 'orders' as ChannelName;
 const others = 'others' as ChannelName;
@@ -278,5 +280,76 @@ describe('a send whose messages were all dispatched early', () => {
     await sent.catch(() => undefined);
     await open(journal.image());
     expect(await left()).toEqual(['a']);
+  });
+});
+
+describe('a numbered send in a journal that syncs every commit', () => {
+  /** The queue has a waiting consumer, and has reserved its sequences. */
+  async function start() {
+    const faults: MemoryFaults = {};
+    const clock = new ManualClock();
+    const journal = Object.assign(createMemoryJournal({ faults }), { syncsEveryCommit: true });
+    const starts = vi.spyOn(journal, 'start');
+    const broker = await openBroker({ journal, clock, log: silentLog });
+    await broker.change([{ do: 'create-queue', channel: orders }]);
+    const got: Delivery[] = [];
+    broker.consume({
+      channel: orders,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+      credit: 1000,
+      early: true,
+      onDeliveries: (deliveries) => got.push(...deliveries),
+      onCancel: () => undefined,
+    });
+    let number = 0;
+    const send = (): Promise<unknown> => {
+      const call = { session: 'node', number: ++number, floor: number };
+      return broker.send([{ channel: orders, body: Buffer.from('a') }], { early: true, call });
+    };
+    const ack = (): Promise<unknown> => broker.settle({ tokens: got.splice(0), settlement: { kind: 'ack' } });
+    await send();
+    await broker.flush();
+    faults.holdCommits = true;
+    const appends = vi.spyOn(journal, 'append');
+    const isSynced = (): boolean => appends.mock.calls.some(([, synced]) => synced);
+    const listener = starts.mock.calls[0]?.[0] as Required<JournalListener>;
+    return { broker, clock, journal, listener, send, ack, isSynced };
+  }
+
+  it('lets the journal wait, unless another caller waits for the commit', async () => {
+    const { broker, clock, listener, send, ack, isSynced } = await start();
+    await ack();
+    await nextTurn();
+    expect(listener.mayDelay()).toBe(false);
+    await Promise.all([send(), ack()]);
+    clock.advance(CLUSTER_PATIENCE_MS);
+    await nextTurn();
+    expect(listener.mayDelay()).toBe(true);
+    void broker.send([{ channel: orders, body: Buffer.from('b'), transient: true }]);
+    expect(listener.mayDelay()).toBe(false);
+    expect(isSynced()).toBe(false);
+  });
+
+  it('asks for the commit when its consumer is slow, and the next send does so at once', async () => {
+    const { clock, journal, send, ack, isSynced } = await start();
+    const sent = send();
+    clock.advance(CLUSTER_PATIENCE_MS - 1);
+    expect(isSynced()).toBe(false);
+    clock.advance(1);
+    expect(isSynced()).toBe(true);
+    await Promise.all([ack(), sent]);
+    journal.commit();
+    vi.mocked(journal).append.mockClear();
+    void send();
+    expect(isSynced()).toBe(true);
+  });
+
+  it('is answered by a commit that it shares with others', async () => {
+    const { clock, journal, send, isSynced } = await start();
+    const sent = send();
+    journal.commit();
+    await sent;
+    clock.advance(CLUSTER_PATIENCE_MS);
+    expect(isSynced()).toBe(false);
   });
 });

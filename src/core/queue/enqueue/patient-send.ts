@@ -1,8 +1,11 @@
+import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { EarlySender } from '../dispatch/early-deliveries.js';
 import type { Acceptance, SendOperation } from './send-operation.js';
 
 /** After a slow ack, the next early messages are synced at once: 1, then 2, 4 and so on up to this. */
 const SYNCS_AT_ONCE_MAX = 64;
+/** How long a send in a cluster waits for its ack. That is about as long as a commit takes there. */
+export const CLUSTER_PATIENCE_MS = 5;
 
 /** Whether a send may skip the sync: all its messages are dispatched early, and recent acks were fast. */
 export function mayBePatient(all: readonly Acceptance[], early: readonly Acceptance[]): boolean {
@@ -30,6 +33,8 @@ export class PatientSend implements EarlySender {
   #unacknowledged: number;
   #synced = false;
   #committed = false;
+  #timer: Timer | undefined;
+  #hasTimedOut = false;
 
   /** `sync` must arrange for `commit` to be called once everything written so far is durable. */
   constructor(operation: SendOperation, messages: readonly Acceptance[], sync: () => void) {
@@ -37,6 +42,14 @@ export class PatientSend implements EarlySender {
     this.#messages = messages;
     this.#sync = sync;
     this.#unacknowledged = messages.length;
+  }
+
+  /** For a cluster's journal, which holds an unsynced entry for longer than a sender should wait. Call it before `dispatched`. */
+  limitWait(clock: Clock): void {
+    this.#timer = realTime(clock).after(CLUSTER_PATIENCE_MS, () => {
+      this.#hasTimedOut = true;
+      this.awaited();
+    });
   }
 
   /** Call after the early dispatch has been attempted for every message. */
@@ -49,29 +62,33 @@ export class PatientSend implements EarlySender {
 
   acknowledged(): void {
     this.#unacknowledged--;
-    if (this.#unacknowledged === 0) this.#operation.answer();
+    if (this.#unacknowledged > 0) return;
+    this.#timer?.cancel();
+    this.#operation.answer();
   }
 
   awaited(): void {
     if (this.#synced) return;
     this.#synced = true;
+    this.#timer?.cancel();
     this.#sync();
   }
 
-  written(): void {
-    const soon = this.#unacknowledged === 0;
+  written(isDurable: boolean): void {
+    const soon = this.#unacknowledged === 0 && !this.#hasTimedOut;
     for (const { queue } of this.#messages) {
       const { groupedQueue } = queue;
       if (!soon) groupedQueue.syncsAtOnce = Math.min(2 ** groupedQueue.slowAcks, SYNCS_AT_ONCE_MAX);
       groupedQueue.slowAcks = soon ? 0 : groupedQueue.slowAcks + 1;
     }
-    if (soon) this.commit();
+    if (soon || isDurable) this.commit();
     else this.awaited();
   }
 
   commit(): void {
     if (this.#committed) return;
     this.#committed = true;
+    this.#timer?.cancel();
     this.#operation.commit();
   }
 }

@@ -47,7 +47,7 @@ export class Acceptance implements SendResult {
 /** Enqueues or discards the messages of a send when its write ends. */
 interface Ends {
   land(queue: Queue, slot: number): boolean;
-  landEarly(queue: Queue, slot: number, early: EarlyDelivery): void;
+  landEarly(slot: number, early: EarlyDelivery): void;
   abandon(queue: Queue, slot: number, accepted: Acceptance): void;
 }
 
@@ -107,7 +107,7 @@ export class SendOperation implements PendingOperation {
       const outcome = outcomes[i];
       if (!(outcome instanceof Acceptance)) continue;
       const { queue, slot, early } = outcome;
-      if (early !== undefined) this.#ends.landEarly(queue, slot, early);
+      if (early !== undefined) this.#ends.landEarly(slot, early);
       else if (!this.#ends.land(queue, slot)) outcomes[i] = { ok: false, error: QUEUE_GONE };
     }
     this.onEnqueued?.(outcomes);

@@ -1,7 +1,14 @@
 import type { CoreContext } from '../../core-context.js';
 import { UNCONTESTED } from '../../ports/leadership.js';
 import type { LeaseToken } from '../../queue-types.js';
-import type { LeaseHolder, NodeLeases, ReclaimedLease, ReclaimedLock } from '../../reclaim-types.js';
+import type {
+  EarlyEntry,
+  LeaseHolder,
+  NodeLeases,
+  ReclaimedLease,
+  ReclaimedLock,
+} from '../../reclaim-types.js';
+import { restoreEntry } from '../enqueue/early-entries.js';
 import type { Effects } from '../state/effects.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
 import { State } from '../state/message-table.js';
@@ -37,6 +44,20 @@ export class HeldLeases implements NodeLeases {
     for (const token of deliveries) this.#assign(holder, token, true);
   }
 
+  restoreEntries(entries: readonly EarlyEntry[]): void {
+    if (!this.#isTakingOver) return;
+    const { queues: store, clock } = this.#core;
+    const hasMessage = (groupedQueue: GroupedQueue, sequence: number): boolean =>
+      this.#slotsOf(groupedQueue, new Map([[sequence, true]])).length > 0;
+    for (const entry of entries) {
+      const slot = restoreEntry(this.#core, entry, hasMessage);
+      if (slot === undefined) continue;
+      const queue = store.queueOf(slot);
+      store.lease(queue, slot, clock.now(), 0);
+      this.#parts.effects.deliver(queue.groupedQueue, clock.now(), 0, [store.table.sequence(slot)]);
+    }
+  }
+
   reclaim(
     holder: LeaseHolder,
     leases: readonly ReclaimedLease[],
@@ -70,6 +91,7 @@ export class HeldLeases implements NodeLeases {
   requeueRest(): void {
     const store = this.#core.queues;
     this.#isTakingOver = false;
+    this.#core.calls.holdsFloors = false;
     for (const groupedQueue of this.#queuesWithLeases()) {
       const slots: number[] = [];
       for (const [sequence, slot] of groupedQueue.inFlight) {

@@ -269,6 +269,8 @@ export class GroupedQueue extends MeteredChannel {
   /** Consecutive early messages that were acked slowly, and how many more to sync at once as a result. */
   slowAcks = 0;
   syncsAtOnce = 0;
+  /** In a cluster: the next leader gives out no sequence below this one. See `checkReservation`. */
+  reservedBelow = 0;
   /** The single active consumer, among those that asked for `single`. */
   active: ConsumerState | undefined;
   /** The active consumer gets nothing more, because one of higher priority waits for its place. */
