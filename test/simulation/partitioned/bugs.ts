@@ -21,10 +21,10 @@ import { CallOutcomes } from '../../../src/core/records/call-outcomes.js';
 /** The simulation takes one step in each tick. */
 const TICKS_LATER = 20;
 
-type Undo = () => void;
+export type Undo = () => void;
 
 /** Replaces a method on a class's prototype. */
-function patch<T, K extends keyof T>(
+export function patch<T, K extends keyof T>(
   { prototype }: { prototype: T },
   key: K,
   replace: (real: T[K]) => T[K],

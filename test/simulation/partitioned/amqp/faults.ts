@@ -1,4 +1,5 @@
 import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.js';
+import { TIMES } from '../../base-process.js';
 import { Disasters, type Disaster } from '../../disasters.js';
 import { Violation } from '../../history.js';
 import type { PartitionedProcess } from '../node.js';
@@ -28,7 +29,7 @@ export class Faults {
   /** The processes that a fault has struck, until the cluster has recovered from it. */
   readonly #struck = new Set<PartitionedProcess>();
   #disasters: Disasters | undefined;
-  #onProvoked: ((partition: number) => void) | undefined;
+  #onProvoked: ((partition: number, isUrgent?: boolean) => void) | undefined;
   #running = 0;
 
   constructor(world: AmqpWorld) {
@@ -66,6 +67,11 @@ export class Faults {
     if (strike === undefined) return;
     strike(partition);
     if (random.chance(0.7)) await this.#world.untilChange(random.below(700));
+  }
+
+  /** Like `provoke`, for a moment that is over within a few milliseconds. */
+  provokeAtOnce(partition: number): void {
+    this.#onProvoked?.(partition, true);
   }
 
   #supervise(work: Promise<void>): void {
@@ -111,13 +117,15 @@ export class Faults {
     const { random, calls } = world;
     const provoked = signal();
     let partition = random.chance(0.3) ? CONTROLLER : random.below(world.journals.length);
-    this.#onProvoked = (given) => {
+    let delayMsMax = 12;
+    this.#onProvoked = (given, isUrgent = false) => {
       partition = given;
+      if (isUrgent) delayMsMax = 5;
       provoked.fire();
     };
     await Promise.race([provoked.promise, calls.pause(random.below(300))]);
     this.#onProvoked = undefined;
-    await calls.pause(random.below(12));
+    await calls.pause(random.below(delayMsMax));
     return random.chance(0.85) ? world.leaderOf(partition) : world.anyHost();
   }
 
@@ -141,6 +149,8 @@ export class Faults {
     world.bucket.hasNoLeader = true;
     await world.calls.pause(300 + world.random.below(1_500));
     world.bucket.hasNoLeader = false;
+    // A witness extends a lease for six periods at most, so the nodes must renew theirs before the next outage.
+    await world.calls.pause(2 * TIMES.beatMs);
   }
 
   async #strike(host: Host | undefined): Promise<void> {

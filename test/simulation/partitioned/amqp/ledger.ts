@@ -212,7 +212,9 @@ export class Ledger {
   settled(holding: Holding, state: Holding['state']): void {
     const { message, reader } = holding;
     holding.state = state;
-    if (state === 'acknowledged' && reader.model.mayRepeat !== true) this.#acknowledged.push(holding);
+    // A consumer without acknowledgements sends nothing that the broker could refuse.
+    const canBeTold = reader.model.mayRepeat !== true && reader.model.isNoAck !== true;
+    if (state === 'acknowledged' && canBeTold) this.#acknowledged.push(holding);
     holding.settledAt = this.#world.time.now;
     if (state === 'acknowledged' || state === 'committed') this.acknowledged(message, reader.model);
   }

@@ -12,6 +12,8 @@ export type Rule =
   | 'held'
   /** An acknowledged message is not delivered again. */
   | 'acknowledged'
+  /** No two messages of a queue are delivered with the same sequence, so a late acknowledgement cannot remove the wrong one. */
+  | 'tokens'
   /** A single active or exclusive consumer is the only one, and keeps its place. */
   | 'active'
   | 'prefetch'
@@ -31,6 +33,8 @@ export const RARE_STATES = [
   'an acknowledgement during a change of leader',
   'a requeue during a change of leader',
   'a publish during a change of leader',
+  'a publish is confirmed by its acknowledgement',
+  "an early delivery is restored from its consumer's node",
   'a commit during a change of leader',
   'a commit across a change of leader',
   'a deletion during a hand-over',

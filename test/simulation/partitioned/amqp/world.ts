@@ -21,6 +21,7 @@ import type { Member } from '../member.js';
 import type { MemberParts } from '../node.js';
 import { loadOutbox, PartitionedWorld } from '../world.js';
 import { Clients, signal } from './clients.js';
+import { watchEarlyDispatch } from './early-dispatch.js';
 import { Faults, type Weather } from './faults.js';
 import { channelOf, Host } from './host.js';
 import { Ledger } from './ledger.js';
@@ -38,11 +39,17 @@ const POLL_MS = 25;
 interface AmqpWorldOptions extends BaseWorldOptions {
   /** The rules whose violations do not fail the run, for a look at what else a failing seed breaks. */
   readonly unchecked?: readonly Rule[];
+  /** Replaces the workloads that the seed would choose. */
+  readonly only?: new (world: AmqpWorld) => Workload;
+}
+
+export function weatherOf(seed: number): Weather {
+  return WEATHERS[seed % WEATHERS.length] as Weather;
 }
 
 /** Runs the AMQP connector on three nodes, with clients that stay connected while nodes restart, fail and return. */
 export class AmqpWorld extends PartitionedWorld {
-  readonly weather = WEATHERS[this.seed % WEATHERS.length] as Weather;
+  readonly weather = weatherOf(this.seed);
   readonly isPlanned = this.weather === 'planned';
   /** Whether the nodes follow RabbitMQ 4.2. */
   readonly hasVersion = this.seed % 11 < 4;
@@ -71,7 +78,7 @@ export class AmqpWorld extends PartitionedWorld {
   constructor(options: AmqpWorldOptions) {
     super(options);
     this.#unchecked = options.unchecked ?? [];
-    this.#workloads = workloadsOf(this);
+    this.#workloads = options.only === undefined ? workloadsOf(this) : [new options.only(this)];
     if (this.weather === 'chaos') return;
     for (const { faults } of this.machines) faults.wallOffsetMs /= 10;
     for (const { log, checkpoints } of this.journals)
@@ -97,6 +104,7 @@ export class AmqpWorld extends PartitionedWorld {
     // Small, so that several batches wait for a partition's next leader.
     this.#runtime.replace(AMQP_LIMITS, 'batchMessages', 2 + (this.seed % 7));
     this.#watchServers();
+    watchEarlyDispatch(this, this.#runtime);
     try {
       this.tell(`${this.weather}: ${this.#workloads.map(({ constructor }) => constructor.name).join(', ')}`);
       await this.#setUp();

@@ -15,6 +15,7 @@ import { SoleConsumers } from './sole-consumers.js';
 import { Streams } from './streams.js';
 import { TemporaryQueues } from './temporary-queues.js';
 import { Transactions } from './transactions.js';
+import { WaitingConsumers } from './waiting-consumers.js';
 import { Workers } from './workers.js';
 
 /** One kind of application. The simulation calls its methods in this order. */
@@ -47,6 +48,7 @@ const WORKLOADS = [
   Replies,
   Streams,
   Management,
+  WaitingConsumers,
 ];
 /** It has no factor in common with the number of workloads, so successive seeds give each of them the same share. */
 const STRIDE = 7;

@@ -1,0 +1,47 @@
+import { Holdings } from '../../../../src/cluster/facade/holdings.js';
+import { PatientSend } from '../../../../src/core/queue/enqueue/patient-send.js';
+import { Directory } from '../../../../src/core/queue/state/directory.js';
+import { Recovery } from '../../../../src/core/recovery/recovery.js';
+import { patch, type Undo } from '../bugs.js';
+
+/** Unsafe versions of early dispatch, each with the rules that it must break. */
+export const BUGS: readonly (readonly [string, RegExp, () => Undo])[] = [
+  [
+    "the consumer's node does not keep the entry",
+    /: (held|acknowledged|clients): /,
+    () => patch(Holdings, 'keepEntry', () => () => undefined),
+  ],
+  [
+    'a publish is confirmed when it is dispatched',
+    /: loss: /,
+    () =>
+      patch(
+        PatientSend,
+        'dispatched',
+        (real) =>
+          function (this: PatientSend) {
+            real.call(this);
+            this.acknowledged();
+          },
+      ),
+  ],
+  [
+    'the next leader skips no sequences',
+    /: tokens: /,
+    () => {
+      const undoClock = patch(Directory, 'passOverLost', () => () => undefined);
+      const undoReservation = patch(
+        Recovery,
+        'requeue',
+        (real) =>
+          function (this: Recovery, back) {
+            if (back.sequences.length > 0) real.call(this, back);
+          },
+      );
+      return () => {
+        undoClock();
+        undoReservation();
+      };
+    },
+  ],
+];
