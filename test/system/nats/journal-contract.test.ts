@@ -9,6 +9,7 @@ import { openNatsBus } from '../../../src/cluster/nats/bus.js';
 import { connectNats } from '../../../src/cluster/nats/connection.js';
 import { decodeFrame, encodeFrame, FrameKind, type Frame } from '../../../src/cluster/nats/frames.js';
 import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.js';
+import { unsafeSettings } from '../../../src/cluster/health/stream-settings.js';
 import { connectSubjects } from '../../../src/cluster/nats/bus-connection.js';
 import { journalNames, openJetStreamJournal, openNatsStream } from '../../../src/journal/jetstream/index.js';
 import { PublishError, type Expected, type FencedStream } from '../../../src/journal/jetstream/stream.js';
@@ -153,15 +154,20 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
     await nc.close();
   });
 
-  it.skipIf(!natsIsAtLeast(12))('stores a new stream in file blocks of 4 MiB', async () => {
-    const nc = await connectNats({ servers: nats.url.split(','), name: 'test', log: silentLog });
-    const name = 'blocks';
-    const stream = await openNatsStream({ nc, clock: new SystemClock(), name, subject: name, replicas: 1 });
-    for (let i = 0; i < 12; i++) await stream.publish(name, Buffer.alloc(512 << 10), {});
-    await nc.close();
-    const files = readdirSync(nats.storeDir(0), { recursive: true, encoding: 'utf8' });
-    expect(files.filter((file) => file.includes(name) && file.endsWith('.blk'))).toHaveLength(2);
-  });
+  it.skipIf(!natsIsAtLeast(12))(
+    'stores a new stream in file blocks of 4 MiB, with no setting that counts as unsafe',
+    async () => {
+      const nc = await connectNats({ servers: nats.url.split(','), name: 'test', log: silentLog });
+      const name = 'blocks';
+      const stream = await openNatsStream({ nc, clock: new SystemClock(), name, subject: name, replicas: 1 });
+      for (let i = 0; i < 12; i++) await stream.publish(name, Buffer.alloc(512 << 10), {});
+      const { config } = await (await jetstreamManager(nc)).streams.info(name);
+      await nc.close();
+      expect(unsafeSettings(config, 1)).toEqual([]);
+      const files = readdirSync(nats.storeDir(0), { recursive: true, encoding: 'utf8' });
+      expect(files.filter((file) => file.includes(name) && file.endsWith('.blk'))).toHaveLength(2);
+    },
+  );
 
   describe('frames that were lost in transit', () => {
     const service = 'echo';
