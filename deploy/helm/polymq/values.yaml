@@ -24,7 +24,7 @@ persistence:
 
 # Used in cluster mode only.
 cluster:
-  # NATS_PARTITIONS is one more than this, from 4 to 16, unless `settings` or `config` sets it or there is an existingConfigSecret.
+  # NATS_PARTITIONS is one more than this, from 4 to 16, unless `settings` or `config` sets it or there is an existingConfigSecret or existingSecrets.
   # A cluster that already has more partitions keeps them.
   replicas: 3
   nats:

@@ -185,9 +185,12 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
     expect(await render({ ...CLUSTER, ...values }).config()).toMatchObject({ nats: { partitions } });
   });
 
-  it('leaves the partitions to a configuration file that it cannot read', () => {
-    expect(render({ ...CLUSTER, existingConfigSecret: 'own' }).env).not.toHaveProperty('NATS_PARTITIONS');
-  });
+  it.each([{ existingConfigSecret: 'own' }, { existingSecrets: ['own'] }])(
+    'leaves the partitions to a Secret, which it cannot read: %j',
+    (values) => {
+      expect(render({ ...CLUSTER, ...values }).env).not.toHaveProperty('NATS_PARTITIONS');
+    },
+  );
 
   it.each([{}, CLUSTER])(
     'runs without root or service links, and stays ready during an alarm: %j',

@@ -180,8 +180,8 @@ SECURITY_CLIENT_CERT: { key: security.clientCert, from: tls.clientCertificates{{
   {{- end -}}
   {{- if $value }}{{ $_ := set $env $name $value }}{{ end -}}
 {{- end -}}
-{{- /* A variable would override the configuration file, and the chart cannot read one that is in a Secret. */ -}}
-{{- $hasPartitions := or (hasKey $env "NATS_PARTITIONS") ($config.nats).partitions .Values.existingConfigSecret -}}
+{{- /* A variable would override the configuration file and the Secrets' variables, and the chart cannot read a Secret. */ -}}
+{{- $hasPartitions := or (hasKey $env "NATS_PARTITIONS") ($config.nats).partitions .Values.existingConfigSecret .Values.existingSecrets -}}
 {{- if and (eq .Values.mode "cluster") (not $hasPartitions) -}}
   {{- $_ := set $env "NATS_PARTITIONS" (max 3 .Values.cluster.replicas | add1 | min 16 | toString) -}}
 {{- end -}}
