@@ -135,15 +135,14 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
       await expect.poll(async () => (await ask(owner, '/ready/consumers')).status, PATIENTLY).toBe(200);
     });
 
-    it.runIf(partitions === 1)('exits with the reason when the cluster has more partitions', async () => {
-      await node('ready', { NATS_PARTITIONS: String(partitions + 1) });
-      const said = await node('standby').then(() => 'it serves', String);
-      expect(said).toContain(`NATS_PARTITIONS: the cluster polymq has ${partitions + 1} partitions`);
-    });
-
-    it.runIf(partitions > 1)(
-      'serves all partitions of a cluster that has more than its setting',
-      async () => {
+    if (partitions === 1)
+      it('exits with the reason when the cluster has more partitions', async () => {
+        await node('ready', { NATS_PARTITIONS: String(partitions + 1) });
+        const said = await node('standby').then(() => 'it serves', String);
+        expect(said).toContain(`NATS_PARTITIONS: the cluster polymq has ${partitions + 1} partitions`);
+      });
+    else
+      it('serves all partitions of a cluster that has more than its setting', async () => {
         const sqs = async (to: BrokerProcess, action: string, input: object): Promise<unknown> => {
           const headers = {
             'content-type': 'application/x-amz-json-1.0',
@@ -167,8 +166,7 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
           });
         const status = (await (await ask(second, '/api/v1/cluster')).json()) as { partitions: unknown[] };
         expect(status.partitions).toHaveLength(6);
-      },
-    );
+      });
 
     it('refuses to export a cluster that does not exist', () => {
       const file = join(folder.path, 'backup.polymq');
