@@ -43,6 +43,7 @@ export const HEADLINE_ROWS: readonly HeadlineRow[] = [
     'fauxqs',
     ['AWS SDK, send, server CPU time', 'SQS, CPU time of a send (AWS SDK)'],
     ['AWS SDK, send, rate'],
+    ['AWS SDK, send to `dev`, server CPU time'],
   ),
   ...rowsOf(
     'real-aws-sdk',
@@ -57,6 +58,14 @@ export const HEADLINE_ROWS: readonly HeadlineRow[] = [
     ["Google's Node client, publish, rate"],
     ["Google's Node client, subscribe, rate", 'Pub/Sub, receiving (Node client)'],
   ),
+  ...rowsOf('cluster-amqplib', 'rabbitmq', [
+    'Three hosts, amqplib, six queues with 100 unconfirmed messages each',
+    'Three hosts, AMQP with confirms (amqplib)',
+  ]),
+  ...rowsOf('cluster-confirm', 'rabbitmq', [
+    'Three hosts, amqplib, one confirmed publish at a time, p50 latency',
+    'Three hosts, p50 latency of one confirm',
+  ]),
   ...rowsOf('kafka-start', 'kafka', [
     'Launch to the first record of a Kafka group',
     'Launch to the first Kafka record',
