@@ -3,6 +3,6 @@ export function rejecting<T>(start: () => Promise<T>): Promise<T> {
   try {
     return start();
   } catch (caught) {
-    return Promise.reject(caught);
+    return Promise.reject(caught instanceof Error ? caught : new Error(String(caught)));
   }
 }
