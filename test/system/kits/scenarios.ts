@@ -102,8 +102,8 @@ export function testKit<K extends Kit>(
 
   it("opens the standard ports, and keeps a failed test's broker open", async () => {
     const printed = kit.startKept({ POLYMQ_KEEP_OPEN_SECONDS: '600' });
-    await expect.poll(printed, { timeout: 100_000 }).toMatch(/stays open for 600 s.*#\/trace\n/);
-    const link = /http:\S+#\/trace/.exec(printed())![0];
+    await expect.poll(printed, { timeout: 100_000 }).toMatch(/stays open for 600 s.*\d\/trace\n/);
+    const link = /http:\S+\/trace$/m.exec(printed())![0];
     expect((await fetch(new URL('/ready', link))).status).toBe(200);
     const queues = await fetch(`http://${kit.project.ownHost}:4566/?Action=ListQueues`);
     expect(await queues.text()).toContain('/orders');
