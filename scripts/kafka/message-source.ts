@@ -46,13 +46,14 @@ export function tableSource(
     if (field.flexibleVersions !== undefined || (field.taggedVersions ?? field.versions) !== field.versions)
       throw new Error(`The codec cannot change the encoding of ${message.name}.${field.name} by version`);
     const [from, to] = versionRange(field.versions);
+    const [nullableFrom, nullableTo] = versionRange(field.nullableVersions ?? 'none');
     const struct = structOf(field, message);
     const properties = {
       name: `'${camelCase(field.name)}'`,
       from: from === 0 ? undefined : from,
       to: to === Infinity ? undefined : to,
-      nullableFrom:
-        field.nullableVersions === undefined ? undefined : versionRange(field.nullableVersions)[0],
+      nullableFrom: nullableFrom === Infinity ? undefined : nullableFrom,
+      nullableTo: nullableTo >= to ? undefined : nullableTo,
       tag: field.tag,
       default: defaultSource(field),
       isArray: isArray(field) ? true : undefined,

@@ -25,6 +25,7 @@ export interface Field {
   readonly from?: number | undefined;
   readonly to?: number | undefined;
   readonly nullableFrom?: number | undefined;
+  readonly nullableTo?: number | undefined;
   readonly tag?: number | undefined;
   readonly default?: number | boolean | string | null | undefined;
 }
@@ -92,8 +93,8 @@ export function uniformFields(fields: readonly Field[]): readonly Field[] {
   let uniform = uniformTables.get(fields);
   if (uniform === undefined) {
     uniform = fields.map((field): Required<Field> => {
-      const { name, type, isArray, from, to, nullableFrom, tag } = field;
-      return { name, type, isArray, from, to, nullableFrom, tag, default: field.default };
+      const { name, type, isArray, from, to, nullableFrom, nullableTo, tag } = field;
+      return { name, type, isArray, from, to, nullableFrom, nullableTo, tag, default: field.default };
     });
     uniformTables.set(fields, uniform);
   }
@@ -105,7 +106,7 @@ export function isInVersion(field: Field, version: number): boolean {
 }
 
 export function isNullable(field: Field, version: number): boolean {
-  return field.nullableFrom !== undefined && version >= field.nullableFrom;
+  return version >= (field.nullableFrom ?? Infinity) && version <= (field.nullableTo ?? version);
 }
 
 /** Zero, an empty value, or a struct of defaults. */

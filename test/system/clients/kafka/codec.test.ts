@@ -22,6 +22,14 @@ const isMissing = javaWithKafka() === undefined;
 const source = (name: string): string => join(import.meta.dirname, 'java', name);
 
 describe.skipIf(isMissing)("Kafka's Java codec", () => {
+  /** Kafka 4 no longer reads the versions up to these, by API key. */
+  const LAST_REMOVED = {
+    ...Object.fromEntries(
+      [2, 9, 20, 27, 29, 30, 31, 32, 34, 35, 38, 39, 40, 41, 76, 77, 78, 79].map((key) => [key, 0]),
+    ),
+    ...{ 0: 2, 1: 3, 8: 1, 19: 1, 23: 1 },
+  };
+
   it('reads every request and response that we write, and writes the same bytes', async () => {
     const random = randomFrom(1);
     const hex = (chunks: Uint8Array[]): string => Buffer.concat(chunks).toString('hex', 4);
@@ -39,7 +47,10 @@ describe.skipIf(isMissing)("Kafka's Java codec", () => {
     const { stdout, stderr } = await javaTool(source('Rewrite.java'), [], { input: lines.join('\n') });
     const answers = stdout.trim().split(/\r?\n/);
     expect(answers.length, stderr).toBe(lines.length);
-    expect(answers.filter((answer) => answer === 'removed').length).toBeLessThan(lines.length / 10);
+    const removed = lines.filter((_, at) => answers[at] === 'removed').map((line) => line.split(' '));
+    expect(Object.fromEntries(removed.map(([, key, version]) => [key, Number(version)]))).toEqual(
+      LAST_REMOVED,
+    );
     expect(
       lines.filter((line, at) => answers[at] !== 'removed' && line.split(' ')[3] !== answers[at]),
     ).toEqual([]);

@@ -1851,7 +1851,7 @@ export const APIS: { readonly [Name in ApiName]: Api<Name> } = {
             { name: 'leaderId', type: 'int32' },
             { name: 'leaderEpoch', type: 'int32' },
           ] },
-          { name: 'records', nullableFrom: 0, type: 'records' },
+          { name: 'records', nullableFrom: 0, nullableTo: 0, type: 'records' },
           { name: 'acquiredRecords', isArray: true, type: [
             { name: 'firstOffset', type: 'int64' },
             { name: 'lastOffset', type: 'int64' },
