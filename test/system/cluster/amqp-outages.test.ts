@@ -6,6 +6,7 @@ import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { ConnectorAccess } from '../../../src/connectors/amqp/access/connector-access.js';
 import { ClusterPlacement } from '../../../src/cluster/facade/cluster-placement.js';
 import { InProcessClient } from '../../../src/connectors/amqp/management/in-process-client.js';
+import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { LinkClient } from '../../support/clients/amqp10-links.js';
 import { RawStomp } from '../../support/clients/raw-stomp.js';
@@ -23,7 +24,13 @@ const NOT_NOW = new BrokerError('unavailable', 'Not now');
 
 describe.skipIf(natsMissing !== undefined)('AMQP on a node that is cut off', () => {
   const errors: string[] = [];
-  const log: Log = { ...silentLog, error: (message) => void errors.push(message), child: () => log };
+  const warnings: string[] = [];
+  const log: Log = {
+    ...silentLog,
+    warn: (message) => void warnings.push(message),
+    error: (message) => void errors.push(message),
+    child: () => log,
+  };
   let nats: NatsServers;
   let node: LocalNode;
   let admin: AmqpClient;
@@ -114,5 +121,12 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node that is cut off', () 
     consume.mock.calls[0]![0].onCancel(NOT_NOW);
     await nextTurn();
     expect((await stomp.call('BEGIN', ['transaction:1'])).command).toBe('RECEIPT');
+  });
+
+  // It comes last, because it closes every connection.
+  it('logs why it closes its connections when the others have given up on it', async () => {
+    await node.broker.change([{ do: 'put', ...MEMBERSHIP, value: [] }]);
+    await expect.poll(() => admin.closed).toMatch(/320.*cut off/);
+    expect(warnings).toContainEqual(expect.stringMatching(/^Closing the AMQP and STOMP connections/));
   });
 });

@@ -147,20 +147,20 @@ export class AmqpCluster {
   }
 
   #watchDepartures(): () => void {
-    const { broker, connections } = this.#parts;
+    const { broker, connections, log } = this.#parts;
     const nodes = this.#nodes;
     let before = nodes.listed;
     return broker.registry.watch(MEMBERSHIP.kind, () => {
       const gone = before.filter((node) => !nodes.listed.includes(node));
       before = nodes.listed;
       if (gone.length > 0 && this.#membership.isLeading) this.#cleanUp();
+      if (!gone.includes(nodes.self) || connections.size === 0) return;
       // This node loses its exclusive queues, so its clients must reconnect.
-      if (gone.includes(nodes.self))
-        for (const connection of connections.values())
-          connection.closeConnection(
-            new ReplyError(320, 'this node was cut off from its cluster'),
-            undefined,
-          );
+      log.warn('Closing the AMQP and STOMP connections, because this node was cut off from its cluster', {
+        connections: connections.size,
+      });
+      for (const connection of connections.values())
+        connection.closeConnection(new ReplyError(320, 'this node was cut off from its cluster'), undefined);
     });
   }
 
