@@ -1,4 +1,7 @@
-/* A handle, a lock or an epoch that has been replaced must no longer have any effect. */
+/*
+ * A handle, a lock or an epoch that has been replaced must no longer have any effect. Only the handle of a standard SQS queue still changes
+ * the visibility timeout, as on AWS.
+ */
 import { requestsTo } from '../../rig/clients/kafka-requests.js';
 import { kafka } from '../../rig/clients/kafka.js';
 import { native } from '../../rig/clients/native.js';
@@ -22,9 +25,13 @@ async function receiptHandles(t: Talk): Promise<void> {
     await t.advance(6);
     await t.gets('After the visibility timeout', consumer, 'a');
     await Promise.allSettled([consumer.release(first)]);
-    await t.gets('After a stale release', consumer, '');
-    await Promise.allSettled([consumer.postpone!(first, 3 * leaseMs), consumer.ack(first)]);
+    await t.gets('After a stale release', consumer, suffix ? '' : 'a');
+    await Promise.allSettled([consumer.postpone!(first, 2 * leaseMs), consumer.ack(first)]);
     await t.advance(6);
+    if (!suffix) {
+      await t.gets('After a stale extension', consumer, '');
+      await t.advance(6);
+    }
     const third = await t.gets('After a stale deletion', consumer, 'a');
     await t.advance(6);
     await Promise.allSettled([consumer.ack(third)]);
