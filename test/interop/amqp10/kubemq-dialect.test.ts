@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { RELEASED } from '../../../src/transport/amqp10/delivery-state.js';
 import { encodeMessage, type MessageParts } from '../../../src/transport/amqp10/message/build.js';
 import { as, NULL, of } from '../../../src/transport/amqp10/types/value.js';
-import { useServer } from '../../support/broker/server.js';
+import { startServer, useServer } from '../../support/broker/server.js';
 import {
   data,
   decodeMessage,
@@ -320,4 +320,22 @@ describe('commands/ and queries/', () => {
     await answer();
     expect(await asking).toMatchObject({ Executed: true, Body: Buffer.from('re native') });
   });
+});
+
+it('keeps a connection open at a stop until a consumer on another has settled what it holds', async () => {
+  const config = { connectors: { amqp10: { enable: true } } };
+  const running = await startServer({ connectors: ['native', 'amqp'], alone: true, config });
+  onTestFinished(() => running.stop(0));
+  const open = () => LinkClient.connect(running.address('amqp').port);
+  const [sender, receiver] = [
+    await (await open()).sender('queues/a'),
+    await (await open()).receiver('queues/a'),
+  ];
+  await sender.send('original');
+  const held = await receiver.grant(10).next();
+  const stopped = running.stop();
+  for (const copy of ['a', 'b', 'c']) expect(await sender.send(copy)).toMatchObject({ kind: 'accepted' });
+  expect(await receiver.drain()).toEqual([]);
+  held.settle();
+  await stopped;
 });

@@ -1,14 +1,17 @@
 import { createHmac } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
-import { ACCEPTED, RELEASED } from '../../../src/transport/amqp10/delivery-state.js';
+import { deferred } from '../../../src/base/deferred.js';
+import { ACCEPTED, RELEASED, stateValue } from '../../../src/transport/amqp10/delivery-state.js';
 import { CODES, Composite, composite } from '../../../src/transport/amqp10/types/composite.js';
 import { encodeValue } from '../../../src/transport/amqp10/types/encoder.js';
 import { as, NULL, of, type Value } from '../../../src/transport/amqp10/types/value.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { PARKED } from '../../../src/core/commit-types.js';
+import { BrokerError, shuttingDown } from '../../../src/core/errors.js';
+import { LocalBroker } from '../../../src/core/local-broker.js';
 import { startServer, useServer } from '../../support/broker/server.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { HAS_TEST_API, Namespace, ownServer } from './namespace.js';
@@ -441,5 +444,61 @@ describe('a connection', () => {
     const closed = peer.wire.next('close');
     await running.stop();
     expect((await closed).error?.condition).toBe('amqp:connection:forced');
+  });
+
+  it('stays open at a stop until a consumer on another connection has settled what it holds', async () => {
+    const { running, port } = await ownServer({});
+    const [reader, writer] = [await WirePeer.connect(port), await WirePeer.connect(port)];
+    const sender = await writer.sender('q');
+    await writer.send(sender, text('original'));
+    const { id } = await reader.receive(await reader.receiver('q'));
+    const stopped = running.stop();
+    for (const copy of ['a', 'b', 'c'])
+      expect(resultOf(await writer.send(sender, text(copy)))).toBe('accepted');
+    expect(await reader.settle(id, ACCEPTED)).toBe('accepted');
+    await stopped;
+  });
+
+  it('refuses a settlement once it closes, and still answers the one that is under way', async () => {
+    const { running, port } = await ownServer({});
+    const peer = await WirePeer.connect(port);
+    const [sender, receiver] = [await peer.sender('q'), await peer.receiver('q')];
+    await peer.send(sender, batchOf([text('early'), text('late')]), BATCH);
+    const [early, late] = [await peer.receive(receiver), await peer.receive(receiver)];
+    const stored = deferred<{ refused: [] }>();
+    const settle = vi.spyOn(LocalBroker.prototype, 'settle').mockReturnValueOnce(stored.promise);
+    const beginStop = vi.spyOn(LocalBroker.prototype, 'beginStop');
+    onTestFinished(() => void vi.restoreAllMocks());
+    peer.wire.write('disposition', [of.boolean(true), of.uint(early.id), NULL, NULL, stateValue(ACCEPTED)]);
+    await expect.poll(() => settle.mock.calls).toHaveLength(1);
+    const stopped = running.stop();
+    await expect.poll(() => beginStop.mock.calls.length, { timeout: 10_000 }).toBeGreaterThan(0);
+    expect(await peer.settle(late.id, ACCEPTED)).toBe('com.microsoft:server-busy');
+    stored.resolve({ refused: [] });
+    expect(resultOf((await peer.wire.next('disposition')).disposition.state)).toBe('accepted');
+    await stopped;
+  });
+
+  // The JavaScript SDK answers a detach by ending its session, and waits for ever if the connection closes before the reply.
+  it.each([
+    ['before', shuttingDown()],
+    ['during', new BrokerError('unavailable', 'No leader')],
+  ])('detaches no receiver whose receive fails %s a stop', async (when, error) => {
+    const { running, port } = await ownServer({});
+    const peer = await WirePeer.connect(port);
+    const [sender, receiver] = [await peer.sender('q'), await peer.receiver('q')];
+    await peer.send(sender, text('held'));
+    await peer.receive(receiver);
+    const received = deferred<never>();
+    const receive = vi.spyOn(LocalBroker.prototype, 'receive').mockReturnValueOnce(received.promise);
+    onTestFinished(() => receive.mockRestore());
+    peer.wire.credit(receiver, 1);
+    await expect.poll(() => receive.mock.calls).toHaveLength(1);
+    const stopped = when === 'during' ? running.stop() : undefined;
+    await peer.send(sender, text('a'));
+    received.reject(error);
+    await (stopped ?? running.stop());
+    await peer.wire.ended;
+    expect(peer.wire.frames.map(({ name }) => name).filter((name) => name !== 'flow')).toEqual(['close']);
   });
 });

@@ -21,7 +21,7 @@ import { connectionOf, takingFrom, originOfSocket } from '../../../transport/net
 import { peerNameOf } from '../../../transport/net/tls-gate.js';
 import { parseAddress, RESOURCE_KINDS } from './address.js';
 import { DynamicNodes } from './dynamic-nodes.js';
-import { refusalOf, type Peer, type Server } from './peer.js';
+import { refusalOf, type Consuming, type Peer, type Server } from './peer.js';
 import { QueueLink } from './queue-link.js';
 import { attachSender } from './sender-link.js';
 import { attachSubscriber } from './subscriber-link.js';
@@ -47,7 +47,11 @@ export async function sessionOpener(
       (dialect = new KubeMqDialect(server, context, connection));
     const connection = serveConnection(context.socket, context, create, limits);
     return {
-      drain: () => connection.drain(),
+      endDeliveries: () => dialect?.endDeliveries(),
+      drain() {
+        if (dialect !== undefined) dialect.consuming.phase = 'closing';
+        connection.drain();
+      },
       destroy: () => connection.destroy(),
       describe: () => ({ ...dialect?.texts, consumes: [] }),
     };
@@ -58,6 +62,7 @@ export async function sessionOpener(
 class KubeMqDialect implements Dialect {
   readonly sasl: Sasl;
   texts: { readonly name?: string; readonly library?: string | undefined } = {};
+  readonly consuming: Consuming = { phase: 'open', held: 0, hasSettled: false };
   readonly #server: Server;
   readonly #context: SessionContext;
   readonly #connection: Connection;
@@ -103,6 +108,7 @@ class KubeMqDialect implements Dialect {
         get: (field) => (field === 'authorization' ? this.#token : undefined),
       },
       requests: new Set(),
+      consuming: this.consuming,
     };
     const { linksMax, unsettledBytesMax } = LIMITS;
     if (this.#isAdmitted)
@@ -130,6 +136,13 @@ class KubeMqDialect implements Dialect {
     } catch (caught) {
       link.detach(refusalOf(peer, caught));
     }
+  }
+
+  endDeliveries(): boolean {
+    const { phase, held, hasSettled } = this.consuming;
+    if (phase === 'open') this.consuming.phase = 'settling';
+    this.consuming.hasSettled = false;
+    return held > 0 || hasSettled;
   }
 
   closed(): void {

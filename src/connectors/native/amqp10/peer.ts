@@ -35,6 +35,15 @@ export interface Peer extends Server {
   readonly metadata: CallMetadata;
   /** Each cancels a request that waits for its reply. */
   readonly requests: Set<() => void>;
+  readonly consuming: Consuming;
+}
+
+/** What a graceful stop needs to know of a connection's queue receivers, and tells them. See `DrainablePeer`. */
+export interface Consuming {
+  phase: 'open' | 'settling' | 'closing';
+  /** The deliveries that the client has not settled. */
+  held: number;
+  hasSettled: boolean;
 }
 
 const CONDITION_OF_STATUS: Readonly<Record<number, string>> = {

@@ -47,12 +47,15 @@ export class QueueLink {
         },
       },
     );
-    link.onEnd(() => this.#wait.abort());
+    link.onEnd(() => {
+      this.#wait.abort();
+      peer.consuming.held -= this.#unsettled;
+    });
   }
 
   get #room(): number {
-    const { config, service } = this.#peer;
-    if (service.sessions.draining) return 0;
+    const { config, service, consuming } = this.#peer;
+    if (service.sessions.draining || consuming.phase !== 'open') return 0;
     return Math.min(this.#sender?.credit ?? 0, config.maxUnsettledPerLink - this.#unsettled);
   }
 
@@ -113,7 +116,7 @@ export class QueueLink {
       sender.send(encode({ ...message, header }), { context: { channel, sequence, attempt } });
       this.#peer.service.counters.messages_delivered++;
       if (this.#isSettled) this.#settle(delivery, ACK);
-      else this.#unsettled++;
+      else this.#countUnsettled(1);
     }
   }
 
@@ -121,10 +124,19 @@ export class QueueLink {
   #onDisposition(delivery: OutgoingDelivery<LeaseToken>, state: DeliveryState | undefined): void {
     if (state?.kind === 'received' && !delivery.isSettled) return;
     const isRemoved = state === undefined || state.kind === 'accepted' || state.kind === 'rejected';
-    this.#settle(delivery.context, isRemoved ? ACK : REQUEUE);
+    const { consuming, config } = this.#peer;
+    // Once the connection closes, a copy that the client has sent on another may no longer be stored.
+    this.#settle(delivery.context, isRemoved && consuming.phase !== 'closing' ? ACK : REQUEUE);
+    consuming.hasSettled = true;
     this.#peer.service.counters.messages_settled++;
     delivery.settle(state);
-    if (this.#unsettled-- === this.#peer.config.maxUnsettledPerLink) queueMicrotask(() => this.#onFlow());
+    if (this.#unsettled === config.maxUnsettledPerLink) queueMicrotask(() => this.#onFlow());
+    this.#countUnsettled(-1);
+  }
+
+  #countUnsettled(change: number): void {
+    this.#unsettled += change;
+    this.#peer.consuming.held += change;
   }
 
   #settle(delivery: LeaseToken, settlement: Settlement): void {

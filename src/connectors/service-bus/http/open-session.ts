@@ -88,6 +88,7 @@ export function openSession(given: SessionContext, common: SharedWithHttp, openA
   } else socket.once('data', onFirstBytes);
   return {
     describe: () => amqp?.describe() ?? { consumes: [] },
+    endDeliveries: () => amqp?.endDeliveries?.(),
     drain: () => {
       const peer = amqp ?? http;
       if (peer === undefined) socket.destroy();

@@ -1,3 +1,4 @@
+import { shuttingDown } from '../../../core/errors.js';
 import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
 import {
   ACCEPTED,
@@ -88,6 +89,8 @@ export class Dispositions {
     if (state?.kind === 'received' || this.#settling.has(delivery)) return;
     if (state?.kind === 'transactional' && state.outcome === undefined) return;
     if (state === undefined || state.kind === 'released') this.#batch('release', RELEASE, delivery);
+    // A copy that the client has sent on another connection may no longer be stored.
+    else if (this.#peer.isClosing) this.#refuse([delivery], shuttingDown());
     else if (state.kind === 'transactional') this.#run([delivery], () => this.#enlist(delivery, state));
     else if (state.kind === 'declared') this.#refuse([delivery], unusableOutcome());
     else {

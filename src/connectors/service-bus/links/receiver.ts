@@ -62,6 +62,10 @@ export class Receiver {
     this.#dispositions = new Dispositions(peer, endpoint, (delivery) => this.#rolledBack(delivery));
   }
 
+  get holdsMessages(): boolean {
+    return this.#open.size > 0;
+  }
+
   start(answer: AttachAnswer, selector?: MessageSelector): void {
     this.#selector = selector;
     const { receivers } = this.#peer;
@@ -215,7 +219,10 @@ export class Receiver {
 
   #fail(caught: unknown): void {
     if (caught instanceof InjectedFault && this.#deletes) this.#settle(caught.deliveries, RELEASE);
-    if (this.#session !== undefined && isKind(caught, 'lease-lost')) this.#session.onReceiveRefused();
+    // The JavaScript SDK ends its session after a detach, and waits for ever if the connection closes before the reply.
+    if (this.#peer.isStopping) this.#sender?.finishDrain();
+    else if (isKind(caught, 'draining')) this.#peer.drain();
+    else if (this.#session !== undefined && isKind(caught, 'lease-lost')) this.#session.onReceiveRefused();
     else this.#link.detach(this.#peer.refusalOf(caught, this.#endpoint.address.path));
   }
 }

@@ -61,6 +61,7 @@ export function openAmqpSession(context: SessionContext, shared: Shared, stream:
   const connection = serveConnection(stream, context, create, LIMITS.withoutToken);
   return {
     destroy: () => connection.destroy(),
+    endDeliveries: () => dialect?.endDeliveries(),
     drain: () => dialect?.drain(),
     describe: () => dialect?.describe() ?? { consumes: [] },
   };
@@ -72,13 +73,15 @@ class ServiceBusDialect implements Dialect, Peer {
   readonly grants: Grants;
   readonly transactions: Transactions;
   readonly sessions = new Map<string, SessionLock>();
-  readonly receivers = new Map<object, string>();
+  readonly receivers: Peer['receivers'] = new Map();
   isStopping = false;
+  isClosing = false;
   readonly sasl: Sasl;
   readonly #connection: Connection;
   readonly #nodes = new RequestNodes();
   readonly #work = new Set<Promise<void>>();
   readonly #warnings = new Set<string>();
+  #hasSettled = false;
   #client: { readonly name?: string; readonly library?: string | undefined } = {};
 
   constructor(context: SessionContext, shared: Shared, connection: Connection) {
@@ -163,11 +166,19 @@ class ServiceBusDialect implements Dialect, Peer {
   track(work: Promise<void>): void {
     const tracked = work.finally(() => this.#work.delete(tracked));
     this.#work.add(tracked);
+    this.#hasSettled = true;
   }
 
-  /** Settlements that are under way are answered before the connection closes. */
-  drain(): void {
+  /** See `DrainablePeer`. */
+  endDeliveries(): boolean {
+    const hasSettled = this.#hasSettled;
+    this.#hasSettled = false;
     this.isStopping = true;
+    return hasSettled || [...this.receivers.keys()].some((receiver) => receiver.holdsMessages);
+  }
+
+  drain(): void {
+    this.isStopping = this.isClosing = true;
     void Promise.allSettled(this.#work).then(() => this.#connection.drain());
   }
 

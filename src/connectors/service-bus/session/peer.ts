@@ -15,9 +15,13 @@ export interface Peer {
   /** The sessions that its receivers hold, or are still releasing, by their channel. */
   readonly sessions: Map<string, SessionLock>;
   /** The queue of each open receiver. */
-  readonly receivers: Map<object, string>;
+  readonly receivers: Map<{ readonly holdsMessages: boolean }, string>;
   /** Whether the broker is stopping, so that no more messages are dispatched. */
   readonly isStopping: boolean;
+  /** Whether the connection is about to close, so that settlements are refused. */
+  readonly isClosing: boolean;
+  /** Closes the connection, once the settlements that are under way are answered. */
+  drain(): void;
   /** What the client is told of an error. An injected fault that calls for it ends the connection instead. `path` is the entity in use. */
   refusalOf(caught: unknown, path?: string): ErrorInfo & { readonly status: number };
   /** Whether the client is Qpid JMS, or Azure's JMS library on top of it. */
