@@ -17,6 +17,7 @@ import { CatalogLeader } from './catalog-leader.js';
 import { CatalogFollower, type CatalogFollowerParts } from './catalog-follower.js';
 import { ChangeRoute, NO_CONTROLLER } from './change-route.js';
 import { storedFacts } from './stored-catalog.js';
+import { UnconfirmedKeys } from './unconfirmed-keys.js';
 import { asUnknown } from '../partitions/partition.js';
 import { CONTROLLER_FENCE } from '../../core/ports/placement.js';
 
@@ -42,6 +43,7 @@ export interface CatalogAccessParts extends Omit<CatalogFollowerParts, 'granted'
 /** A node's access to the catalog: as a catalog follower, or as catalog leader once it leads partition 0. */
 export class CatalogAccess {
   readonly catalog: Catalog;
+  readonly unconfirmed: UnconfirmedKeys;
   readonly #parts: CatalogAccessParts;
   readonly #follower: CatalogFollower;
   readonly #following: Promise<void>;
@@ -67,6 +69,8 @@ export class CatalogAccess {
     this.catalog = parts.catalog;
     this.#held = new HeldCalls(parts, NO_CONTROLLER);
     this.#changes = new ChangeRoute({ ...parts, hasLeader: () => this.reachesLeader });
+    this.unconfirmed = new UnconfirmedKeys(parts.clock, () => this.change([]));
+    this.catalog.recordChanged = (key) => this.unconfirmed.add(key);
     this.#follower = new CatalogFollower({ ...parts, granted: () => this.releaseIfCurrent() });
     this.#following = this.#follower.run();
   }
@@ -198,6 +202,7 @@ export class CatalogAccess {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.unconfirmed.close();
     this.#follower.stop();
     this.stopHolding();
     this.#controller?.unserve();

@@ -55,6 +55,8 @@ export class Catalog {
   readonly #unannounced: (() => void)[] = [];
   /** Called when an alias is set or removed. */
   aliasesChanged = (): void => undefined;
+  /** Called with the key of each registry entry that is written or removed, before any watcher. */
+  recordChanged: (key: string) => void = () => undefined;
 
   constructor(log: Log, sliceEntries = SLICE_ENTRIES) {
     this.#log = log;
@@ -127,6 +129,7 @@ export class Catalog {
     this.#writes++;
     for (const fact of facts) {
       version?.update(fact, this.stateOf(fact));
+      if (fact.of === 'record') this.recordChanged(fact.key);
       if (fact.of === 'record') this.#setRecord(fact.kind, fact.key, fact.is);
       else if (fact.of !== 'alias') updates.push(this.#setChannel(fact.of, fact.key, fact.is));
       else if (fact.is === undefined) this.aliases.delete(fact.key);

@@ -112,6 +112,10 @@ export class ClusterPlacement implements Placement {
     return this.#parts.access.current();
   }
 
+  confirmed(key?: string): Promise<void> | undefined {
+    return this.#parts.access.unconfirmed.confirmed(key);
+  }
+
   serve(service: string, handlers: TargetHandlers): () => void {
     this.#services.set(service, handlers);
     return () => {
@@ -195,7 +199,9 @@ export class ClusterPlacement implements Placement {
    */
   #awaitCatalog(target: RoutingTarget, signal?: AbortSignal): Promise<unknown> | undefined {
     const { access } = this.#parts;
-    return access.current(signal) ?? (target === ON_CONTROLLER ? access.confirmed() : undefined);
+    const confirmed = (): Promise<unknown> | undefined =>
+      target === ON_CONTROLLER ? access.confirmed() : undefined;
+    return access.current(signal)?.then(confirmed) ?? confirmed();
   }
 
   async #answer(bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {

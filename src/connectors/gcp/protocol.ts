@@ -223,7 +223,11 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
         }
       },
     });
-    const handlers = this.#routed.wrap({ definition, handlers: own, ...gcpRouting(catalog) });
+    const handlers = this.#routed.wrap({
+      definition,
+      handlers: own,
+      ...gcpRouting(catalog, this.#services.placement),
+    });
     this.#served.push({ service, definition, handlers });
   }
 

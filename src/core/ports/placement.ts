@@ -76,6 +76,11 @@ export interface Placement {
    * every confirmed change, as is usual. Otherwise resolves when they do, or rejects with `unavailable`.
    */
   current(): Promise<void> | undefined;
+  /**
+   * Call this before telling a client that what it asks for is so already. Returns undefined if every node has the registry entries
+   * with this key, or all entries without a key, as this node has them. Otherwise resolves when they do, or rejects with `unavailable`.
+   */
+  confirmed(key?: string): Promise<void> | undefined;
   /** Registers the handlers of a service. Returns a function that removes them. */
   serve(service: string, handlers: TargetHandlers): () => void;
   /**
@@ -111,6 +116,7 @@ export const LOCAL_PLACEMENT: Placement = {
   owns: () => true,
   watch: () => doNothing,
   current: () => undefined,
+  confirmed: () => undefined,
   serve: () => doNothing,
   call: async () => 'here',
   open: async () => 'here',

@@ -337,7 +337,7 @@ describe.skipIf(natsMissing !== undefined)('the paths of messages in a cluster',
 
     const changes = vi.spyOn(CatalogLeader.prototype, 'change');
     expect(await failuresIn('counted')).toEqual([]);
-    expect.soft(changes.mock.calls).toEqual([]);
+    expect.soft(changes.mock.calls.flat(2)).toEqual([]);
     expect.soft(endpoint.seen.openMax).toBe(1);
 
     changes.mockClear();
@@ -350,6 +350,7 @@ describe.skipIf(natsMissing !== undefined)('the paths of messages in a cluster',
     // On all but a very slow machine, it is due when the controller has gone.
     await world.sqs.createQueue({ QueueName: 'jobs' });
     await world.scheduler.createSchedule(schedule('due', at(Date.now() + 4_000)));
+    for (const { placement } of others) await placement.confirmed();
     await controller.stop();
     await balanced(others);
     expect(await failuresIn('alone')).toEqual([]);

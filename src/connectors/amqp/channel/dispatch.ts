@@ -1,4 +1,5 @@
 import { exchangeLock, queueLock } from '../topology/lock-names.js';
+import { resourceKey } from '../topology/records.js';
 import type { Method, MethodName } from '../wire/methods.js';
 import type { AmqpChannel } from './amqp-channel.js';
 import { type Operation, OPERATIONS } from './operations/index.js';
@@ -63,12 +64,15 @@ export function runSettled(
   const queue = operation.readsQueue === true ? namedQueue(channel, method.args) : undefined;
   let lock = queue === undefined ? undefined : queueLock(vhost, queue);
   if (method.name === 'exchange.declare') lock = exchangeLock(vhost, cleanName(method.args.exchange));
+  const key = definedKey(channel, method);
 
   const attempt = (deadLettersArrived: boolean): Promise<void> | undefined => {
     const after = (wait: Promise<void>, arrived: boolean): Promise<void> =>
       wait.then(() => (channel.closed ? undefined : attempt(arrived)));
     // Checked after every wait, in the same tick as the operation starts.
-    const change = lock === undefined ? undefined : topology.settles(lock);
+    const change =
+      (lock === undefined ? undefined : topology.settles(lock)) ??
+      (key === undefined ? undefined : topology.sharing.confirmed(key));
     if (change !== undefined) return after(change, deadLettersArrived);
     const target = queue === undefined || deadLettersArrived ? undefined : vhost.queues.get(queue);
     if (target !== undefined) {
@@ -79,4 +83,14 @@ export function runSettled(
     return operation.run(channel, method.args as never) ?? undefined;
   };
   return attempt(false);
+}
+
+/** The registry key of what a method declares or deletes. If it finds nothing to do, its answer must still hold on every node. */
+function definedKey(channel: AmqpChannel, { name, args }: Method): string | undefined {
+  const { vhost } = channel.host;
+  if (name === 'exchange.declare' || name === 'exchange.delete')
+    return resourceKey(vhost.name, cleanName(args.exchange));
+  if (name === 'queue.declare' || name === 'queue.delete')
+    return resourceKey(vhost.name, namedQueue(channel, args));
+  return undefined;
 }

@@ -68,6 +68,7 @@ export class AmqpCluster {
       node: peers.self,
       locks,
       spreads: (vhost) => parts.bridgeQueue === undefined && spreadsVhost(config, vhost),
+      confirmed: (key) => placement.confirmed(key) && retries.repeat(async () => placement.confirmed(key)),
       repeat: (attempt) => retries.repeat(attempt),
       holdEnded(name) {
         const ended = retries.isStopped ? undefined : peers.holds.ended(name);

@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import { deferred } from '../../../base/deferred.js';
+import { nextTurn } from '../../../base/turn.js';
 import { BrokerError } from '../../../core/errors.js';
 import { CONTROLLER_FENCE, LOCAL_PLACEMENT } from '../../../core/ports/placement.js';
 import { ClusterLocks } from './locks.js';
@@ -23,4 +25,21 @@ it("takes the locks again from the next leader if the former one's fence is refu
   });
   const fenceOf = (key: string) => ({ do: 'remove', kind: CONTROLLER_FENCE, key });
   expect(steps).toEqual([fenceOf('former'), 'released', fenceOf('next'), 'released']);
+});
+
+it("grants a lock only when an earlier holder's change is confirmed, and frees it if that fails", async () => {
+  const confirmations = [deferred<undefined>(), deferred<undefined>()];
+  const waiting = [...confirmations];
+  const locks = new ClusterLocks({ ...LOCAL_PLACEMENT, confirmed: () => waiting.shift()!.promise });
+  const ran: string[] = [];
+  const run = (name: string) => locks.run({ exclusive: ['orders'] }, async () => void ran.push(name));
+  const [first, second] = [run('first'), run('second')];
+  await nextTurn();
+  confirmations[0]!.reject(new BrokerError('unavailable', 'The leader has stopped'));
+  await expect(first).rejects.toMatchObject({ kind: 'unavailable' });
+  await nextTurn();
+  expect(ran).toEqual([]);
+  confirmations[1]!.resolve(undefined);
+  await second;
+  expect(ran).toEqual(['second']);
 });

@@ -22,7 +22,12 @@ export class ClusterLocks implements Locks {
       hasRequest: true,
       take: (_signal, request) =>
         new Promise((grant) => {
-          void locks.run(decodeJson(request) as Names, () => new Promise<void>((release) => grant(release)));
+          const hold = async (): Promise<void> => {
+            // An earlier holder may have lost its locks before its change was confirmed.
+            await placement.confirmed();
+            await new Promise<void>((release) => grant(release));
+          };
+          locks.run(decodeJson(request) as Names, hold).catch(() => grant(undefined));
         }),
     });
     this.close = this.#permits.close;

@@ -26,6 +26,8 @@ export interface Sharing {
   spreads(vhost: string): boolean;
   /** Like `Topology.settles`, for any node's deletion that holds this lock or channel. It may resolve early, so ask again. */
   holdEnded(name: string): Promise<void> | undefined;
+  /** See `Placement.confirmed`. */
+  confirmed(key: string): Promise<void> | undefined;
   /** Runs an idempotent request, and begins it again if it loses its locks or its answer with a leader. */
   repeat(attempt: (isRepeated: boolean) => Promise<void>): Promise<void>;
 }
@@ -37,6 +39,7 @@ export const UNSHARED: Sharing = {
   locks: NO_LOCKS,
   spreads: () => false,
   holdEnded: () => undefined,
+  confirmed: () => undefined,
   repeat: (attempt) => attempt(false),
 };
 

@@ -17,6 +17,7 @@ import { Policies } from './policies.js';
 import { type Removal, removalOf } from './removal.js';
 import {
   bindingChange,
+  bindingKey,
   EXCHANGE_KIND,
   exchangeChange,
   QUEUE_KIND,
@@ -387,6 +388,7 @@ export class Topology {
     // A client that reconnects repeats its bindings, and must not wait for the controller's locks to do so.
     const isSettled =
       vhost.findBinding(wanted) !== undefined &&
+      this.sharing.confirmed(bindingKey(vhost.name, wanted)) === undefined &&
       [...names.exclusive, ...(names.shared ?? [])].every((lock) => this.settles(lock) === undefined);
     if (!isSettled) await this.#locks.run(names, create);
     await this.reportBinding(vhost, wanted, isSettled);

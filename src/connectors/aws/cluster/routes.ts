@@ -34,7 +34,7 @@ const RULES: Readonly<Record<Service, ReadonlyMap<string, Rule>>> = {
     ['CancelMessageMoveTask', cancellation],
     ['ChangeMessageVisibility', settlement],
     ['ChangeMessageVisibilityBatch', settlement],
-    ['CreateQueue', creation(hasQueue)],
+    ['CreateQueue', creation(existingQueue)],
     ['DeleteMessage', settlement],
     ['DeleteMessageBatch', settlement],
     ['ListMessageMoveTasks', moveTask],
@@ -45,10 +45,10 @@ const RULES: Readonly<Record<Service, ReadonlyMap<string, Rule>>> = {
     ['StartMessageMoveTask', moveTask],
   ]),
   sns: new Map([
-    ['CreateTopic', creation(hasTopic)],
+    ['CreateTopic', creation(existingTopic)],
     ['Publish', publication],
     ['PublishBatch', publication],
-    ['Subscribe', creation(hasSubscription)],
+    ['Subscribe', creation(existingSubscription)],
   ]),
   sts: new Map(),
 };
@@ -107,24 +107,28 @@ function cancellation(call: Call<TopicContext>): Route | undefined {
   return queue && { target: { queue: queue.channel } };
 }
 
-/** Many clients create a resource before each use. If it exists, that is only a read. */
-function creation(exists: (call: Call<TopicContext>) => boolean): Rule {
-  return (call) => (exists(call) ? undefined : CONTROLLER);
+/** Many clients create a resource before each use. If every node has it, that is only a read. */
+function creation(existingKey: (call: Call<TopicContext>) => string | undefined): Rule {
+  return (call) => {
+    const key = existingKey(call);
+    return key !== undefined && call.services.placement.confirmed(key) === undefined ? undefined : CONTROLLER;
+  };
 }
 
-function hasQueue({ services: { config, queues }, input }: Call<TopicContext>): boolean {
-  return queues.find(keyOf(config, optionalText(input, 'QueueName') ?? '')) !== undefined;
+function existingQueue({ services: { config, queues }, input }: Call<TopicContext>): string | undefined {
+  return queues.find(keyOf(config, optionalText(input, 'QueueName') ?? ''))?.name;
 }
 
-function hasTopic({ services: { config, topics }, input }: Call<TopicContext>): boolean {
+function existingTopic({ services: { config, topics }, input }: Call<TopicContext>): string | undefined {
   const topic = topics.find(keyOf(config, optionalText(input, 'Name') ?? ''));
-  return topic !== undefined && topic.record.isImplied !== true;
+  return topic?.record.isImplied === true ? undefined : topic?.name;
 }
 
-function hasSubscription(call: Call<TopicContext>): boolean {
+function existingSubscription(call: Call<TopicContext>): string | undefined {
   const { services, input } = call;
-  for (const { confirmed, record } of services.topics.subscriptionsOf(resourceKeyOf(call, input, 'TopicArn')))
+  const topic = resourceKeyOf(call, input, 'TopicArn');
+  for (const { key, confirmed, record } of services.topics.subscriptionsOf(topic))
     if (confirmed && record.protocol === input['Protocol'] && record.endpoint === input['Endpoint'])
-      return true;
-  return false;
+      return key;
+  return undefined;
 }

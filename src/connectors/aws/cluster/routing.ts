@@ -61,8 +61,8 @@ export class AwsRouting {
     if (route === undefined) return runHere();
     const attempt = async (isRepeat: boolean | undefined): Promise<void> => {
       request.call.isRepeat = isRepeat;
-      const isRemote = !('forwarded' in exchange) && this.#forwarder.isRemote(route.target);
-      if (isRemote && (await this.#forward(exchange, request, route))) return;
+      const mustRoute = !('forwarded' in exchange) && this.#forwarder.mustRoute(route.target);
+      if (mustRoute && (await this.#forward(exchange, request, route))) return;
       await runHere().catch((caught: unknown) => {
         const { errorCode, message } = BrokerError.from(caught);
         const hasLostLeadership = isOutage(caught) && this.#forwarder.isRemote(route.target);

@@ -1,4 +1,9 @@
-import type { NodeStream, Placement, RoutingTarget } from '../../../core/ports/placement.js';
+import {
+  ON_CONTROLLER,
+  type NodeStream,
+  type Placement,
+  type RoutingTarget,
+} from '../../../core/ports/placement.js';
 
 /** What a connector does on the leader's side. The bytes are in the connector's encoding: see `http.ts` and `grpc/records.ts`. */
 export interface ForwardedHandlers {
@@ -50,6 +55,11 @@ export class Forwarder {
   /** Whether a request for this target must be forwarded. A request without a target runs on the node that received it. */
   isRemote(target: RoutingTarget | undefined): boolean {
     return target !== undefined && !this.#placement.isHere(target);
+  }
+
+  /** Whether a request must go through `call` or `open`. On the controller's leader, they wait until its earlier changes are confirmed. */
+  mustRoute(target: RoutingTarget | undefined): boolean {
+    return this.isRemote(target) || (target === ON_CONTROLLER && this.#placement.confirmed() !== undefined);
   }
 
   /**

@@ -70,7 +70,18 @@ export class Entities {
     requireNeeds(client, ENTITY_CHANGE.entity, path);
     const creation = this.#lastCreation.then(() => this.#create(client, kind, path, changes));
     this.#lastCreation = creation.catch(() => undefined);
-    return creation;
+    return this.#onEveryNode(path, creation);
+  }
+
+  /** A client goes on when it is told that its entity or rule exists, so every node must have it by then. */
+  async #onEveryNode(path: string, change: Promise<Entity>): Promise<Entity> {
+    try {
+      return await change;
+    } catch (caught) {
+      if (caught instanceof ServiceBusError && caught.condition === 'com.microsoft:entity-already-exists')
+        await this.#context.placement.confirmed(path.toLowerCase());
+      throw caught;
+    }
   }
 
   async #create(
@@ -200,7 +211,7 @@ export class Entities {
   ): Promise<Entity> {
     const { ownBroker, clock } = this.#context;
     requireNeeds(client, ENTITY_CHANGE.entity, path);
-    return retryOnConflict(ownBroker, async () => {
+    const updating = retryOnConflict(ownBroker, async () => {
       const before = requireEntity(ownBroker.registry, path);
       const { settings, rules = before.rules } = changesOf(before);
       const { kind, id, createdAt, key, channel, version } = before;
@@ -222,6 +233,7 @@ export class Entities {
       client?.noteChange(`update-${kind}`, channel);
       return entity;
     });
+    return this.#onEveryNode(path, updating);
   }
 
   /** Deletes the entity with its messages, and a topic with its subscriptions. `isIdle`: fails with `precondition` if a send comes first. */

@@ -91,7 +91,7 @@ export class Router {
     if (this.#options.context.placement.current() !== undefined) return false;
     if (method.kind === 'bidi' && method.targetOf !== undefined) return false;
     const target = targetOf(method, (call as Unary).request);
-    if (this.#forwarder.isRemote(target)) return false;
+    if (this.#forwarder.mustRoute(target)) return false;
     this.#serveLocally(method, call, target);
     return true;
   }
@@ -110,7 +110,7 @@ export class Router {
       await this.#options.context.placement.current();
       target = targetOf(method, request);
     }
-    if (target !== undefined && this.#forwarder.isRemote(target) && !ended.signal.aborted) {
+    if (target !== undefined && this.#forwarder.mustRoute(target) && !ended.signal.aborted) {
       const wasForwarded =
         method.kind === 'unary'
           ? await this.#forwardUnary(pending as PendingCall<Unary>, target)
