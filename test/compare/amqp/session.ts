@@ -118,6 +118,10 @@ export class AmqpSession implements Session<Step>, Recorder {
     // The readers come first, so that no auto-delete queue ends, and no limit drops what the channels requeue.
     await read();
     await isEmpty();
+    // Otherwise a message could pass from one closing channel to the next, and reach its delivery limit within this step.
+    for (const client of clients.filter(({ channel }) => channel.isOpen))
+      for (const tag of [...client.consumers.keys()])
+        await this.#send(client, { do: 'cancel', channel: 0, tag });
     for (const { channel } of clients) await channel.close();
     books.flush();
     await read();
