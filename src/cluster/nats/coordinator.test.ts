@@ -120,6 +120,21 @@ describe('a leadership', () => {
     expect(told).toBe(1);
     expect(await rig.acquire(two)).toBeDefined();
   });
+
+  it('is released by a member that has missed both the answer to its request and the watch update', async () => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const acquiring = one.coordinator.acquire('p');
+    while (!rig.bucket.kept.has(leadershipKey('p'))) await rig.pass(0.1);
+    one.client.isSevered = true;
+    await rig.pass(10);
+    one.client.isSevered = false;
+    await expect(rig.finish(acquiring)).rejects.toMatchObject({ kind: 'unavailable' });
+    // A follower of the controller does not ask again while the bucket names a leader.
+    await rig.finish(one.coordinator.leaderOf('p'));
+    await rig.pass(times.leaseMs);
+    expect(await rig.acquire(two)).toBeDefined();
+  });
 });
 
 describe('a member that is out of contact with the bucket', () => {

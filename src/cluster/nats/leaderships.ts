@@ -46,8 +46,6 @@ export class Leaderships {
   readonly #parts: LeadershipsParts;
   readonly #held = new Map<string, Held>();
   readonly #acquiring = new Set<string>();
-  /** The leaderships that the bucket attributes to this node. */
-  readonly #listed = new Map<string, Stored>();
   /** The last record seen of each leadership. None is ever deleted, so it stands in for one that a damaged replica has lost. */
   readonly #seen = new Map<string, LeadershipRecord>();
 
@@ -88,8 +86,6 @@ export class Leaderships {
     const name = nameInLeadershipKey(entry.key);
     const stored = { ...leadershipRecordOf(entry), revision: entry.revision };
     this.#seen.set(name, stored);
-    if (stored.owner === this.#parts.self) this.#listed.set(name, stored);
-    else this.#listed.delete(name);
     // Another node may take over a leadership that this node holds, because NATS 2.9 can accept a renewal together with
     // the write that ends the lease.
     const held = this.#held.get(name);
@@ -113,8 +109,8 @@ export class Leaderships {
    * lives. Never rejects.
    */
   async releaseOrphaned(): Promise<void> {
-    for (const [name, listed] of [...this.#listed]) {
-      if (!this.#isOrphaned(name, listed)) continue;
+    for (const [name, seen] of [...this.#seen]) {
+      if (!this.#isOrphaned(name, seen)) continue;
       try {
         // Read the revision from the stream's leader, because the replica that reported the record may number it
         // differently.
@@ -134,7 +130,7 @@ export class Leaderships {
     await Promise.all([...this.#held.values()].map(({ leadership }) => leadership.release()));
   }
 
-  #isOrphaned(name: string, { owner, term }: Stored): boolean {
+  #isOrphaned(name: string, { owner, term }: LeadershipRecord): boolean {
     const { self, lease } = this.#parts;
     return owner === self && term === lease.term && !this.#held.has(name) && !this.#acquiring.has(name);
   }
@@ -204,7 +200,6 @@ export class Leaderships {
 
   async #free(name: string, { epoch, revision }: Stored): Promise<void> {
     await writeAt(this.#parts.kv, { key: leadershipKey(name), revision }, { term: 0, epoch });
-    if (this.#listed.get(name)?.revision === revision) this.#listed.delete(name);
   }
 }
 
