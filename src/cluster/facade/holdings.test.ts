@@ -1,7 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MemoryCluster, WAIT_MS, type MemoryNode } from '../../../test/support/cluster/memory-cluster.js';
+import { deferred } from '../../base/deferred.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { ConsumeRequest, Delivery, QueueSettings } from '../../core/queue-types.js';
+import { ServedConsumer } from '../remote/served-consumer.js';
 import { batchOf } from '../../../test/support/core/batches.js';
 import { createWindow, lease, settle, sharingFormat, WINDOW } from '../../../test/support/core/windows.js';
 
@@ -230,6 +232,30 @@ describe('the leader requeues, without counting the delivery,', () => {
     const cut = leader.node.own.get(1)!.broker.send([{ channel, body: Buffer.from('b') }]);
     await cut.then(() => leader.bus.cut());
     await leader.broker.send([{ channel, body: Buffer.from('c') }]);
+    await has('a', 'b', 'c');
+  });
+
+  it('such messages ahead of later ones also if it must wait, as while the node lease is in doubt', async () => {
+    const { leader, gateway, fill } = await start();
+    const { has } = consume(gateway, { credit: 3 });
+    await fill('a');
+    await has('a');
+    const partition = leader.node.own.get(1)!;
+    const settle = partition.settle.bind(partition);
+    const doubt = deferred<undefined>();
+    vi.spyOn(partition, 'settle').mockImplementation((request) => doubt.promise.then(() => settle(request)));
+    const resumed = vi.spyOn(ServedConsumer.prototype, 'resume');
+    onTestFinished(() => resumed.mockRestore());
+    const assign = partition.leases.assign.bind(partition.leases);
+    vi.spyOn(partition.leases, 'assign').mockImplementationOnce((...given) => {
+      assign(...given);
+      leader.bus.cut();
+    });
+    await partition.broker.send([{ channel, body: Buffer.from('b') }]);
+    await vi.waitUntil(() => resumed.mock.calls.length > 0, PATIENTLY);
+    await leader.broker.send([{ channel, body: Buffer.from('c') }]);
+    await gateway.broker.refresh([channel]);
+    doubt.resolve(undefined);
     await has('a', 'b', 'c');
   });
 

@@ -91,6 +91,7 @@ export class ServedConsumer {
   #isActive: boolean;
   #activePoll: Timer | undefined;
   #waitsForLink = false;
+  #requeued: Promise<unknown> | undefined;
   #isCancelled = false;
 
   constructor(host: ConsumerHost, id: number, request: RemoteConsumeRequest) {
@@ -131,15 +132,20 @@ export class ServedConsumer {
     this.#consumer?.grant(this.#messages.recall(), this.#bytes.recall());
   }
 
-  /** Continues in its node's next attachment. */
-  resume(host: ConsumerHost, id: number, request: RemoteConsumeRequest): void {
+  /** Continues in its node's next attachment. It gets no message before those that never reached it are `requeued`. */
+  resume(host: ConsumerHost, id: number, request: RemoteConsumeRequest, requeued: Promise<unknown>): void {
     this.#host.consumers.delete(this.#id);
     this.#host = host;
     this.#id = id;
     this.#isActive = beginsActive(request);
     this.#waitsForLink = false;
+    this.#requeued = requeued;
     host.consumers.set(id, this);
     this.grant(request.credit, request.creditBytes);
+    void requeued.then(() => {
+      if (this.#requeued === requeued) this.#requeued = undefined;
+      this.#passCredit();
+    });
   }
 
   cancel(): void {
@@ -182,7 +188,13 @@ export class ServedConsumer {
   }
 
   #passCredit(): void {
-    if (this.#isCancelled || this.#waitsForLink || this.#consumer === undefined) return;
+    if (
+      this.#isCancelled ||
+      this.#waitsForLink ||
+      this.#requeued !== undefined ||
+      this.#consumer === undefined
+    )
+      return;
     const { session } = this.#host.out;
     if (session.isCongested) {
       this.#waitsForLink = true;

@@ -90,6 +90,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   #hasSentEnd = false;
   /** Its node has attached again. */
   #isReplaced = false;
+  /** Resolves when the messages that it has released are back in their queues. Never rejects. */
+  #requeued: Promise<unknown> = Promise.resolve();
 
   constructor(parts: Parts) {
     this.partition = parts.partition;
@@ -255,15 +257,13 @@ export class ServedPartition implements SessionListener, ConsumerHost {
 
   #consume(id: number, request: RemoteConsumeRequest): void {
     const { place } = request;
-    const suspended =
-      place?.wasActive === undefined
-        ? undefined
-        : this.#earlierAttachments()
-            .flatMap(({ consumers }) => [...consumers.values()])
-            .find(({ placeId }) => placeId === place.id);
+    const earlier = place?.wasActive === undefined ? [] : this.#earlierAttachments();
+    const suspended = earlier
+      .flatMap(({ consumers }) => [...consumers.values()])
+      .find(({ placeId }) => placeId === place?.id);
     // The constructor registers the consumer in `consumers`.
     if (suspended === undefined) new ServedConsumer(this, id, request);
-    else suspended.resume(this, id, request);
+    else suspended.resume(this, id, request, Promise.all(earlier.map((one) => one.#requeued)));
   }
 
   #earlierAttachments(): readonly ServedPartition[] {
@@ -388,7 +388,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
         attachment === this && (isEndless || batch > received),
     );
     // If it fails, the next leader requeues what nobody reclaims.
-    if (tokens.length > 0) this.partition.settle({ tokens, settlement: INTERRUPTED }).catch(() => undefined);
+    if (tokens.length > 0)
+      this.#requeued = this.partition.settle({ tokens, settlement: INTERRUPTED }).catch(() => undefined);
     void this.locks.releaseAll();
   }
 
