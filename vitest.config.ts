@@ -50,7 +50,7 @@ const WITH_EXAMPLE = [
   'conformance/**/*',
   'process/connectors/{moved-messages,route-costs,route-ends,routed-messages,routes}',
   'system/{browser,cluster}/conformance',
-  'system/cluster/{eventbridge,moving-routes,route-ends,without-controller,workers}',
+  'system/cluster/{eventbridge,moving-routes,repeated-definitions,route-ends,without-controller,workers}',
 ].map((name) => `test/${name}.test.ts`);
 /** These start servers or programs, and change nothing in their own process. */
 const SERVERS = [
