@@ -11,13 +11,19 @@ function run(seed: number): Promise<unknown> {
   return new AmqpWorld({ seed, only: WaitingConsumers }).run();
 }
 
-/** Planned work loses nothing that a leader has dispatched, so its seeds are left out. */
-async function firstFailure(): Promise<{ seed: number; error: unknown }> {
+/**
+ * The seeds that fail, up to the first that breaks one of these rules. A bug may break others before that.
+ * Planned work loses nothing that a leader has dispatched, so its seeds are left out.
+ */
+async function failingSeeds(rules: RegExp): Promise<number[]> {
+  const seeds: number[] = [];
   for (let seed = 1; seed <= SEEDS_OF_A_BUG; seed++) {
     try {
       if (weatherOf(seed) !== 'planned') await run(seed);
     } catch (error) {
-      return { seed, error };
+      console.log(`seed ${seed}: ${String(error)}`);
+      seeds.push(seed);
+      if (rules.test(String(error))) return seeds;
     }
   }
   return expect.fail(`not found in ${SEEDS_OF_A_BUG} seeds`);
@@ -27,13 +33,11 @@ async function firstFailure(): Promise<{ seed: number; error: unknown }> {
 allowInternalErrors(/./);
 
 describe('the simulation of AMQP in a cluster', () => {
-  it.each(BUGS)('finds a planted bug: %s', async (bug, rules, plant) => {
+  it.each(BUGS)('finds a planted bug: %s', async (_bug, rules, plant) => {
     withoutStacks();
     const undo = plant();
-    const { seed, error } = await firstFailure().finally(undo);
-    console.log(`${bug}: seed ${seed}: ${String(error)}`);
-    expect(String(error)).toMatch(rules);
-    // Without the bug the seed passes, so the bug was the cause.
-    await run(seed);
+    const seeds = await failingSeeds(rules).finally(undo);
+    // Without the bug the seeds pass, so the bug was the cause.
+    for (const seed of seeds) await run(seed);
   });
 });
