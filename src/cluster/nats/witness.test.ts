@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Rig, times } from '../../../test/support/cluster/coordinator-rig.js';
 import { randomFrom } from '../../../test/support/harness/random.js';
-import { EXTENDED_LEASES_MAX } from './witness.js';
+import { nextTurn } from '../../base/turn.js';
+import { EXTENDED_LEASES_MAX, OwnWitness } from './witness.js';
 
 async function cluster() {
   const rig = new Rig();
@@ -94,4 +95,21 @@ describe('a node lease with a witness', () => {
     }
     expect(leaderships.length).toBeGreaterThan(2);
   });
+});
+
+it('replaces a witness after a late heartbeat, because one whose answer was lost may have named it', async () => {
+  const witness = new OwnWitness({
+    self: 'one',
+    witnesses: { choose: async () => 'stream', write: async () => 1 },
+    isKnownToAll: () => true,
+    times,
+    monotonicMs: () => 0,
+  });
+  witness.heartbeatStored({ isLate: false });
+  await nextTurn();
+  witness.heartbeatStored({ isLate: false });
+  const named = witness.subject;
+  expect(named).toBeDefined();
+  witness.heartbeatStored({ isLate: true });
+  expect(witness.subject).not.toBe(named);
 });

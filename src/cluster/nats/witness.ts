@@ -66,7 +66,7 @@ export class OwnWitness {
    */
   heartbeatStored({ isLate }: { isLate: boolean }): boolean {
     const witness = this.#witness;
-    const isSpent = witness !== undefined && witness.isAnnounced && (isLate || witness.isUsed);
+    const isSpent = witness !== undefined && (isLate || witness.isUsed);
     if (isSpent) this.#checkLeases = CHECK_LEASES_MIN;
     void this.#checkChoice();
     const prefix = this.#chosen;
