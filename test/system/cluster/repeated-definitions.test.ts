@@ -20,7 +20,7 @@ async function clientsOf(node: RunningBroker) {
   const connection = await connect(`amqp://127.0.0.1:${endpoint.port('amqp')}`);
   connection.on('error', () => undefined);
   onTestFinished(async () => {
-    for (const one of [aws, google, azure]) await one.cut();
+    for (const one of [aws, google, azure]) one.cut();
     await connection.close();
   });
   return {
