@@ -210,6 +210,18 @@ describe('after a crash of the leader', () => {
   });
 });
 
+it('ends the consumers of a node whose term has ended, because a leader before this one may have undone their settlements', async () => {
+  const { gateway, fill, events, stallJournal } = await start();
+  await fill('a');
+  const { got, has, ends } = consume(gateway);
+  await has('a');
+  stallJournal();
+  await gateway.broker.settle({ tokens: got, settlement: ACK });
+  Object.assign(gateway.coordinator.leaseTerm, { term: 2 });
+  await events['a crash']();
+  await vi.waitFor(() => expect(ends).toEqual(['lease-lost']), PATIENTLY);
+});
+
 describe('the leader requeues, without counting the delivery,', () => {
   it('what a node held that crashes after reclaiming it', async () => {
     const { gateway, other, fill, events } = await start();

@@ -282,15 +282,17 @@ export class Holdings {
     const { term } = this.#parts.coordinator.leaseTerm;
     const wasAway = term !== (this.#terms[partition] ?? term);
     this.#terms[partition] = term;
+    // Even if this claim is in time, a leader in between may have requeued what the settlements were for.
+    const undone = isLate || wasAway ? settled.flatMap(({ tokens }) => tokens) : [];
     if (isLate) {
       this.#forget(ended);
-      this.#lost.add(partition, [...ended, ...settled.flatMap(({ tokens }) => tokens)]);
-    } else if (ended.length > 0 && (wasAway || this.#parts.numbersCalls())) {
+      this.#lost.add(partition, [...ended, ...undone]);
+    } else if (wasAway || (ended.length > 0 && this.#parts.numbersCalls())) {
       for (const token of ended) if (this.#holds(token)) this.#lost.suspect(token);
       await Promise.allSettled(this.#ending);
       const lost = ended.filter((token) => this.#lost.endSuspicion(token));
       this.#forget(lost);
-      this.#lost.add(partition, lost);
+      this.#lost.add(partition, [...lost, ...undone]);
     }
   }
 
