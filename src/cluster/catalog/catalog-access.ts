@@ -69,7 +69,7 @@ export class CatalogAccess {
     this.catalog = parts.catalog;
     this.#held = new HeldCalls(parts, NO_CONTROLLER);
     this.#changes = new ChangeRoute({ ...parts, hasLeader: () => this.reachesLeader });
-    this.unconfirmed = new UnconfirmedKeys(parts.clock, () => this.change([]));
+    this.unconfirmed = new UnconfirmedKeys(parts.clock, () => this.#confirm());
     this.catalog.recordChanged = (key) => this.unconfirmed.add(key);
     this.#follower = new CatalogFollower({ ...parts, granted: () => this.releaseIfCurrent() });
     this.#following = this.#follower.run();
@@ -136,6 +136,14 @@ export class CatalogAccess {
   /** On the catalog leader: resolves when all nodes have every change made so far. */
   confirmed(): Promise<unknown> | undefined {
     return this.#controller?.catalogLeader.confirmed();
+  }
+
+  /** A leader of any release answers an empty batch like a change. Whatever it refuses it for, the caller may simply ask again. */
+  #confirm(): Promise<unknown> {
+    const asked = this.isController ? this.pass(async () => this.confirmed()) : this.change([]);
+    return asked.catch((cause: unknown) => {
+      throw new BrokerError('unavailable', NO_CONTROLLER, { cause });
+    });
   }
 
   /** See `Broker.change`. */

@@ -69,7 +69,6 @@ export class CatalogLeader {
 
   /** See `Broker.change`. Errors also wait for the followers, so a lookup after `already-exists` succeeds. */
   change(changes: readonly Change[]): Promise<readonly number[]> {
-    if (changes.length === 0) return Promise.resolve(this.confirmed()).then(() => []);
     if (this.#adopting !== undefined && changes.some((change) => change.do.startsWith('create-')))
       return this.#adopting.then(() => this.change(changes));
     if (this.#waiting.length >= WAITING_MAX)

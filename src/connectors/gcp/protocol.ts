@@ -223,11 +223,7 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
         }
       },
     });
-    const handlers = this.#routed.wrap({
-      definition,
-      handlers: own,
-      ...gcpRouting(catalog, this.#services.placement),
-    });
+    const handlers = this.#routed.wrap({ definition, handlers: own, ...gcpRouting(catalog) });
     this.#served.push({ service, definition, handlers });
   }
 

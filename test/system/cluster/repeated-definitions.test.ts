@@ -1,4 +1,5 @@
 import { startBroker } from '../../conformance/support/brokers.js';
+import { EventBridge } from '@aws-sdk/client-eventbridge';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
 import { connect } from 'amqplib';
@@ -26,6 +27,7 @@ async function clientsOf(node: RunningBroker) {
   return {
     sqs: new SQS(aws.config),
     sns: new SNS(aws.config),
+    events: new EventBridge(aws.config),
     google,
     azure,
     amqp: await connection.createChannel(),
@@ -42,6 +44,9 @@ const REQUESTS: Readonly<Record<string, (clients: Clients) => Promise<unknown>>>
   'SNS CreateTopic': ({ sns }) => sns.createTopic({ Name: 'topic' }),
   'SNS Subscribe': ({ sns }) => sns.subscribe({ TopicArn, Protocol: 'sqs', Endpoint: arnOf('sqs', 'queue') }),
   'SNS DeleteTopic': ({ sns }) => sns.deleteTopic({ TopicArn }),
+  'EventBridge CreateEventBus': ({ events }) => events.createEventBus({ Name: 'bus' }),
+  'EventBridge PutTargets': ({ events }) =>
+    events.putTargets({ Rule: 'warm', Targets: [{ Id: 'target', Arn: arnOf('sqs', 'queue') }] }),
   'Pub/Sub CreateTopic': ({ google }) => google.publisher.createTopic({ name: topicOf('topic') }),
   'Pub/Sub CreateSubscription': ({ google }) =>
     google.subscriber.createSubscription({ name: subscriptionOf('sub'), topic: topicOf('topic') }),
@@ -93,6 +98,7 @@ it.skipIf(natsMissing !== undefined)(
     // The first use of a protocol writes records of its own.
     await first.sqs.createQueue({ QueueName: 'warm' });
     await first.sns.createTopic({ Name: 'warm' });
+    await first.events.putRule({ Name: 'warm', EventPattern: '{"source":["shop"]}' });
     await first.google.create('warm');
     await first.azure.create('warm');
     await first.amqp.assertQueue('warm');

@@ -388,9 +388,10 @@ export class Topology {
     // A client that reconnects repeats its bindings, and must not wait for the controller's locks to do so.
     const isSettled =
       vhost.findBinding(wanted) !== undefined &&
-      this.sharing.confirmed(bindingKey(vhost.name, wanted)) === undefined &&
       [...names.exclusive, ...(names.shared ?? [])].every((lock) => this.settles(lock) === undefined);
-    if (!isSettled) await this.#locks.run(names, create);
+    await (isSettled
+      ? this.sharing.confirmed(bindingKey(vhost.name, wanted))
+      : this.#locks.run(names, create));
     await this.reportBinding(vhost, wanted, isSettled);
   }
 

@@ -34,7 +34,7 @@ const RULES: Readonly<Record<Service, ReadonlyMap<string, Rule>>> = {
     ['CancelMessageMoveTask', cancellation],
     ['ChangeMessageVisibility', settlement],
     ['ChangeMessageVisibilityBatch', settlement],
-    ['CreateQueue', creation(existingQueue)],
+    ['CreateQueue', creation(hasQueue)],
     ['DeleteMessage', settlement],
     ['DeleteMessageBatch', settlement],
     ['ListMessageMoveTasks', moveTask],
@@ -45,10 +45,10 @@ const RULES: Readonly<Record<Service, ReadonlyMap<string, Rule>>> = {
     ['StartMessageMoveTask', moveTask],
   ]),
   sns: new Map([
-    ['CreateTopic', creation(existingTopic)],
+    ['CreateTopic', creation(hasTopic)],
     ['Publish', publication],
     ['PublishBatch', publication],
-    ['Subscribe', creation(existingSubscription)],
+    ['Subscribe', creation(hasSubscription)],
   ]),
   sts: new Map(),
 };
@@ -107,28 +107,24 @@ function cancellation(call: Call<TopicContext>): Route | undefined {
   return queue && { target: { queue: queue.channel } };
 }
 
-/** Many clients create a resource before each use. If every node has it, that is only a read. */
-function creation(existingKey: (call: Call<TopicContext>) => string | undefined): Rule {
-  return (call) => {
-    const key = existingKey(call);
-    return key !== undefined && call.services.placement.confirmed(key) === undefined ? undefined : CONTROLLER;
-  };
+/** Many clients create a resource before each use. If it exists, that is only a read. */
+function creation(exists: (call: Call<TopicContext>) => boolean): Rule {
+  return (call) => (exists(call) ? undefined : CONTROLLER);
 }
 
-function existingQueue({ services: { config, queues }, input }: Call<TopicContext>): string | undefined {
-  return queues.find(keyOf(config, optionalText(input, 'QueueName') ?? ''))?.name;
+function hasQueue({ services: { config, queues }, input }: Call<TopicContext>): boolean {
+  return queues.find(keyOf(config, optionalText(input, 'QueueName') ?? '')) !== undefined;
 }
 
-function existingTopic({ services: { config, topics }, input }: Call<TopicContext>): string | undefined {
+function hasTopic({ services: { config, topics }, input }: Call<TopicContext>): boolean {
   const topic = topics.find(keyOf(config, optionalText(input, 'Name') ?? ''));
-  return topic?.record.isImplied === true ? undefined : topic?.name;
+  return topic !== undefined && topic.record.isImplied !== true;
 }
 
-function existingSubscription(call: Call<TopicContext>): string | undefined {
+function hasSubscription(call: Call<TopicContext>): boolean {
   const { services, input } = call;
-  const topic = resourceKeyOf(call, input, 'TopicArn');
-  for (const { key, confirmed, record } of services.topics.subscriptionsOf(topic))
+  for (const { confirmed, record } of services.topics.subscriptionsOf(resourceKeyOf(call, input, 'TopicArn')))
     if (confirmed && record.protocol === input['Protocol'] && record.endpoint === input['Endpoint'])
-      return key;
-  return undefined;
+      return true;
+  return false;
 }

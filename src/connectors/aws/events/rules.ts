@@ -60,7 +60,8 @@ export async function updateRule(
 ): Promise<void> {
   const updated = { ...value, ...fields };
   // A repeated definition must not need the controller. Without partitions, it waits until an equal change before it is durable.
-  if (services.placement.isPartitioned && JSON.stringify(updated) === JSON.stringify(value)) return;
+  if (services.placement.isPartitioned && JSON.stringify(updated) === JSON.stringify(value))
+    return services.placement.confirmed(key);
   await services.broker.change([{ do: 'put', kind: RULE_KIND, key, value: updated, expected: version }]);
 }
 

@@ -1,4 +1,4 @@
-import { ON_CONTROLLER, type Placement, type RoutingTarget } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { RoutedService, TargetOf } from '../../kit/forwarding/grpc/methods.js';
 import { subscriptionChannel } from '../names/resource-names.js';
 import type { Catalog } from '../registry/catalog.js';
@@ -40,26 +40,22 @@ const AT_CONTROLLER = [
 ];
 
 /** Where each method runs in a cluster. Reads and Publish run on the node that receives them. */
-export function gcpRouting(
-  catalog: Catalog,
-  placement: Placement,
-): Omit<RoutedService, 'definition' | 'handlers'> {
+export function gcpRouting(catalog: Catalog): Omit<RoutedService, 'definition' | 'handlers'> {
   const { projects } = catalog;
   const atSubscription = ({ subscription }: { readonly subscription: string }): RoutingTarget =>
     subscriptionTarget(projects.keyOf(subscription, 'subscriptions'));
   const targets: Record<string, TargetOf> = {};
   for (const method of AT_SUBSCRIPTION) targets[method] = atSubscription;
   for (const method of AT_CONTROLLER) targets[method] = () => ON_CONTROLLER;
-  // Many clients create a resource before each use, and go on at ALREADY_EXISTS. Any node can say that once all have it.
+  // Many clients create a resource before each use, and go on at ALREADY_EXISTS. Any node can say that.
   const creation =
-    (collection: 'topics' | 'subscriptions', find: (key: string) => unknown) =>
-    ({ name }: { readonly name: string }): RoutingTarget | undefined => {
-      if (name === '') return ON_CONTROLLER;
-      const key = projects.keyOf(name, collection);
-      return find(key) !== undefined && placement.confirmed(key) === undefined ? undefined : ON_CONTROLLER;
-    };
-  targets['createTopic'] = creation('topics', (key) => catalog.topic(key));
-  targets['createSubscription'] = creation('subscriptions', (key) => catalog.subscription(key));
+    (find: (name: string) => unknown) =>
+    ({ name }: { readonly name: string }): RoutingTarget | undefined =>
+      name !== '' && find(name) !== undefined ? undefined : ON_CONTROLLER;
+  targets['createTopic'] = creation((name) => catalog.topic(projects.keyOf(name, 'topics')));
+  targets['createSubscription'] = creation((name) =>
+    catalog.subscription(projects.keyOf(name, 'subscriptions')),
+  );
   // As on a single node, a drain answers a waiting Pull with no messages.
   return {
     targets,

@@ -21,7 +21,10 @@ export const createEventBus = changing('CreateEventBus', onBus('manage', 'Name')
       'Polymq has no partner event sources, so a bus takes no EventSourceName, and no slash in its name.',
     );
   const key = namedBusKey(call, 'Name');
-  if (findBus(services, key) !== undefined) throw alreadyExists(`Event bus ${name} already exists.`);
+  if (findBus(services, key) !== undefined) {
+    await services.placement.confirmed(key);
+    throw alreadyExists(`Event bus ${name} already exists.`);
+  }
   checkNewBusStrictly(services, key);
   const tags = checkTagsStrictly(services, busChannel(key), readTags(input));
   const now = services.clock.now();

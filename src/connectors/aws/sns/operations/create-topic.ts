@@ -39,6 +39,7 @@ export const createTopic = retriedOperation<TopicContext>({
     const known = services.topics.find(name);
     if (known !== undefined && known.record.isImplied !== true) {
       requireSame(known.record, { attributes, tags });
+      await services.placement.confirmed(name);
       return answer;
     }
     requireNeeds(call.client, TO_CREATE_TOPIC.each.newTopic, name);

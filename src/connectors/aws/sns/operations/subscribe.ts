@@ -111,6 +111,7 @@ async function subscribeOnce(
   const known = existing(call, topic.name, asked);
   if (known !== undefined) {
     await takeOver(call, known);
+    await call.services.placement.confirmed(known.key);
     return known;
   }
   checkSubscriptionCount(topics, topic);

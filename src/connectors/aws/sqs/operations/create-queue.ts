@@ -43,7 +43,10 @@ export const createQueue = retriedOperation<QueueContext>({
     const tags = textMapOf(input, 'tags');
     checkTags(name, tags);
     const answer = { QueueUrl: queueUrl(call.origin, services.config, name) };
-    if (existsWith(call, name, attributes)) return answer;
+    if (existsWith(call, name, attributes)) {
+      await services.placement.confirmed(name);
+      return answer;
+    }
     // A declared queue must come back at a restart, however recently a client has deleted it.
     if (isFromAwsClient(call)) {
       requireNameFree(services, name);

@@ -20,7 +20,10 @@ export async function createTopic(services: GcpServices, request: Topic): Promis
   checkNewTopicId(request.name, nameOfKey(id));
   noteProject(services, request.name, 'topics');
   checkTopic(request);
-  if (catalog.topic(id) !== undefined) throw resourceExists(id);
+  if (catalog.topic(id) !== undefined) {
+    await services.placement.confirmed(id);
+    throw resourceExists(id);
+  }
   if (broker.logStats(topicChannel(id))?.settings.batchFormat !== undefined)
     throw precondition(
       `'${topicChannel(id)}' is an alias of a partition, whose records would not reach subscriptions. Remove the alias first.`,

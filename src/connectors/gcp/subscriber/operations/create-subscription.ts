@@ -34,7 +34,10 @@ export async function createSubscription(
   const topic = catalog.requireTopic(request.topic);
   const { deadLetterPolicy } = request;
   if (deadLetterPolicy !== undefined) catalog.requireTopic(deadLetterPolicy.deadLetterTopic);
-  if (catalog.subscription(id) !== undefined) throw resourceExists(id);
+  if (catalog.subscription(id) !== undefined) {
+    await services.placement.confirmed(id);
+    throw resourceExists(id);
+  }
   const subscription: Subscription = {
     ...withDefaults({ ...request, name }, config.defaultAckDeadlineSeconds),
     detached: false,
