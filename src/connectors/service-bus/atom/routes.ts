@@ -130,6 +130,7 @@ export function operationOf(
     return async (call) => {
       const audit = authorize(client, route.name, rights, entityPathOf(path));
       const answer = await route.run(call);
+      if (method === 'GET') await call.shared.entities.confirmed(entityPathOf(path));
       audit?.();
       return answer;
     };

@@ -74,12 +74,16 @@ export class Entities {
   }
 
   /** A client goes on when it is told that its entity or rule exists, so every node must have it by then. */
+  confirmed(path: string): Promise<void> | undefined {
+    return this.#context.placement.confirmed(path.toLowerCase());
+  }
+
   async #onEveryNode(path: string, change: Promise<Entity>): Promise<Entity> {
     try {
       return await change;
     } catch (caught) {
       if (caught instanceof ServiceBusError && caught.condition === 'com.microsoft:entity-already-exists')
-        await this.#context.placement.confirmed(path.toLowerCase());
+        await this.confirmed(path);
       throw caught;
     }
   }

@@ -6,8 +6,10 @@ import type { ServiceOperation } from '../../shared/calls/operation.js';
 export const listTargetsByRule: ServiceOperation = {
   name: 'ListTargetsByRule',
   access: toDescribeRule('Rule'),
-  run(call) {
-    const { targets } = ruleWithKey(call, namedRuleKey(call, 'Rule')).value;
+  async run(call) {
+    const key = namedRuleKey(call, 'Rule');
+    const { targets } = ruleWithKey(call, key).value;
+    await call.services.placement.confirmed(key);
     const { items, nextToken } = requestedPage(call, {
       from: () => targets,
       keyOf: (target) => String(targets.indexOf(target)),

@@ -43,6 +43,7 @@ export const confirmSubscription = retriedOperation<TopicContext>({
     if (key.slice(0, key.lastIndexOf(':')) !== topic) throw invalidSnsParameter('Topic');
     const changes = changesOf(call, found, authenticate);
     if (changes.length > 0) await services.broker.change(changes);
+    else await services.placement.confirmed(key);
     return { SubscriptionArn: topicArn(services.config, key) };
   },
 });

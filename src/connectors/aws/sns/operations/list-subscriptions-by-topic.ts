@@ -14,8 +14,8 @@ export const listSubscriptionsByTopic = operation<TopicContext>({
   access: onTopic('any', 'none'),
   input: structure({ TopicArn: scalar, NextToken: scalar }),
   output: subscriptionList,
-  run(call) {
-    const { topics, config } = call.services;
+  async run(call) {
+    const { topics, config, placement } = call.services;
     const topic = topicOf(call, call.input);
     const page = snsPage(
       {
@@ -25,6 +25,7 @@ export const listSubscriptionsByTopic = operation<TopicContext>({
       },
       call.input,
     );
+    for (const { key } of page.items) await placement.confirmed(key);
     return {
       Subscriptions: page.items.map((item) => subscriptionItem(config, item)),
       ...(page.nextToken !== undefined && { NextToken: page.nextToken }),

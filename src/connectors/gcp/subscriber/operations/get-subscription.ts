@@ -5,9 +5,14 @@ import type { GetSubscriptionRequest, Subscription } from '../../wire/gen/google
 import { shownSubscription } from '../subscription-view.js';
 
 /** Returns a subscription, named in the project of the request. */
-export function getSubscription(services: GcpServices, request: GetSubscriptionRequest): Subscription {
+export async function getSubscription(
+  services: GcpServices,
+  request: GetSubscriptionRequest,
+): Promise<Subscription> {
   const info = services.catalog.requireSubscription(request.subscription);
   const { project } = parseResourceName(request.subscription, 'subscriptions');
   noteProject(services, request.subscription, 'subscriptions');
-  return shownSubscription(services, info, project);
+  const shown = shownSubscription(services, info, project);
+  await services.placement.confirmed(info.id);
+  return shown;
 }
