@@ -37,6 +37,7 @@ export type Situation =
   /** A delivery from a queue that was deleted since has been settled. Each has a note of its own. */
   | `stale settlement ${string}`
   | 'shared prefetch'
+  | 'shared prefetch exceeded'
   | 'shared prefetch after a consumer'
   | 'shared prefetch after a get or in a transaction';
 
@@ -111,6 +112,15 @@ export class ClientChannel {
         source: `${from.queue} ${this.#name} ${line.split(':')[0]!}`,
         step: this.#recorder.step,
       });
+    const isCounted = ({ source }: Held): boolean => !source.endsWith(' get');
+    const last = this.held.at(-1);
+    if (
+      this.#sharedPrefetch > 0 &&
+      last?.tag === tag &&
+      isCounted(last) &&
+      this.held.filter(isCounted).length > this.#sharedPrefetch
+    )
+      this.#recorder.note(from.queue, 'shared prefetch exceeded');
   }
 
   /** Acknowledges what it holds, and from now on each delivery. */

@@ -51,6 +51,23 @@ export const SHARED_PREFETCH: Difference<Step> = {
 
 export const CONSUMER_DIFFERENCES: readonly Difference<Step>[] = [
   {
+    name: "whether a no-ack consumer gets a queue's last messages under a shared prefetch",
+    reason:
+      'It competes with the others while a place is free. If it empties the queue, that place stays free.',
+    documented: 'which of them gets a free place is not defined',
+    explains: (seen) =>
+      seen.steps.at(-1)?.do === 'settle' &&
+      isConfinedTo(seen, (queue) => hasMet(seen, queue, 'shared prefetch')) &&
+      differingQueues(seen).every(
+        (queue) =>
+          stepsOf(seen.steps, 'consume').some((one) => one.noAck && one.queue === queue) &&
+          !hasMet(seen, queue, 'shared prefetch exceeded') &&
+          readyOf(seen.reference, queue) + readyOf(seen.polymq, queue) === 0 &&
+          deliveredFrom(seen.reference, queue).join() === deliveredFrom(seen.polymq, queue).join(),
+      ) &&
+      differsOnlyInQueues(seen),
+  },
+  {
     name: "a channel's consumers get a quorum queue's waiting messages in order",
     reason: 'RabbitMQ sends them consumer by consumer, against section 4.7 of the specification.',
     documented: 'A channel gets the messages of a queue in order, also if it has several consumers of it',
