@@ -21,7 +21,13 @@ import {
 import { temporaryFolder } from '../test/support/harness/folder.js';
 import { RABBITMQ_4, rabbitMq4Installed } from '../test/interop/amqp/rabbitmq.js';
 import { buildCurrentNats } from './build-nats.js';
-import { buildRelease, RELEASE, RELEASE_BEFORE_FINALIZE, RELEASE_BEFORE_KAFKA } from './build-release.js';
+import {
+  buildRelease,
+  RELEASE,
+  RELEASE_BEFORE_FINALIZE,
+  RELEASE_BEFORE_KAFKA,
+  RELEASE_BEFORE_SHARE_GROUPS,
+} from './build-release.js';
 import { installDebianPackages } from './debian-packages.js';
 import { hasNodeBinaries, NEWEST_NODE, nodeBinary } from './node-binaries.js';
 
@@ -163,6 +169,7 @@ if (hasNodeBinaries) nodeBinary(NEWEST_NODE);
 const release = buildRelease(RELEASE);
 buildRelease(RELEASE_BEFORE_FINALIZE);
 if (extended) buildRelease(RELEASE_BEFORE_KAFKA);
+if (extended) buildRelease(RELEASE_BEFORE_SHARE_GROUPS);
 await background;
 
 lookAgain();

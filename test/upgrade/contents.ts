@@ -12,6 +12,8 @@ import { AmqpPluginsSample } from './samples/amqp-plugins.js';
 import { EventBridgeSample } from './samples/eventbridge.js';
 import { IndexPagesSample } from './samples/index-pages.js';
 import { KafkaSample } from './samples/kafka.js';
+import { MessageGroupsSample } from './samples/message-groups.js';
+import { ModulusHashSample } from './samples/modulus-hash.js';
 import { MqttSample } from './samples/mqtt.js';
 import { OtherResources } from './samples/other-resources.js';
 import { OwnGroupsSample } from './samples/own-groups.js';
@@ -19,8 +21,10 @@ import { RouteOptionsSample } from './samples/route-options.js';
 import { RoutesSample } from './samples/routes.js';
 import { SchemasSample } from './samples/schemas.js';
 import { ServiceBusSample } from './samples/service-bus.js';
+import { ShareGroupSample } from './samples/share-group.js';
 import { SpreadQueuesSample } from './samples/spread-queues.js';
 import { StandardJsonSample } from './samples/standard-json.js';
+import { StoredAccessSample } from './samples/stored-access.js';
 import { UsersSample } from './samples/users.js';
 
 /** What the clients remembered when the release had written its store. */
@@ -61,6 +65,8 @@ const formatsUpTo12 = (): Carried[] => [...formatsUpTo10(), new StandardJsonSamp
 
 const spreadOverPartitions = (): Carried[] => [...everyProtocol(), new SpreadQueuesSample()];
 
+const groups = (): Carried[] => [new ShareGroupSample(), new MessageGroupsSample()];
+
 /** A store that a release has written. */
 export interface ReleasedStore {
   /** Its folder of fixtures, which begins with the release's commit. */
@@ -71,6 +77,9 @@ export interface ReleasedStore {
   /** Users close every port to clients without a login, so they are in a release's second store. */
   readonly hasUsers?: true;
   readonly isolatesUsers?: true;
+  readonly rabbitmqVersion?: '4.3';
+  /** The store format of its fixture `jetstream`, if that is later than 0.6.0's. */
+  readonly clusterFormat?: number;
   /**
    * The clients filled a finalized cluster with spread AMQP queues, whose node was then killed. It has only the fixture `jetstream`,
    * which the other stores get by importing their export.
@@ -90,6 +99,28 @@ export const STORES: readonly ReleasedStore[] = [
   { name: '5f5888db', samples: everyProtocol, hasBackup: true },
   { name: '5f5888db/secured', samples: formatsUpTo12, hasBackup: true, hasUsers: true, isolatesUsers: true },
   { name: '5f5888db/cluster', samples: spreadOverPartitions, isCluster: true },
+  { name: 'a2c56579', samples: everyProtocol, hasBackup: true, clusterFormat: 14 },
+  {
+    name: 'a2c56579/secured',
+    samples: () => [...formatsUpTo12(), new StoredAccessSample()],
+    hasBackup: true,
+    hasUsers: true,
+    isolatesUsers: true,
+    clusterFormat: 16,
+  },
+  {
+    name: 'a2c56579/groups',
+    samples: () => [...groups(), new ModulusHashSample()],
+    hasBackup: true,
+    rabbitmqVersion: '4.3',
+    clusterFormat: 18,
+  },
+  {
+    name: 'a2c56579/cluster',
+    samples: () => [...spreadOverPartitions(), ...groups()],
+    isCluster: true,
+    clusterFormat: 17,
+  },
 ];
 
 export const RELEASES = STORES.map(({ name }) => name).filter((name) => !name.includes('/'));
@@ -126,6 +157,7 @@ export function releasedStoreOptions(store: ReleasedStore): StartOptions {
           managementEnable: true,
           managementPort: 0,
           ...(store.isCluster && { spreadVhosts: '*' }),
+          ...(store.rabbitmqVersion && { rabbitmqVersion: store.rabbitmqVersion }),
         },
         stomp: { ...on, tlsPort: 0, webSocketPort: 0 },
         kafka: { ...on, tlsPort: 0, schemaRegistryPort: 0, groupInitialRebalanceDelayMs: 0 },

@@ -39,7 +39,7 @@ const at = (name: string): string => join(folder.path, name);
 writeFileSync(at('users.json'), JSON.stringify({ authentication: AUTHENTICATION }));
 
 function start(
-  { name, hasUsers, isolatesUsers }: Omit<ReleasedStore, 'samples'>,
+  { name, hasUsers, isolatesUsers, rabbitmqVersion }: Omit<ReleasedStore, 'samples'>,
   more = {},
 ): Promise<BrokerProcess> {
   const args = hasUsers ? ['--all', '--config', at('users.json')] : ['--all'];
@@ -50,6 +50,7 @@ function start(
     environment: {
       ...EVERY_LISTENER,
       ...(isolatesUsers && { AUTHORIZATION_ISOLATE_USERS: 'true' }),
+      ...(rabbitmqVersion && { CONNECTORS_AMQP_RABBITMQ_VERSION: rabbitmqVersion }),
       ...more,
     },
   });

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../rig/deployments/cluster.js';
 import { serveCommand, type BrokerNode } from '../../rig/deployments/deployment.js';
@@ -13,8 +15,8 @@ const DOWN_MS = 1_000;
 
 /**
  * Upgrades a cluster one node at a time, under load, from the release whose main file is `release` to this checkout.
- * Then it goes back to the release. With several partitions, it upgrades again, finalizes, and kills a node.
- * The release must then refuse the store. `isShort` goes on to the finalization as soon as each version has led the other.
+ * Then it goes back to the release. With several partitions, it upgrades again, finalizes, and kills a node. 0.6.0 must then refuse the store,
+ * whereas a later release takes the killed node's place. `isShort` goes on to the finalization as soon as each version has led the other.
  * Throws if a confirmed message or offset is lost.
  */
 export function upgrade(
@@ -27,7 +29,8 @@ export function upgrade(
   const cluster = new Cluster({ partitions, program: [release], environment });
   const old = new Set(cluster.nodes);
   if (partitions > 1) cluster.disturbances.watch(cluster.nodes);
-  cluster.disturbances.repeatsSends = true;
+  const needsFinalizing = versionOf(release).startsWith('0.6.');
+  cluster.disturbances.repeatsSends = needsFinalizing;
 
   const round = (name: string, stop: () => Promise<void>): Round => ({
     name,
@@ -68,7 +71,8 @@ export function upgrade(
     round('upgrade the last node', async () => {
       const last = [...old][0]!;
       const upgraded = cluster.nodes.find((node) => node !== last)!;
-      if (partitions > 1) assert.match(await finalize(cluster, upgraded), /runs an older version of Polymq/);
+      if (partitions > 1 && needsFinalizing)
+        assert.match(await finalize(cluster, upgraded), /runs an older version of Polymq/);
       await replace(last);
     }),
     round('go back to the release', async () => {
@@ -91,8 +95,8 @@ export function upgrade(
       const node = await cluster.leader();
       await node.end();
       await cluster.leader();
-      await expectRefusal(node, release);
-      await replace(node);
+      if (needsFinalizing) await expectRefusal(node, release);
+      await (needsFinalizing ? replace(node) : goBack(node));
     }),
   ];
   const mixedRounds = isShort ? rounds.slice(0, 2) : rounds;
@@ -105,6 +109,11 @@ export function upgrade(
     },
     { protocols: [routed], loads: [startPushes, startKafkaLedger] },
   );
+}
+
+function versionOf(main: string): string {
+  return (JSON.parse(readFileSync(join(main, '../../../package.json'), 'utf8')) as { version: string })
+    .version;
 }
 
 /** Returns what the command prints. As an operator would, it runs it again while the outcome is unknown. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   builtRelease,
-  RELEASE,
+  RELEASE_BEFORE_SHARE_GROUPS,
   RELEASE_BEFORE_FINALIZE,
   RELEASE_BEFORE_KAFKA,
 } from '../../../scripts/build-release.js';
@@ -18,7 +18,7 @@ import { expectToCarryOn, fillStore, stateOf } from '../../support/kafka/stored-
 
 const PATIENTLY = { timeout: 60_000, interval: 200 };
 const LEASE_MS = 5_000;
-const isReleaseMissing = [RELEASE, RELEASE_BEFORE_FINALIZE, RELEASE_BEFORE_KAFKA].some(
+const isReleaseMissing = [RELEASE_BEFORE_SHARE_GROUPS, RELEASE_BEFORE_FINALIZE, RELEASE_BEFORE_KAFKA].some(
   (commit) => builtRelease(commit) === undefined,
 );
 
@@ -74,7 +74,7 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
 
   it('creates no share group beside 0.6.0, which refuses the store once it has one', async () => {
     const { start, startRelease } = await setUp(2);
-    const old = await startRelease(RELEASE);
+    const old = await startRelease(RELEASE_BEFORE_SHARE_GROUPS);
     const node = await start();
     const member = { groupId: 'workers', memberId: 'ann', subscribedTopicNames: ['orders'] };
     const heartbeat = async () => (await wireOf(node)).call('ShareGroupHeartbeat', 1, member);
@@ -82,12 +82,12 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
     await old.kill('SIGTERM');
     await expect.poll(heartbeat, PATIENTLY).toMatchObject({ errorCode: 0 });
     await node.stop();
-    await expect(startRelease(RELEASE)).rejects.toThrow('format 15');
+    await expect(startRelease(RELEASE_BEFORE_SHARE_GROUPS)).rejects.toThrow('format 15');
   });
 
   it('stores no ACL beside 0.6.0, which refuses the store once it has one', async () => {
     const { startWithAuthorizer, startRelease } = await setUp(2);
-    const old = await startRelease(RELEASE);
+    const old = await startRelease(RELEASE_BEFORE_SHARE_GROUPS);
     const node = await startWithAuthorizer();
     const creations = [
       { resourceType: 2, resourceName: 'a', principal: 'User:a', host: '*', operation: 3, permissionType: 2 },
@@ -97,7 +97,7 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
     await old.kill('SIGTERM');
     await expect.poll(deny, PATIENTLY).toMatchObject({ errorCode: 0 });
     await node.kill('SIGTERM');
-    await expect(startRelease(RELEASE)).rejects.toThrow('format 16');
+    await expect(startRelease(RELEASE_BEFORE_SHARE_GROUPS)).rejects.toThrow('format 16');
   });
 
   it('refuses 0.4.0, migrates once that is killed, and leaves the way back to 0.6.0 open', async () => {
@@ -118,7 +118,7 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
     await Promise.all(nodes.map((node) => node.stop(0)));
 
     await expect(startRelease(RELEASE_BEFORE_FINALIZE)).rejects.toThrow(/(format|version) 13/);
-    const wire = await wireTo(await startRelease(RELEASE));
+    const wire = await wireTo(await startRelease(RELEASE_BEFORE_SHARE_GROUPS));
     await vi.waitFor(async () => expect(await stateOf(wire)).toEqual(state), PATIENTLY);
     await expectToCarryOn(wire, writer);
   });
@@ -126,7 +126,7 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
   it('refuses 0.6.0 until its upgrade is finalized', async () => {
     const { start, startRelease } = await setUp();
     await (await startRelease(RELEASE_BEFORE_FINALIZE)).kill('SIGTERM');
-    const previous = await startRelease(RELEASE);
+    const previous = await startRelease(RELEASE_BEFORE_SHARE_GROUPS);
     await expect(start()).rejects.toThrow('its earlier upgrade was not finalized');
     await fetch(`http://127.0.0.1:${previous.port('api')}/api/v1/cluster/finalize`, { method: 'POST' });
     await start();

@@ -1,8 +1,9 @@
-import { connect, type ConfirmChannel } from 'amqplib';
+import type { ConfirmChannel } from 'amqplib';
 import { expect } from 'vitest';
 import { until } from '../../rig/patience.js';
 import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
 import { ask } from '../http.js';
+import { take, withChannel } from './amqp-channel.js';
 
 const EXCHANGE = 'spread';
 const DEAD = 'spread-dead';
@@ -16,27 +17,9 @@ const QUEUES = Array.from({ length: 12 }, (_, i) => ({
   },
 }));
 
-async function withChannel(portOf: PortOf, use: (channel: ConfirmChannel) => Promise<void>): Promise<void> {
-  const connection = await connect(`amqp://127.0.0.1:${portOf('amqp')}`);
-  try {
-    const channel = await connection.createConfirmChannel();
-    await use(channel);
-    await channel.close();
-  } finally {
-    await connection.close();
-  }
-}
-
 async function publish(channel: ConfirmChannel, ...bodies: string[]): Promise<void> {
   for (const body of bodies) channel.publish(EXCHANGE, '', Buffer.from(body), { persistent: true });
   await channel.waitForConfirms();
-}
-
-async function take(channel: ConfirmChannel, queue: string, body: string) {
-  const message = await channel.get(queue);
-  if (message === false) throw new Error(`${queue} lacks the message '${body}'`);
-  expect(String(message.content)).toBe(body);
-  return message;
 }
 
 async function expectCount(channel: ConfirmChannel, queue: string, count: number): Promise<void> {
