@@ -92,8 +92,8 @@ export class FanOut {
 
   /** A topic goes on without a subscriber's full queue. A transfer throws instead. */
   #admits(queue: Queue, event: OutgoingMessage, { copies, isTransfer }: Append): boolean {
-    const { rooms, refused } = (copies.limited ??= { rooms: new Rooms(this.#core.queues), refused: [] });
-    if (rooms.admits(queue.groupedQueue, event.body.length, isTransfer)) return true;
+    const { rooms, refused } = (copies.limited ??= { rooms: new Rooms(this.#core), refused: [] });
+    if (rooms.admits(queue.groupedQueue, event, isTransfer)) return true;
     refused.push({ queue: queue.groupedQueue.base, event });
     return false;
   }

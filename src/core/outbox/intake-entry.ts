@@ -9,7 +9,7 @@ import type { EnqueueRecord } from '../records/records.js';
 import type { EventsAlong } from '../queue/enqueue/along.js';
 import { newEnqueueRecord, setExtras } from '../queue/enqueue/enqueue-record.js';
 import type { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
-import { refusesDeadLetter } from '../queue/state/bounds.js';
+import { refusesDeadLetter } from '../queue/state/room.js';
 import { addEarlierDeliveries, setEarlierTimes } from '../queue/dead-letter/earlier-deliveries.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import { copyOf } from '../queue/dead-letter/mover.js';
@@ -141,7 +141,7 @@ export class IntakeEntry {
       return deadLetters.copiesOfRefused(queue, view, provenance, provenance?.isKept) ?? [];
     if (refusable !== true) return undefined;
     if (reRoutedFrom !== undefined)
-      return refusesDeadLetter(queue, view.bodyBytes)
+      return refusesDeadLetter(this.#parts.core, queue, view)
         ? deadLetters.copiesOfRefused(queue, view, provenance)
         : undefined;
     if (!isFull(queue, view.bodyBytes)) return undefined;

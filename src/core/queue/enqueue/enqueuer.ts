@@ -48,7 +48,7 @@ export class Enqueuer {
     parts: { channels: Channels; deadLetters: DeadLetters; admission: Admission; dispatcher: Dispatcher },
   ) {
     this.#core = core;
-    this.#rooms = new Rooms(core.queues);
+    this.#rooms = new Rooms(core);
     this.#writer = new EnqueueWriter(core);
     this.#channels = parts.channels;
     this.#deadLetters = parts.deadLetters;
@@ -336,7 +336,7 @@ export class Enqueuer {
     const { groupedQueue } = queue;
     if (!isLimited(groupedQueue.settings)) return;
     const isLossless = transfer !== undefined && transfer.mayDrop?.includes(groupedQueue.base.name) !== true;
-    if (this.#rooms.admits(groupedQueue, message.body.length, isLossless)) return;
+    if (this.#rooms.admits(groupedQueue, message, isLossless)) return;
     this.#deadLetters.refuse(queue, message);
     throw queueIsFull(queue.name);
   }

@@ -2,7 +2,7 @@ import type { QueueLoad, QueueStats } from '../../queue-stats-types.js';
 import { BrokerError } from '../../errors.js';
 import { hungry } from '../dispatch/consumer-rotation.js';
 import { isServed } from '../dispatch/single-active.js';
-import type { GroupedQueue, Queue } from './grouped-queue.js';
+import type { GroupedQueue } from './grouped-queue.js';
 import type { QueueSettings } from '../../queue-types.js';
 
 /** A limit of zero, since 0 means unlimited. Messages reach only consumers that are already waiting. */
@@ -61,27 +61,6 @@ export function takenAtOnce(queue: GroupedQueue): number {
     if (hungry(consumer) && isServed(queue, consumer) && (consumer.only ?? consumer.selection) === undefined)
       credit += consumer.credit;
   return credit;
-}
-
-/**
- * Whether a queue refuses a dead letter with a body of this size. Its own held dead letters do not count: two full queues that dead-letter
- * to each other would wait for ever.
- */
-export function refusesDeadLetter({ groupedQueue }: Queue, bodyBytes: number): boolean {
-  const { settings, base, limited } = groupedQueue;
-  if (settings.overflow === 'drop-head') return false;
-  if (settings.maxLength === 0 && settings.maxLengthBytes === 0) return false;
-  const taken = takenAtOnce(groupedQueue);
-  if (base.arriving < taken) return false;
-  const delayed = countedDelayed(groupedQueue);
-  // With a TTL of nothing and no backlog, each arriving message is at the front, and leaves before the next one.
-  const leaveAtOnce =
-    groupedQueue.expiry !== undefined && settings.messageTtlMs === NOTHING && limited.ready === 0;
-  const arriving = leaveAtOnce ? NO_LOAD : { messages: base.arriving - taken, bytes: base.arrivingBytes };
-  return (
-    exceeds(settings.maxLength, limited.ready + delayed.messages + arriving.messages + 1) ||
-    exceeds(settings.maxLengthBytes, limited.readyBytes + delayed.bytes + arriving.bytes + bodyBytes)
-  );
 }
 
 /** The expiry time under the shorter of the message's and the queue's TTL; 0 = never. */

@@ -1,9 +1,15 @@
+import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
+import type { OutgoingMessage } from '../../message.js';
+import type { MessageView } from '../../message-codec.js';
 import type { QueueLoad } from '../../queue-stats-types.js';
 import type { QueueSettings } from '../../queue-types.js';
 import { countedDelayed, exceeds, NOTHING, takenAtOnce } from './bounds.js';
-import type { GroupedQueue } from './grouped-queue.js';
+import type { GroupedQueue, Queue } from './grouped-queue.js';
 import type { QueueStore } from './queue-store.js';
+
+type RoomContext = Pick<CoreContext, 'queues' | 'translators' | 'clock'>;
+type Arrival = OutgoingMessage | MessageView;
 
 /** The room below a queue's length limits, which one batch uses up. */
 export class Room {
@@ -89,8 +95,8 @@ export class Rooms {
   readonly #store: QueueStore;
   readonly #rooms = new Map<GroupedQueue, Room>();
 
-  constructor(store: QueueStore) {
-    this.#store = store;
+  constructor(core: RoomContext) {
+    this.#store = core.queues;
   }
 
   clear(): void {
@@ -98,7 +104,8 @@ export class Rooms {
   }
 
   /** For a queue with a limit. Returns false if it refuses a client's message. Throws `no-room` if a transfer's does not fit. */
-  admits(queue: GroupedQueue, bytes: number, isTransfer: boolean): boolean {
+  admits(queue: GroupedQueue, message: Arrival, isTransfer: boolean): boolean {
+    const bytes = message.body.length;
     if (!isTransfer && queue.settings.overflow === 'drop-head') return true;
     let room = this.#rooms.get(queue);
     if (room === undefined) {
@@ -115,4 +122,28 @@ export class Rooms {
     if (room.credit-- <= 0) room.require(bytes);
     return true;
   }
+}
+
+/**
+ * Whether a queue refuses a dead letter with a body of this size. Its own held dead letters do not count: two full queues that dead-letter
+ * to each other would wait for ever.
+ */
+export function refusesDeadLetter(_core: RoomContext, { groupedQueue }: Queue, message: Arrival): boolean {
+  const bodyBytes = message.body.length;
+  const { settings, base, limited } = groupedQueue;
+  if (settings.overflow === 'drop-head') return false;
+  if (settings.maxLength === 0 && settings.maxLengthBytes === 0) return false;
+  const taken = takenAtOnce(groupedQueue);
+  if (base.arriving < taken) return false;
+  const delayed = countedDelayed(groupedQueue);
+  // With a TTL of nothing and no backlog, each arriving message is at the front, and leaves before the next one.
+  const leaveAtOnce =
+    groupedQueue.expiry !== undefined && settings.messageTtlMs === NOTHING && limited.ready === 0;
+  const arriving = leaveAtOnce
+    ? { messages: 0, bytes: 0 }
+    : { messages: base.arriving - taken, bytes: base.arrivingBytes };
+  return (
+    exceeds(settings.maxLength, limited.ready + delayed.messages + arriving.messages + 1) ||
+    exceeds(settings.maxLengthBytes, limited.readyBytes + delayed.bytes + arriving.bytes + bodyBytes)
+  );
 }
