@@ -15,7 +15,7 @@ import {
 } from '../../../../src/connectors/amqp/wire/properties.js';
 import { Violation } from '../../history.js';
 import type { Host } from './host.js';
-import { Line } from './line.js';
+import { Line } from '../connectors/line.js';
 import type { AmqpWorld } from './world.js';
 
 const FRAME = { method: 1, header: 2, body: 3, end: 0xce, headBytes: 7, bytesMax: 131_072 } as const;

@@ -3,7 +3,7 @@ import { Holdings } from '../../../../src/cluster/facade/holdings.js';
 import { OwnPartition } from '../../../../src/cluster/partitions/own-partition.js';
 import { PatientSend } from '../../../../src/core/queue/enqueue/patient-send.js';
 import { channelOf } from './host.js';
-import type { VirtualRuntime } from './runtime.js';
+import type { VirtualRuntime } from '../connectors/runtime.js';
 import { WAITING_QUEUES } from './workloads/waiting-consumers.js';
 import type { AmqpWorld } from './world.js';
 

@@ -2,7 +2,7 @@ import { CLUSTER_LIMITS } from '../../../../src/connectors/amqp/cluster/limits.j
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
 import { NamedHistory } from '../../../rig/history/named-history.js';
 import type { Channel, Delivery, Outcome } from './client.js';
-import { LINE_MS } from './line.js';
+import { LINE_MS } from '../connectors/line.js';
 import type { Rule } from './rules.js';
 import type { AmqpWorld } from './world.js';
 

@@ -3,7 +3,7 @@ import { Violation } from '../../history.js';
 import type { PartitionedProcess } from '../node.js';
 import { loadOutbox } from '../world.js';
 import type { Connection } from './client.js';
-import { VirtualRuntime } from './runtime.js';
+import { VirtualRuntime } from '../connectors/runtime.js';
 import { AmqpWorld } from './world.js';
 
 /** Both are well below the time for which a call may wait for a leader. */

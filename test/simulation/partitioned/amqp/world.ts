@@ -27,7 +27,7 @@ import { channelOf, Host } from './host.js';
 import { Ledger } from './ledger.js';
 import { leftBehind } from './rest.js';
 import type { RareState, Rule } from './rules.js';
-import { VirtualRuntime } from './runtime.js';
+import { VirtualRuntime } from '../connectors/runtime.js';
 import { workloadsOf, type Workload } from './workloads/index.js';
 
 const WEATHERS: readonly Weather[] = ['planned', 'failures', 'planned', 'failures', 'chaos'];

@@ -1,7 +1,7 @@
 import { deferred, type Deferred } from '../../../../src/base/deferred.js';
 import { ForwardedSocket, type Carrier } from '../../../../src/transport/net/forwarded-socket.js';
 import type { SimulatedTime } from '../../../support/simulated/time.js';
-import type { Host } from './host.js';
+import type { ConnectorHost } from './connector-host.js';
 
 /** The time that bytes take in each direction. */
 export const LINE_MS = 0.5;
@@ -16,7 +16,7 @@ interface Client {
 /** A client's connection to a listener of a host, in memory and in virtual time. */
 export class Line {
   readonly #time: SimulatedTime;
-  readonly #host: Host;
+  readonly #host: ConnectorHost;
   /** Undefined stands for the end. */
   readonly #unread: (Uint8Array | undefined)[] = [];
   #reading: Deferred<Uint8Array | undefined> | undefined;
@@ -24,7 +24,7 @@ export class Line {
 
   constructor(
     time: SimulatedTime,
-    host: Host,
+    host: ConnectorHost,
     client: Client,
     { listener, port }: { listener: string; port: number },
   ) {
