@@ -12,6 +12,7 @@ const suite: Suite = {
   page: '',
   environment: {},
   clusterDifferences: [],
+  variations: [],
   differences: [
     {
       name: 'case',

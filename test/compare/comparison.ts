@@ -1,7 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Effects } from '../explorer/variations/effects.js';
+import { chooseVariations, withoutOneVariation, type Choice } from '../explorer/variations/table.js';
+import {
+  countEffects,
+  stepsLeadingTo,
+  unvaried,
+  type VariedStep,
+} from '../explorer/variations/varied-steps.js';
 import { Patience } from '../rig/patience.js';
 import { randomFrom } from '../support/harness/random.js';
 import { formatScript, shorter } from '../support/harness/scripts.js';
+import { PolymqPool } from './polymq-pool.js';
 import { startPolymq } from './polymq.js';
 import type { AnyStep, Outcome, Protocol, Script, Server, Session, Suite } from './suite.js';
 import { differingObservers, formatViews } from './views.js';
@@ -21,11 +30,12 @@ const SLOWER: readonly Pace[] = [
 ];
 /** How long the drain waits for a missing message. The short time is for a loss that is expected. */
 export const DRAIN_MS = { long: 30_000, short: 300 };
+const STEP_CHARS_MAX = 500;
 const POLL_MS_MIN = 2;
 const POLL_MS_MAX = 500;
 
 export interface Failure extends Outcome {
-  /** It ends with the last step that was taken. */
+  /** It ends with the last step that was taken. `steps` are those after its variations. */
   readonly script: Script;
   /** The messages that Polymq has lost or repeated. Without any, the failure is an unlisted difference. */
   readonly violations: readonly string[];
@@ -55,15 +65,19 @@ function kindOf({ violations, steps }: Failure): string | undefined {
 
 /** Runs scripts on a reference and on Polymq, one step at a time on both. Several scripts can run at once. */
 export class Comparison {
+  /** The brokers' own counts are added when they stop. */
+  readonly effects = new Effects();
   readonly #protocol: Protocol;
   readonly #suite: Suite;
   readonly #isCluster: boolean;
+  readonly #vary: Choice | undefined;
   #reference: Server | undefined;
-  #polymq: Server | undefined;
+  #polymq: PolymqPool | undefined;
   #runs = 0;
 
   /** With `isCluster`, one Polymq node is the reference for three. */
-  constructor(protocol: Protocol, suite: Suite, isCluster: boolean) {
+  constructor(protocol: Protocol, suite: Suite, isCluster: boolean, vary?: Choice) {
+    this.#vary = vary;
     this.#protocol = protocol;
     this.#suite = suite;
     this.#isCluster = isCluster;
@@ -72,13 +86,17 @@ export class Comparison {
   /** Starts both servers, or replaces Polymq if they run. `build` is the folder of another built checkout. */
   async start(build?: string): Promise<void> {
     const { environment } = this.#suite;
-    await this.#polymq?.stop();
+    await this.#polymq?.close();
+    const pool = (this.#polymq = new PolymqPool((variations) =>
+      startPolymq(environment, this.#isCluster, build, { variations, effects: this.effects }),
+    ));
     const starts = [
       async () =>
         (this.#reference ??= await (this.#isCluster
           ? startPolymq(environment, false, build)
           : this.#suite.startReference())),
-      async () => (this.#polymq = await startPolymq(environment, this.#isCluster, build)),
+      // A varied script starts the Polymq that it needs.
+      async () => this.#vary ?? pool.use(undefined, () => Promise.resolve()),
     ].map((start) => start());
     // If one fails, `close` must still find the other.
     await Promise.allSettled(starts);
@@ -86,19 +104,24 @@ export class Comparison {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#reference?.stop(), this.#polymq?.stop()]);
+    await Promise.all([this.#reference?.stop(), this.#polymq?.close()]);
     this.#reference = this.#polymq = undefined;
   }
 
   generate(seed: number): Script {
     const steps = this.#suite.generate(randomFrom(seed), this.#isCluster);
-    return { protocol: this.#protocol, seed, isCluster: this.#isCluster, steps };
+    // The rig reads a cluster's state without a login.
+    const possible = this.#suite.variations.filter((one) => one !== 'logins' || !this.#isCluster);
+    const varied = this.#vary && { variations: chooseVariations(seed, this.#vary, possible) };
+    return { protocol: this.#protocol, seed, isCluster: this.#isCluster, ...varied, steps };
   }
 
   /** Rejects if a server has crashed or logged an internal error. `isSlow` skips the fast pace, at which a difference may go unseen. */
   async run(script: Script, { drainMs = DRAIN_MS.long, isSlow = false } = {}): Promise<Result> {
     const [first, ...others] = isSlow ? SLOWER : [FAST, ...SLOWER];
     let result = await this.#play(script, first!, drainMs);
+    this.effects.noteScript(script.variations);
+    countEffects(this.effects, this.#varied(script).slice(0, result.steps));
     for (const pace of others) {
       if (result.failure === undefined || result.failure.violations.length > 0) break;
       result = await this.#play(script, pace, drainMs);
@@ -114,14 +137,14 @@ export class Comparison {
     const found = [failure];
     let skipped = 0;
     for (let index = 0, isProgress = false; performance.now() < end; index++) {
-      const steps = this.#candidates(found.at(-1)!.steps)[index];
-      if (steps === undefined) {
+      const script = this.#candidates(found.at(-1)!.script)[index];
+      if (script === undefined) {
         if (!isProgress) break;
         [index, isProgress] = [-1, false];
         continue;
       }
-      if (tried.size === tried.add(JSON.stringify(steps)).size) continue;
-      const next = (await this.#play({ ...failure.script, steps }, FAST, DRAIN_MS.short)).failure;
+      if (tried.size === tried.add(JSON.stringify(script)).size) continue;
+      const next = (await this.#play(script, FAST, DRAIN_MS.short)).failure;
       if (next === undefined || kindOf(next) !== kindOf(failure)) continue;
       found.push(next);
       // The candidates before this one have just failed in a longer form, so they wait for the next pass.
@@ -141,18 +164,30 @@ export class Comparison {
       : ([this.#suite.referenceName, 'Polymq'] as const);
     const what = violations.length > 0 ? 'loses or repeats messages' : 'differs after its last step';
     const parts = [`Seed ${script.seed} ${what}:`, formatScript(script), ...violations];
+    const [taken, given] = [outcome.steps, script.steps].map((steps) => JSON.stringify(steps.at(-1)));
+    if (taken !== given) parts.push(`The last step, as varied: ${taken?.slice(0, STEP_CHARS_MAX) ?? ''}`);
     return [...parts, formatViews(outcome, names)].join('\n').trimEnd();
   }
 
-  #candidates(steps: readonly AnyStep[]): (readonly AnyStep[])[] {
-    return [
+  #candidates(script: Script): Script[] {
+    const { steps } = script;
+    const simplerSteps = [
       ...[...shorter(steps.slice(0, -1))].map((kept) => [...kept, steps.at(-1)!]),
       ...steps.flatMap((step, i) => [...this.#suite.simpler(step)].map((simpler) => steps.with(i, simpler))),
     ];
+    return [...withoutOneVariation(script), ...simplerSteps.map((one) => ({ ...script, steps: one }))];
   }
 
-  async #play(script: Script, pace: Pace, drainMs: number): Promise<Result> {
-    const servers = [this.#reference!, this.#polymq!];
+  #varied({ steps, variations = [] }: Script): readonly VariedStep<AnyStep>[] {
+    return this.#suite.vary?.(steps, variations) ?? unvaried(steps);
+  }
+
+  #play(script: Script, pace: Pace, drainMs: number): Promise<Result> {
+    return this.#polymq!.use(script.variations, (polymq) => this.#playOn(polymq, script, pace, drainMs));
+  }
+
+  async #playOn(polymq: Server, script: Script, pace: Pace, drainMs: number): Promise<Result> {
+    const servers = [this.#reference!, polymq];
     const options = { name: `run${++this.#runs}x`, isSlow: pace !== FAST };
     const sessions: Session<AnyStep>[] = [];
     const throwProblems = (): void => {
@@ -161,19 +196,30 @@ export class Comparison {
     };
     try {
       for (const server of servers)
-        sessions.push(await this.#suite.open(server, { ...options, keepsBooks: server === this.#polymq }));
-      const { outcome, isUnlisted, ...result } = await this.#compareSteps(script, sessions, pace);
+        sessions.push(await this.#suite.open(server, { ...options, keepsBooks: server === polymq }));
+      const { outcome, isUnlisted, ...result } = await this.#compareSteps(
+        this.#varied(script).map(({ step }) => step),
+        sessions,
+        pace,
+      );
       const histories = await sessions[1]!.drain(new Patience(drainMs));
       for (const history of histories) history.emptied();
       const violations = histories.flatMap((history) => history.violations.map(({ message }) => message));
       if (violations.length === 0 && !isUnlisted) return result;
-      return { ...result, failure: { ...outcome, script: { ...script, steps: outcome.steps }, violations } };
+      const steps = stepsLeadingTo(script.steps, result.steps, (some) =>
+        this.#varied({ ...script, steps: some }),
+      );
+      return { ...result, failure: { ...outcome, script: { ...script, steps }, violations } };
     } finally {
       await Promise.all(sessions.map((session) => session.close())).finally(throwProblems);
     }
   }
 
-  async #compareSteps(script: Script, sessions: readonly Session<AnyStep>[], pace: Pace): Promise<Compared> {
+  async #compareSteps(
+    all: readonly AnyStep[],
+    sessions: readonly Session<AnyStep>[],
+    pace: Pace,
+  ): Promise<Compared> {
     const differences = this.#isCluster ? this.#suite.clusterDifferences : this.#suite.differences;
     const listed = new Set<string>();
     const observe = async (steps: readonly AnyStep[]): Promise<Outcome> => {
@@ -189,9 +235,12 @@ export class Comparison {
       return outcome;
     };
     let outcome: Outcome = { steps: [], reference: {}, polymq: {} };
-    for (const [index, step] of script.steps.entries()) {
-      const steps = script.steps.slice(0, index + 1);
-      await Promise.all(sessions.map((session) => session.perform(step)));
+    for (const [index, step] of all.entries()) {
+      const steps = all.slice(0, index + 1);
+      await Promise.all([
+        sessions[0]!.perform(this.#suite.forReference?.(step) ?? step),
+        sessions[1]!.perform(step),
+      ]);
       if (pace.pauseMs > 0) await sleep(pace.pauseMs);
       outcome = await observe(steps);
       for (let poll = 0; poll < pace.polls && differingObservers(outcome).length > 0; poll++) {
@@ -203,6 +252,6 @@ export class Comparison {
       if (known) return { steps: steps.length, listed: listed.add(known.name), isCutShort: true, outcome };
       return { steps: steps.length, listed, outcome, isUnlisted: true };
     }
-    return { steps: script.steps.length, listed, outcome };
+    return { steps: all.length, listed, outcome };
   }
 }

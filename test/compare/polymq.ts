@@ -1,7 +1,12 @@
 import { join } from 'node:path';
+import type { Effects } from '../explorer/variations/effects.js';
+import { loginOf, preloadFlags, variedEnvironment } from '../explorer/variations/start.js';
+import type { Variation } from '../explorer/variations/table.js';
 import { Cluster } from '../rig/deployments/cluster.js';
 import type { Environment } from '../rig/deployments/program.js';
 import { SingleProcess } from '../rig/deployments/single-process.js';
+import { programArguments } from '../support/broker/process.js';
+import { temporaryFolder } from '../support/harness/folder.js';
 import { takeInternalErrors } from '../support/harness/internal-errors.js';
 import type { Server } from './suite.js';
 
@@ -12,11 +17,16 @@ const LEASE_MS = 30_000;
 
 /** Starts one node or three. `build` is the folder of another built checkout. */
 export async function startPolymq(
-  environment: Environment,
+  settings: Environment,
   isCluster: boolean,
   build?: string,
+  varied?: { readonly variations: readonly Variation[] | undefined; readonly effects: Effects },
 ): Promise<Server> {
-  const program = build === undefined ? undefined : [join(build, 'dist/app/main.js')];
+  const folder = temporaryFolder();
+  const effectsFile = join(folder.path, 'effects');
+  const environment = { ...settings, ...variedEnvironment(varied?.variations) };
+  const main = build === undefined ? programArguments() : [join(build, 'dist/app/main.js')];
+  const program = [...preloadFlags(varied?.variations, effectsFile), ...main];
   const deployment = isCluster
     ? new Cluster({
         program,
@@ -25,20 +35,27 @@ export async function startPolymq(
         servers: 1,
       })
     : new SingleProcess({ program, environment: { ...environment, CONNECTORS_AMQP_MANAGEMENT_PORT: '0' } });
+  const stop = async (): Promise<void> => {
+    await deployment.close();
+    varied?.effects.addFile(effectsFile);
+    folder.remove();
+  };
   try {
     await deployment.start();
   } catch (error) {
-    await deployment.close();
+    await stop();
     throw error;
   }
+  const login = loginOf(varied?.variations, 'application');
   return {
-    endpoints: deployment.nodes,
+    endpoints: deployment.nodes.map(({ host, port }) => ({ host, port, login })),
+    operator: loginOf(varied?.variations, 'operator'),
     problems: () => [
       ...takeInternalErrors(),
       ...deployment.programs.flatMap(({ crashed, output }) =>
         crashed === undefined ? [] : [[crashed, ...output].join('\n')],
       ),
     ],
-    stop: () => deployment.close(),
+    stop,
   };
 }

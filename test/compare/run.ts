@@ -1,6 +1,7 @@
 /* `npm run compare`. README.md in this folder describes it. */
 import { readFileSync } from 'node:fs';
 import { Argument, Command } from 'commander';
+import { varyOption, type Choice } from '../explorer/variations/table.js';
 import { clusterMissing } from '../rig/deployments/cluster.js';
 import { parseBuild, parseNumber, randomSeed, saveScript } from '../support/harness/scripts.js';
 import { Comparison, type Failure } from './comparison.js';
@@ -14,6 +15,7 @@ interface Flags {
   readonly seed?: number;
   readonly scripts?: number;
   readonly with?: string;
+  readonly vary?: Choice;
   readonly lanes: number;
   readonly cluster?: boolean;
   readonly build?: string;
@@ -31,6 +33,7 @@ const command: Command = new Command('npm run compare --')
   .option('--seed <number>', 'the first seed (default: a random one)', parseNumber)
   .option('--scripts <number>', `how many seeds to try (default: ${SCRIPTS}, or 1 with --seed)`, parseNumber)
   .option('--with <step>', 'skip the seeds whose scripts lack this step')
+  .addOption(varyOption())
   .option('--lanes <number>', 'how many scripts run at once', parseNumber, 4)
   .option('--cluster', 'compare three Polymq nodes with one')
   .option('--build <folder>', 'test the build of another checkout', parseBuild)
@@ -51,9 +54,13 @@ const isCluster = flags.cluster ?? saved?.isCluster ?? false;
 const missing = isCluster ? clusterMissing : suite.missing;
 if (missing !== undefined) command.error(`Cannot compare: ${missing}`);
 if (flags.lanes < 1 || flags.scripts === 0) command.error('--lanes and --scripts must be at least 1.');
+const impossible =
+  flags.vary === true ? undefined : flags.vary?.find((one) => !suite.variations.includes(one));
+if (impossible !== undefined)
+  command.error(`The scripts for ${protocol} do not have the variation ${impossible}.`);
 if (flags.mistakes && isCluster) command.error('--mistakes needs the real broker, so it excludes --cluster.');
 
-const comparison = new Comparison(protocol, suite, isCluster);
+const comparison = new Comparison(protocol, suite, isCluster, flags.vary);
 const seed = flags.seed ?? randomSeed();
 
 function readScript(file: string): Script {
@@ -93,8 +100,9 @@ async function main(): Promise<number> {
   const count = flags.scripts ?? (flags.seed === undefined ? SCRIPTS : 1);
   const scripts = saved ? [saved].values() : seededScripts(comparison, seed, count, flags.with);
   const totals = await search(comparison, scripts, { lanes, onFailure });
-  console.log(formatTotals(totals));
-  return totals.failed;
+  await comparison.close();
+  console.log([...comparison.effects.format(), formatTotals(totals)].join('\n'));
+  return totals.failed + comparison.effects.idle().length;
 }
 
 for (const signal of ['SIGINT', 'SIGTERM'])

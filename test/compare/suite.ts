@@ -1,5 +1,7 @@
 /* What a protocol gives to the comparison. README.md in this folder explains the parts. */
-import type { Endpoint } from '../rig/clients/client.js';
+import type { Variation, Varied } from '../explorer/variations/table.js';
+import type { VariedStep } from '../explorer/variations/varied-steps.js';
+import type { Endpoint, Login } from '../rig/clients/client.js';
 import type { Environment } from '../rig/deployments/program.js';
 import type { History } from '../rig/history/history.js';
 import type { Patience } from '../rig/patience.js';
@@ -12,7 +14,7 @@ export interface AnyStep {
   readonly do: string;
 }
 
-export interface Script<Step = AnyStep> {
+export interface Script<Step = AnyStep> extends Varied {
   readonly protocol: Protocol;
   readonly seed: number;
   readonly isCluster: boolean;
@@ -25,6 +27,8 @@ export type View = Readonly<Record<string, readonly string[]>>;
 export interface Server {
   /** One for each node. A session spreads its connections over them. */
   readonly endpoints: readonly Endpoint[];
+  /** Who calls its management API, if that needs a login. The endpoints have the clients' login. */
+  readonly operator?: Login | undefined;
   /** The internal errors and crashes so far. Any of them fails the run. */
   problems?(): readonly string[];
   stop(): Promise<void>;
@@ -86,6 +90,12 @@ export interface Suite<Step extends AnyStep = AnyStep> {
   readonly differences: readonly Difference<Step>[];
   /** The differences between a cluster and one node. */
   readonly clusterDifferences: readonly Difference<Step>[];
+  /** The variations that its scripts can have. */
+  readonly variations: readonly Variation[];
+  /** Applies the variations that change steps. Both servers take the result. */
+  vary?(steps: readonly Step[], variations: readonly Variation[]): readonly VariedStep<Step>[];
+  /** Removes from a varied step what only Polymq understands. */
+  forReference?(step: Step): Step;
   startReference(): Promise<Server>;
   generate(random: Random, isCluster: boolean): Step[];
   /** Simpler forms of a step, for shrinking. */

@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Outcome, View } from './suite.js';
 
+const SHOWN_LINES_MAX = 12;
+
 /** The observers that saw something else on the two servers. */
 export function differingObservers({ reference, polymq }: Omit<Outcome, 'steps'>): string[] {
   return Object.keys({ ...reference, ...polymq })
@@ -14,17 +16,22 @@ export function mapLines(view: View, change: (line: string, observer: string) =>
   );
 }
 
+/** Of a long list, it shows the lines around the first that differs from the other server's. */
+function listLines(name: string, lines: readonly string[], others: readonly string[]): string[] {
+  const first = [...lines, undefined].findIndex((line, i) => line !== others[i]);
+  const from = Math.max(0, Math.min(first - 1, lines.length - SHOWN_LINES_MAX));
+  const shown = lines.slice(from, from + SHOWN_LINES_MAX);
+  const range =
+    shown.length < lines.length ? ` (lines ${from + 1} to ${from + shown.length} of ${lines.length})` : '';
+  return [`  ${name}${range}:`, ...(shown.length > 0 ? shown : ['(nothing)']).map((line) => `    ${line}`)];
+}
+
 /** Both servers' lines for each observer that differs. */
 export function formatViews(outcome: Omit<Outcome, 'steps'>, names: readonly [string, string]): string {
-  const list = (name: string, lines: readonly string[] = []): string[] => [
-    `  ${name}:`,
-    ...(lines.length > 0 ? lines : ['(nothing)']).map((line) => `    ${line}`),
-  ];
   return differingObservers(outcome)
-    .flatMap((observer) => [
-      observer,
-      ...list(names[0], outcome.reference[observer]),
-      ...list(names[1], outcome.polymq[observer]),
-    ])
+    .flatMap((observer) => {
+      const [reference = [], polymq = []] = [outcome.reference[observer], outcome.polymq[observer]];
+      return [observer, ...listLines(names[0], reference, polymq), ...listLines(names[1], polymq, reference)];
+    })
     .join('\n');
 }

@@ -8,6 +8,13 @@ import { KNOWN_FAULTS, type KnownFault } from './known-faults.js';
 import { predict } from './model/steps.js';
 import { perform } from './perform.js';
 import type { Script } from './script.js';
+import { applySettings } from './variations/apply-settings.js';
+import { Effects } from './variations/effects.js';
+import { isOverride, Overrides } from './variations/overrides.js';
+import { brokerVariations } from './variations/start.js';
+import { chooseVariations, withoutOneVariation, type Choice } from './variations/table.js';
+import { countEffects, stepsLeadingTo } from './variations/varied-steps.js';
+import { possibleVariations, vary } from './variations/vary.js';
 import { Broker } from './world/broker.js';
 import { deleteEverything } from './world/resources.js';
 import { World } from './world/world.js';
@@ -26,6 +33,9 @@ export interface Options {
   readonly build?: string | undefined;
   readonly faults?: readonly KnownFault[];
   readonly patienceMs?: number | undefined;
+  readonly vary?: Choice | undefined;
+  /** A broker's own counts are added when it stops. */
+  readonly effects?: Effects;
 }
 
 export interface Failure {
@@ -55,17 +65,27 @@ function withDeadline(work: Promise<void>): Promise<void> {
 /** Runs scripts one after another. They share a broker, because a start costs more than most scripts. */
 export class Explorer {
   readonly #options: Options;
+  readonly #effects: Effects;
   readonly #faults: readonly KnownFault[];
   #broker: Broker | undefined;
   #runs = 0;
 
   constructor(options: Options = {}) {
     this.#options = options;
+    this.#effects = options.effects ?? new Effects();
     this.#faults = options.faults ?? KNOWN_FAULTS;
   }
 
   generate(seed: number): Script {
-    return fc.sample(this.#scripts(seed), { seed, numRuns: 1 })[0]!;
+    return this.varied(fc.sample(this.#scripts(seed), { seed, numRuns: 1 })[0]!);
+  }
+
+  /** The script with the variations of a seed, if the options ask for any. */
+  varied(script: Script, seed = script.seed): Script {
+    const { vary: choice } = this.#options;
+    return choice
+      ? { ...script, variations: chooseVariations(seed, choice, possibleVariations(script)) }
+      : script;
   }
 
   async run(
@@ -74,7 +94,7 @@ export class Explorer {
   ): Promise<Failure | undefined> {
     for (let failovers = 0; ; failovers++) {
       const broker = await this.#brokerFor(script);
-      const failure = await this.#runOn(new World(broker, { faults: this.#faults, patienceMs }), script);
+      const failure = await this.#runOn(broker, script, patienceMs);
       // A node that keeps running would declare its file's resources again when it becomes the leader.
       if (failure === undefined && script.isCluster && script.steps.some((step) => step.do === 'restart'))
         await this.close();
@@ -92,14 +112,24 @@ export class Explorer {
   async shrink(failure: Failure, timeMs: number): Promise<Failure> {
     const end = performance.now() + timeMs;
     let shortest = failure;
-    const passes = fc.asyncProperty(this.#scripts(failure.script.seed), async (script) => {
-      if (script === failure.script) return false;
+    const passes = async (script: Script): Promise<boolean> => {
       const found = performance.now() < end ? await this.run(script, SHRINKING_PATIENCE_MS) : undefined;
       if (found?.verdict !== failure.verdict) return true;
       shortest = found;
       return false;
-    });
-    await fc.check(passes, { examples: [[failure.script]], numRuns: 1 });
+    };
+    const removeVariations = async (): Promise<void> => {
+      for (const script of withoutOneVariation(shortest.script))
+        if (!(await passes(script))) return removeVariations();
+    };
+    await removeVariations();
+    const first = shortest.script;
+    const property = fc.asyncProperty(
+      this.#scripts(first.seed),
+      async (script) => script !== first && passes(script),
+    );
+    await fc.check(property, { examples: [[first]], numRuns: 1 });
+    if (shortest.script !== first) await removeVariations();
     await this.close();
     return shortest === failure ? failure : ((await this.run(shortest.script)) ?? failure);
   }
@@ -113,24 +143,36 @@ export class Explorer {
     return new Scripts(seed, this.#options.isCluster ?? false, this.#faults);
   }
 
-  async #brokerFor({ isCluster, hasBridge, isTraced = false, isTight = false }: Script): Promise<Broker> {
-    const setup = { isCluster, hasBridge, isTraced, isTight };
+  async #brokerFor(script: Script): Promise<Broker> {
+    const { isCluster, hasBridge, isTraced = false, isTight = false, settings = {} } = script;
+    // A broker that counts groups also serves the scripts without any, which saves starts.
+    const variations = brokerVariations(script.variations) ?? (script.variations && []);
+    const setup = { isCluster, hasBridge, isTraced, isTight, settings, variations };
     if (this.#broker && isDeepStrictEqual(this.#broker.setup, setup)) return this.#broker;
     await this.close();
-    const broker = (this.#broker = new Broker(setup, this.#options.build));
+    const broker = (this.#broker = new Broker(setup, this.#options.build, this.#effects));
     await broker.start();
     return broker;
   }
 
-  async #runOn(world: World, script: Script): Promise<Failure | undefined> {
+  async #runOn(broker: Broker, script: Script, patienceMs: number): Promise<Failure | undefined> {
+    const overrides = new Overrides(script.variations);
+    const world = new World(broker, { faults: this.#faults, patienceMs }, overrides.kinds);
     // Each run has names of its own, so that nothing that the broker remembers of an earlier one can matter.
     const suffix = `-run${++this.#runs}`;
-    const { steps } = JSON.parse(JSON.stringify(script).replace(/[a-z]_\d+/g, `$&${suffix}`)) as Script;
+    const varied = vary(script, this.#faults);
+    const steps = JSON.parse(JSON.stringify(varied).replace(/[a-z]_\d+/g, `$&${suffix}`)) as typeof varied;
+    let taken = 0;
     const oldLines = new Set(world.broker.complaints());
     const play = async (): Promise<void> => {
       world.connectProxies();
-      for (const step of steps) {
-        await perform(world, step, predict(world.model, step));
+      for (const { step } of steps) {
+        taken++;
+        if (isOverride(step)) {
+          overrides.note(step);
+          if (step.do !== 'apply') continue;
+          await applySettings(world, step.name);
+        } else await perform(world, step, predict(world.model, step));
         await awaitInvariants(world);
       }
       world.readLogs.clear();
@@ -148,12 +190,19 @@ export class Explorer {
         .filter((line) => !oldLines.has(line))
         .slice(-LOG_LINES_MAX);
       return {
-        script: { ...script, steps: script.steps.slice(0, world.model.step) },
+        script: {
+          ...script,
+          steps: stepsLeadingTo(script.steps, taken, (some) =>
+            vary({ ...script, steps: some }, this.#faults),
+          ),
+        },
         verdict,
         message: message.replaceAll(suffix, ''),
         log,
       };
     } finally {
+      this.#effects.noteScript(script.variations);
+      countEffects(this.#effects, steps.slice(0, taken));
       world.close();
       await world.broker.removeSpare();
     }

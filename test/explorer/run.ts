@@ -8,6 +8,8 @@ import { SEEDS_PER_SETUP } from './generate/scripts.js';
 import { SHAPES } from './generate/shapes/index.js';
 import { KNOWN_FAULTS } from './known-faults.js';
 import { MINUTE_MS, type Script } from './script.js';
+import { Effects } from './variations/effects.js';
+import { varyOption, type Choice } from './variations/table.js';
 
 interface Flags {
   readonly seed?: number;
@@ -15,6 +17,7 @@ interface Flags {
   readonly cluster?: boolean;
   readonly build?: string;
   readonly shape?: string;
+  readonly vary?: Choice;
   readonly replay?: string;
   readonly exceptions: boolean;
   readonly find?: string[];
@@ -37,6 +40,7 @@ const flags = command
     if (SHAPES.some((shape) => shape.name.startsWith(name))) return name;
     throw new InvalidArgumentError('No shape begins with that.');
   })
+  .addOption(varyOption())
   .option('--replay <file>', 'run a saved script')
   .option('--no-exceptions', 'also look for all known faults')
   .addOption(
@@ -54,7 +58,10 @@ const flags = command
   .parse()
   .opts<Flags>();
 
+const effects = new Effects();
 const options = {
+  vary: flags.vary,
+  effects,
   isCluster: flags.cluster,
   build: flags.build,
   faults: KNOWN_FAULTS.filter(({ name }) => flags.exceptions && !flags.find?.includes(name)),
@@ -81,8 +88,8 @@ function* scripts(explorer: Explorer): Generator<Script> {
       const script = explorer.generate(seed);
       yield script;
       while (waiting.length > 0) {
-        const { seed: own, shapes = [], steps } = explorer.generate(waiting.shift()!);
-        yield { ...script, seed: own, shapes, steps };
+        const { seed: own, shapes = [], steps, settings } = explorer.generate(waiting.shift()!);
+        yield explorer.varied({ ...script, seed: own, shapes, steps, settings }, seed);
       }
     }
   }
@@ -114,6 +121,7 @@ for (const signal of ['SIGINT', 'SIGTERM'])
 
 if (flags.replay === undefined) console.log(`Exploring from seed ${nextSeed}`);
 await Promise.all(explorers.map(explore)).finally(closeAll);
+for (const line of effects.format()) console.log(line);
 console.log(`${counts.steps} steps\n${counts.passed} passed, ${counts.failed} failed`);
 // The clients of a killed broker may still have timers.
-process.stdout.write('', () => process.exit(counts.failed > 0 ? 1 : 0));
+process.stdout.write('', () => process.exit(counts.failed + effects.idle().length > 0 ? 1 : 0));

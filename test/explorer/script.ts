@@ -2,6 +2,7 @@
 import type { Filter, Options } from './options.js';
 import type { Busy, Retirement } from './race-script.js';
 import type { RouteOptions, RouteSteps } from './route-script.js';
+import type { Varied } from './variations/table.js';
 
 export type Protocol = 'aws' | 'pubsub' | 'amqp' | 'servicebus' | 'kafka' | 'mqtt' | 'native';
 
@@ -184,7 +185,7 @@ export type Step<Name extends StepName = StepName> = {
   [One in Name]: { readonly do: One } & Steps[One];
 }[Name];
 
-export interface Setup {
+export interface Setup extends Varied {
   readonly isCluster: boolean;
   /** MQTT's topics are joined with `amq.topic`. */
   readonly hasBridge: boolean;
@@ -192,6 +193,8 @@ export interface Setup {
   readonly isTraced?: boolean | undefined;
   /** Some of the broker's limits are tiny. */
   readonly isTight?: boolean | undefined;
+  /** Environment variables of the broker. They win over all others. */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
   /** The broker's time when a run began, in milliseconds. */
   readonly startedAt?: number;
 }

@@ -101,7 +101,9 @@ export class Connection {
     vhost: string,
     onClose: (reason: string) => void,
   ): Promise<Connection> {
-    const raw = await RawAmqp.open(endpoint.port('amqp'), { host: endpoint.host, vhost, channel: false });
+    const { host, login } = endpoint;
+    const user = login && { user: [login.user, login.token] as const };
+    const raw = await RawAmqp.open(endpoint.port('amqp'), { host, vhost, channel: false, ...user });
     return new Connection(raw, onClose);
   }
 

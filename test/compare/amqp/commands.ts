@@ -34,8 +34,8 @@ function consume(client: ClientChannel, step: Omit<StepOf<'consume'>, 'do' | 'ch
 }
 
 function publish({ channel }: ClientChannel, { exchange, messages }: StepOf<'publish'>): void {
-  for (const { body, key, headers, priority, expiration, mandatory, transient } of messages)
-    channel.connection.raw.publish(key, body, {
+  for (const { body, padding = 0, key, headers, priority, expiration, mandatory, transient } of messages)
+    channel.connection.raw.publish(key, body + '.'.repeat(padding), {
       channel: channel.number,
       exchange,
       mandatory: !!mandatory,

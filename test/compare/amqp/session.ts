@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { basicAuthorization } from '../../explorer/variations/start.js';
 import type { Endpoint } from '../../rig/clients/client.js';
 import type { History } from '../../rig/history/history.js';
 import { Patience } from '../../rig/patience.js';
@@ -23,6 +24,7 @@ export class AmqpSession implements Session<Step>, Recorder {
   step = 0;
   readonly books: Books | undefined;
   #endpoints: readonly Endpoint[];
+  readonly #authorization: string;
   readonly #vhost: string;
   readonly #prefix: string;
   readonly #isSlow: boolean;
@@ -37,7 +39,8 @@ export class AmqpSession implements Session<Step>, Recorder {
   #view: Record<string, string[]> = {};
   #hasShortTtl = false;
 
-  constructor({ endpoints }: Server, { name, isSlow, keepsBooks }: SessionOptions, vhost = '/') {
+  constructor({ endpoints, operator }: Server, { name, isSlow, keepsBooks }: SessionOptions, vhost = '/') {
+    this.#authorization = basicAuthorization(operator);
     this.#vhost = vhost;
     this.#endpoints = endpoints;
     this.#prefix = `${name}-`;
@@ -276,7 +279,7 @@ export class AmqpSession implements Session<Step>, Recorder {
       `http://${endpoint.host ?? '127.0.0.1'}:${endpoint.port('amqp-management')}/api/${path}`,
       {
         method,
-        headers: { authorization: `Basic ${btoa('guest:guest')}`, 'content-type': 'application/json' },
+        headers: { authorization: this.#authorization, 'content-type': 'application/json' },
         body: body ? JSON.stringify(body) : null,
       },
     );

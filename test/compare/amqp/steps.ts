@@ -13,6 +13,8 @@ export type Table = Readonly<Record<string, string | number | boolean | readonly
 
 export interface Message {
   readonly body: string;
+  /** So many dots follow the body. */
+  readonly padding?: number | undefined;
   readonly key: string;
   readonly headers?: Table | undefined;
   readonly priority?: number | undefined;

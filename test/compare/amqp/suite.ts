@@ -1,9 +1,11 @@
+import { ALL_VARIATIONS } from '../../explorer/variations/table.js';
 import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../interop/amqp/rabbitmq.js';
 import type { Suite } from '../suite.js';
 import { CLUSTER_DIFFERENCES, SCRIPT_DIFFERENCES } from './differences/index.js';
 import { generate } from './generate.js';
 import { AmqpSession } from './session.js';
 import { simpler, type Step } from './steps.js';
+import { forReference, vary } from './variations.js';
 
 export const suite: Suite<Step> = {
   referenceName: 'RabbitMQ',
@@ -17,6 +19,9 @@ export const suite: Suite<Step> = {
   },
   differences: SCRIPT_DIFFERENCES,
   clusterDifferences: CLUSTER_DIFFERENCES,
+  variations: ALL_VARIATIONS,
+  vary,
+  forReference,
   async startReference() {
     const rabbit = await startRabbitMq(RABBITMQ_4);
     const port = (listener: string): number => (listener === 'amqp' ? rabbit.port : rabbit.managementPort);

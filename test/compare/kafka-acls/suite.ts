@@ -73,6 +73,8 @@ export const suite: Suite<Step> = {
   environment: { ...SETUPS[setup], STRICT_POINTS: 'kafka-auto-creation' },
   differences: setup === 'secured' ? [SHARED_RATE] : [],
   clusterDifferences: [],
+  // Its scripts set logins and quotas themselves, and read no messages.
+  variations: ['pauses'],
   startReference,
   generate,
   simpler,

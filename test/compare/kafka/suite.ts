@@ -57,6 +57,7 @@ export const suite: Suite<Step> = {
     ...SHARE_DIFFERENCES.map((one) => ({ ...one, page: 'docs/protocols/kafka-share-groups.md' })),
   ],
   clusterDifferences: [],
+  variations: ['storage-quota', 'rate-quota', 'pauses', 'disk'],
   startReference,
   generate,
   simpler,

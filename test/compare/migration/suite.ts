@@ -18,6 +18,7 @@ export const suite: Suite<Step> = {
   environment: amqp.environment,
   differences: DIFFERENCES,
   clusterDifferences: [],
+  variations: ['storage-quota', 'rate-quota', 'pauses', 'disk'],
   async startReference() {
     const started = await startRabbitMq(RABBITMQ_4, undefined, PLUGINS);
     const port = (listener: string): number => (listener === 'amqp' ? started.port : started.managementPort);

@@ -16,6 +16,7 @@ export const suite: Suite<Step> = {
   },
   differences: DIFFERENCES,
   clusterDifferences: [],
+  variations: ['storage-quota', 'rate-quota', 'pauses', 'disk'],
   startReference: startMosquitto,
   generate,
   simpler,

@@ -1,5 +1,6 @@
 import { pubSub, subscriptionOf } from '../../rig/clients/pubsub.js';
 import type { Step } from '../script.js';
+import { bearerHeaders } from '../variations/start.js';
 import type { World } from '../world/world.js';
 import type { Client } from './client.js';
 import { decodeWithKey } from './messages.js';
@@ -33,25 +34,35 @@ export const pubSubClient: Client = {
 
 const snapshotOf = (name: string): string => subscriptionOf(name).replace('/subscriptions/', '/snapshots/');
 
+const callOptions = ({ broker }: World) => ({ otherArgs: { headers: bearerHeaders(broker.login) } });
+
 export async function deleteSnapshot(world: World, name: string): Promise<void> {
   const { subscriber } = await world.connect(pubSub);
-  await subscriber.deleteSnapshot({ snapshot: snapshotOf(name) }).catch((error: unknown) => {
-    if (!String(error).includes('NOT_FOUND')) throw error;
-  });
+  await subscriber
+    .deleteSnapshot({ snapshot: snapshotOf(name) }, callOptions(world))
+    .catch((error: unknown) => {
+      if (!String(error).includes('NOT_FOUND')) throw error;
+    });
 }
 
 export async function createSnapshot(world: World, { name }: Step<'snapshot'>): Promise<void> {
   const { subscriber } = await world.connect(pubSub);
-  await subscriber.createSnapshot({ name: snapshotOf(name), subscription: subscriptionOf(name) });
+  await subscriber.createSnapshot(
+    { name: snapshotOf(name), subscription: subscriptionOf(name) },
+    callOptions(world),
+  );
 }
 
 export async function seekSubscription(world: World, { name, to }: Step<'seek'>): Promise<void> {
   const { subscriber } = await world.connect(pubSub);
   const time = { seconds: to === 'start' ? 1 : Math.ceil(world.broker.now() / 1000) + 60 };
-  await subscriber.seek({
-    subscription: subscriptionOf(name),
-    ...(to === 'snapshot' ? { snapshot: snapshotOf(name) } : { time }),
-  });
+  await subscriber.seek(
+    {
+      subscription: subscriptionOf(name),
+      ...(to === 'snapshot' ? { snapshot: snapshotOf(name) } : { time }),
+    },
+    callOptions(world),
+  );
 }
 
 /** All scripts share it. */
@@ -63,7 +74,11 @@ export async function createSchema({ broker }: World): Promise<void> {
   });
   const response = await fetch(
     `http://127.0.0.1:${broker.port('gcp')}/v1/projects/polymq/schemas?schemaId=numbered`,
-    { method: 'POST', body: JSON.stringify({ type: 'AVRO', definition }) },
+    {
+      method: 'POST',
+      headers: bearerHeaders(broker.login),
+      body: JSON.stringify({ type: 'AVRO', definition }),
+    },
   );
   const text = await response.text();
   if (!response.ok && response.status !== 409) throw new Error(`The schema was refused: ${text}`);

@@ -3,12 +3,21 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Login } from '../../rig/clients/client.js';
 import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 import { startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { MIB } from '../model/copy.js';
 import { TIGHT_MQTT_MESSAGES } from '../model/routes/room.js';
 import type { Setup } from '../script.js';
+import type { Effects } from '../variations/effects.js';
+import {
+  basicAuthorization,
+  bearerHeaders,
+  loginOf,
+  preloadFlags,
+  variedEnvironment,
+} from '../variations/start.js';
 
 const NODES = 2;
 /** The controller, and two for each node. */
@@ -45,6 +54,34 @@ const TIGHT_SETTINGS = {
   CONNECTORS_AMQP10_MAX_FRAME_SIZE: '4096',
 };
 
+/** `natsUrl` is that of a cluster's server. */
+export function environmentOf(setup: Setup, natsUrl?: string): Record<string, string> {
+  const { hasBridge, isTraced = false, isTight, variations, settings } = setup;
+  const store =
+    natsUrl === undefined
+      ? {
+          TEST_API_ENABLE: 'true',
+          TRACE_ENABLE: String(isTraced),
+          TRACE_EVENTS_MAX: String(TRACE_EVENTS_MAX),
+        }
+      : {
+          STORE_ENGINE: 'nats',
+          NATS_URL: natsUrl,
+          NATS_REPLICAS: '1',
+          NATS_PARTITIONS: String(PARTITIONS),
+          NATS_LEASE_MS: '6000',
+          CONNECTORS_AMQP_SPREAD_VHOSTS: '*',
+        };
+  return {
+    ...SETTINGS,
+    ...store,
+    ...(isTight && TIGHT_SETTINGS),
+    ...(hasBridge && { CONNECTORS_MQTT_EXCHANGE: 'amq.topic' }),
+    ...variedEnvironment(variations),
+    ...settings,
+  };
+}
+
 interface ClusterState {
   readonly node: string;
   readonly partitions: readonly {
@@ -80,8 +117,13 @@ async function request<T>(method: string, url: string, body?: object, headers: o
 /** The broker's process with a store on disk, or the processes of a cluster. */
 export class Broker {
   readonly setup: Setup;
+  /** That of the clients. */
+  readonly login: Login | undefined;
+  readonly #operator: Login | undefined;
   readonly #build: string | undefined;
+  readonly #effects: Effects;
   readonly #folder = temporaryFolder();
+  readonly #effectsFile = join(this.#folder.path, 'effects');
   #nats: NatsServers | undefined;
   /** The controller's leader comes first. */
   #nodes: BrokerProcess[] = [];
@@ -91,9 +133,12 @@ export class Broker {
   #hasSchemas = false;
   #leaders = '';
 
-  /** `build` is the folder of another built checkout. */
-  constructor(setup: Setup, build: string | undefined) {
+  /** `build` is the folder of another built checkout. `effects` gets the broker's counts when it is removed. */
+  constructor(setup: Setup, build: string | undefined, effects: Effects) {
     this.setup = setup;
+    this.login = loginOf(setup.variations, 'application');
+    this.#operator = loginOf(setup.variations, 'operator');
+    this.#effects = effects;
     this.#build = build;
   }
 
@@ -111,20 +156,25 @@ export class Broker {
   }
 
   api<T>(method: string, path: string, body?: object, node = this.#nodes[0]!): Promise<T> {
-    return request(method, `http://127.0.0.1:${node.port('api')}/api/v1${path}`, body);
+    return request(
+      method,
+      `http://127.0.0.1:${node.port('api')}/api/v1${path}`,
+      body,
+      bearerHeaders(this.#operator),
+    );
   }
 
   /** RabbitMQ's management API. */
   manage<T>(method: string, path: string, body?: object): Promise<T> {
     const url = `http://127.0.0.1:${this.port('amqp-management')}/api${path}`;
-    return request(method, url, body, { authorization: `Basic ${btoa('guest:guest')}` });
+    return request(method, url, body, { authorization: basicAuthorization(this.#operator) });
   }
 
   /** Returns the schema's id. */
   async register(subject: string, schema: object): Promise<number> {
     const url = `http://127.0.0.1:${this.port('schema-registry')}/subjects/${subject}/versions`;
     this.#hasSchemas = true;
-    return (await request<{ id: number }>('POST', url, schema)).id;
+    return (await request<{ id: number }>('POST', url, schema, bearerHeaders(this.login))).id;
   }
 
   /** The warnings and errors that the running nodes have logged. */
@@ -157,38 +207,20 @@ export class Broker {
 
   /** Starts the nodes that do not run. */
   async start(config: object = {}): Promise<void> {
-    const { isCluster, hasBridge, isTraced = false, isTight } = this.setup;
+    const { isCluster, variations } = this.setup;
     const file = join(this.#folder.path, 'polymq.json');
     writeFileSync(file, JSON.stringify(config));
     this.#hasDeclarations = Object.keys(config).length > 0;
     if (isCluster) this.#nats ??= await startNats();
-    const store = this.#nats
-      ? {
-          STORE_ENGINE: 'nats',
-          NATS_URL: this.#nats.url,
-          NATS_REPLICAS: '1',
-          NATS_PARTITIONS: String(PARTITIONS),
-          NATS_LEASE_MS: '6000',
-          CONNECTORS_AMQP_SPREAD_VHOSTS: '*',
-        }
-      : {
-          TEST_API_ENABLE: 'true',
-          TRACE_ENABLE: String(isTraced),
-          TRACE_EVENTS_MAX: String(TRACE_EVENTS_MAX),
-        };
     while (this.#nodes.length < (isCluster ? NODES : 1)) {
       const node = await spawnBroker({
         folder: join(this.#folder.path, 'store'),
         args: ['--all', '--config', file],
-        environment: {
-          ...SETTINGS,
-          ...store,
-          ...(isTight && TIGHT_SETTINGS),
-          ...(hasBridge && { CONNECTORS_MQTT_EXCHANGE: 'amq.topic' }),
-        },
+        environment: environmentOf(this.setup, this.#nats?.url),
         // A restart forgets the jumps of the test clock. Time must not run backwards, so the new process is that far ahead.
         nodeFlags: [
           ...NODE_FLAGS,
+          ...preloadFlags(variations, this.#effectsFile),
           '--import',
           `data:text/javascript,const{now}=Date;Date.now=()=>now()+${this.#aheadMs}`,
         ],
@@ -225,8 +257,12 @@ export class Broker {
   }
 
   /** A second broker of the same build, for a conversation that needs its own settings or restarts. */
-  spare(): Broker {
-    return (this.#spare ??= new Broker({ isCluster: false, hasBridge: false }, this.#build));
+  spare(settings?: Setup['settings']): Broker {
+    return (this.#spare ??= new Broker(
+      { isCluster: false, hasBridge: false, settings },
+      this.#build,
+      this.#effects,
+    ));
   }
 
   async removeSpare(): Promise<void> {
@@ -238,6 +274,7 @@ export class Broker {
     await this.removeSpare();
     await this.stop('SIGKILL');
     await this.#nats?.stop();
+    this.#effects.addFile(this.#effectsFile);
     this.#folder.remove();
   }
 

@@ -4,6 +4,7 @@ import { Violation } from '../compare.js';
 import type { KnownFault } from '../known-faults.js';
 import { KINDS } from '../model/kinds/index.js';
 import { Model } from '../model/model.js';
+import type { Setup } from '../script.js';
 import type { Broker } from './broker.js';
 import { TcpProxy, Webhooks } from './servers.js';
 
@@ -37,10 +38,10 @@ export class World {
   #spare: World | undefined;
   #isClosed = false;
 
-  constructor(broker: Broker, rules: Rules) {
+  constructor(broker: Broker, rules: Rules, kinds = KINDS) {
     this.broker = broker;
     this.rules = rules;
-    this.model = new Model(KINDS, { ...broker.setup, startedAt: broker.now() });
+    this.model = new Model(kinds, { ...broker.setup, startedAt: broker.now() });
   }
 
   /** The steps share a client whose connection holds no state. Any other client is a new one. */
@@ -73,8 +74,8 @@ export class World {
   }
 
   /** A world around `Broker.spare`, which is closed with this one. */
-  spare(): World {
-    return (this.#spare ??= new World(this.broker.spare(), this.rules));
+  spare(settings?: Setup['settings']): World {
+    return (this.#spare ??= new World(this.broker.spare(settings), this.rules));
   }
 
   close(): void {

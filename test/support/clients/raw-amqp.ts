@@ -56,6 +56,13 @@ export function table(
   return new Map(Object.entries(values).map(([key, value]) => [key, field(value)]));
 }
 
+/** Of a long body it shows the size, and the name that it has if it is a word followed by dots. */
+function describeBody(body: Buffer): string {
+  if (body.length <= 64) return JSON.stringify(body.toString());
+  const name = /^(\w{1,64})\.+$/.exec(body.toString('latin1'))?.[1];
+  return `${name === undefined ? '' : `"${name}" `}(${String(body.length)} bytes)`;
+}
+
 const DEFAULTS = {
   declareQueue: {
     ticket: 0,
@@ -357,8 +364,7 @@ export class RawAmqp {
     if (content !== undefined && content.size === content.got) {
       this.#content = undefined;
       const properties = describeProperties(content.properties);
-      const body = Buffer.concat(content.body);
-      const shown = body.length > 64 ? `(${String(body.length)} bytes)` : JSON.stringify(body.toString());
+      const shown = describeBody(Buffer.concat(content.body));
       this.#report(channel, content.method, ` ${shown}${properties}`);
     }
   }

@@ -3,6 +3,7 @@ import type { Difference } from '../../suite.js';
 import type { Step } from '../steps.js';
 import { CONSUMER_DIFFERENCES, SHARED_PREFETCH } from './consumers.js';
 import { DEAD_LETTER_DIFFERENCES } from './dead-letters.js';
+import { GROUP_DIFFERENCES } from './groups.js';
 import { QUEUE_DIFFERENCES } from './queues.js';
 import { ROUTING_DIFFERENCES } from './routing.js';
 import { TRANSACTION_DIFFERENCES } from './transactions.js';
@@ -14,6 +15,7 @@ export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [
   ...CONSUMER_DIFFERENCES,
   ...ROUTING_DIFFERENCES,
   ...TRANSACTION_DIFFERENCES,
+  ...GROUP_DIFFERENCES,
 ];
 
 export const CLUSTER_DIFFERENCES: readonly Difference<Step>[] = [SHARED_PREFETCH];

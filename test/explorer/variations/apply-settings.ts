@@ -1,0 +1,15 @@
+import { editResource } from '../world/resources.js';
+import type { World } from '../world/world.js';
+
+/** Gives a resource the settings that were withheld, and has the logs read again. */
+export async function applySettings(world: World, name: string): Promise<void> {
+  const self = world.model.get(name);
+  const definition = world.model.kind(name).policy?.(self);
+  world.readLogs.delete(name);
+  if (definition === undefined) return editResource(world, self);
+  await world.broker.manage('PUT', `/policies/%2F/${name}`, {
+    pattern: `^${name}$`,
+    priority: 1,
+    definition,
+  });
+}

@@ -1,0 +1,84 @@
+/* Finds the AMQP queues to which groups with distinct keys must make no difference. docs/message-groups.md has the exceptions. */
+import { findAttribute, type Copy } from '../model/copy.js';
+import { KINDS } from '../model/kinds/index.js';
+import { Model } from '../model/model.js';
+import { predict } from '../model/steps.js';
+import type { Resource, Setup } from '../script.js';
+import { addGroupKeys, type IsPredictable, type Steps } from './messages.js';
+import { GROUP_HEADER } from './table.js';
+
+/** With a version, quorum queues have priorities, and messages expire only at the head. */
+const hasVersion = ({ settings }: Setup): boolean =>
+  settings?.['CONNECTORS_AMQP_RABBITMQ_VERSION'] !== undefined;
+
+/** Whether priorities could put these messages in another order than that of their arrival. */
+export function hasMixedPriorities(queue: Resource, copies: readonly Copy[], setup: Setup): boolean {
+  return (
+    queue.type === 'quorum' && hasVersion(setup) && new Set(copies.map(({ priority }) => priority)).size > 1
+  );
+}
+
+export function expiresBehindHead(copies: readonly Copy[], setup: Setup): boolean {
+  return hasVersion(setup) && copies.some((copy, i) => i > 0 && copy.expiresAt! < copies[i - 1]!.expiresAt!);
+}
+
+/** Two copies of one message have one key, so the first blocks the second. */
+function sharesKeys(copies: readonly Copy[]): boolean {
+  const keys = copies.flatMap((copy) => findAttribute(copy, GROUP_HEADER)?.[1] ?? []);
+  return new Set(keys).size < keys.length;
+}
+
+/** For each queue that can have groups, whether a requeued message ever waits there beside another. */
+function findQueues(setup: Setup, steps: Steps, mode: string): Map<string, boolean> {
+  const model = new Model(KINDS, setup);
+  const queues = new Map<string, boolean>();
+  const differing = new Set<string>();
+  for (const { step } of steps) {
+    predict(model, step);
+    for (const queue of model.all('amqp-queue')) {
+      const copies = model.copies(queue);
+      const hasRequeued = copies.length > 1 && copies.some(({ wasDelivered }) => wasDelivered);
+      queues.set(queue.name, queues.get(queue.name) === true || hasRequeued);
+      if (
+        queue.groups !== undefined ||
+        queue.type === 'priority' ||
+        hasMixedPriorities(queue, copies, setup) ||
+        expiresBehindHead(copies, setup) ||
+        (mode === 'ordered' && sharesKeys(copies))
+      )
+        differing.add(queue.name);
+    }
+  }
+  return new Map([...queues].filter(([name]) => !differing.has(name)));
+}
+
+/** Fair groups are how the model knows that a queue promises no order. */
+function withoutOrder(steps: Steps, name: string): Steps {
+  return steps.map((one) => {
+    const { step } = one;
+    if (step.do === 'create' && step.name === name) return { ...one, step: { ...step, groups: 'fair' } };
+    if (step.do !== 'restart' || step.declare?.name !== name) return one;
+    return { ...one, step: { ...step, declare: { ...step.declare, groups: 'fair' } } };
+  });
+}
+
+/** Gives the messages their keys, and finds the queues that get groups. */
+export function addGroups(
+  setup: Setup,
+  given: Steps,
+  mode: string,
+  isPredictable: IsPredictable,
+): { steps: Steps; grouped: Set<string> } {
+  const grouped = new Set<string>();
+  let steps = addGroupKeys(given, mode);
+  if (!JSON.stringify(given).includes('"amqp-queue_') || !isPredictable(steps))
+    return { steps: given, grouped };
+  for (const [name, hasRequeued] of findQueues(setup, steps, mode)) {
+    // The group of a requeued message waits for its turn, so the message does not return to its place.
+    const candidate = hasRequeued ? withoutOrder(steps, name) : steps;
+    if (hasRequeued && !isPredictable(candidate)) continue;
+    steps = candidate;
+    grouped.add(name);
+  }
+  return { steps, grouped };
+}
