@@ -8,6 +8,7 @@ import { openBroker } from '../../broker.js';
 import type { ChannelName } from '../../channel-name.js';
 import { DedupWindows, EXPIRED_PER_STEP_MAX } from './dedup-windows.js';
 import { GroupedQueue } from './grouped-queue.js';
+import { MessageTable } from './message-table.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.js';
 
 const QUEUE = 'q' as ChannelName;
@@ -56,7 +57,12 @@ describe('the dedup window', () => {
   });
 
   it('keeps more than a million ids, and expires them in bounded steps', () => {
-    const groupedQueue = new GroupedQueue(1, QUEUE, { ...DEFAULT_QUEUE_SETTINGS, dedupWindowMs: 1000 });
+    const groupedQueue = new GroupedQueue(
+      1,
+      QUEUE,
+      { ...DEFAULT_QUEUE_SETTINGS, dedupWindowMs: 1000 },
+      { table: new MessageTable(), mintId: 1 },
+    );
     const windows = new DedupWindows();
     const entry = { at: 1, id: 'm', channel: QUEUE, sequence: 1, enqueuedAt: 1, expiresAt: 0, delayedTo: 0 };
     const ids = 1_050_000;

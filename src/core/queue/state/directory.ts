@@ -6,6 +6,7 @@ import { mintIdOf } from '../../message-codec.js';
 import { queueOfGroup, TAKEN_SUFFIX, type ChannelNames } from '../../group-names.js';
 import { COUNTED_EVENTS } from './counted-events.js';
 import { GroupedQueue, Queue } from './grouped-queue.js';
+import type { MessageTable } from './message-table.js';
 import type { QueueSettings } from '../../queue-types.js';
 import type { MeteredChannel } from '../../storage-quotas/tally.js';
 
@@ -48,6 +49,11 @@ export class Directory {
   /** Consecutive queues usually have equal settings. Sharing one object keeps it in the CPU cache. */
   #lastSettings: QueueSettings | undefined;
   #hasForgotten = false;
+  readonly #table: MessageTable;
+
+  constructor(table: MessageTable) {
+    this.#table = table;
+  }
 
   /** Call when the process starts. */
   begin(now: number): void {
@@ -72,7 +78,10 @@ export class Directory {
   createQueue(id: number, name: ChannelName, settings: QueueSettings): Queue {
     if (this.#lastSettings === undefined || !isDeepStrictEqual(this.#lastSettings, settings))
       this.#lastSettings = settings;
-    const groupedQueue = new GroupedQueue(id, name, this.#lastSettings, mintIdOf(id, this.partition));
+    const groupedQueue = new GroupedQueue(id, name, this.#lastSettings, {
+      table: this.#table,
+      mintId: mintIdOf(id, this.partition),
+    });
     // A non-durable queue leaves no record of its sequences, so it starts from the clock.
     groupedQueue.nextSequence = Math.max(
       this.retired.get(name) ?? 1,

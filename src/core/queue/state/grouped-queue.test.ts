@@ -2,9 +2,13 @@ import { expect, it } from 'vitest';
 import { channelName } from '../../channel-name.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.js';
 import { GroupedQueue, Queue } from './grouped-queue.js';
+import { MessageTable } from './message-table.js';
 
 it('forgets groups that were served through their locks, and keeps the order of the others', () => {
-  const queue = new GroupedQueue(0, channelName('orders'), DEFAULT_QUEUE_SETTINGS);
+  const queue = new GroupedQueue(0, channelName('orders'), DEFAULT_QUEUE_SETTINGS, {
+    table: new MessageTable(),
+    mintId: 0,
+  });
   for (let id = 1; id <= 3000; id++) {
     const group = new Queue(id, channelName(`orders.${id}`), queue);
     group.ready = 1;

@@ -106,16 +106,32 @@ export class Queue {
     return above[priority - 1] as SlotList;
   }
 
-  /** The head of the highest priority, or -1 if no message is ready. */
+  /** Whether its messages are served by sequence, after the requeued ones. They keep their levels for when the queue has no `groupKey` again. */
+  get ignoresPriorities(): boolean {
+    return this.groupedQueue.hasGroupKey || this.key !== undefined;
+  }
+
+  /** The head of the highest priority, or the oldest head if it `ignoresPriorities`; -1 if no message is ready. */
   get front(): number {
     const above = this.#above;
     if (above === undefined) return this.#lowest.head;
+    if (this.ignoresPriorities) return this.#oldestHead(above);
     const belowNormal = this.#lowest.head < 0 ? 0 : (this.groupedQueue.settings.ordering?.normal ?? 0);
     for (let i = above.length - 1; i >= belowNormal; i--) {
       const { head } = above[i] as SlotList;
       if (head >= 0) return head;
     }
     return this.#lowest.head;
+  }
+
+  #oldestHead(above: readonly SlotList[]): number {
+    const { table, settings } = this.groupedQueue;
+    const requeued = settings.ordering === undefined ? -1 : (above[REQUEUED_LEVEL - 1]?.head ?? -1);
+    if (requeued >= 0) return requeued;
+    let oldest = this.#lowest.head;
+    for (const { head } of above)
+      if (head >= 0 && (oldest < 0 || table.sequence(head) < table.sequence(oldest))) oldest = head;
+    return oldest;
   }
 
   /** The next slot to dispatch or to drop: `front`, unless it is the oldest message's turn. */
@@ -218,6 +234,7 @@ export class GroupedQueue extends MeteredChannel {
   readonly base: Queue;
   /** See `mintIdOf`. */
   readonly mintId: number;
+  readonly table: MessageTable;
   settings: QueueSettings;
   /** One counter for all members, so that an old token never matches a message of a re-created group. */
   nextSequence = 1;
@@ -309,8 +326,14 @@ export class GroupedQueue extends MeteredChannel {
   expired = 0;
   deadLettered = 0;
 
-  constructor(id: number, name: ChannelName, settings: QueueSettings, mintId = id) {
+  constructor(
+    id: number,
+    name: ChannelName,
+    settings: QueueSettings,
+    { table, mintId }: Pick<GroupedQueue, 'table' | 'mintId'>,
+  ) {
     super();
+    this.table = table;
     this.mintId = mintId;
     this.settings = settings;
     this.hasGroupKey = settings.groupKey !== undefined;

@@ -68,7 +68,10 @@ export class KeyedGroups implements Keyed {
     const state = table.state(slot);
     table.chunk(slot).queue[table.index(slot)] = to.id;
     if (state === State.ready) {
+      // The message stays in its queue, so it has had no turn.
+      const { priorityTurns } = from.groupedQueue;
       store.pick(from, slot);
+      from.groupedQueue.priorityTurns = priorityTurns;
       from.countPicked(-1);
       to.countPicked(1);
       store.putBack(to, slot);

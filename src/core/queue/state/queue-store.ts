@@ -44,9 +44,9 @@ export class QueueStore {
   readonly retention = new DeadlineHeap();
   readonly dedupIds: DedupWindows;
   readonly heldDeadLetters = new HeldDeadLetters();
-  readonly directory = new Directory();
-  readonly byId = this.directory.byId;
-  readonly byName = this.directory.byName;
+  readonly directory: Directory;
+  readonly byId: Directory['byId'];
+  readonly byName: Directory['byName'];
   readonly live: LiveExtents;
   readonly groupStates: GroupStates;
   /** By slot: content that a commit has put in place and that is not durable yet. The journal cannot return it after a failed write. */
@@ -74,6 +74,9 @@ export class QueueStore {
   constructor(live: LiveExtents, violated?: OnViolation, clock?: Clock) {
     this.dedupIds = new DedupWindows(clock);
     this.table = new MessageTable(violated);
+    this.directory = new Directory(this.table);
+    this.byId = this.directory.byId;
+    this.byName = this.directory.byName;
     this.live = live;
     this.groupStates = new GroupStates(this);
   }
@@ -316,7 +319,8 @@ export class QueueStore {
     }
     const mayUncoverExpired =
       groupedQueue.expiry !== undefined && groupedQueue.grown.size > 0 && this.table.extras.size > 0;
-    if ((maxPriority > 0 || ordering !== undefined || mayUncoverExpired) && groupedQueue.dirty)
+    const hasPriorities = (maxPriority > 0 || ordering !== undefined) && !groupedQueue.hasGroupKey;
+    if ((hasPriorities || mayUncoverExpired) && groupedQueue.dirty)
       (groupedQueue.newlyEnqueued ??= []).push(slot);
     if (this.table.extras.size > 0 && this.table.extras.has(slot)) this.landed.add(slot);
   }
