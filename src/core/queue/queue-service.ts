@@ -34,6 +34,7 @@ import { Mover } from './dead-letter/mover.js';
 import { Purger } from './settle/purger.js';
 import { Returns } from './settle/returns.js';
 import { Settlements } from './settle/settlements.js';
+import { readyInOrder } from './state/priority-levels.js';
 import { slotsBySequence, slotsOf } from './state/slot-list.js';
 import { Sweeper } from './settle/sweeper.js';
 import { UnansweredSettlements } from './settle/unanswered-settlements.js';
@@ -363,8 +364,7 @@ export class QueueService {
           table,
           members.flatMap(({ lists }) => lists),
         );
-      else
-        for (const member of members) for (const list of member.listsByPriority) yield* slotsOf(table, list);
+      else for (const member of members) yield* readyInOrder(member);
       return;
     }
     const slots = state === 'delayed' ? slotsOf(table, groupedQueue.delayed) : groupedQueue.inFlight.values();

@@ -3,6 +3,7 @@ import type { ProtocolView } from '../../ports/observer.js';
 import { INSPECTED_MAX, type Inspection, type InspectRequest, type Wait } from '../../waiting-types.js';
 import { messageIn } from '../reports/reporting.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import { readyInOrder } from '../state/priority-levels.js';
 import { State } from '../state/message-table.js';
 import { EXAMINED_MAX, QueueLeases } from './queue-leases.js';
 import { queueWaitOf } from './queue-wait.js';
@@ -85,13 +86,10 @@ class Inspector {
 
   /** Visits the ready messages of each group in the order of their delivery. */
   #visitReady(visit: (slot: number, ahead: number) => boolean): void {
-    const { table } = this.#core.queues;
     let left = EXAMINED_MAX;
     for (const member of this.#queue.members) {
       let ahead = 0;
-      for (const list of member.listsByPriority)
-        for (let slot = list.head; slot >= 0; slot = table.next(slot))
-          if (left-- <= 0 || !visit(slot, ahead++)) return;
+      for (const slot of readyInOrder(member)) if (left-- <= 0 || !visit(slot, ahead++)) return;
     }
   }
 

@@ -256,7 +256,8 @@ export function placeBack(core: Pick<CoreContext, 'queues'>, slots: readonly num
     if (back.uncounted) store.uncount(slot);
     const { settings, hasGroupKey } = queue.groupedQueue;
     // With groups, a message whose first delay ends does not go first, even under `countsDelayed`.
-    if (settings.ordering !== undefined && (store.wasOut(slot) || (hasGroupKey && next > 0)))
+    const joinsGroup = hasGroupKey && next > 0 && table.priority(slot) === REQUEUED_LEVEL;
+    if (settings.ordering !== undefined && (store.wasOut(slot) || joinsGroup))
       table.chunk(slot).priority[table.index(slot)] = next > 0 ? 0 : REQUEUED_LEVEL;
     if (next > 0) store.renumber(slot, next++);
     if (back.delayedTo > 0) store.putDelayed(queue, slot, back.delayedTo);

@@ -3,17 +3,32 @@
  * the normal priority, and the lower priorities have the levels from 1 on. So a backlog keeps its place when a queue gets that setting.
  */
 import type { QueueSettings } from '../../queue-types.js';
+import type { Queue } from './grouped-queue.js';
+import { slotsBySequence, slotsOf } from './slot-list.js';
 
 /** With `ordering`, the level of requeued messages. It is above every priority. */
 export const REQUEUED_LEVEL = 32;
 
-export function levelOf(
-  { maxPriority, ordering, groupKey }: QueueSettings,
-  given: number | undefined,
-): number {
-  if (groupKey !== undefined) return 0;
+/** A `groupKey` does not change the level, because it can be removed while the message waits. See `Queue.ignoresPriorities`. */
+export function levelOf({ maxPriority, ordering }: QueueSettings, given: number | undefined): number {
   if (ordering === undefined) return maxPriority === 0 ? 0 : Math.min(given ?? 0, maxPriority);
   const { lowest, normal, highest } = ordering;
   const priority = Math.max(lowest, Math.min(given ?? normal, highest));
   return priority === normal ? 0 : priority < normal ? priority + 1 : priority;
+}
+
+/** The ready messages of a queue or of one group, in the order in which they reach its front. */
+export function* readyInOrder(member: Queue): Generator<number> {
+  const { table, settings } = member.groupedQueue;
+  if (!member.ignoresPriorities) {
+    for (const list of member.listsByPriority) yield* slotsOf(table, list);
+    return;
+  }
+  const { lists } = member;
+  const requeued = settings.ordering && lists[REQUEUED_LEVEL];
+  if (requeued !== undefined) yield* slotsOf(table, requeued);
+  yield* slotsBySequence(
+    table,
+    lists.filter((list) => list !== requeued),
+  );
 }
