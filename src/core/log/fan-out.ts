@@ -1,11 +1,10 @@
 import { isInternalSubscriptionName, type ChannelName } from '../channel-name.js';
-import { levelOf } from '../queue/state/priority-levels.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
 import { MessageView } from '../message-codec.js';
 import { RecordType, writeEnqueueRecord, type EnqueueRecord } from '../records/records.js';
-import { blankEnqueueRecord, fillEnqueueRecord, setExtras } from '../queue/enqueue/enqueue-record.js';
+import { ReusedRecord, setExtras } from '../queue/enqueue/enqueue-record.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { Address, OutboxPort } from '../queue/enqueue/outbox-port.js';
 import type { QueueService } from '../queue/queue-service.js';
@@ -38,8 +37,9 @@ type Route = NonNullable<FanOutTarget['route']>;
 export class FanOut {
   readonly #core: CoreContext;
   readonly #queues: QueueService;
-  // Reused for each copy, so nothing may keep a reference to it.
-  readonly #enqueued = blankEnqueueRecord();
+  readonly #record = new ReusedRecord();
+  /** What the current copy asks of its queue. It ignores its event's own delay, TTL and delivery limit. */
+  readonly #request: { priority: number | undefined } = { priority: undefined };
   /** The current run's messages, decoded on demand for routes. */
   #views: (MessageView | undefined)[] = [];
   // The open `copies` record, which consecutive copies for the same queue extend.
@@ -150,11 +150,9 @@ export class FanOut {
     const { index } = run.log;
     const at = index.position(what.sequence);
     const length = index.length(what.sequence);
-    const enqueued = this.#enqueued;
-    // A copy ignores the event's own delay and TTL. Only the queue's settings apply.
-    fillEnqueueRecord(enqueued, queue, NO_POLICY, index.storedAt(what.sequence));
-    enqueued.priority = levelOf(queue.groupedQueue.settings, what.events.priority(eventIndex));
-    if (enqueued.expiresAt === 0 && enqueued.priority === 0) this.#add(queue, at, length);
+    this.#request.priority = what.events.priority(eventIndex);
+    const enqueued = this.#record.next(queue, this.#request, index.storedAt(what.sequence));
+    if (isPlain(enqueued)) this.#add(queue, enqueued, at, length);
     else this.#addSingle(enqueued, at, length);
     const stored = { length, bodyBytes: what.events.bodyBytes(eventIndex) };
     const slot = this.#core.queues.allocateUnplaced(queue, enqueued, at, stored);
@@ -165,9 +163,8 @@ export class FanOut {
   }
 
   /** Adds a plain copy to the open record if its sequence is the next one there, else to a new record. */
-  #add(queue: Queue, at: number, length: number): void {
+  #add(queue: Queue, { sequence, enqueuedAt }: EnqueueRecord, at: number, length: number): void {
     const { main } = this.#core.pipeline;
-    const { sequence, enqueuedAt } = this.#enqueued;
     if (this.#open !== queue || this.#openSequence !== sequence) {
       this.#close();
       main.u8(RecordType.copies);
@@ -241,4 +238,7 @@ export class FanOut {
   }
 }
 
-const NO_POLICY: OutgoingMessage = { channel: '' as OutgoingMessage['channel'], body: new Uint8Array(0) };
+/** Whether a `copies` record can stand for it, which has only a sequence and a time. */
+function isPlain({ expiresAt, delayedTo, priority, maxReceiveCount }: EnqueueRecord): boolean {
+  return expiresAt === 0 && delayedTo === 0 && priority === 0 && maxReceiveCount === 0;
+}

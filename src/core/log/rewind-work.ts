@@ -8,9 +8,11 @@ import {
   writeEnqueueRecord,
   writeRequeue,
   writeSequences,
+  type EnqueueRecord,
   type Stored,
 } from '../records/records.js';
-import { blankEnqueueRecord, setExtras, type MutableEnqueueRecord } from '../queue/enqueue/enqueue-record.js';
+import { arrivalTerms, type ArrivalTerms } from '../queue/enqueue/arrival-terms.js';
+import { setExtras } from '../queue/enqueue/enqueue-record.js';
 import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
 import { State } from '../queue/state/message-table.js';
 import type { QueueService } from '../queue/queue-service.js';
@@ -47,14 +49,17 @@ interface Wanted {
   readonly channel: ChannelName;
   /** Known only if the event was read. */
   readonly bodyBytes?: number;
+  readonly priority?: number | undefined;
 }
 
 /** A copy to be written. */
 interface Copy {
   /** The sequence of the queue's current copy; 0 = none. */
   readonly held: number;
-  readonly channel: ChannelName;
-  readonly enqueued: MutableEnqueueRecord;
+  readonly queue: Queue;
+  readonly terms: ArrivalTerms;
+  readonly enqueuedAt: number;
+  readonly reRoutedFrom: string;
   readonly position: number;
   readonly stored: Stored;
 }
@@ -184,10 +189,12 @@ export class RewindWork {
   }
 
   /** The channel for a restored event. Undefined if it is filtered out or no longer in the log. */
-  async #route(event: number): Promise<Pick<Wanted, 'channel' | 'bodyBytes'> | undefined> {
+  async #route(event: number): Promise<Pick<Wanted, 'channel' | 'bodyBytes' | 'priority'> | undefined> {
     const { groupedQueue, log, request } = this.#scope;
     const { route } = request;
-    if (route === undefined || log === undefined) return { channel: groupedQueue.base.name };
+    const { maxPriority, ordering } = groupedQueue.settings;
+    const needsContent = route !== undefined || maxPriority > 0 || ordering !== undefined;
+    if (!needsContent || log === undefined) return { channel: groupedQueue.base.name };
     while (this.#readAt < this.#read.length && (this.#read[this.#readAt]?.sequence ?? 0) < event)
       this.#readAt++;
     if (this.#readAt >= this.#read.length) {
@@ -197,8 +204,10 @@ export class RewindWork {
     const found = this.#read[this.#readAt];
     // Retention may have dropped it meanwhile.
     if (found?.sequence !== event) return undefined;
-    const channel = route(found.message, event);
-    return channel === undefined ? undefined : { channel, bodyBytes: found.message.body.length };
+    const { message } = found;
+    const channel = route === undefined ? groupedQueue.base.name : route(message, event);
+    // A stored priority of 0 is the same as none.
+    return channel && { channel, bodyBytes: message.body.length, priority: message.priority || undefined };
   }
 
   /** Writes one slice as its own entry and waits until it is durable, so that only one is pending. */
@@ -229,7 +238,7 @@ export class RewindWork {
   }
 
   /** Builds a copy from the current state. Undefined if it is no longer wanted. */
-  #copyOf({ event, slot, channel, bodyBytes }: Wanted): Copy | undefined {
+  #copyOf({ event, slot, channel, bodyBytes, priority }: Wanted): Copy | undefined {
     const { log, request } = this.#scope;
     if (slot >= 0 && isOld(this.#core, this.#scope, slot)) {
       this.#kept++;
@@ -244,42 +253,56 @@ export class RewindWork {
     // Set aside as damaged.
     if (length === 0) return undefined;
     this.#restored++;
+    const queue = this.#queues.channels.forEnqueue(channel, false);
     return {
       held: 0,
-      channel,
-      enqueued: { ...blankEnqueueRecord(), enqueuedAt: storedAt },
+      queue,
+      // It is the copy that the fan-out made of the event, or would have made.
+      terms: arrivalTerms(queue, { priority }, storedAt, undefined),
+      enqueuedAt: storedAt,
+      reRoutedFrom: '',
       position: this.#events.position(entry),
       // If the event was not read, its whole length counts as body.
       stored: { length, bodyBytes: bodyBytes ?? length },
     };
   }
 
+  /** A message that stays in the queue keeps the terms of its arrival. */
   #slotCopy(slot: number): Copy {
-    const { table, byId } = this.#core.queues;
+    const { table } = this.#core.queues;
     const extras = table.extras.get(slot);
     // A rewind drops the delay of a requeued message, but keeps the sender's initial delay.
     const isScheduled = table.state(slot) === State.delayed && !this.#core.queues.wasOut(slot);
-    const enqueued: MutableEnqueueRecord = {
-      ...blankEnqueueRecord(),
-      delayedTo: isScheduled ? (extras?.delayedTo ?? 0) : 0,
+    return {
+      held: table.sequence(slot),
+      // A group of `KeyedGroups` has no record, and its name is that of its queue.
+      queue: this.#queues.channels.forEnqueue(this.#core.queues.queueOf(slot).name, false),
+      terms: {
+        delayedTo: isScheduled ? (extras?.delayedTo ?? 0) : 0,
+        expiresAt: extras?.expiresAt ?? 0,
+        priority: table.priority(slot),
+        maxReceiveCount: extras?.maxReceiveCount ?? 0,
+        maxReceiveQueue: extras?.maxReceiveQueue ?? '',
+      },
       enqueuedAt: table.enqueuedAt(slot),
-      priority: table.priority(slot),
-      expiresAt: extras?.expiresAt ?? 0,
-      maxReceiveCount: extras?.maxReceiveCount ?? 0,
-      maxReceiveQueue: extras?.maxReceiveQueue ?? '',
       reRoutedFrom: extras?.reRoutedFrom ?? '',
+      position: table.position(slot),
+      stored: { length: table.length(slot), bodyBytes: table.bodyBytes(slot) },
     };
-    const { name: channel } = byId.get(table.queue(slot)) as Queue;
-    const stored = { length: table.length(slot), bodyBytes: table.bodyBytes(slot) };
-    return { held: table.sequence(slot), channel, enqueued, position: table.position(slot), stored };
   }
 
-  #stage({ held, channel, enqueued, position, stored }: Copy, event: number): void {
+  #stage({ held, queue, terms, enqueuedAt, reRoutedFrom, position, stored }: Copy, event: number): void {
     const { queues, pipeline } = this.#core;
     const { main } = pipeline;
-    const queue = this.#queues.channels.forEnqueue(channel, false);
-    enqueued.queue = queue.id;
-    enqueued.sequence = this.#nextSequence++;
+    const sequence = this.#nextSequence++;
+    const enqueued: EnqueueRecord = {
+      queue: queue.id,
+      sequence,
+      enqueuedAt,
+      dedupId: '',
+      reRoutedFrom,
+      ...terms,
+    };
     main.u8(RecordType.stage);
     writeEnqueueRecord(main, enqueued);
     main.u64(position);

@@ -10,7 +10,7 @@ import type { EventsAlong } from '../queue/enqueue/along.js';
 import { newEnqueueRecord, setExtras } from '../queue/enqueue/enqueue-record.js';
 import type { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
 import { refusesDeadLetter } from '../queue/state/room.js';
-import { addEarlierDeliveries, setEarlierTimes } from '../queue/dead-letter/earlier-deliveries.js';
+import { addEarlierDeliveries } from '../queue/dead-letter/earlier-deliveries.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import { copyOf } from '../queue/dead-letter/mover.js';
 import type { Address, Handling } from '../queue/enqueue/outbox-port.js';
@@ -161,11 +161,7 @@ export class IntakeEntry {
     message: OutgoingMessage,
     { handling, at, view }: { handling: Handling; at: number; view: MessageView },
   ): void {
-    const { policy, priority, dedupId } = handling;
-    const enqueued = newEnqueueRecord(queue, { ...message, policy, priority, dedupId }, at);
-    enqueued.expiresAt = handling.expiresAt ?? enqueued.expiresAt;
-    enqueued.reRoutedFrom = handling.reRoutedFrom ?? '';
-    setEarlierTimes(enqueued, handling);
+    const enqueued = newEnqueueRecord(queue, handling, at);
     const { core } = this.#parts;
     const { queues, pipeline } = core;
     const slot = this.#store(queue, enqueued, message, () => {

@@ -2,7 +2,6 @@ import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import type { EnqueueRecord } from '../records/records.js';
 import type { PeerPartitions } from '../ports/peer-partitions.js';
-import { blankEnqueueRecord } from '../queue/enqueue/enqueue-record.js';
 import type { Channels } from '../queue/state/channels.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { Senders } from './senders.js';
@@ -92,12 +91,19 @@ export class Outboxes {
     if (this.#aside && !outboxMessage.aside) this.#core.pipeline.flushDeferred();
     this.#aside = outboxMessage.aside;
     (this.#byQueue.get(queue) as Outbox).writtenAt = ++this.written;
-    const enqueued = blankEnqueueRecord();
-    enqueued.queue = queue.id;
-    enqueued.sequence = queue.groupedQueue.nextSequence++;
-    enqueued.enqueuedAt = outboxMessage.at;
-    enqueued.reRoutedFrom = outboxMessage.envelope;
-    return enqueued;
+    // The terms of its arrival are in the envelope, and do not apply to the outbox.
+    return {
+      queue: queue.id,
+      sequence: queue.groupedQueue.nextSequence++,
+      enqueuedAt: outboxMessage.at,
+      expiresAt: 0,
+      delayedTo: 0,
+      priority: 0,
+      maxReceiveCount: 0,
+      maxReceiveQueue: '',
+      dedupId: '',
+      reRoutedFrom: outboxMessage.envelope,
+    };
   }
 
   sendersOf(queue: Queue): Senders {

@@ -2,11 +2,11 @@ import type { ChannelName } from '../channel-name.js';
 import type { OutgoingMessage } from '../message.js';
 import { mintedId } from '../message-codec.js';
 import type { EnqueueRecord } from '../records/records.js';
-import { endOfLife, isLimited } from '../queue/state/bounds.js';
+import { isLimited } from '../queue/state/bounds.js';
 import type { Address, OutboxPort, OutboxAcceptance } from '../queue/enqueue/outbox-port.js';
 import { Acceptance } from '../queue/enqueue/send-operation.js';
 import type { QueueSettings } from '../queue-types.js';
-import { delayAt } from '../queue/enqueue/enqueue-record.js';
+import { arrivalTerms, type ArrivalTarget } from '../queue/enqueue/arrival-terms.js';
 
 /** A sent message that goes through an outbox. Its sequence stays 0, and its times are its target queue's. */
 export class RemoteMessage extends Acceptance implements OutboxAcceptance {
@@ -52,19 +52,18 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
       { policy, priority, dedupId, refusable: this.#refusable, provenance },
       now,
     );
-    const delayMs = this.#delayMs(now);
+    const { delayedTo, expiresAt } = arrivalTerms(this.#target(), this.#message, now, undefined);
     this.number = enqueued.sequence;
     this.enqueuedAt = now;
-    this.delayedTo = delayMs > 0 ? now + delayMs : 0;
-    this.expiresAt = endOfLife(now + delayMs, policy?.expirationMs, this.#settings.messageTtlMs);
+    this.delayedTo = delayedTo;
+    this.expiresAt = expiresAt;
     return enqueued;
   }
 
-  #delayMs(now: number): number {
-    const asked = delayAt(this.#message.policy, now);
-    const { orderedDelayMsMax = asked, subChannels, subChannelMarks } = this.#settings;
-    const isOrdered =
-      subChannels !== 'fair' && subChannelMarks.some((separator) => this.channel.includes(separator));
-    return isOrdered ? Math.min(asked, orderedDelayMsMax) : asked;
+  /** Its queue, as far as the catalog knows it. */
+  #target(): ArrivalTarget {
+    const { subChannels, subChannelMarks, groupKey } = this.#settings;
+    const isGrouped = groupKey !== undefined || subChannelMarks.some((mark) => this.channel.includes(mark));
+    return { isOrdered: isGrouped && subChannels !== 'fair', groupedQueue: { settings: this.#settings } };
   }
 }

@@ -333,9 +333,9 @@ export class QueueModel {
     }
     m.delayedTo = 0;
     m.enqueuedAt = this.now;
-    if (reason === 'expired' || m.expiresAt === 0) {
-      m.expiresAt = target.messageTtlMs > 0 ? this.now + target.messageTtlMs : 0;
-    }
+    const latest = target.messageTtlMs > 0 ? this.now + target.messageTtlMs : 0;
+    if (reason === 'expired' || m.expiresAt === 0) m.expiresAt = latest;
+    else if (latest > 0) m.expiresAt = Math.min(m.expiresAt, latest);
     m.priority = Math.min(m.priority, target.maxPriority);
     m.leaseEndsAt = 0;
     m.wasOut = false;

@@ -1,8 +1,6 @@
 import type { ByteWriter } from '../../../base/bytes.js';
 import { RecordType, writeRequeue, writeSequences } from '../../records/records.js';
 import type { Queue } from '../state/grouped-queue.js';
-import type { MutableEnqueueRecord } from '../enqueue/enqueue-record.js';
-import type { Handling } from '../enqueue/outbox-port.js';
 import type { Extras, MessageTable } from '../state/message-table.js';
 
 /**
@@ -11,15 +9,9 @@ import type { Extras, MessageTable } from '../state/message-table.js';
  */
 const FIRST_RECEIVE_PREFIX = ' ';
 
-export type EarlierTimes = Pick<Handling, 'enqueuedAt' | 'firstReceivedAt'>;
-
-/** Puts the times that a dead letter keeps into its record. It has no delivery limit of its own. */
-export function setEarlierTimes(
-  record: MutableEnqueueRecord,
-  { enqueuedAt, firstReceivedAt }: EarlierTimes,
-): void {
-  if (enqueuedAt !== undefined) record.enqueuedAt = enqueuedAt;
-  if (firstReceivedAt !== undefined) record.maxReceiveQueue = `${FIRST_RECEIVE_PREFIX}${firstReceivedAt}`;
+/** The `maxReceiveQueue` that stands for a first receive time. */
+export function storedFirstReceive(firstReceivedAt: number): string {
+  return `${FIRST_RECEIVE_PREFIX}${firstReceivedAt}`;
 }
 
 /** Unix ms of a message's first delivery, also if that was in a queue that dead-lettered it; 0 = none. */

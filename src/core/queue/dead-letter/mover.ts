@@ -1,5 +1,5 @@
 import { countDrops } from '../reports/drops.js';
-import { levelOf } from '../state/priority-levels.js';
+import { priorityAt } from '../state/priority-levels.js';
 import { ByteWriter } from '../../../base/bytes.js';
 import type { TakeOrder } from '../../browse-types.js';
 import type { ChannelName } from '../../channel-name.js';
@@ -16,13 +16,7 @@ import { TAKEN_SUFFIX } from '../../group-names.js';
 import { newEnqueueRecord, setExtras } from '../enqueue/enqueue-record.js';
 import type { Bodies } from '../state/bodies.js';
 import type { Channels } from '../state/channels.js';
-import {
-  addEarlierDeliveries,
-  firstReceiveTime,
-  setEarlierTimes,
-  totalDeliveries,
-  type EarlierTimes,
-} from './earlier-deliveries.js';
+import { addEarlierDeliveries, firstReceiveTime, totalDeliveries } from './earlier-deliveries.js';
 import type { Effects } from '../state/effects.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { LapsedLeases } from '../settle/lapsed-leases.js';
@@ -192,7 +186,7 @@ export class Mover {
     return place as ChannelName;
   }
 
-  /** The fields that the target's partition needs to enqueue a moved message. */
+  /** What a moved message brings to its target, in this partition or in another. */
   #handling(slot: number, order: Move): Handling {
     const { table } = this.#core.queues;
     const { expiresAt = 0, maxReceiveCount = 0, maxReceiveQueue = '' } = table.extras.get(slot) ?? {};
@@ -208,7 +202,7 @@ export class Mover {
     };
   }
 
-  #earlierTimes(slot: number, { redrive }: Move): EarlierTimes {
+  #earlierTimes(slot: number, { redrive }: Move): Pick<Handling, 'enqueuedAt' | 'firstReceivedAt'> {
     if (redrive !== true) return {};
     const { queues, limits } = this.#core;
     const { table } = queues;
@@ -219,34 +213,22 @@ export class Mover {
     };
   }
 
-  /** Undefined for a message without one. The levels of a queue with `ordering` are no priorities. */
+  /** Undefined for a message without one. The body is not read, so it is the priority that the message had in its queue. */
   #priorityOf(slot: number, order: Move): number | undefined {
     const { queues } = this.#core;
-    const isPriority = queues.queueOf(slot).groupedQueue.settings.ordering === undefined;
-    return (order.priority ?? (isPriority ? queues.table.priority(slot) : 0)) || undefined;
+    if (order.priority !== undefined) return order.priority || undefined;
+    return priorityAt(queues.queueOf(slot).groupedQueue.settings, queues.table.priority(slot));
   }
 
   #enqueued(slot: number, target: Queue, order: Move, entry: 'main' | 'deferred'): EnqueueRecord {
     const { outboxPort } = this.#channels;
-    if (outboxPort !== undefined && order.address !== undefined) {
-      const letter = [order.address, this.#handling(slot, order), this.#core.clock.now()] as const;
-      return entry === 'deferred' ? outboxPort.enterDeferred(...letter) : outboxPort.enter(...letter);
-    }
-    const { table } = this.#core.queues;
-    const extras = table.extras.get(slot);
-    const expiresAt = order.keepExpiry ? (extras?.expiresAt ?? 0) : 0;
-    const limit = order.limit ?? (order.keepLimit && extras?.maxReceiveCount !== 0 ? extras : undefined);
-    const fresh = newEnqueueRecord(target, NO_MESSAGE, this.#core.clock.now());
-    const enqueued = {
-      ...fresh,
-      expiresAt: expiresAt > 0 ? expiresAt : fresh.expiresAt,
-      priority: levelOf(target.groupedQueue.settings, this.#priorityOf(slot, order)),
-      maxReceiveCount: limit?.maxReceiveCount ?? 0,
-      maxReceiveQueue: limit?.maxReceiveQueue ?? '',
-      reRoutedFrom: order.reRoutedFrom,
-    };
-    setEarlierTimes(enqueued, this.#earlierTimes(slot, order));
-    return enqueued;
+    const handling = this.#handling(slot, order);
+    const now = this.#core.clock.now();
+    if (outboxPort === undefined || order.address === undefined)
+      return newEnqueueRecord(target, handling, now);
+    return entry === 'deferred'
+      ? outboxPort.enterDeferred(order.address, handling, now)
+      : outboxPort.enter(order.address, handling, now);
   }
 
   #transfer(queue: Queue, slot: number, target: Queue, order: Move): void {
@@ -354,21 +336,17 @@ export class Mover {
       const target = targets[i] as Queue;
       const message = copyOf(view, copy, from !== undefined && copy.toLog !== true);
       const address = addresses[i];
-      const reRoutedFrom = copy.reRoutedFrom ?? from?.queue.name ?? '';
+      const handling = {
+        priority: message.priority,
+        reRoutedFrom: copy.reRoutedFrom ?? from?.queue.name ?? '',
+        refusable: copy.refusable,
+        provenance: copy.provenance,
+        routing: copy.routing,
+      };
       const enqueued =
         outboxPort === undefined || address === undefined
-          ? { ...newEnqueueRecord(target, message, clock.now()), reRoutedFrom }
-          : outboxPort.enter(
-              address,
-              {
-                priority: message.priority,
-                reRoutedFrom,
-                refusable: copy.refusable,
-                provenance: copy.provenance,
-                routing: copy.routing,
-              },
-              clock.now(),
-            );
+          ? newEnqueueRecord(target, handling, clock.now())
+          : outboxPort.enter(address, handling, clock.now());
       main.u8(RecordType.send);
       writeEnqueueRecord(main, enqueued);
       const lengthAt = main.offset;
@@ -433,8 +411,6 @@ export function applyTransfer(
   extras.uncounted = 0;
   if (extras.wasInterrupted === true) extras.wasInterrupted = false;
 }
-
-const NO_MESSAGE: OutgoingMessage = { channel: '' as ChannelName, body: new Uint8Array(0) };
 
 /** A dead letter as a new message, without the original's delivery policy. */
 export function copyOf(view: MessageView, copy: DeadLetterCopy, keepMinted: boolean): OutgoingMessage {

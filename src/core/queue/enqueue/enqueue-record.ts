@@ -1,14 +1,11 @@
 import type { CoreContext } from '../../core-context.js';
-import type { MessagePolicy, OutgoingMessage } from '../../message.js';
+import type { OutgoingMessage } from '../../message.js';
 import type { EnqueueRecord } from '../../records/records.js';
-import { endOfLife } from '../state/bounds.js';
-import { levelOf, REQUEUED_LEVEL } from '../state/priority-levels.js';
 import type { Queue } from '../state/grouped-queue.js';
+import { arrivalTerms, type ArrivalRequest } from './arrival-terms.js';
+import type { Handling } from './outbox-port.js';
 
-/** An enqueue record that is reused for each message of a batch. */
-export type MutableEnqueueRecord = { -readonly [K in keyof EnqueueRecord]: EnqueueRecord[K] };
-
-export function blankEnqueueRecord(): MutableEnqueueRecord {
+export function blankEnqueueRecord(): EnqueueRecord {
   return {
     queue: 0,
     sequence: 0,
@@ -23,40 +20,52 @@ export function blankEnqueueRecord(): MutableEnqueueRecord {
   };
 }
 
-/** How long a message that is enqueued now waits. */
-export function delayAt(policy: MessagePolicy | undefined, now: number): number {
-  return policy?.dueAt === undefined ? (policy?.delayMs ?? 0) : Math.max(0, policy.dueAt - now);
+/** Makes the records of new messages without an object for each. A record is valid only until the next one is made. */
+export class ReusedRecord {
+  readonly #record: { -readonly [K in keyof EnqueueRecord]: EnqueueRecord[K] } = blankEnqueueRecord();
+
+  /** Takes the queue's next sequence. */
+  next(
+    queue: Queue,
+    message: ArrivalRequest & Pick<OutgoingMessage, 'dedupId' | 'past'>,
+    now: number,
+  ): EnqueueRecord {
+    const { groupedQueue } = queue;
+    const terms = arrivalTerms(queue, message, now, undefined);
+    const record = this.#record;
+    record.queue = queue.id;
+    record.sequence = groupedQueue.nextSequence++;
+    record.enqueuedAt = now;
+    record.expiresAt = terms.expiresAt;
+    record.delayedTo = terms.delayedTo;
+    record.priority = terms.priority;
+    record.maxReceiveCount = terms.maxReceiveCount;
+    record.maxReceiveQueue = terms.maxReceiveQueue;
+    record.dedupId = storedDedupId(queue, message.dedupId);
+    record.reRoutedFrom = message.past?.reRoutedFrom ?? '';
+    return record;
+  }
 }
 
-/** Fills the record with the next sequence, and with times from the message's policy and queue settings. */
-export function fillEnqueueRecord(
-  a: MutableEnqueueRecord,
-  queue: Queue,
-  message: OutgoingMessage,
-  now: number,
-): void {
-  const { groupedQueue } = queue;
-  const { settings } = groupedQueue;
-  const policy = message.policy;
-  const asked = delayAt(policy, now);
-  const delayMs = asked > 0 && queue.isOrdered ? Math.min(asked, settings.orderedDelayMsMax ?? asked) : asked;
-  const isCounted = delayMs > 0 && policy?.dueAt !== undefined && settings.ordering?.countsDelayed === true;
-  a.queue = queue.id;
-  a.sequence = groupedQueue.nextSequence++;
-  a.enqueuedAt = now;
-  a.expiresAt = endOfLife(isCounted ? now : now + delayMs, policy?.expirationMs, settings.messageTtlMs);
-  a.delayedTo = delayMs > 0 ? now + delayMs : 0;
-  a.priority = isCounted ? REQUEUED_LEVEL : levelOf(settings, message.priority);
-  a.maxReceiveCount = policy?.maxReceiveCount ?? 0;
-  a.maxReceiveQueue = policy?.maxReceiveQueue ?? '';
-  a.dedupId = settings.dedupWindowMs > 0 ? (message.dedupId ?? '') : '';
-  a.reRoutedFrom = message.past?.reRoutedFrom ?? '';
+/** The record of a message that comes from another queue or partition. Takes the queue's next sequence. */
+export function newEnqueueRecord(queue: Queue, handling: Handling, now: number): EnqueueRecord {
+  const terms = arrivalTerms(queue, handling, now, handling);
+  return {
+    queue: queue.id,
+    sequence: queue.groupedQueue.nextSequence++,
+    enqueuedAt: handling.enqueuedAt ?? now,
+    expiresAt: terms.expiresAt,
+    delayedTo: terms.delayedTo,
+    priority: terms.priority,
+    maxReceiveCount: terms.maxReceiveCount,
+    maxReceiveQueue: terms.maxReceiveQueue,
+    dedupId: storedDedupId(queue, handling.dedupId),
+    reRoutedFrom: handling.reRoutedFrom ?? '',
+  };
 }
 
-export function newEnqueueRecord(queue: Queue, message: OutgoingMessage, now: number): MutableEnqueueRecord {
-  const enqueued = blankEnqueueRecord();
-  fillEnqueueRecord(enqueued, queue, message, now);
-  return enqueued;
+function storedDedupId({ groupedQueue }: Queue, dedupId: string | undefined): string {
+  return groupedQueue.settings.dedupWindowMs > 0 ? (dedupId ?? '') : '';
 }
 
 /** Stores the rarely used fields, which have no column in the message table. */

@@ -7,7 +7,7 @@ import { AcksAlong } from './acks-along.js';
 import { NOTHING_ALONG, type Along, type EventsAlong, type LogsAlong, type SourceAlong } from './along.js';
 import type { Admission } from './admission.js';
 import { checkReservation, isRestorable } from './early-entries.js';
-import { blankEnqueueRecord, fillEnqueueRecord, setExtras } from './enqueue-record.js';
+import { ReusedRecord, setExtras } from './enqueue-record.js';
 import { EnqueueWriter } from './enqueue-writer.js';
 import { isLimited, queueIsFull } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
@@ -18,6 +18,7 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { mayBePatient, PatientSend } from './patient-send.js';
 import { Acceptance, SendOperation } from './send-operation.js';
 import type { SendOptions, SendOutcome, SendResult } from '../../queue-types.js';
+import type { EnqueueRecord } from '../../records/records.js';
 import { reportSent } from '../reports/enqueues.js';
 import { isReporting, placeNamed } from '../reports/reporting.js';
 import { Rooms } from '../state/room.js';
@@ -35,8 +36,7 @@ export class Enqueuer {
   readonly #dispatcher: Dispatcher;
   readonly #writer: EnqueueWriter;
   readonly #rooms: Rooms;
-  // Reused for each message, so nothing may keep a reference to it.
-  readonly #enqueued = blankEnqueueRecord();
+  readonly #record = new ReusedRecord();
   // For the current batch: how many records it wrote, and whether the entry must be synced before the answer.
   #records = 0;
   #synced = false;
@@ -368,8 +368,7 @@ export class Enqueuer {
         }
       }
       const outboxMessage = outboxPort?.isRemote(outcome) === true ? outcome.enter(now) : undefined;
-      if (outboxMessage === undefined) fillEnqueueRecord(this.#enqueued, queue, message, now);
-      const enqueued = outboxMessage ?? this.#enqueued;
+      const enqueued = outboxMessage ?? this.#record.next(queue, message, now);
       if (queue.groupedQueue.settings.durable) {
         if (this.#records++ === 0) main.begin(bytes + messages.length * ENQUEUE_RECORD_BYTES);
         // Outbox messages are always synced, so that a crash cannot cause their sequence to be reused.
@@ -393,12 +392,12 @@ export class Enqueuer {
       const count = message.past?.deliveries ?? 0;
       if (count > 0)
         addEarlierDeliveries(this.#core.queues.table, main, { queue, slot: outcome.slot, count }, true);
-      this.#accept(outcome, message);
+      this.#accept(outcome, message, enqueued);
     }
   }
 
-  #accept(outcome: Acceptance, message: OutgoingMessage): void {
-    const { sequence, enqueuedAt, expiresAt, delayedTo } = this.#enqueued;
+  #accept(outcome: Acceptance, message: OutgoingMessage, enqueued: EnqueueRecord): void {
+    const { sequence, enqueuedAt, expiresAt, delayedTo } = enqueued;
     outcome.sequence = sequence;
     outcome.enqueuedAt = enqueuedAt;
     outcome.expiresAt = expiresAt;

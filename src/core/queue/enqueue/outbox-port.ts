@@ -19,7 +19,7 @@ export interface Address {
   readonly createMissing?: true | undefined;
 }
 
-/** How an outbox message is to be enqueued, before the target queue's settings are applied. */
+/** How a message from another queue or partition is to be enqueued, before the target queue's settings are applied. */
 export interface Handling {
   readonly priority?: number | undefined;
   readonly policy?: MessagePolicy | undefined;
@@ -29,7 +29,7 @@ export interface Handling {
   readonly reRoutedFrom?: string | undefined;
   /** See `addEarlierDeliveries`. */
   readonly deliveries?: number | undefined;
-  /** Unix ms. The times that a dead letter keeps; see `setEarlierTimes`. */
+  /** Unix ms. The times that a dead letter keeps. */
   readonly enqueuedAt?: number | undefined;
   readonly firstReceivedAt?: number | undefined;
   /** A full queue may reject it, like a sent message. Moves and copies are otherwise never rejected. */

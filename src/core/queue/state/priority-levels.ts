@@ -17,6 +17,12 @@ export function levelOf({ maxPriority, ordering }: QueueSettings, given: number 
   return priority === normal ? 0 : priority < normal ? priority + 1 : priority;
 }
 
+/** The priority that a level stands for. Undefined for that of a message without one, and for a requeued message, whose level hides it. */
+export function priorityAt({ ordering }: QueueSettings, level: number): number | undefined {
+  if (level === 0 || (ordering !== undefined && level === REQUEUED_LEVEL)) return undefined;
+  return ordering !== undefined && level <= ordering.normal ? level - 1 : level;
+}
+
 /** The ready messages of a queue or of one group, in the order in which they reach its front. */
 export function* readyInOrder(member: Queue): Generator<number> {
   const { table, settings } = member.groupedQueue;

@@ -1,0 +1,70 @@
+import type { MessagePolicy, OutgoingMessage } from '../../message.js';
+import type { QueueSettings } from '../../queue-types.js';
+import type { EnqueueRecord } from '../../records/records.js';
+import { storedFirstReceive } from '../dead-letter/earlier-deliveries.js';
+import { endOfLife } from '../state/bounds.js';
+import { levelOf, REQUEUED_LEVEL } from '../state/priority-levels.js';
+
+/** The delay, expiry, level and delivery limit with which a message enters a queue. */
+export type ArrivalTerms = Pick<
+  EnqueueRecord,
+  'delayedTo' | 'expiresAt' | 'priority' | 'maxReceiveCount' | 'maxReceiveQueue'
+>;
+
+/** A queue or message group, in this partition or in another. */
+export interface ArrivalTarget {
+  readonly isOrdered: boolean;
+  readonly groupedQueue: { readonly settings: QueueSettings };
+}
+
+/** What a message asks of its queue. */
+export type ArrivalRequest = Pick<OutgoingMessage, 'policy' | 'priority'>;
+
+/** The times that a moved message brings from its former queue, in Unix ms. */
+export interface KeptTimes {
+  /** 0 = none. */
+  readonly expiresAt?: number | undefined;
+  /** Only a dead letter keeps it, which has no delivery limit of its own. */
+  readonly firstReceivedAt?: number | undefined;
+}
+
+/** By level. Most messages have nothing else, and then need no object of their own. */
+const LEVEL_ONLY: readonly ArrivalTerms[] = Array.from({ length: 256 }, (_, priority) => ({
+  delayedTo: 0,
+  expiresAt: 0,
+  priority,
+  maxReceiveCount: 0,
+  maxReceiveQueue: '',
+}));
+
+/** Applies a queue's settings to a message that enters it at `now`. Every way into a queue stores this result as it is (ADR-0099). */
+export function arrivalTerms(
+  target: ArrivalTarget,
+  { policy, priority }: ArrivalRequest,
+  now: number,
+  kept: KeptTimes | undefined,
+): ArrivalTerms {
+  const { settings } = target.groupedQueue;
+  const delayMs = policy === undefined ? 0 : delayIn(target, policy, now);
+  const isCounted = delayMs > 0 && policy?.dueAt !== undefined && settings.ordering?.countsDelayed === true;
+  const level = isCounted ? REQUEUED_LEVEL : levelOf(settings, priority);
+  const livesFrom = isCounted ? now : now + delayMs;
+  const keptExpiry = kept?.expiresAt ?? 0;
+  const ownTtlMs = keptExpiry > 0 ? keptExpiry - livesFrom : policy?.expirationMs;
+  const expiresAt = endOfLife(livesFrom, ownTtlMs, settings.messageTtlMs);
+  const maxReceiveCount = policy?.maxReceiveCount ?? 0;
+  const maxReceiveQueue =
+    kept?.firstReceivedAt === undefined
+      ? (policy?.maxReceiveQueue ?? '')
+      : storedFirstReceive(kept.firstReceivedAt);
+  const isPlain = delayMs <= 0 && expiresAt === 0 && maxReceiveCount === 0 && maxReceiveQueue === '';
+  const shared = isPlain ? LEVEL_ONLY[level] : undefined;
+  const delayedTo = delayMs > 0 ? now + delayMs : 0;
+  return shared ?? { delayedTo, expiresAt, priority: level, maxReceiveCount, maxReceiveQueue };
+}
+
+function delayIn(target: ArrivalTarget, { dueAt, delayMs = 0 }: MessagePolicy, now: number): number {
+  const askedMs = dueAt === undefined ? delayMs : Math.max(0, dueAt - now);
+  if (askedMs <= 0 || !target.isOrdered) return askedMs;
+  return Math.min(askedMs, target.groupedQueue.settings.orderedDelayMsMax ?? askedMs);
+}
