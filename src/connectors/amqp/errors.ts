@@ -1,6 +1,8 @@
 import { BrokerError, type ErrorKind } from '../../core/errors.js';
 import { chosenError, dropsConnection } from '../../core/ports/faults.js';
 import { REPLY_NAMES, ReplyError, type ReplyCode } from './wire/reply.js';
+import type { Refusal } from '../../transport/publishes/publish-ledger.js';
+import { refusalCauseOf, type RefusalCause } from '../../transport/publishes/refusal-causes.js';
 
 /**
  * The reply code for each kind of broker error. Operations that know RabbitMQ's exact text throw a
@@ -35,6 +37,27 @@ export function replyErrorOf(caught: unknown): ReplyError {
   // 320 is what RabbitMQ sends when an operator closes a connection.
   const code = dropsConnection(error) ? 320 : (chosenError(error, FAULT_ERRORS) ?? REPLY_OF_KIND[error.kind]);
   return new ReplyError(code, text, { cause: error });
+}
+
+const CAUSE_OF_CODE: Readonly<Partial<Record<ReplyCode, RefusalCause>>> = {
+  320: 'stopping',
+  403: 'access-denied',
+  404: 'missing-target',
+  504: 'link-ended',
+  506: 'unavailable',
+};
+
+/** Why a publish was refused, for whatever its checks have thrown. */
+export function publishRefusalCauseOf(caught: unknown): RefusalCause {
+  if (!(caught instanceof ReplyError)) return refusalCauseOf(caught);
+  if (caught.cause instanceof BrokerError) return refusalCauseOf(caught.cause);
+  if (caught.setting === 'CONNECTORS_AMQP_MAX_MESSAGE_SIZE') return 'too-large';
+  return CAUSE_OF_CODE[caught.code] ?? 'invalid-message';
+}
+
+/** For an error that ends the publish's channel or connection. */
+export function unansweredRefusalOf(caught: unknown): Refusal {
+  return { cause: publishRefusalCauseOf(caught), isAnswered: false };
 }
 
 /**

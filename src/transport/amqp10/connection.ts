@@ -22,6 +22,7 @@ import { CODES } from './types/composite.js';
 import { AmqpError, CONDITIONS, type ErrorInfo } from './types/errors.js';
 import { TransactionParts } from './transaction-parts.js';
 import { inputOf, type ConnectionInput } from '../net/connection-input.js';
+import { PublishLedger } from '../publishes/publish-ledger.js';
 
 /** The time for a client to read the `close` and end its side of the stream. */
 const LINGER_MS = 2_000;
@@ -75,6 +76,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   readonly #reader = new FrameReader();
   readonly #sessions = new Sessions(this);
   readonly transactionParts = new TransactionParts();
+  readonly publishes = new PublishLedger(() => this.#nextSlice !== undefined && !this.isClosed);
   readonly #dialect: Dialect;
   readonly #handshake: Handshake;
   #timers: Timer[] = [];

@@ -11,6 +11,7 @@ import type { Limits } from './limits.js';
 import type { ErrorInfo } from './types/errors.js';
 import type { Fields, FieldsInput } from './types/value.js';
 import type { TransactionParts } from './transaction-parts.js';
+import type { PublishLedger, RecordedPublish } from '../publishes/publish-ledger.js';
 
 /** One connection's dialect. */
 export interface Dialect {
@@ -52,6 +53,8 @@ export interface OpenAnswer {
 export interface Connection {
   /** True once either side has closed it. */
   readonly isClosed: boolean;
+  /** Every message that the client has begun to send, on any link. */
+  readonly publishes: PublishLedger;
   /** Changes limits, for example after a login. */
   setLimits(limits: Partial<Limits>): void;
   /** Ends all links, tells the client, and ends the stream. */
@@ -168,6 +171,8 @@ export interface IncomingDelivery {
   readonly isSettled: boolean;
   /** The state that came with the transfer, which names its transaction if it has one. */
   readonly state: DeliveryState | undefined;
+  /** Its entry in the connection's `publishes`. `settle` gives it an outcome, unless the dialect has given it a more exact one. */
+  readonly recorded: RecordedPublish;
   /** Must be called for every delivery, settled ones too, because it renews credit and frees the bytes. Later calls do nothing. */
   settle(state: DeliveryState): void;
 }

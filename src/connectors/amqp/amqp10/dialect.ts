@@ -167,6 +167,7 @@ class RabbitMqDialect implements Dialect {
       protocol: 'AMQP 1-0',
       listener: 'amqp',
       transport: this.#socket,
+      ledger: this.#transport.publishes,
       heartbeatSeconds: this.#context.config.heartbeatSeconds,
       bufferedBytes: () => 0,
       close: (error) => this.#transport.close(amqpErrorOf(error, this.mayBeRabbitMqPython)),

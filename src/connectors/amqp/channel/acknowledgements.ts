@@ -6,7 +6,6 @@ import { ReplyError } from '../wire/reply.js';
 import { AckTimeouts } from './ack-timeouts.js';
 import type { Consumer } from './consuming/consumer.js';
 import type { ChannelHost, SettleHow } from './host.js';
-import type { PendingPublishes } from './pending-publishes.js';
 import type { HeldSettlement, Transaction } from './transaction.js';
 import { isOfDeletedQueue, isStreamDelivery, UnackedDeliveries, type Unacked } from './unacked.js';
 import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
@@ -14,6 +13,7 @@ import { AMQP_POINTS } from '../strict-points.js';
 import { requeuesAtTail, retryOf } from '../mapping/delayed-retry.js';
 import { countsOf, type MessageCounts } from '../model/message-counts.js';
 import type { BrokerError } from '../../../core/errors.js';
+import type { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
 
 /** The channel whose deliveries are acknowledged. */
 export interface AckedChannel {
@@ -22,7 +22,7 @@ export interface AckedChannel {
   readonly transaction: Transaction | undefined;
   readonly closed: boolean;
   readonly counts: MessageCounts;
-  readonly publishes: PendingPublishes;
+  readonly ledger: PublishLedger;
   /** Removes a consumer. Returns false if it was already removed. */
   dropConsumer(consumer: Consumer): boolean;
   onDeliveriesLost(reason: BrokerError): void;
@@ -74,7 +74,7 @@ export class Acknowledgements {
     if (receiveCount === RABBITMQ_4_DEFAULTS.quorumDeliveryLimit + 2) this.#onDefaultLimitPassed(queue);
     const tag = ++this.#lastTag;
     const owner = this.#channel;
-    const publishesBefore = owner.host.translatedPublishes;
+    const publishesBefore = owner.ledger.count;
     const unacked = { channel, sequence, attempt, receiveCount, queue, consumer, owner, publishesBefore };
     this.#unacked.add(tag, unacked);
     if (consumer !== undefined) {
@@ -139,8 +139,7 @@ export class Acknowledgements {
     if (isStreamDelivery(unacked) || isOfDeletedQueue(unacked)) return;
     const { host } = this.#channel;
     if (how === 'ack' || how === 'reject') {
-      // The client may have published the message's copy without waiting for the confirm.
-      host.settle(unacked, how, this.#channel.publishes);
+      host.remove(unacked, how, this.#channel.ledger);
       return;
     }
     const { queue, receiveCount, consumer } = unacked;

@@ -21,6 +21,7 @@ import type { Transaction } from './transaction.js';
 import { countsOf, MessageCounts } from '../model/message-counts.js';
 import type { Content } from '../wire/frame-writer.js';
 import { queueLock } from '../topology/lock-names.js';
+import { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
 
 /** The state of one AMQP channel. The operations in `operations/` work on it. */
 export class AmqpChannel implements AckedChannel {
@@ -44,7 +45,8 @@ export class AmqpChannel implements AckedChannel {
   lastQueue = '';
   /** Prefetch of consumers started from now on; 0 = unlimited. */
   prefetch = 0;
-  readonly publishes: PendingPublishes;
+  readonly publishes = new PendingPublishes();
+  readonly ledger: PublishLedger;
   closed = false;
   /** Set while a commit runs. A loss of deliveries closes the channel after it, so that the client learns its outcome. */
   runningCommit: { loss?: ReplyError } | undefined;
@@ -54,7 +56,8 @@ export class AmqpChannel implements AckedChannel {
   constructor(number: number, host: ChannelHost) {
     this.number = number;
     this.host = host;
-    this.publishes = new PendingPublishes(host.busyChannels);
+    // In AMQP 0-9-1, an invalid publish closes its channel, so no acknowledgement behind it is read.
+    this.ledger = host.connectionLedger ?? new PublishLedger(() => false);
   }
 
   /**

@@ -12,7 +12,6 @@ import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { ReplyError } from '../wire/reply.js';
 import type { AmqpChannel } from './amqp-channel.js';
-import type { PendingPublishes } from './pending-publishes.js';
 import type { ClientWriter } from './client-writer.js';
 import type { Consumer } from './consuming/consumer.js';
 import type { DirectReplies } from '../topology/direct-replies.js';
@@ -26,6 +25,7 @@ import type { Traffic } from '../model/message-counts.js';
 import type { Queue } from '../model/types.js';
 import type { QueueLifetimes } from '../topology/queue-lifetimes.js';
 import type { NodeReports, OpenSender, RemoteUses } from './cluster-ports.js';
+import type { PublishLedger, Removal } from '../../../transport/publishes/publish-ledger.js';
 
 /** The capabilities that a client announced. */
 export interface ClientCapabilities {
@@ -89,15 +89,12 @@ export interface ChannelHost extends SessionServices {
   readonly capabilities: ClientCapabilities;
   /** Flushes the frame writer at the end of this tick. */
   flushSoon(): void;
-  /**
-   * Settles a delivery. All settlements of one tick are passed to the broker together. With `after`, it first waits for the outcomes
-   * of those publishes.
-   */
-  settle(token: SettledToken, how: SettleHow | Retry, after?: PendingPublishes): void;
-  /** The number of messages that a client of AMQP 1.0 or STOMP has sent. */
-  readonly translatedPublishes?: number;
-  /** Only where a client publishes and acknowledges on different channels of the model: those that have pending publishes. */
-  readonly busyChannels?: Set<PendingPublishes> | undefined;
+  /** Settles a delivery. All settlements of one tick are passed to the broker together. */
+  settle(token: SettledToken, how: SettleHow | Retry): void;
+  /** Acknowledges or rejects a delivery, if and when the ledger allows it. The client may have published its copy without waiting. */
+  remove(token: DeliveredToken, how: Removal, ledger: PublishLedger): void;
+  /** Set where a client publishes and acknowledges on different channels of the model. Otherwise each channel has its own ledger. */
+  readonly connectionLedger: PublishLedger | undefined;
   /** A stop has begun, so consumers get no more messages. */
   readonly hasEndedDeliveries?: boolean;
   /** Refills the consumer's credit together with the pending settlements, so that it competes for the messages that it has requeued. */
@@ -127,8 +124,11 @@ export type SettleHow = 'ack' | 'requeue' | 'return' | 'return-uncounted' | 'rej
 export interface SettledToken extends LeaseToken {
   /** The channel that has passed the delivery to its client, if one has. */
   readonly owner?: Pick<AmqpChannel, 'onDeliveriesLost'>;
-  /** The connection's `translatedPublishes` at the time of the delivery. */
-  readonly publishesBefore?: number | undefined;
+}
+
+export interface DeliveredToken extends SettledToken {
+  /** The `count` of its channel's ledger at the time of the delivery. */
+  readonly publishesBefore: number;
 }
 
 const SETTLEMENTS: Readonly<Record<SettleHow, Settlement>> = {

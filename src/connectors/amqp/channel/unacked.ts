@@ -2,7 +2,7 @@ import { NumberMap } from '../../../base/number-map.js';
 import type { Queue } from '../model/types.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Consumer } from './consuming/consumer.js';
-import type { SettledToken } from './host.js';
+import type { DeliveredToken } from './host.js';
 
 /**
  * Up to this many tag numbers per outstanding tag, scanning the range is cheaper than sorting the
@@ -11,7 +11,7 @@ import type { SettledToken } from './host.js';
 const GAPS_PER_TAG_MAX = 8;
 
 /** A delivery that waits for its acknowledgement: the lease token, and whose prefetch it counts against. */
-export interface Unacked extends SettledToken {
+export interface Unacked extends DeliveredToken {
   readonly queue: Queue;
   readonly receiveCount: number;
   /** Undefined for messages taken with basic.get. */

@@ -4,7 +4,7 @@ import { type Command, CommandQueue } from '../channel/command-queue.js';
 import { catchUpFor, isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
 import type { ChannelHost } from '../channel/host.js';
 import { deleteUnused } from '../channel/consuming/auto-delete.js';
-import { replyErrorOf } from '../errors.js';
+import { replyErrorOf, unansweredRefusalOf } from '../errors.js';
 import type { OversizeContent, PublishMethod } from '../wire/command-reader.js';
 import { type Method, type MethodName, shapeOf } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
@@ -12,6 +12,7 @@ import type { Publisher } from '../publishing/publisher.js';
 import { reportRefusedPublish, type RefusalHost } from '../tracing/refused-publishes.js';
 import { describeTooLarge } from '../publishing/too-large.js';
 import { awaitCleanUp } from '../channel/remote-queue.js';
+import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.js';
 
 export interface ChannelsHost extends ChannelHost, RefusalHost {
   readonly publisher: Publisher;
@@ -259,29 +260,28 @@ export class Channels {
     const behind = catchUpFor(channel, nameOf(command));
     if (behind !== undefined)
       return behind.then(() => (channel.closed ? undefined : this.#run(open, command)));
-    switch (command.kind) {
-      case 'publish':
-        return this.#publish(channel, command);
-      case 'oversize': {
-        const { maxMessageSize } = this.#host.config;
-        throw new ReplyError(406, describeTooLarge(this.#host.strict, command.size, maxMessageSize), {
-          setting: 'CONNECTORS_AMQP_MAX_MESSAGE_SIZE',
-        });
-      }
-      case 'method':
-        return this.#runMethod(open, command.method);
-    }
+    if (command.kind === 'method') return this.#runMethod(open, command.method);
+    return channel.ledger.receive(channel.confirms !== undefined, unansweredRefusalOf, (recorded) =>
+      this.#publish(channel, recorded, command),
+    );
   }
 
-  /** A mandatory reply is returned if its requester is gone, which only the requester's node knows. */
   #publish(
     channel: AmqpChannel,
-    { publish, properties, body }: Command & { kind: 'publish' },
+    recorded: RecordedPublish,
+    command: Exclude<Command, { kind: 'method' }>,
   ): Promise<void> | undefined {
-    const { publisher, replies, vhost } = this.#host;
-    const asking = publish.args.mandatory ? replies.verify(vhost, publish.args.routingKey) : undefined;
-    if (asking === undefined) publisher.publish(channel, publish, properties, body);
-    return asking?.then(() => publisher.publish(channel, publish, properties, body));
+    const { publisher, replies, vhost, strict, config } = this.#host;
+    if (command.kind === 'oversize') {
+      throw new ReplyError(406, describeTooLarge(strict, command.size, config.maxMessageSize), {
+        setting: 'CONNECTORS_AMQP_MAX_MESSAGE_SIZE',
+      });
+    }
+    // A mandatory reply is returned if its requester is gone, which only the requester's node knows.
+    const { mandatory, routingKey } = command.publish.args;
+    const asking = mandatory ? replies.verify(vhost, routingKey) : undefined;
+    if (asking === undefined) publisher.publish(channel, recorded, command);
+    return asking?.then(() => publisher.publish(channel, recorded, command));
   }
 
   #runMethod(open: OpenChannel, method: Method): Promise<void> | undefined {

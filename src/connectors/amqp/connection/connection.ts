@@ -52,6 +52,7 @@ const BLOCKING = ['resource-alarm', 'quota', 'request-memory', 'pending-writes',
 export class AmqpConnection implements PeerConnection, CommandSink, SessionLine, HeartbeatLine {
   readonly context: ConnectionContext;
   readonly connectionId: number;
+  readonly ledger = undefined;
   readonly out: Outbound;
   readonly input: ConnectionInput;
   readonly memory: Holder;

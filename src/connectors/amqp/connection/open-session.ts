@@ -6,8 +6,7 @@ import type { Faults } from '../../../core/faults/faults.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { ClientWriter } from '../channel/client-writer.js';
 import type { Consumer } from '../channel/consuming/consumer.js';
-import type { ClientCapabilities, SettledToken, SettleHow } from '../channel/host.js';
-import type { PendingPublishes } from '../channel/pending-publishes.js';
+import type { ClientCapabilities, DeliveredToken, SettledToken, SettleHow } from '../channel/host.js';
 import { HeldBytes, type Commit } from '../channel/transaction.js';
 import { AMQP_LIMITS } from '../config.js';
 import { isTransient, replyErrorOf } from '../errors.js';
@@ -30,6 +29,7 @@ import type { Retry } from '../mapping/delayed-retry.js';
 import type { PauseReason } from '../../../transport/net/connection-input.js';
 import { SessionBase } from './session-base.js';
 import { fieldToJson } from '../mapping/json-headers.js';
+import type { PublishLedger, Removal } from '../../../transport/publishes/publish-ledger.js';
 
 /** The connection under an open session. */
 export interface SessionLine {
@@ -38,6 +38,8 @@ export interface SessionLine {
   /** The listener under which the admin API lists the connection. Default: `amqp`. */
   readonly listener?: string;
   readonly isAmqp10?: boolean;
+  /** See `ChannelHost.connectionLedger`. */
+  readonly ledger: PublishLedger | undefined;
   /** The client's address and port. */
   readonly address: string;
   readonly memory: Holder;
@@ -83,8 +85,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   readonly #requeuers = new Set<Consumer>();
   /** Why the session has no room for more from its client. */
   backPressure: PauseReason | undefined;
-  readonly busyChannels: Set<PendingPublishes> | undefined;
-  translatedPublishes = 0;
+  readonly connectionLedger: PublishLedger | undefined;
   hasEndedDeliveries = false;
   /** A stop is closing the connection. Later acknowledgements must be ignored, because the client's other connections are closing too. */
   isLeaving = false;
@@ -96,8 +97,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     const { context } = line;
     super(context, session.vhost, session.identity, line.isAmqp10);
     this.#line = line;
-    // A shovel's `ack-mode` says what its acknowledgements wait for.
-    if (line.listener !== undefined && line.isMoving === undefined) this.busyChannels = new Set();
+    this.connectionLedger = line.ledger;
     this.faults = context.faults;
     this.strict = context.strict;
     this.vhost.churn.connections++;
@@ -137,23 +137,34 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     return this.#line.isMoving;
   }
 
-  settle(token: SettledToken, how: SettleHow | Retry, after?: PendingPublishes): void {
-    const publishes =
-      after && (this.busyChannels === undefined ? after.done() : this.earlierPublishes(token));
-    if (publishes === undefined) this.#settlements.add(token, how);
-    else this.#settlements.addAfter(publishes, token, how);
+  settle(token: SettledToken, how: SettleHow | Retry): void {
+    this.#settlements.add(token, how);
+  }
+
+  remove(token: DeliveredToken, how: Removal, ledger: PublishLedger): void {
+    let hasWaited = false;
+    this.whenRemovable(token, how, ledger, () => {
+      this.#settlements.add(token, how);
+      if (hasWaited) this.#settlements.flushSoon();
+    });
+    hasWaited = true;
   }
 
   /**
-   * Like `PendingPublishes.done`, for all of `busyChannels`. A message that was delivered after the last publish has no copy among
-   * them, and does not wait in AMQP 1.0. So such a connection can end the resource alarm that blocks its senders, as in RabbitMQ.
+   * Calls `remove` once the client's earlier publishes have their outcomes, or requeues the message if its copy may have been refused. In
+   * AMQP 1.0, a message that was delivered after the last publish does not wait. So such a connection can end the resource alarm that blocks
+   * its senders, as in RabbitMQ.
    */
-  earlierPublishes({ publishesBefore }: SettledToken): Promise<boolean> | undefined {
-    const busy = this.busyChannels;
-    if (busy === undefined || busy.size === 0) return undefined;
-    if (this.#line.isAmqp10 === true && publishesBefore === this.translatedPublishes) return undefined;
-    const all = Array.from(busy, (channel) => channel.done() as Promise<boolean>);
-    return all.length === 1 ? all[0] : Promise.all(all).then((results) => results.every(Boolean));
+  whenRemovable(token: DeliveredToken, how: Removal, ledger: PublishLedger, remove: () => void): void {
+    if (this.#line.isAmqp10 === true && token.publishesBefore === ledger.count) {
+      remove();
+      return;
+    }
+    ledger.checkRemoval(how, token.publishesBefore, (mustKeep) => {
+      if (!mustKeep) return remove();
+      this.#settlements.add(token, 'return-uncounted');
+      this.#settlements.flushSoon();
+    });
   }
 
   /** See `DrainablePeer`. */

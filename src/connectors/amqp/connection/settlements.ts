@@ -66,15 +66,8 @@ export class Settlements {
     this.#retries.set(key, group);
   }
 
-  /** If one of the publishes is discarded, the message is requeued instead, because that publish may have been its only copy. */
-  addAfter(publishes: Promise<boolean>, token: SettledToken, how: SettleHow | Retry): void {
-    void publishes.then((areStored) => {
-      this.add(token, areStored ? how : 'return-uncounted');
-      this.#flushSoon();
-    });
-  }
-
-  #flushSoon(): void {
+  /** For a settlement that is added outside a read from the socket. */
+  flushSoon(): void {
     if (this.#flushesSoon) return;
     this.#flushesSoon = true;
     queueMicrotask(() => {

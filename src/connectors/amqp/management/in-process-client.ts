@@ -19,6 +19,8 @@ import type { Queue } from '../model/types.js';
 import type { Retry } from '../mapping/delayed-retry.js';
 import { SessionBase } from '../connection/session-base.js';
 import type { Log } from '../../../base/log.js';
+import type { Removal } from '../../../transport/publishes/publish-ledger.js';
+import { unansweredRefusalOf } from '../errors.js';
 
 const NO_CAPABILITIES: ClientCapabilities = {
   consumerCancelNotify: false,
@@ -44,6 +46,7 @@ export class InProcessClient extends SessionBase implements ChannelHost, Publish
   /** Its callers report the publishes that it refuses. */
   readonly isInProcess = true;
   readonly bufferedBytes = 0;
+  readonly connectionLedger = undefined;
   /** No connection has this id, so the client owns no exclusive queue. */
   readonly connectionId = 0;
   readonly frameMax = FRAME_MAX;
@@ -83,7 +86,9 @@ export class InProcessClient extends SessionBase implements ChannelHost, Publish
     const args = { ticket: 0, exchange, routingKey, mandatory: true, immediate: false };
     const publish = { args, route: encodeRoute(exchange, routingKey), isTranslated: true as const };
     const bytes = Buffer.isBuffer(properties) ? properties : encodeProperties(properties);
-    this.#publisher.publish(this.#channel, publish, bytes, body);
+    this.#channel.ledger.receive(true, unansweredRefusalOf, (recorded) =>
+      this.#publisher.publish(this.#channel, recorded, { publish, properties: bytes, body }),
+    );
     this.#publisher.batches.flush();
     const outcome = { stored: await stored, routed: this.#publisher.returned === returned };
     this.writer.take();
@@ -99,6 +104,11 @@ export class InProcessClient extends SessionBase implements ChannelHost, Publish
     this.broker
       .settle({ tokens: [token], settlement: settlementOf(how) })
       .catch((error: unknown) => this.onFailure(error));
+  }
+
+  /** Its callers wait for the outcome of each publish. */
+  remove(token: LeaseToken, how: Removal): void {
+    this.settle(token, how);
   }
 
   commit(): Promise<boolean> {

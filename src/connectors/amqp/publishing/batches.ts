@@ -3,7 +3,6 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError, isOutage } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
-import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { PublishGroup } from '../channel/pending-publishes.js';
 import type { SessionBroker } from '../channel/host.js';
 import { AMQP_LIMITS } from '../config.js';
@@ -12,12 +11,12 @@ import { isAppended, streamOf } from '../topology/stream-delays.js';
 import type { Queue } from '../model/types.js';
 import { dropCopy, NOT_STORED, QUEUE_DELETED, withoutDeletedStreams } from '../tracing/dropped-copies.js';
 import { reportRefusedCopy, type RefusalHost } from '../tracing/refused-publishes.js';
-import type { Published } from '../tracing/publish-events.js';
-import type { Content } from '../wire/frame-writer.js';
 import type { PublishRouter } from './router.js';
 import type { SendingClient, OpenSender, PartitionedSender } from '../channel/cluster-ports.js';
 import type { Commit } from '../channel/transaction.js';
 import type { Placement } from '../../../core/ports/placement.js';
+import type { PendingPublish } from './pending-publish.js';
+import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.js';
 
 export interface BatchesHost extends RefusalHost, SendingClient {
   /** Set for a client without a connection, whose caller reports what is refused. */
@@ -29,36 +28,6 @@ export interface BatchesHost extends RefusalHost, SendingClient {
   readonly openSender: OpenSender | undefined;
   flushSoon(): void;
   onFailure(caught: unknown): void;
-}
-
-/** A publish that waits for its outcome. */
-export class PendingPublish {
-  readonly channel: AmqpChannel;
-  /** Its confirm number; 0 without confirms. */
-  readonly number: number;
-  readonly content: Published;
-  /** A publish that reached no queue cannot fail. */
-  readonly queues: readonly Queue[];
-  /** Set if its return waits for the end of a resource alarm. */
-  returned: Content | undefined;
-  /** Its copies whose queues were deleted before they were stored. */
-  orphans: OutgoingMessage[] | undefined;
-  /** The orphans that count as dropped, unless it finds other queues or is returned. */
-  uncountedDrops = 0;
-  /** If it was routed again: the queues that had stored it before. */
-  reached: readonly Queue[] | undefined;
-  /** A publish to very many queues is in several batches. */
-  batchesLeft = 0;
-  isStored = true;
-  /** Its place among its channel's publishes, from its first batch on. */
-  group: PublishGroup | undefined;
-
-  constructor(channel: AmqpChannel, number: number, content: Published, queues: readonly Queue[]) {
-    this.channel = channel;
-    this.number = number;
-    this.content = content;
-    this.queues = queues;
-  }
 }
 
 /** What goes to the broker in one call, and into one journal entry. */
@@ -192,7 +161,7 @@ export class Batches {
     for (const batch of this.#held.splice(0)) {
       const reason = `the connection closed while it was blocked: ${this.alarm() ?? 'the broker had no room'}`;
       this.#reportRefused([...batch.messages, ...batch.events], new BrokerError('unavailable', reason));
-      this.#discard(batch);
+      this.#discard(batch, 'unavailable');
     }
   }
 
@@ -244,7 +213,10 @@ export class Batches {
       this.#bodyBytes -= publish.content.body.length;
       const isRoutedAgain = isStored && publish.orphans !== undefined;
       if (isRoutedAgain) this.#routeAgain(publish);
-      else if (publish.uncountedDrops > 0) this.#host.events.countDrops('deleted', publish.uncountedDrops);
+      else {
+        publish.recordOutcome();
+        if (publish.uncountedDrops > 0) this.#host.events.countDrops('deleted', publish.uncountedDrops);
+      }
       const number = isRoutedAgain ? 0 : publish.number;
       if (number > 0) channel.confirms?.resolve(number, isStored);
       if (number > 0 && isStored) {
@@ -286,12 +258,9 @@ export class Batches {
       if (outcome?.ok !== false) continue;
       const owner = owners[i];
       if (isRolledBack || outcome.error.kind !== 'not-found' || queueExists(this.#host, copy.channel)) {
-        if (owner !== undefined) owner.isStored = false;
-        if (owner !== undefined && isOutage(outcome.error)) {
-          owner.channel.publishes.onDiscarded();
-          // Without confirms, only the close keeps the client from acknowledging this message's original later.
-          if (owner.number === 0) this.#host.onFailure(outcome.error);
-        }
+        owner?.noteRefusal(refusalCauseOf(outcome.error));
+        // Without confirms, only the close tells the client to try again, here or on another node.
+        if (owner?.number === 0 && isOutage(outcome.error)) this.#host.onFailure(outcome.error);
         this.#reportRefused([copy], outcome.error);
         count++;
         continue;
@@ -317,7 +286,7 @@ export class Batches {
       this.#reportRefused([...batch.messages, ...batch.events], error);
       if (error.kind === 'lease-lost' || (endsCommit && isOutage(error))) batch.commit?.fail(error);
       else if (error.kind !== 'draining') this.#host.onFailure(error);
-      this.#discard(batch);
+      this.#discard(batch, refusalCauseOf(error));
       return;
     }
     if (!this.#held.includes(batch)) this.#hold(batch, error.message);
@@ -336,15 +305,11 @@ export class Batches {
   }
 
   /** Finishes a batch of which nothing was stored. */
-  #discard(batch: Batch): void {
+  #discard(batch: Batch, cause: RefusalCause): void {
     if (batch.isFinished) return;
     for (const copy of [...batch.messages, ...batch.events])
       if (copy.provenance?.isKept !== true) dropCopy(this.#host, copy, NOT_STORED);
-    for (const publish of batch.publishes) {
-      if (publish.queues.length === 0) continue;
-      publish.isStored = false;
-      publish.channel.publishes.onDiscarded();
-    }
+    for (const publish of batch.publishes) if (publish.queues.length > 0) publish.noteDiscard(cause);
     this.#confirm(batch, false);
   }
 

@@ -7,9 +7,10 @@ import { replyErrorOf } from '../errors.js';
 import { publishedContent } from '../mapping/event-view.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { decodeProperties } from '../wire/properties.js';
-import { Publisher, type PublisherHost } from './publisher.js';
+import { Publisher, type IncomingPublish, type PublisherHost, type Taken } from './publisher.js';
 import type { FaultSubject } from '../../../core/faults/fault-reports.js';
 import type { Commit } from '../channel/transaction.js';
+import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.js';
 
 /** The publisher of a connection when the test API is on. A fault applies to a publish by its exchange or by any queue that it reaches. */
 export class FaultyPublisher extends Publisher {
@@ -28,15 +29,11 @@ export class FaultyPublisher extends Publisher {
     this.#faults = faults;
   }
 
-  override publish(channel: AmqpChannel, publish: PublishMethod, properties: Buffer, body: Buffer): void {
-    if (this.#isCut && channel.transaction === undefined) {
-      channel.publishes.onDiscarded();
-      return;
-    }
-    if (!this.#faults.isActive) {
-      super.publish(channel, publish, properties, body);
-      return;
-    }
+  protected override take(channel: AmqpChannel, recorded: RecordedPublish, message: IncomingPublish): Taken {
+    if (this.#isCut && channel.transaction === undefined)
+      return { cause: 'injected-fault', isAnswered: false };
+    if (!this.#faults.isActive) return super.take(channel, recorded, message);
+    const { publish, properties, body } = message;
     const { calls } = this.#faults;
     const exchange = this.#exchangeOf(publish);
     const queues = this.router.route(publish, this.router.read(properties)).map((queue) => queue.channel);
@@ -49,13 +46,10 @@ export class FaultyPublisher extends Publisher {
     const fault = calls.choose({ operation: 'send', subjects });
     if (fault === undefined) {
       this.#slowDown(channel, subjects);
-      super.publish(channel, publish, properties, body);
-      return;
+      return super.take(channel, recorded, message);
     }
-    if (fault.faultKind !== 'lose-response') {
-      this.#refuse(channel, calls.report(fault, subjects));
-      return;
-    }
+    if (fault.faultKind !== 'lose-response')
+      return this.#refuse(channel, recorded, calls.report(fault, subjects));
     if (queues.length === 0) calls.report(fault, subjects);
     // The body object identifies this publish, so it must not be one that publishes share.
     const ownBody = body.subarray();
@@ -63,7 +57,7 @@ export class FaultyPublisher extends Publisher {
     // Confirms leave in order. A number that never gets an outcome holds back this confirm and all later ones.
     channel.confirms?.take();
     try {
-      super.publish(channel, publish, properties, ownBody);
+      return super.take(channel, recorded, { publish, properties, body: ownBody });
     } finally {
       this.#loseResponse(channel, fault);
     }
@@ -104,11 +98,19 @@ export class FaultyPublisher extends Publisher {
   }
 
   /** A basic.nack carries no error, and cannot reach every client. Only closing the channel or connection tells it then. */
-  #refuse({ confirms, isConfirmIgnored }: AmqpChannel, fault: InjectedFault): void {
+  #refuse(
+    { confirms, isConfirmIgnored }: AmqpChannel,
+    recorded: RecordedPublish,
+    fault: InjectedFault,
+  ): Refusal {
     const isNack = fault.faultKind === 'error' && fault.errorName === undefined;
     if (!isNack || confirms === undefined || isConfirmIgnored) throw replyErrorOf(fault);
+    // AMQP 1.0 takes a nack for a publish without an outcome as an invalid message, so the outcome comes first.
+    const refusal = { cause: 'injected-fault', isAnswered: recorded.expectsAnswer } as const;
+    recorded.refuse(refusal);
     confirms.resolve(confirms.take(), false);
     this.#host.flushSoon();
+    return refusal;
   }
 
   #loseResponse(channel: AmqpChannel, fault: InjectedFault): void {
@@ -117,7 +119,10 @@ export class FaultyPublisher extends Publisher {
       return;
     }
     this.#isCut = true;
-    void Promise.resolve(channel.publishesDone()).then(() => this.#host.onFailure(fault));
+    // The publish is among the channel's pending ones only after `take` has returned.
+    void Promise.resolve()
+      .then(() => channel.publishesDone())
+      .then(() => this.#host.onFailure(fault));
   }
 
   #exchangeOf({ args }: PublishMethod): ChannelName | undefined {

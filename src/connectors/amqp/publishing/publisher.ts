@@ -21,7 +21,7 @@ import { PublishEvents, type Published, type Reached } from '../tracing/publish-
 import { PublishRouter } from './router.js';
 import type { Grants } from '../../../core/access/grants.js';
 import { checkLargeMessage, checkUserId } from '../channel/checks.js';
-import { Batches, type BatchesHost, PendingPublish } from './batches.js';
+import { Batches, type BatchesHost } from './batches.js';
 import { quotaRefusalOf, refuseForQuota } from './quota-refusal.js';
 import type { Clock } from '../../../base/clock.js';
 import type { Topology } from '../topology/topology.js';
@@ -29,6 +29,8 @@ import type { Vhost } from '../topology/vhost.js';
 import type { Commit, HeldPublish } from '../channel/transaction.js';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.js';
 import type { Delays } from '../channel/host.js';
+import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.js';
+import { PendingPublish } from './pending-publish.js';
 
 export interface PublisherHost extends BatchesHost {
   readonly grants: Grants;
@@ -37,6 +39,15 @@ export interface PublisherHost extends BatchesHost {
   readonly replies: DirectReplies;
   readonly delays: Delays;
 }
+
+/** A publish as its client has sent it. `properties` is an encoded property list. */
+export interface IncomingPublish {
+  readonly publish: PublishMethod;
+  readonly properties: Buffer;
+  readonly body: Buffer;
+}
+
+export type Taken = PendingPublish | Refusal | 'in-transaction';
 
 type Requester = Pick<ReplyConsumer, 'deliver'>;
 
@@ -98,8 +109,20 @@ export class Publisher {
     this.#events = new PublishEvents(host);
   }
 
-  /** Takes one publish. Throws ReplyError when RabbitMQ would close the channel or connection for it. */
-  publish(channel: AmqpChannel, publish: PublishMethod, properties: Buffer, body: Buffer): void {
+  /** Takes one publish. Throws ReplyError when RabbitMQ would close the channel or connection for it, and the caller then refuses `recorded`. */
+  publish(channel: AmqpChannel, recorded: RecordedPublish, message: IncomingPublish): void {
+    const next = this.take(channel, recorded, message);
+    if (next instanceof PendingPublish) this.#addCopies(next);
+    else if (next === 'in-transaction') recorded.accept(next);
+    else recorded.refuse(next);
+  }
+
+  /** Checks and routes a publish. The result is its outcome, or what `Batches` gives an outcome. */
+  protected take(
+    channel: AmqpChannel,
+    recorded: RecordedPublish,
+    { publish, properties, body }: IncomingPublish,
+  ): Taken {
     const read = this.#forReply(channel, this.router.read(properties));
     if (read.userId !== undefined) checkUserId(channel.host, publish, read.userId);
     if (body.length > RABBITMQ_4_DEFAULTS.maxMessageSize)
@@ -108,10 +131,8 @@ export class Publisher {
     const delayMs = read.policy?.delayMs ?? 0;
     const queues = delayMs === 0 ? routed : (this.router.delayQueue(publish, read, routed) ?? routed);
     const refusal = quotaRefusalOf(this.#host, publish, queues, queues !== routed);
-    if (refusal !== undefined) {
-      refuseForQuota(this.#host, channel, { publish, read, body, observed: undefined }, refusal);
-      return;
-    }
+    if (refusal !== undefined)
+      return refuseForQuota(this.#host, channel, { publish, read, body, observed: undefined }, refusal);
     const observed = this.#host.events.isObserved ? this.#events.observe(publish, read, routed) : undefined;
     const given = { publish, read, body, observed };
     const content = queues === routed ? given : this.#forDelayQueue(given, delayMs);
@@ -121,8 +142,8 @@ export class Publisher {
     if (this.router.lastExchange !== undefined) this.router.lastExchange.published++;
     this.#host.vhost.tracer?.published(channel, wireContent(content), routed);
     if (channel.transaction !== undefined) {
-      this.#holdBack(channel, queues, requesters, content);
-      return;
+      this.#holdBack(channel, recorded, this.#held(channel, { queues, content }, requesters), content);
+      return 'in-transaction';
     }
     countPublish(channel, this.router.lastExchange, routed.length);
     const number = channel.confirms?.take() ?? 0;
@@ -130,9 +151,9 @@ export class Publisher {
     const isRouted = queues.length > 0;
     if (!isRouted) this.#reportNoQueue(channel, content, replied);
     else if (observed !== undefined) this.#events.report(content, 'queues');
-    const pending = new PendingPublish(channel, number, content, queues);
+    const pending = new PendingPublish({ channel, recorded, number }, content, queues);
     if (!isRouted) this.#return(pending, replied);
-    this.#addCopies(pending);
+    return pending;
   }
 
   /** This node's topology loses a queue a moment after the broker does. */
@@ -144,13 +165,13 @@ export class Publisher {
     const deleted = queues.filter((queue) => missed.has(queue.channel));
     const settled = Promise.resolve(topology.deletionsSettle(vhost, deleted));
     channel.publishes
-      .later(settled, () => this.#routeAgain(pending, reached, deleted), pending.group)
+      .later(pending.recorded, settled, () => this.#routeAgain(pending, reached, deleted), pending.group)
       .catch((caught: unknown) => this.#host.onFailure(caught));
   }
 
   /** Stores a publish as if it had come after the deletion of its queues, except where it is stored already. */
   #routeAgain(
-    { channel, number, content, uncountedDrops }: PendingPublish,
+    { channel, recorded, number, content, uncountedDrops }: PendingPublish,
     reached: readonly Queue[],
     deleted: readonly Queue[],
   ): void {
@@ -158,7 +179,7 @@ export class Publisher {
     const next = deleted.every(({ alive }) => alive)
       ? { content, queues: [] }
       : this.#reroute(content, reached);
-    const pending = new PendingPublish(channel, number, next.content, next.queues);
+    const pending = new PendingPublish({ channel, recorded, number }, next.content, next.queues);
     pending.reached = reached;
     const isUnrouted = reached.length + next.queues.length === 0;
     if (isUnrouted) this.#return(pending, 'unrouted');
@@ -283,16 +304,12 @@ export class Publisher {
   }
 
   /** Adds a publish to a transaction. It is routed now, and sent or returned at the commit. */
-  #holdBack(
-    channel: AmqpChannel,
-    queues: readonly Queue[],
-    requesters: readonly Requester[],
-    content: Published,
-  ): void {
-    channel.transaction?.publish(this.#held(channel, { queues, content }, requesters));
+  #holdBack(channel: AmqpChannel, recorded: RecordedPublish, held: HeldPublish, content: Published): void {
+    channel.transaction?.publish(held);
+    if (this.batches.alarm() === undefined) return;
     // Nothing is stored before the commit. An empty entry in the batch blocks the connection now.
-    if (this.batches.alarm() !== undefined)
-      this.batches.add(new PendingPublish(channel, 0, { ...content, body: NO_BODY }, []), [], [], 0);
+    const empty = new PendingPublish({ channel, recorded, number: 0 }, { ...content, body: NO_BODY }, []);
+    this.batches.add(empty, [], [], 0);
   }
 
   #held(

@@ -7,6 +7,7 @@ import { reportRefusedPublish } from '../tracing/refused-publishes.js';
 import { ReplyError } from '../wire/reply.js';
 import type { BatchesHost } from './batches.js';
 import type { Published } from '../tracing/publish-events.js';
+import type { Refusal } from '../../../transport/publishes/publish-ledger.js';
 
 /** The error for a client's publish that would reach a full storage quota. The core checks those of a shovel, which then waits. */
 export function quotaRefusalOf(
@@ -42,7 +43,7 @@ export function refuseForQuota(
   channel: AmqpChannel,
   { publish, read, body }: Published,
   refusal: BrokerError,
-): void {
+): Refusal {
   const { confirms } = channel;
   if (confirms === undefined || publish.isTranslated === true || host.isInProcess === true)
     throw new ReplyError(406, refusal.message, { cause: refusal });
@@ -51,4 +52,5 @@ export function refuseForQuota(
   if (publish.args.mandatory) channel.host.writer.return(channel.number, 406, refusal.message, content);
   confirms.resolve(confirms.take(), false);
   host.flushSoon();
+  return { cause: 'storage-quota', isAnswered: true };
 }

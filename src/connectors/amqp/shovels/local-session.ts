@@ -21,6 +21,8 @@ import { contentOf, roomIn } from '../../../core/queue-state.js';
 import { readable } from '../mapping/edited-properties.js';
 import type { QueueDeleteArgs } from '../channel/operations/queue-delete.js';
 import type { Vhost } from '../topology/vhost.js';
+import { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
+import { unansweredRefusalOf } from '../errors.js';
 
 export interface LocalLogin {
   readonly vhost: string;
@@ -71,6 +73,7 @@ export class LocalSession implements Session {
         transport: new Socket(),
         heartbeatSeconds: 0,
         isMoving,
+        ledger: new PublishLedger(() => false),
         bufferedBytes: () => 0,
         onBackPressure: (reason) => void (this.isBlocked = reason !== undefined),
         close: fail,
@@ -172,7 +175,11 @@ export class LocalSession implements Session {
         this.#target = { ...publishTarget(exchange, routingKey), isKept: true };
       const route = keptRoute(this.#connection.session.vhost, message);
       const target = route === undefined ? this.#target : { ...this.#target, route };
-      this.#channel.publish(target, properties, body, (outcome) => done(REFUSALS[outcome]));
+      this.#connection.ledger.receive(true, unansweredRefusalOf, (recorded) =>
+        this.#channel.publish(recorded, { publish: target, properties, body }, (outcome) =>
+          done(REFUSALS[outcome]),
+        ),
+      );
     } catch (caught) {
       done(reasonOf(caught));
     }

@@ -25,6 +25,7 @@ import { FRAMING_BYTES } from '../connection/publish-scheduler.js';
 import { OPERATIONS } from './operations/index.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { Heartbeat, type HeartbeatLine } from '../connection/heartbeat.js';
+import { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
 
 export interface StompLine {
   readonly listener: string;
@@ -207,6 +208,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     const line = {
       ...{ listener, transport, heartbeatSeconds: heartbeats.fromClient },
       protocol: `${socket === transport ? '' : 'Web '}STOMP ${version}`,
+      ledger: new PublishLedger(() => this.#heldFor === 'time-slice'),
       bufferedBytes: () => output.bufferedBytes,
       onBackPressure: () => {
         this.#updateReading();

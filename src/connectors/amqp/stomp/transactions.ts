@@ -51,6 +51,12 @@ export class Transactions {
     this.#count(transaction, id.length);
   }
 
+  /** Whether a frame names an open transaction. */
+  has({ headers }: Frame): boolean {
+    const id = headers.get('transaction');
+    return id !== undefined && this.#open.has(id);
+  }
+
   /** The transaction that a frame names. Throws if it is not open. */
   of(frame: Frame): OpenTransaction {
     const id = idOf(frame);

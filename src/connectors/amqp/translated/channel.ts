@@ -10,6 +10,8 @@ import { encodeRoute } from '../mapping/message-origin.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import type { Method, MethodArgs, MethodName } from '../wire/methods.js';
 import { ReplyError, type ReplyCode } from '../wire/reply.js';
+import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.js';
+import type { IncomingPublish } from '../publishing/publisher.js';
 
 export interface ChannelDelivery {
   readonly consumerTag: string;
@@ -92,19 +94,18 @@ export class TranslatedChannel {
 
   /**
    * Publishes a message with an encoded property list. After `confirm.select`, `done` gets the outcome, in the order of the publishes.
-   * The buffers must not change afterwards.
+   * The buffers must not change afterwards. If this throws, the caller refuses `recorded`.
    */
-  publish(target: PublishMethod, properties: Buffer, body: Buffer, done?: Unconfirmed['done']): void {
+  publish(recorded: RecordedPublish, message: IncomingPublish, done?: Unconfirmed['done']): void {
     const { model } = this;
-    this.#owner.session.translatedPublishes++;
     const behind =
       model.transaction === undefined ? (this.#delayed ?? model.host.placement.current()) : undefined;
     if (behind === undefined) {
-      this.#publishNow(target, properties, body, done);
+      this.#publishNow(recorded, message, done);
       return;
     }
     const delayed = model.publishes
-      .later(behind, () => this.#publishNow(target, properties, body, done))
+      .later(recorded, behind, () => this.#publishNow(recorded, message, done))
       .catch((caught: unknown) => model.fail(replyErrorOf(caught)))
       .finally(() => {
         if (this.#delayed === delayed) this.#delayed = undefined;
@@ -112,7 +113,8 @@ export class TranslatedChannel {
     this.#delayed = delayed;
   }
 
-  #publishNow(target: PublishMethod, properties: Buffer, body: Buffer, done: Unconfirmed['done']): void {
+  #publishNow(recorded: RecordedPublish, message: IncomingPublish, done: Unconfirmed['done']): void {
+    const { publish, properties, body } = message;
     const { session } = this.#owner;
     const { publisher, config } = session;
     const isConfirmed = this.model.confirms !== undefined;
@@ -121,10 +123,10 @@ export class TranslatedChannel {
     this.model.isConfirmIgnored = done === undefined;
     try {
       if (body.length > config.maxMessageSize) throw tooLarge(body.length, config.maxMessageSize);
-      publisher.publish(this.model, target, properties, body);
+      publisher.publish(this.model, recorded, message);
     } catch (caught) {
       if (isConfirmed) this.#unconfirmed.pop();
-      reportRefusedPublish(session, { route: target.args, properties, body }, caught);
+      reportRefusedPublish(session, { route: publish.args, properties, body }, caught);
       throw this.#refusal(caught);
     }
     this.#owner.endTickSoon();

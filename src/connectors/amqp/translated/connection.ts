@@ -18,6 +18,7 @@ import type { Method } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import { TranslatedChannel, type ChannelEvents } from './channel.js';
 import { inputOf, type PauseReason } from '../../../transport/net/connection-input.js';
+import type { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
 
 /** The connection of another protocol, as the AMQP 0-9-1 model needs it. */
 export interface ClientLine {
@@ -27,6 +28,8 @@ export interface ClientLine {
   readonly listener: string;
   readonly containerId?: string;
   readonly isMoving?: SessionLine['isMoving'];
+  /** Where the protocol records the client's publishes. The acknowledgements of all its channels wait for them. */
+  readonly ledger: PublishLedger;
   /** The TCP or TLS socket. */
   readonly transport: Socket;
   readonly heartbeatSeconds: number;
@@ -112,6 +115,10 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
 
   get isAmqp10(): boolean {
     return this.#line.containerId !== undefined;
+  }
+
+  get ledger(): PublishLedger {
+    return this.#line.ledger;
   }
 
   get isMoving(): SessionLine['isMoving'] {

@@ -17,6 +17,8 @@ export interface PublishMethod {
   readonly isTranslated?: true;
   /** A shovel of this broker sends it, and keeps the message if it is returned or refused. */
   readonly isKept?: true;
+  /** It comes over a link that is attached to its queue. If it reaches no queue, that one was deleted, and the publish counts as refused. */
+  readonly isOverQueueLink?: true;
 }
 
 /** Receives whole commands. `properties` (flags and list) and `body` may be views of larger buffers. */

@@ -85,6 +85,10 @@ export class Connection implements KitSession, PeerConnection {
     return this.#state === 'closed';
   }
 
+  get isBetweenSlices(): boolean {
+    return this.#heldFor === 'time-slice';
+  }
+
   /** For the CONNECT that has been accepted. */
   begin(peer: Peer, keepAliveSeconds: number): void {
     this.peer = peer;

@@ -14,6 +14,8 @@ export interface PeerConnection {
   /** The client's Maximum Packet Size. */
   readonly packetBytesMax: number;
   readonly isClosed: boolean;
+  /** Packets that have arrived wait for the next time slice. */
+  readonly isBetweenSlices: boolean;
   /** Takes the SUBSCRIBE packets that have arrived directly behind the current one. */
   takeSubscribes(): readonly Subscribe[];
   /** Leaves out a reason string that would make the packet too large for the client. */

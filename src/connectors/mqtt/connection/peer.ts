@@ -10,6 +10,7 @@ import { encodeAcknowledgement, encodePublish, type OutgoingPublish } from '../w
 import type { Acknowledgement, Connect, Publish } from '../wire/packets.js';
 import { MqttError, protocolError, REASON } from '../wire/reasons.js';
 import type { PeerConnection } from './peer-connection.js';
+import { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
 
 const TOO_SLOW: Drop = {
   dropReason: 'slow-subscriber',
@@ -33,7 +34,7 @@ export class Peer implements Link {
   readonly client: ProtocolClient;
   readonly receiveMaximum: number;
   readonly isBridge: boolean;
-  discardedPublishes = 0;
+  readonly publishes = new PublishLedger(() => this.connection.isBetweenSlices);
   readonly #wantsProblems: boolean;
   readonly #aliasesMax: number;
   /** Topic aliases last as long as the connection, and each direction has its own. */
@@ -108,12 +109,6 @@ export class Peer implements Link {
 
   acknowledge(type: Acknowledgement['type'], packetId: number, reason?: number): void {
     this.connection.output.write(encodeAcknowledgement(this.connection.version, type, packetId, reason));
-  }
-
-  afterPublishes(done: () => void): void {
-    const { replies } = this.connection;
-    if (replies.isEmpty) done();
-    else replies.finish(replies.begin(0), done);
   }
 
   /** Writes a packet that may have a reason string, which the client can decline [MQTT-3.1.2-29]. */

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
-import { dropsConnection, InjectedFault } from '../../../core/ports/faults.js';
+import { dropsConnection } from '../../../core/ports/faults.js';
 import type { Peer } from '../connection/peer.js';
 import { mqttErrorOf } from '../errors.js';
 import { expiryOf, type Message } from '../messages/message.js';
@@ -11,31 +11,50 @@ import type { Publish } from '../wire/packets.js';
 import { MqttError, REASON } from '../wire/reasons.js';
 import type { PublishGrant } from '../../../core/access/grants.js';
 import { checkSystemTopic } from '../publishing/system-topics.js';
+import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.js';
+import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.js';
 
 /** Section 3.3. With QoS 2, the message is passed on at once, and its identifier is kept until the PUBREL. */
 export function publish(peer: Peer, packet: Publish): Promise<void> | undefined {
   const pause = peer.client.quota?.pace({ messages: 1, bytes: packet.payload.length });
-  if (pause === undefined) passOn(peer, packet);
+  if (pause === undefined) receive(peer, packet);
   return pause?.then(() => {
-    if (!peer.connection.isClosed) passOn(peer, packet);
+    if (!peer.connection.isClosed) receive(peer, packet);
   });
 }
 
-function passOn(peer: Peer, packet: Publish): void {
+/** No later packet is read while a PUBLISH waits for its user's quota, so it is recorded after that pause. */
+function receive(peer: Peer, packet: Publish): void {
+  const expectsAnswer = packet.qos > 0 && peer.connection.version === 5;
+  peer.publishes.receive(expectsAnswer, unansweredRefusalOf, (recorded) => passOn(peer, packet, recorded));
+}
+
+function causeOf(error: unknown): RefusalCause {
+  return error instanceof MqttError ? 'invalid-message' : refusalCauseOf(error);
+}
+
+function unansweredRefusalOf(error: unknown): Refusal {
+  return { cause: causeOf(error), isAnswered: false };
+}
+
+function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
   const { connection, session, client } = peer;
   const { shared, replies } = connection;
   const { qos, packetId } = packet;
   const message = messageOf(peer, packet);
   shared.traffic.publishesReceived++;
   shared.traffic.payloadBytesReceived += message.payload.length;
-  if (qos === 2 && isRepeat(peer, packetId)) return;
+  if (qos === 2 && isRepeat(peer, packetId)) return recorded.accept('repeat');
   const state =
     qos === 2 && session.isDurable ? putState(session.stateKey('received', packetId), PRESENT) : undefined;
   const mustFollow = !replies.isEmpty;
   const reply = replies.begin(message.payload.length + message.forwarded.length + message.topic.length);
   const done = (error: unknown, isMatched: boolean): void => {
     if (error === undefined) {
-      replies.finish(reply, () => confirm(peer, packet, isMatched));
+      replies.finish(reply, () => {
+        confirm(peer, packet, isMatched);
+        recorded.accept(isMatched ? 'stored' : 'unroutable');
+      });
       return;
     }
     const wasStored = dropsConnection(error) && error.faultKind === 'lose-response';
@@ -45,7 +64,7 @@ function passOn(peer: Peer, packet: Publish): void {
       message,
       error instanceof MqttError ? new BrokerError('invalid-argument', error.message) : error,
     );
-    const answer = (): void => replies.finish(reply, () => refuse(peer, packet, error));
+    const answer = (): void => replies.finish(reply, () => refuse(peer, packet, recorded, error));
     // A full queue of the bridged exchange refuses a message whose identifier has been stored. The client may use that one again.
     if (state !== undefined && isMatched && BrokerError.from(error).kind === 'limit')
       shared.writer.forget(session.stateKey('received', packetId), answer);
@@ -116,20 +135,18 @@ function confirm(peer: Peer, { qos, packetId }: Publish, isMatched: boolean): vo
 }
 
 /** Without an acknowledgement that can say no, closing the connection is the only way not to drop the message silently. */
-function refuse(peer: Peer, { qos, packetId }: Publish, error: unknown): void {
+function refuse(peer: Peer, { qos, packetId }: Publish, recorded: RecordedPublish, error: unknown): void {
   const { kind } = error instanceof MqttError ? { kind: undefined } : BrokerError.from(error);
   const mustClose = dropsConnection(error) || kind === 'draining' || kind === 'internal';
-  if (mustClose || qos === 0 || peer.connection.version !== 5 || peer.connection.isClosed) {
-    peer.discardedPublishes++;
+  if (mustClose || !recorded.expectsAnswer || peer.connection.isClosed) {
     peer.fail(error);
+    recorded.refuse(unansweredRefusalOf(error));
     return;
   }
-  // A session that ends with its connection could not get a message again.
-  const canResume = peer.session.isDurable && peer.session.expirySeconds > 0;
-  if (kind === 'unavailable' && canResume && !(error instanceof InjectedFault)) peer.discardedPublishes++;
   const { reason, message } = mqttErrorOf(error, 'puback');
   peer.answer(
     (text) => encodeAcknowledgement(5, qos === 1 ? 'puback' : 'pubrec', packetId, reason, text),
     message,
   );
+  recorded.refuse({ cause: causeOf(error), isAnswered: true });
 }

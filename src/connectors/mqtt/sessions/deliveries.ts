@@ -125,16 +125,19 @@ export class Deliveries {
       );
   }
 
-  puback(packetId: number): void {
+  puback(packetId: number, reason: number): void {
     const pending = this.#inFlight.get(packetId);
     if (pending?.qos === 2 || this.#session.released?.has(packetId) === true)
       throw protocolError('A PUBACK cannot answer a message with QoS 2');
     if (pending === undefined) return;
     this.#inFlight.delete(packetId);
     // Most libraries send the PUBACK when the handler returns, right behind the copy that it has published.
-    this.#link.afterPublishes(() => {
-      if (this.#link.discardedPublishes === pending.discardedBefore) pending.source.ack(pending);
-      else this.#refusePuback(pending);
+    const removal = reason >= FIRST_FAILURE ? 'reject' : 'ack';
+    this.#link.publishes.checkRemoval(removal, pending.publishesBefore, (mustKeep) => {
+      // A message comes again only after a close, which would end a session that cannot resume.
+      const canResume = this.#session.isDurable && this.#session.expirySeconds > 0;
+      if (mustKeep && (canResume || this.#isStopped)) this.#refusePuback(pending);
+      else pending.source.ack(pending);
     });
     this.#pump();
   }
@@ -301,7 +304,7 @@ export class Deliveries {
       expirySeconds,
       subscriptionIds,
     });
-    pending.discardedBefore = this.#link.discardedPublishes;
+    pending.publishesBefore = this.#link.publishes.count;
     if (refusal !== undefined) this.#drop(pending, refusal);
     else if (qos === 0) source.ack(pending);
     else this.#inFlight.set(packetId, pending);

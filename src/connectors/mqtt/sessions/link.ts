@@ -4,6 +4,7 @@ import type { ProtocolClient } from '../../kit/access/clients.js';
 import type { DirectCopy } from '../publishing/copies.js';
 import type { OutgoingPublish } from '../wire/encode.js';
 import type { Acknowledgement } from '../wire/packets.js';
+import type { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
 
 /** What a session needs of the connection that its client has. */
 export interface Link {
@@ -26,10 +27,8 @@ export interface Link {
   /** Like `sendDirect`, but also while the connection is congested. */
   send(publish: OutgoingPublish): Drop | undefined;
   acknowledge(type: Acknowledgement['type'], packetId: number, reason?: number): void;
-  /** Calls `done` when the client's publishes so far have their outcomes. */
-  afterPublishes(done: () => void): void;
-  /** Its publishes that were refused by closing the connection, or for a persistent session because the broker had no room. */
-  readonly discardedPublishes: number;
+  /** The client's publishes on this connection. */
+  readonly publishes: PublishLedger;
   describeConnection(): ConsumerConnection | undefined;
   /** Tells the client the reason if its version can, and closes the connection. The session is detached before it returns. */
   fail(error: unknown): void;

@@ -38,8 +38,8 @@ export interface Pending {
   readonly qos: Qos;
   /** Its acknowledgement is part of a write that has begun. */
   isSettling: boolean;
-  /** The link's `discardedPublishes` when it was sent. */
-  discardedBefore: number;
+  /** The `count` of the link's `publishes` when it was sent. */
+  publishesBefore: number;
 }
 
 /** Consumes one queue. The acknowledgements of one tick are settled together, and only then does the queue send more. */
@@ -63,7 +63,7 @@ export class Source {
     if (subscription !== undefined) copy = { ...copy, ...optionsFor(copy, subscription) };
     if (subscription !== undefined && claims === undefined) copy = { ...copy, topic, qos: subscription.qos };
     this.#memory.charge('unsettled', copy.payload.length);
-    return { source: this, delivery, copy, qos: copy.qos, isSettling: false, discardedBefore: 0 };
+    return { source: this, delivery, copy, qos: copy.qos, isSettling: false, publishesBefore: 0 };
   }
 
   ack(pending: Pending): void {

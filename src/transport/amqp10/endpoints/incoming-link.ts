@@ -6,7 +6,8 @@ import { Encoder } from '../types/encoder.js';
 import { AmqpError, CONDITIONS } from '../types/errors.js';
 import { LinkEndpoint } from './link.js';
 import type { SessionTraffic } from './session-traffic.js';
-import { next } from './shared.js';
+import { discardTransfer, LINK_ENDED, next } from './shared.js';
+import type { RecordedPublish } from '../../publishes/publish-ledger.js';
 
 const DEFAULT_WINDOW = 1000;
 /** What is kept of a message that is too large, for its trace. */
@@ -16,6 +17,7 @@ const EMPTY = Buffer.alloc(0);
 class Delivery implements IncomingDelivery {
   readonly id: number;
   readonly format: number;
+  readonly recorded: RecordedPublish;
   payload: Buffer = EMPTY;
   isSettled = false;
   state: DeliveryState | undefined;
@@ -25,7 +27,8 @@ class Delivery implements IncomingDelivery {
   beginning: Buffer | undefined;
   #link: IncomingEndpoint | undefined;
 
-  constructor(link: IncomingEndpoint, id: number, format: number) {
+  constructor(link: IncomingEndpoint, id: number, format: number, recorded: RecordedPublish) {
+    this.recorded = recorded;
     this.#link = link;
     this.id = id;
     this.format = format;
@@ -80,7 +83,7 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
     const handler = this.#handler;
     if (handler === undefined || (this.#current === undefined && this.#credit === 0)) {
       const description = 'A message was sent on a link that has no credit';
-      this.session.transactionParts.refuse(transfer.state);
+      discardTransfer(this.session.connection, transfer);
       this.detach({ condition: CONDITIONS.transferLimitExceeded, description });
       return;
     }
@@ -93,6 +96,7 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
     delivery.isTooLarge ||= delivery.sizeBytes > bytesMax;
     if (transfer.isAborted) {
       // The client has withdrawn it, so its transaction goes on.
+      delivery.recorded.accept('withdrawn');
       this.#endPart(delivery, ACCEPTED);
       this.#takeParts();
       this.#openCount--;
@@ -127,11 +131,20 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
     if (this.request.coordinator === undefined) this.session.transactionParts.begin(state, delivery);
   }
 
+  /** Every message ends here, and so gets an outcome in the connection's ledger and in its transaction. */
   #endPart(delivery: Delivery, answer: DeliveryState): void {
+    const { recorded, isSettled, isTooLarge } = delivery;
+    if (delivery.state?.kind === 'transactional') recorded.accept('in-transaction');
+    else if (answer.kind === 'accepted') recorded.accept('stored');
+    else if (answer.kind !== 'rejected') recorded.refuse(LINK_ENDED);
+    else {
+      const isAnswered = !isSettled && !this.isEnded;
+      recorded.refuse({ cause: isTooLarge ? 'too-large' : 'invalid-message', isAnswered });
+    }
     if (delivery.state !== undefined) this.session.transactionParts.end(delivery.state, delivery, answer);
   }
 
-  #deliveryOf({ deliveryId, format = 0 }: Transfer): Delivery {
+  #deliveryOf({ deliveryId, format = 0, isSettled }: Transfer): Delivery {
     const current = this.#current;
     if (current !== undefined && (deliveryId ?? current.id) === current.id) return current;
     if (current !== undefined)
@@ -144,7 +157,7 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
     this.#credit--;
     this.#openCount++;
     this.#deliveryCount = next(this.#deliveryCount);
-    return new Delivery(this, deliveryId, format);
+    return new Delivery(this, deliveryId, format, this.session.connection.publishes.record(!isSettled));
   }
 
   #deliver(delivery: Delivery, payload: Buffer, take: IncomingHandler['message']): void {
@@ -166,6 +179,7 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
     if (handler.tooLarge === undefined || delivery.isSettled) {
       const description = `A message is larger than the limit of ${bytesMax} bytes`;
       const error = { condition: CONDITIONS.messageSizeExceeded, description };
+      delivery.recorded.refuse({ cause: 'too-large', isAnswered: false });
       this.#endPart(delivery, { kind: 'rejected', error });
       this.detach(error);
     } else if (this.#current === undefined)

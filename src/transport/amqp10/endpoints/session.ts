@@ -7,7 +7,7 @@ import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.js';
 import { IncomingEndpoint } from './incoming-link.js';
 import { OutgoingEndpoint } from './outgoing-link.js';
 import { SessionTraffic } from './session-traffic.js';
-import type { ConnectionState } from './shared.js';
+import { discardTransfer, type ConnectionState } from './shared.js';
 
 /** How many refused links a client may leave without its own detach, beyond the limit on links. */
 const REFUSED_LINKS_MAX = 256;
@@ -66,7 +66,7 @@ export class SessionEndpoint {
   onTransfer(transfer: Transfer): void {
     this.#traffic.countTransfer();
     const link = this.#linkOf(transfer.handle);
-    if (link === undefined) this.#connection.transactionParts.refuse(transfer.state);
+    if (link === undefined) discardTransfer(this.#connection, transfer);
     else if (link.direction === 'incoming') link.onTransfer(transfer);
     else
       throw new AmqpError(

@@ -6,7 +6,7 @@ import { CODES, Composite } from '../types/composite.js';
 import { Decoder } from '../types/decoder.js';
 import { AmqpError, CONDITIONS, decodeError, type ErrorInfo } from '../types/errors.js';
 import { SessionEndpoint } from './session.js';
-import type { ConnectionState } from './shared.js';
+import { discardTransfer, type ConnectionState } from './shared.js';
 
 /** A link keeps the values of its attach, so these limits are tighter than those for messages. */
 const PERFORMATIVE_LIMITS = { depthMax: 16, elementsMax: 2048 };
@@ -59,7 +59,7 @@ export class Sessions {
 
   #ignore(code: number, fields: FieldReader): void {
     const { transactionParts } = this.#connection;
-    if (code === CODES.transfer) transactionParts.refuse(readTransfer(fields).state);
+    if (code === CODES.transfer) discardTransfer(this.#connection, readTransfer(fields));
     else if (code === CODES.disposition) transactionParts.refuse(readDisposition(fields).state);
   }
 

@@ -4,6 +4,8 @@ import type { Limits } from '../limits.js';
 import type { ErrorInfo } from '../types/errors.js';
 import type { Intake } from './intake.js';
 import type { TransactionParts } from '../transaction-parts.js';
+import type { PublishLedger, Refusal } from '../../publishes/publish-ledger.js';
+import type { Transfer } from '../frames/traffic.js';
 
 /** What the sessions and links of a connection need from it. */
 export interface ConnectionState {
@@ -11,6 +13,7 @@ export interface ConnectionState {
   readonly output: Output;
   readonly intake: Intake;
   readonly transactionParts: TransactionParts;
+  readonly publishes: PublishLedger;
   /** During a graceful stop, credit is not renewed. */
   readonly isDraining: boolean;
   linkCount: number;
@@ -20,6 +23,14 @@ export interface ConnectionState {
   offer(link: Link): void | Promise<void>;
   /** What the client is told of an exception. It logs those that are not meant for the client. */
   errorOf(thrown: unknown): ErrorInfo;
+}
+
+export const LINK_ENDED: Refusal = { cause: 'link-ended', isAnswered: false };
+
+/** For a transfer that no link takes. Its client may not know that yet, and may commit or acknowledge behind it. */
+export function discardTransfer(connection: ConnectionState, { state }: Transfer): void {
+  connection.publishes.record(false).refuse(LINK_ENDED);
+  connection.transactionParts.refuse(state);
 }
 
 /** Ids and counts are serial numbers of 32 bits (RFC 1982). This is how far `later` is ahead, or negative if it is behind. */

@@ -91,6 +91,7 @@ export class Members {
       get isClosed() {
         return connection.isClosed || !isMember();
       },
+      publishes: connection.publishes,
       setLimits: (changes) => {
         state.limits = { ...state.limits, ...changes };
         this.#applyLimits();

@@ -61,10 +61,8 @@ export function settleAnnotated(
   const applyInTurn = (): void => {
     applied.set(connection, Promise.resolve(applied.get(connection)).then(apply).catch(settlePlainly));
   };
-  // The client may have published the message's copy without waiting for its outcome.
-  const publishes = how === 'reject' ? connection.session.earlierPublishes(unacked) : undefined;
-  if (publishes === undefined) applyInTurn();
-  else void publishes.then((areStored) => (areStored ? applyInTurn() : settle('return-uncounted')));
+  if (how === 'reject') connection.session.whenRemovable(unacked, how, connection.ledger, applyInTurn);
+  else applyInTurn();
 }
 
 /** A time in `x-opt-delivery-time` that is still to come wins over the queue's delayed retries, and needs none. */

@@ -27,6 +27,7 @@ import { useFeature } from '../../access/grants.js';
 import { pacedLink } from '../../../kit/quotas/paced-link.js';
 import { LINK_RIGHTS } from '../rights.js';
 import { describeTooLarge } from '../../publishing/too-large.js';
+import { publishRefusalCauseOf } from '../../errors.js';
 
 /** The messages of one link that may be on their way or unconfirmed. */
 const WINDOW = 4_000;
@@ -130,7 +131,8 @@ class PublisherLink {
       const { converted, body } = this.#converter.convert(delivery.payload);
       if (converted.ignored !== undefined)
         this.#channel.model.host.topology.ignored.check('message annotation', [converted.ignored], {});
-      this.#channel.publish(this.#targetOf(converted), converted.properties, body, (outcome) => {
+      const message = { publish: this.#targetOf(converted), properties: converted.properties, body };
+      this.#channel.publish(delivery.recorded, message, (outcome) => {
         if (outcome === 'unroutable' && this.#isReplicated) this.#endIfQueueIsGone();
         delivery.settle(OUTCOMES[outcome]);
         if (outcome === 'unroutable') this.#endIfQueueIsGone();
@@ -160,7 +162,9 @@ class PublisherLink {
     const named = address ?? parseVersion2(text);
     if (named === undefined)
       throw new AmqpError(CONDITIONS.preconditionFailed, `bad 'to' address string: ${text}`);
-    this.#last = { text, target: publishTarget(named.exchange, named.routingKey ?? text) };
+    const target = publishTarget(named.exchange, named.routingKey ?? text);
+    const isOverQueueLink = address?.queue !== undefined && !isReplyName(address.queue);
+    this.#last = { text, target: isOverQueueLink ? { ...target, isOverQueueLink } : target };
     return this.#last.target;
   }
 
@@ -173,7 +177,12 @@ class PublisherLink {
       caught instanceof ReplyError &&
       (caught.code === 406 || (caught.code === 404 && this.#address === undefined));
     const error = isAboutMessage ? amqpErrorOf(caught) : caught;
-    if (error instanceof AmqpError && !delivery.isSettled) {
+    const isRejected = error instanceof AmqpError && !delivery.isSettled;
+    delivery.recorded.refuse({
+      cause: caught instanceof AmqpError ? 'invalid-message' : publishRefusalCauseOf(caught),
+      isAnswered: isRejected && !this.#link.isEnded,
+    });
+    if (isRejected) {
       delivery.settle({ kind: 'rejected', error });
       return;
     }

@@ -9,6 +9,10 @@ import type { HeldPublish, HeldSettlement } from '../transaction.js';
 import { isStreamDelivery, isOfDeletedQueue } from '../unacked.js';
 import { transactionOf } from '../checks.js';
 import { commitErrorOf, requireAtomic } from '../partitioned-commit.js';
+import { deferred } from '../../../../base/deferred.js';
+
+const COPY_REFUSED =
+  'the transaction was rolled back, because an earlier publish outside it was refused, and may have been the copy of a message that it acknowledges';
 
 /**
  * tx.commit stores all publishes and acknowledgements since the last commit atomically, in one
@@ -30,6 +34,11 @@ async function commit(
 ): Promise<void> {
   const { host } = channel;
   const { isPartitioned } = host.placement;
+  const checking = mustKeepAny(channel, settlements);
+  if (typeof checking === 'boolean' ? checking : await checking) {
+    channel.acknowledgements.restore(settlements);
+    throw new ReplyError(406, COPY_REFUSED);
+  }
   const deleting = host.topology.deletionsSettle(host.vhost, queuesOf(held));
   if (deleting !== undefined) await deleting;
   const publishes = held.map((publish) => withCurrentQueues(host.vhost, publish));
@@ -85,6 +94,20 @@ async function commit(
     if (returned !== undefined) channel.returnUnroutable(returned);
   }
   channel.answer('tx.commit-ok', {});
+}
+
+/** Applies the rule for relays to the publishes outside the transaction, which STOMP allows. */
+function mustKeepAny(
+  { ledger }: AmqpChannel,
+  settlements: readonly HeldSettlement[],
+): boolean | Promise<boolean> {
+  const acks = settlements.filter(({ how }) => how === 'ack');
+  const publishesBefore = acks.reduce((min, one) => Math.min(min, one.unacked.publishesBefore), ledger.count);
+  if (publishesBefore === ledger.count) return false;
+  const result = deferred<boolean>();
+  let known: boolean | undefined;
+  ledger.checkRemoval('ack', publishesBefore, (mustKeep) => result.resolve((known = mustKeep)));
+  return known ?? result.promise;
 }
 
 function queuesOf(publishes: readonly HeldPublish[]): readonly Queue[] {

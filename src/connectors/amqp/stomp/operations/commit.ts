@@ -2,6 +2,7 @@ import { Transaction } from '../../channel/transaction.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { StompSession } from '../session.js';
 import type { Frame } from '../wire/frame.js';
+import { unansweredRefusalOf } from '../../errors.js';
 
 /** COMMIT runs the held frames as one AMQP transaction, so its sends and acknowledgements are stored together or not at all. */
 export async function commit(session: StompSession, frame: Frame): Promise<void> {
@@ -11,7 +12,10 @@ export async function commit(session: StompSession, frame: Frame): Promise<void>
     throw new ReplyError(406, 'the transaction was rolled back, because one of its frames was refused');
   // The channel is in transaction mode only for this frame. After a failure it stays so, and closing it requeues the deliveries.
   channel.model.transaction = new Transaction(channel.model.host.heldBytes);
-  for (const { target, properties, body } of sends) channel.publish(target, properties, body);
+  for (const { target, properties, body } of sends)
+    parts.amqp.ledger.receive(false, unansweredRefusalOf, (recorded) =>
+      channel.publish(recorded, { publish: target, properties, body }),
+    );
   for (const { tags, how } of acks) for (const tag of tags) channel.settle(tag, how);
   await channel.call('tx.commit', {});
   // A subscription that the broker cancelled meanwhile has put its requeues into the next transaction.

@@ -6,13 +6,30 @@ import { reportRefusedSend } from '../refusals.js';
 import type { SendRoute, StompSession } from '../session.js';
 import { nameWithId } from '../subscription.js';
 import type { Frame } from '../wire/frame.js';
+import type { RecordedPublish, Refusal } from '../../../../transport/publishes/publish-ledger.js';
+import { unansweredRefusalOf } from '../../errors.js';
 
 const NOT_STORED =
   'a queue did not store the message, because it is full or unavailable; send it again later';
 
 /** SEND publishes a message. Its receipt is sent once the message is stored, or has reached no queue. */
 export function send(session: StompSession, frame: Frame): Promise<void> | undefined {
+  // A queue's refusal is no answer to one frame, because it ends the connection.
+  return session.parts.amqp.ledger.receive(
+    false,
+    (caught) => refusalFor(frame, caught),
+    (recorded) => take(session, frame, recorded),
+  );
+}
+
+function refusalFor({ headers }: Frame, caught: unknown): Refusal {
+  if (!(caught instanceof StompError)) return unansweredRefusalOf(caught);
+  return { cause: 'invalid-message', isAnswered: !caught.isFatal && headers.has('receipt') };
+}
+
+function take(session: StompSession, frame: Frame, recorded: RecordedPublish): Promise<void> | undefined {
   const { headers } = frame;
+  if (session.transactions.has(frame)) recorded.accept('in-transaction');
   const route = reporting(session, frame, () => {
     if (headers.has('message-id'))
       throw new StompError('Invalid header', "'message-id' is not allowed on 'SEND'.\n");
@@ -21,14 +38,14 @@ export function send(session: StompSession, frame: Frame): Promise<void> | undef
   });
   if (needsQueue(session, route) || missingReplyQueue(session, frame) !== undefined) {
     return declareQueues(session, frame, route).then(
-      () => publish(session, frame, route),
+      () => publish(session, frame, route, recorded),
       (caught: unknown) => {
         reportRefusedSend(session, frame, caught);
         throw caught;
       },
     );
   }
-  publish(session, frame, route);
+  publish(session, frame, route, recorded);
   return undefined;
 }
 
@@ -70,7 +87,12 @@ async function declareQueues(session: StompSession, frame: Frame, route: SendRou
   await session.consume({ name, mode: 'auto', queue, kind: 'queue' });
 }
 
-function publish(session: StompSession, frame: Frame, { target }: SendRoute): void {
+function publish(
+  session: StompSession,
+  frame: Frame,
+  { target }: SendRoute,
+  recorded: RecordedPublish,
+): void {
   const { headers, body } = frame;
   const { sendCache, transactions, parts } = session;
   const properties = reporting(session, frame, () =>
@@ -81,10 +103,11 @@ function publish(session: StompSession, frame: Frame, { target }: SendRoute): vo
     transactions.holdSend(transactions.of(frame), { target, properties, body, receipt });
     return;
   }
+  const message = { publish: target, properties, body };
   // Without a receipt, only the message's trace shows that a queue refused it, as with an AMQP publish without confirms.
-  if (receipt === undefined) session.sends.publish(target, properties, body);
+  if (receipt === undefined) session.sends.publish(recorded, message);
   else {
-    session.sends.publish(target, properties, body, (outcome) => {
+    session.sends.publish(recorded, message, (outcome) => {
       if (outcome === 'refused') parts.onError(new ReplyError(506, NOT_STORED), receipt);
       else parts.output.receipt(receipt);
     });

@@ -1,0 +1,74 @@
+import type { OutgoingMessage } from '../../../core/message.js';
+import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.js';
+import type { RefusalCause } from '../../../transport/publishes/refusal-causes.js';
+import type { AmqpChannel } from '../channel/amqp-channel.js';
+import type { PublishGroup } from '../channel/pending-publishes.js';
+import type { Queue } from '../model/types.js';
+import type { Published } from '../tracing/publish-events.js';
+import type { Content } from '../wire/frame-writer.js';
+
+/** A publish that waits for its outcome. */
+export class PendingPublish {
+  readonly channel: AmqpChannel;
+  readonly recorded: RecordedPublish;
+  /** Its confirm number; 0 without confirms. */
+  readonly number: number;
+  readonly content: Published;
+  /** A publish that reached no queue cannot fail. */
+  readonly queues: readonly Queue[];
+  /** Set if its return waits for the end of a resource alarm. */
+  returned: Content | undefined;
+  /** Its copies whose queues were deleted before they were stored. */
+  orphans: OutgoingMessage[] | undefined;
+  /** The orphans that count as dropped, unless it finds other queues or is returned. */
+  uncountedDrops = 0;
+  /** If it was routed again: the queues that had stored it before. */
+  reached: readonly Queue[] | undefined;
+  /** A publish to very many queues is in several batches. */
+  batchesLeft = 0;
+  /** Its place among its channel's publishes, from its first batch on. */
+  group: PublishGroup | undefined;
+  #refusal: Refusal | undefined;
+  #fullQueues = 0;
+
+  constructor(
+    { channel, recorded, number }: Pick<PendingPublish, 'channel' | 'recorded' | 'number'>,
+    content: Published,
+    queues: readonly Queue[],
+  ) {
+    this.channel = channel;
+    this.recorded = recorded;
+    this.number = number;
+    this.content = content;
+    this.queues = queues;
+  }
+
+  /** False once any of its copies has been refused. */
+  get isStored(): boolean {
+    return this.#refusal === undefined && this.#fullQueues === 0;
+  }
+
+  /** Notes that a queue has refused its copy. */
+  noteRefusal(cause: RefusalCause): void {
+    if (cause === 'queue-full') this.#fullQueues++;
+    else this.#refusal ??= { cause, isAnswered: this.recorded.expectsAnswer };
+  }
+
+  /** Notes that nothing of one of its batches was stored. That ends its connection, so its client may never get an answer. */
+  noteDiscard(cause: RefusalCause): void {
+    this.#refusal = { cause, isAnswered: false };
+  }
+
+  /** Gives the ledger its outcome. If only some of its queues are full, it counts as stored, because repeating it would flood the others. */
+  recordOutcome(): void {
+    const { recorded, queues, orphans, reached, content } = this;
+    const copies = queues.length - (orphans?.length ?? 0) - this.#fullQueues + (reached?.length ?? 0);
+    const isAnswered = recorded.expectsAnswer;
+    if (this.#refusal !== undefined) recorded.refuse(this.#refusal);
+    else if (copies > 0) recorded.accept('stored');
+    else if (this.#fullQueues > 0) recorded.refuse({ cause: 'queue-full', isAnswered });
+    else if (content.publish.isOverQueueLink === true)
+      recorded.refuse({ cause: 'missing-target', isAnswered: false });
+    else recorded.accept('unroutable');
+  }
+}

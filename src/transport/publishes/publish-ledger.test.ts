@@ -1,0 +1,78 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { PublishLedger, type Refusal, type Removal } from './publish-ledger.js';
+
+const QUOTA: Refusal = { cause: 'storage-quota', isAnswered: true };
+
+/** `mustKeep` is undefined while the removal waits. */
+function check(ledger: PublishLedger, publishesBefore: number, removal: Removal = 'ack') {
+  const result: { mustKeep?: boolean } = {};
+  ledger.checkRemoval(removal, publishesBefore, (mustKeep) => (result.mustKeep = mustKeep));
+  return result;
+}
+
+it('waits for the earlier publishes only, whatever the order of their outcomes', () => {
+  const ledger = new PublishLedger(() => false);
+  const first = ledger.record(true);
+  const behindFirst = check(ledger, 0);
+  const second = ledger.record(true);
+  const behindSecond = check(ledger, 0);
+  second.refuse(QUOTA);
+  expect([behindFirst, behindSecond]).toEqual([{}, {}]);
+  first.accept('stored');
+  expect([behindFirst, behindSecond]).toEqual([{ mustKeep: false }, { mustKeep: true }]);
+});
+
+it('keeps every message that was delivered before a refused publish, and no later one', () => {
+  const ledger = new PublishLedger(() => false);
+  const refused = ledger.record(true);
+  const waiting = [check(ledger, 0)];
+  const stored = ledger.record(true);
+  waiting.push(check(ledger, 0), check(ledger, 1));
+  refused.refuse(QUOTA);
+  stored.accept('stored');
+  const results = [...waiting, check(ledger, 0), check(ledger, 1)];
+  expect(results.map(({ mustKeep }) => mustKeep)).toEqual([true, true, false, true, false]);
+});
+
+it('lets a client reject a message once it has the answer to its copy', () => {
+  const ledger = new PublishLedger(() => false);
+  const copy = ledger.record(true);
+  const early = check(ledger, 0, 'reject');
+  copy.refuse(QUOTA);
+  expect([early, check(ledger, 0, 'reject')]).toEqual([{ mustKeep: true }, { mustKeep: false }]);
+  ledger.record(false).refuse({ ...QUOTA, isAnswered: false });
+  expect(check(ledger, 0, 'reject')).toEqual({ mustKeep: true });
+});
+
+it('lets a client acknowledge a message once it knows that its copy can never be stored', async () => {
+  let isBetweenSlices = true;
+  const ledger = new PublishLedger(() => isBetweenSlices);
+  ledger.record(true).refuse({ cause: 'too-large', isAnswered: true });
+  await nextTurn();
+  const early = check(ledger, 0);
+  isBetweenSlices = false;
+  await nextTurn();
+  expect([early, check(ledger, 0)]).toEqual([{ mustKeep: true }, { mustKeep: false }]);
+});
+
+it('refuses a publish whose handler throws or rejects, and counts only the first outcome', async () => {
+  const ledger = new PublishLedger(() => false);
+  const fail = (): never => {
+    throw new Error('refused');
+  };
+  expect(() => ledger.receive(true, () => QUOTA, fail)).toThrow('refused');
+  expect(check(ledger, 0)).toEqual({ mustKeep: true });
+  await expect(
+    ledger.receive(
+      true,
+      () => QUOTA,
+      () => nextTurn().then(fail),
+    ),
+  ).rejects.toThrow('refused');
+  expect(check(ledger, 1)).toEqual({ mustKeep: true });
+  const stored = ledger.record(true);
+  stored.accept('stored');
+  stored.refuse(QUOTA);
+  expect(check(ledger, 2)).toEqual({ mustKeep: false });
+});

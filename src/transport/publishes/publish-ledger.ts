@@ -1,0 +1,158 @@
+/**
+ * The rule for relays, which every protocol that has it shares: an acknowledgement waits for the outcomes of its client's earlier publishes,
+ * and does not remove its message if one that may have been the message's copy was refused (ADR-0100).
+ */
+import { REFUSAL_CAUSES, type RefusalCause } from './refusal-causes.js';
+
+/**
+ * The outcomes that let an original go.
+ *
+ * - `unroutable`: it has no receiver, and its protocol drops it without an error.
+ * - `in-transaction`: the commit decides about it, together with the transaction's acknowledgements.
+ * - `repeat`: the outcome of an earlier publish with its identifier counts.
+ * - `withdrawn`: its client has aborted it.
+ */
+export type Acceptance = 'stored' | 'unroutable' | 'in-transaction' | 'repeat' | 'withdrawn';
+
+/** The two ways in which a client removes a message from its queue. */
+export type Removal = 'ack' | 'reject';
+
+/** Publishes that followed each other without a removal in between. */
+interface Group {
+  open: number;
+  /** The number of the last publish up to its end that was refused while a removal waited behind it, or 0. */
+  lastRefused: number;
+  /** The removals that wait for this group and the earlier ones. */
+  readonly waiters: ((lastRefused: number) => void)[];
+}
+
+type OnOutcome = (group: Group, number: number, refusal: Refusal | undefined) => void;
+
+export interface Refusal {
+  readonly cause: RefusalCause;
+  /** False if the client is not told, or only by the end of its channel, link or connection. */
+  readonly isAnswered: boolean;
+}
+
+/**
+ * A publish in a ledger. Only its first outcome counts, so an outer layer can refuse whatever an inner one has left open. Until it has an
+ * outcome, later removals wait: code that forgets to give it one cannot lose a message.
+ */
+export class RecordedPublish {
+  /** Whether its client would get a negative answer for this publish alone, and could go on. */
+  readonly expectsAnswer: boolean;
+  readonly #number: number;
+  readonly #group: Group;
+  #onOutcome: OnOutcome | undefined;
+
+  constructor(number: number, group: Group, expectsAnswer: boolean, onOutcome: OnOutcome) {
+    this.expectsAnswer = expectsAnswer;
+    this.#number = number;
+    this.#group = group;
+    this.#onOutcome = onOutcome;
+  }
+
+  accept(_how: Acceptance): void {
+    this.#end(undefined);
+  }
+
+  refuse(refusal: Refusal): void {
+    this.#end(refusal);
+  }
+
+  #end(refusal: Refusal | undefined): void {
+    const onOutcome = this.#onOutcome;
+    this.#onOutcome = undefined;
+    onOutcome?.(this.#group, this.#number, refusal);
+  }
+}
+
+/** The publishes of one AMQP 0-9-1 channel, or of one connection of another protocol. Their outcomes may come in any order. */
+export class PublishLedger {
+  /** The number of publishes so far. A delivery keeps this value, because only a later publish can be its copy. */
+  count = 0;
+  readonly #groups: Group[] = [];
+  /** The number of the last publish whose refusal also keeps the originals that are acknowledged later. */
+  #lastRefused = 0;
+  /** The same, among the refusals without an answer. */
+  #lastUnanswered = 0;
+  readonly #isBetweenSlices: () => boolean;
+
+  /** `isBetweenSlices` says whether a part of the last read from the socket still waits for its time slice. */
+  constructor(isBetweenSlices: () => boolean) {
+    this.#isBetweenSlices = isBetweenSlices;
+  }
+
+  /** Call it when a publish arrives, before anything can throw or refuse. */
+  record(expectsAnswer: boolean): RecordedPublish {
+    let group = this.#groups.at(-1);
+    if (group === undefined || group.waiters.length > 0) {
+      group = { open: 0, lastRefused: 0, waiters: [] };
+      this.#groups.push(group);
+    }
+    group.open++;
+    return new RecordedPublish(++this.count, group, expectsAnswer, this.#onOutcome);
+  }
+
+  /** Records a publish, and then runs `take`, which gives it an outcome or passes it on. Whatever `take` throws or rejects with refuses it. */
+  receive<Result extends Promise<void> | undefined | void>(
+    expectsAnswer: boolean,
+    refusalOf: (caught: unknown) => Refusal,
+    take: (recorded: RecordedPublish) => Result,
+  ): Result {
+    const recorded = this.record(expectsAnswer);
+    try {
+      const result = take(recorded);
+      if (result instanceof Promise) result.catch((caught: unknown) => recorded.refuse(refusalOf(caught)));
+      return result;
+    } catch (caught) {
+      recorded.refuse(refusalOf(caught));
+      throw caught;
+    }
+  }
+
+  /**
+   * Calls `decide` as soon as all publishes so far have their outcomes, which may be at once. `publishesBefore` is the `count` at the
+   * message's delivery. If `mustKeep` is true, the caller requeues the message. A rejection that follows the answer to a refused publish
+   * takes effect, because that is how a client gives up on a message.
+   */
+  checkRemoval(removal: Removal, publishesBefore: number, decide: (mustKeep: boolean) => void): void {
+    const known = removal === 'ack' ? this.#lastRefused : this.#lastUnanswered;
+    const group = this.#groups.at(-1);
+    if (group === undefined) decide(known > publishesBefore);
+    else group.waiters.push((lastRefused) => decide(Math.max(known, lastRefused) > publishesBefore));
+  }
+
+  readonly #onOutcome: OnOutcome = (group, number, refusal) => {
+    const effect = refusal?.isAnswered === true ? REFUSAL_CAUSES[refusal.cause] : 'keeps';
+    if (refusal === undefined || effect === 'left-to-client') this.#close(group, 0);
+    else if (effect === 'keeps-until-answered') this.#closeAfterInput(group, number);
+    else {
+      this.#lastRefused = Math.max(this.#lastRefused, number);
+      if (!refusal.isAnswered) this.#lastUnanswered = Math.max(this.#lastUnanswered, number);
+      this.#close(group, number);
+    }
+  };
+
+  /** Keeps a refused publish open until the input that has already arrived is read. Its client has sent that without knowing the answer. */
+  #closeAfterInput(group: Group, refused: number): void {
+    setImmediate(() => {
+      if (this.#isBetweenSlices()) this.#closeAfterInput(group, refused);
+      else this.#close(group, refused);
+    });
+  }
+
+  /** Ends one publish of a group. `refused` is its number if the removals that wait for it must keep their messages, or else 0. */
+  #close(group: Group, refused: number): void {
+    if (group.waiters.length > 0) group.lastRefused = Math.max(group.lastRefused, refused);
+    group.open--;
+    for (let first = this.#groups[0]; first?.open === 0; first = this.#groups[0]) {
+      this.#groups.shift();
+      const { lastRefused, waiters } = first;
+      const next = this.#groups[0];
+      if (next !== undefined && next.waiters.length > 0)
+        next.lastRefused = Math.max(next.lastRefused, lastRefused);
+      for (const wake of waiters) wake(lastRefused);
+    }
+  }
+}
