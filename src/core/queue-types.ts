@@ -338,6 +338,11 @@ export interface ConsumeRequest extends Receiver {
   readonly credit: number;
   /** Initial credit in body bytes. One larger message is allowed while any is left. Absent: no limit. */
   readonly creditBytes?: number;
+  /**
+   * For a connector that grants its client's credit in steps: how many messages the client wants beyond the credit granted so far. With it,
+   * `creditBytes` is a window too, and not the client's own limit. The queue drops nothing that the client would take meanwhile.
+   */
+  readonly pendingCredit?: (() => number) | undefined;
   /** Consumers of higher priority are served first while they have credit. Default 0. */
   readonly priority?: number;
   /** Fails with `forbidden` if the queue has consumers, and locks others out while it exists. */

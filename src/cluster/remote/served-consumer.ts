@@ -52,6 +52,11 @@ class Credit {
     this.#window = window;
   }
 
+  /** What the core has not got yet. */
+  get kept(): number {
+    return this.#kept;
+  }
+
   add(more: number): void {
     this.#kept += more;
   }
@@ -111,6 +116,7 @@ export class ServedConsumer {
         dispatchMode: { kind: 'lease', leaseMs },
         credit: hasRoom ? this.#messages.pass() : 0,
         creditBytes: hasRoom ? this.#bytes.pass() : 0,
+        pendingCredit: () => Math.max(this.#messages.kept, 0),
         onDeliveries: (deliveries, entry) => this.#deliver(deliveries, entry),
         onCancel: (reason) => this.#refuse(reason),
       });

@@ -132,8 +132,9 @@ export class QueueService {
     const writers = { admission: this.admission, enqueuer: this.#enqueuer, settlements: this.#settlements };
     this.commits = new Commits(core, { ...shared, ...writers });
     dispatcher.serveLocks = (groupedQueue, locks) => {
-      this.chosen.serve(groupedQueue, locks);
+      const stop = this.chosen.serve(groupedQueue, locks);
       this.locks.serve(groupedQueue, locks);
+      return stop;
     };
     core.scheduler.add(this.#deadlineSource());
     core.scheduler.add(this.#retentionSource());

@@ -170,6 +170,7 @@ export class AmqpChannel implements AckedChannel {
       takesOver: isQuorum && rulesOf(this.host.config).takesOverByPriority,
       rejoinsLast: isQuorum,
       early: true,
+      pendingCredit: () => consumer.pendingCredit,
       onReattach: (sent) => {
         if (consumer.trial !== undefined) consumer.trial.reattachment = sent;
       },

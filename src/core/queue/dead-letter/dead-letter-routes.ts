@@ -4,7 +4,7 @@ import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import type { OutgoingMessage } from '../../message.js';
 import { encodeMessage, MessageView } from '../../message-codec.js';
-import { refusesDeadLetter } from '../state/room.js';
+import { mayRefuse, refusesDeadLetter } from '../state/room.js';
 import type { Channels } from '../state/channels.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { Death, HeldDeadLetter } from './held-dead-letters.js';
@@ -229,9 +229,11 @@ export class DeadLetterRoutes {
   }
 
   /** The target of a copy, if it is full. A queue in another partition is checked there, on delivery. */
-  #refusing({ channel, toLog, isSpare }: DeadLetterCopy, view: MessageView): Queue | undefined {
+  #refusing(copy: DeadLetterCopy, view: MessageView): Queue | undefined {
+    const { channel, toLog, isSpare } = copy;
     const target = toLog === true || isSpare === true ? undefined : this.#channels.find(channel);
-    return target !== undefined && refusesDeadLetter(this.#core, target, view) ? target : undefined;
+    if (target === undefined || !mayRefuse(target)) return undefined;
+    return refusesDeadLetter(this.#core, target, copyOf(view, copy, true)) ? target : undefined;
   }
 
   /** The copies that fit. A full queue drops its copy, or passes it on under `reject-dead-letter`. */

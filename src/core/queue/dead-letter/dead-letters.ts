@@ -14,6 +14,8 @@ import { countedDelayed, exceeds } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
 import type { Effects } from '../state/effects.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import { State } from '../state/message-table.js';
+import { readyExpiryTime, type Finished } from '../state/pauses.js';
 import { HeldDeadLetterRetries } from './held-dead-letter-retries.js';
 import { DeadLetterRoutes, type DeadLetterLogs } from './dead-letter-routes.js';
 import type { PendingDeadLetters } from './pending-dead-letters.js';
@@ -100,18 +102,30 @@ export class DeadLetters {
     this.#routes.logs = logs;
   }
 
+  /** Whether the message's TTL has ended. For a ready message, not while dispatch may still give it to a waiting receiver. */
   pastLife(slot: number, now: number): boolean {
-    const expiresAt = this.#core.queues.table.extras.get(slot)?.expiresAt ?? 0;
-    return expiresAt > 0 && expiresAt <= expiryTime(this.#core.clock, now);
+    const store = this.#core.queues;
+    const expiresAt = store.table.extras.get(slot)?.expiresAt ?? 0;
+    if (expiresAt === 0 || expiresAt > now) return false;
+    const { groupedQueue } = store.queueOf(slot);
+    if (groupedQueue.landed?.has(slot) === true && store.table.state(slot) === State.ready) return false;
+    return expiresAt <= this.#expiryTimeOf(groupedQueue, slot, now);
   }
 
-  /** Whether the message is older than the queue's retention period. */
+  /** Like `pastLife`, for the queue's retention period. */
   pastRetention(groupedQueue: GroupedQueue, slot: number, now: number): boolean {
     const { retentionMs } = groupedQueue.settings;
     return (
       retentionMs > 0 &&
-      this.#core.queues.table.enqueuedAt(slot) + retentionMs <= expiryTime(this.#core.clock, now)
+      this.#core.queues.table.enqueuedAt(slot) + retentionMs <= this.#expiryTimeOf(groupedQueue, slot, now)
     );
+  }
+
+  #expiryTimeOf(groupedQueue: GroupedQueue, slot: number, now: number): number {
+    const { clock, queues } = this.#core;
+    return queues.table.state(slot) === State.ready
+      ? readyExpiryTime(clock, groupedQueue, now)
+      : expiryTime(clock, now);
   }
 
   /** Removes a message past its TTL or retention, else returns false. `later` collects pending disk reads. */
@@ -142,12 +156,12 @@ export class DeadLetters {
 
   /** Removes the expired messages that have reached the front of a queue with `QueueSettings.expiry`. */
   expireFront(queue: Queue, later?: Promise<void>[]): void {
-    const { table, landed } = this.#core.queues;
+    const { table } = this.#core.queues;
     const { expiry, paused } = queue.groupedQueue;
     if (expiry === undefined || table.extras.size === 0 || paused > 0) return;
     const now = this.#core.clock.now();
     for (let slot = queue.next(table); slot >= 0; slot = queue.next(table)) {
-      if (landed.has(slot) || !this.pastLife(slot, now) || !this.mayExpireAtFront()) return;
+      if (!this.pastLife(slot, now) || !this.mayExpireAtFront()) return;
       const leaving = this.moveToDeadLetter(queue, slot, 'expired');
       if (leaving !== undefined) later?.push(leaving);
     }
@@ -310,10 +324,10 @@ export class DeadLetters {
   }
 
   /** Drops from the front of the highest priority until the queue is within its length limits. Returns false if it has paused. */
-  trim(queue: Queue, mustPause?: () => boolean): boolean {
-    const { settings, keyed } = queue.groupedQueue;
-    const load = keyed === undefined ? queue : queue.groupedQueue;
-    const delayed = countedDelayed(queue.groupedQueue);
+  trim(finished: Finished, queue: Queue, mustPause?: () => boolean): boolean {
+    const { settings, keyed } = finished;
+    const load = keyed === undefined ? queue : finished;
+    const delayed = countedDelayed(finished);
     const isOver = (share: number): boolean =>
       exceeds(settings.maxLength, load.ready * share + delayed.messages) ||
       exceeds(settings.maxLengthBytes, load.readyBytes * share + delayed.bytes);

@@ -1,5 +1,6 @@
 import type { CoreContext } from '../../core-context.js';
 import type { Queue } from '../state/grouped-queue.js';
+import { readyExpiryTime } from '../state/pauses.js';
 
 /**
  * Call it when `expired` is about to leave. If the queue's router asks for it, this ends the TTL of the group's other ready messages.
@@ -12,7 +13,7 @@ export function expireGroupWith(core: CoreContext, queue: Queue, expired: number
   const expiresGroup = core.routers.get(target.route.slice(0, colon))?.expiresGroup;
   if (expiresGroup === undefined) return;
   const { table, deadlines } = core.queues;
-  const now = core.clock.now();
+  const now = readyExpiryTime(core.clock, queue.groupedQueue, core.clock.now());
   const livesOn = (slot: number): boolean =>
     slot >= 0 && slot !== expired && (table.extras.get(slot)?.expiresAt || Infinity) > now;
   // Checking only the ends keeps the expiry of a whole group linear. A message between expired ones is at an end once they have left.

@@ -13,6 +13,7 @@ import type { Channels } from '../state/channels.js';
 import type { Effects } from '../state/effects.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
 import { State } from '../state/message-table.js';
+import type { Stop } from '../state/pauses.js';
 import { SequenceIndex } from '../state/sequence-index.js';
 import { Leases } from './leases.js';
 import { Picker } from './picker.js';
@@ -52,22 +53,41 @@ export class ChosenDeliveries {
     if (request.signal?.aborted === true) return Promise.resolve([]);
     refuseWhenFarBehind(this.#core);
     this.#noteReceive(groupedQueue, request);
-    const slots = lock.receives.size === 0 ? this.#picker.pickLocked(lock.group, request) : [];
-    if (slots.length > 0) return this.#deliver(groupedQueue, slots, request, lock);
-    return request.waitMs > 0 ? this.#parts.waits.wait(lock.receives, request, []) : Promise.resolve([]);
+    const picked = lock.receives.size === 0 ? this.#picker.pickLocked(lock.group, request) : 'finished';
+    if (typeof picked !== 'string') return this.#deliver(groupedQueue, picked, request, lock);
+    if (request.waitMs <= 0) return Promise.resolve([]);
+    const waiting = this.#parts.waits.wait(lock.receives, request, []);
+    if (picked !== 'finished') {
+      lock.wake();
+      this.#core.queues.touch(groupedQueue);
+    }
+    return waiting;
   }
 
   /** Answers the receives that wait in locked groups with new messages. */
-  serve(groupedQueue: GroupedQueue, { woken }: QueueLocks): void {
+  serve(groupedQueue: GroupedQueue, { woken }: QueueLocks): Stop {
+    let stop: Stop = 'finished';
+    const paused: HeldLock[] = [];
     for (const lock of woken) {
       woken.delete(lock);
-      for (let link = lock.receives.first; link !== undefined; link = lock.receives.first) {
-        const { request } = link.value;
-        const slots = this.#picker.pickLocked(lock.group, request);
-        if (slots.length === 0) break;
-        link.value.end(this.#deliver(groupedQueue, slots, request, lock));
-      }
+      const stopped = this.#serveLock(groupedQueue, lock);
+      if (stopped === 'finished') continue;
+      stop = stopped;
+      paused.push(lock);
     }
+    // The next dispatch must find them again, or it would take the queue for finished.
+    for (const lock of paused) lock.wake();
+    return stop;
+  }
+
+  #serveLock(groupedQueue: GroupedQueue, lock: HeldLock): Stop {
+    for (let link = lock.receives.first; link !== undefined; link = lock.receives.first) {
+      const { request } = link.value;
+      const picked = this.#picker.pickLocked(lock.group, request);
+      if (typeof picked === 'string') return picked;
+      link.value.end(this.#deliver(groupedQueue, picked, request, lock));
+    }
+    return 'finished';
   }
 
   async receiveParked(request: ParkedRequest): Promise<readonly Delivery[]> {

@@ -2,6 +2,7 @@ import { LinkedList, type Link } from '../../../base/linked-list.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { ConsumeRequest } from '../../queue-types.js';
 import type { Queue } from '../state/grouped-queue.js';
+import type { Pause } from '../state/pauses.js';
 
 /** Finds the ready messages of one queue that a selector wants. */
 export interface Selection {
@@ -46,15 +47,23 @@ export interface Recipient {
   runs: Run[];
 }
 
+/** How many messages the consumer's client would take, whether or not they can be dispatched now. */
+export function wantedBy({ cancelled, credit, creditBytes, request }: ConsumerState): number {
+  if (cancelled) return 0;
+  if (request.pendingCredit === undefined) return creditBytes > 0 ? credit : 0;
+  return credit + request.pendingCredit();
+}
+
+/** Why a consumer that wants messages cannot get one now. Undefined if it can. */
+export function pauseOf(consumer: ConsumerState): Pause | undefined {
+  if (consumer.waitsForMemory || consumer.creditBytes <= 0) return 'output';
+  if (consumer.recipient.loading) return 'loading';
+  return consumer.credit <= 0 ? 'credit' : undefined;
+}
+
 /** Whether a consumer can take a message now. */
 export function hungry(consumer: ConsumerState): boolean {
-  return (
-    consumer.credit > 0 &&
-    consumer.creditBytes > 0 &&
-    !consumer.recipient.loading &&
-    !consumer.waitsForMemory &&
-    !consumer.cancelled
-  );
+  return !consumer.cancelled && pauseOf(consumer) === undefined;
 }
 
 interface Line {
@@ -119,6 +128,12 @@ export class Rotation {
       if (consumers.size > 0) i++;
     }
     return undefined;
+  }
+
+  /** The consumers that have credit, and some that have just used it up. */
+  *[Symbol.iterator](): Generator<ConsumerState> {
+    for (const { consumers } of this.#lines)
+      for (let link = consumers.first; link !== undefined; link = link.next) yield link.value;
   }
 
   /** Ends a consumer's turn. */

@@ -4,10 +4,12 @@ import { BrokerError } from '../../errors.js';
 import type { Bodies } from '../state/bodies.js';
 import type { ConsumePlace } from '../state/channels.js';
 import type { ConsumerState, Recipient, Run, Selection } from './consumer-rotation.js';
-import { Rotation } from './consumer-rotation.js';
+import { pauseOf, Rotation, wantedBy } from './consumer-rotation.js';
 import type { EarlyDelivery } from './early-deliveries.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import type { Stop } from '../state/pauses.js';
 import type { Leases } from './leases.js';
+import { hasLeftovers } from './leftovers.js';
 import type { Picker } from './picker.js';
 import type { Consumer, ConsumeRequest } from '../../queue-types.js';
 import type { UnreadableBodies } from './unreadable-bodies.js';
@@ -26,6 +28,17 @@ interface Parts {
 /** Early dispatch does not ask a selector. */
 function isLate({ early, selector }: ConsumeRequest): boolean {
   return early !== true || selector !== undefined;
+}
+
+/** The pause of the first consumer that wants messages and cannot get them now. */
+function firstPauseOf(queue: GroupedQueue): Stop {
+  // Those without credit may be thousands, so they are asked only if messages depend on it.
+  const mayDrop = hasLeftovers(queue) || queue.pause !== undefined || queue.settings.retentionMs > 0;
+  for (const consumer of (mayDrop ? queue.consumers : queue.rotation) ?? []) {
+    const pause = pauseOf(consumer);
+    if (pause !== undefined && isServed(queue, consumer) && wantedBy(consumer) > 0) return pause;
+  }
+  return 'finished';
 }
 
 /** Push consumers, which receive messages while they have credit. */
@@ -80,10 +93,7 @@ export class Consumers {
     if (request.single === true) admitSingle(groupedQueue, consumer);
     electIfDue(groupedQueue, table);
     // Deferred, so that the caller has its handle before the first delivery.
-    queueMicrotask(() => {
-      this.#core.queues.touch(groupedQueue);
-      this.#serveDirty();
-    });
+    this.#serveSoon(groupedQueue);
     return {
       get isLoading() {
         const paused = selection?.paused ?? groupedQueue.sorter?.paused;
@@ -97,6 +107,7 @@ export class Consumers {
         consumer.creditBytes += bytes ?? 0;
         rotation.join(consumer);
         if (messages < 0) consumer.recipient.isRecalled = true;
+        if (messages < 0 && groupedQueue.pause !== undefined) this.#serveSoon(groupedQueue);
         if (messages < 0 || groupedQueue.ready === 0 || consumer.cancelled) return;
         this.#core.queues.touch(groupedQueue);
         this.#serveDirty();
@@ -116,7 +127,13 @@ export class Consumers {
     if (isLate(consumer.request)) groupedQueue.lateConsumers--;
     groupedQueue.consumers.splice(groupedQueue.consumers.indexOf(consumer), 1);
     groupedQueue.rotation?.remove(consumer);
-    if (!electIfDue(groupedQueue, this.#core.queues.table) || groupedQueue.ready === 0) return;
+    const hasSuccessor = electIfDue(groupedQueue, this.#core.queues.table);
+    // Dispatch may have paused for this consumer.
+    if ((hasSuccessor && groupedQueue.ready > 0) || groupedQueue.pause !== undefined)
+      this.#serveSoon(groupedQueue);
+  }
+
+  #serveSoon(groupedQueue: GroupedQueue): void {
     queueMicrotask(() => {
       this.#core.queues.touch(groupedQueue);
       this.#serveDirty();
@@ -141,25 +158,36 @@ export class Consumers {
     return delivery;
   }
 
-  /** Runs one round over the consumers. Returns whether anything was dispatched. */
-  serve(groupedQueue: GroupedQueue): boolean {
+  /** Runs one round over the consumers. */
+  serve(groupedQueue: GroupedQueue): 'dispatched' | Stop {
     const most = this.#core.limits.deliveriesPerTurnMax;
     const isAlone = groupedQueue.consumers.length === 1;
     const recipients: Recipient[] = [];
     let unmatched: Set<ConsumerState> | undefined;
+    let stop: Stop = 'finished';
+    let isExhausted = false;
     for (let turns = isAlone ? 1 : most; turns > 0 && groupedQueue.ready > 0;) {
       const consumer = this.#next(groupedQueue, unmatched);
       if (consumer === undefined) break;
       const isFirst = consumer.recipient.runs.length === 0;
-      if (this.#feed(groupedQueue, consumer, isAlone ? Math.min(consumer.credit, most) : 1)) {
+      const fed = this.#feed(groupedQueue, consumer, isAlone ? Math.min(consumer.credit, most) : 1);
+      if (fed === 'dispatched') {
         if (isFirst) recipients.push(consumer.recipient);
         groupedQueue.rotation?.served(consumer);
         turns--;
-      } else if (consumer.selection !== undefined) (unmatched ??= new Set()).add(consumer);
-      else if (!consumer.waitsForMemory) break;
+        continue;
+      }
+      if (fed !== 'finished') stop = fed;
+      if (consumer.selection !== undefined) (unmatched ??= new Set()).add(consumer);
+      else if (!consumer.waitsForMemory) {
+        // What this one cannot get, no other can, unless a picked message frees its group.
+        isExhausted = consumer.only === undefined && groupedQueue.picked === 0;
+        break;
+      }
     }
     for (const recipient of recipients) this.#deliver(groupedQueue, recipient);
-    return recipients.length > 0;
+    if (recipients.length > 0) return 'dispatched';
+    return stop !== 'finished' || isExhausted ? stop : firstPauseOf(groupedQueue);
   }
 
   #next(groupedQueue: GroupedQueue, skipped?: ReadonlySet<ConsumerState>): ConsumerState | undefined {
@@ -176,7 +204,7 @@ export class Consumers {
     return this.#core.memory.connections.holderFor(request.connection);
   }
 
-  #feed(groupedQueue: GroupedQueue, consumer: ConsumerState, max: number): boolean {
+  #feed(groupedQueue: GroupedQueue, consumer: ConsumerState, max: number): 'dispatched' | Stop {
     const { table } = this.#core.queues;
     const memory = this.#memoryOf(consumer);
     const nextBytes = this.#picker.nextBytes(groupedQueue);
@@ -189,7 +217,7 @@ export class Consumers {
         this.#core.queues.touch(groupedQueue);
         this.#serveDirty();
       });
-      return false;
+      return 'output';
     }
     const slots = this.#picker.pick(groupedQueue, {
       only: consumer.only,
@@ -202,7 +230,7 @@ export class Consumers {
           ? Math.min(consumer.credit, this.#core.limits.deliveriesPerTurnMax)
           : 0,
     });
-    if (slots.length === 0) return false;
+    if (typeof slots === 'string') return slots;
     consumer.credit -= slots.length;
     const bytes = table.totalLength(slots);
     consumer.creditBytes -= bytes;
@@ -211,7 +239,7 @@ export class Consumers {
     const last = runs.at(-1);
     if (last?.consumer === consumer) last.slots.push(...slots);
     else runs.push({ consumer, slots });
-    return true;
+    return 'dispatched';
   }
 
   /** Hands a connection what was picked for it, in that order. If a body is on disk, all its consumers wait for it. */

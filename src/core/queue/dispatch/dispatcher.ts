@@ -1,21 +1,23 @@
 import type { Holder } from '../../../base/memory/holder.js';
 import { PostponedQueues } from './postponed-queues.js';
 import type { ChannelName } from '../../channel-name.js';
-import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.js';
+import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { isFarBehind, refuseWhenFarBehind } from '../state/backlog.js';
 import { DamagedSlots, type Bodies } from '../state/bodies.js';
 import { dropsHead } from '../state/bounds.js';
 import type { Channels, ConsumePlace } from '../state/channels.js';
-import { hungry } from './consumer-rotation.js';
 import { Consumers } from './consumers.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { EarlyDelivery } from './early-deliveries.js';
 import type { Effects } from '../state/effects.js';
-import { dropsNewAtOnce, waitsForFront } from '../state/front-expiry.js';
+import { hasWaitingConsumer } from '../state/demand.js';
 import type { GroupedQueue, Queue, Sorter } from '../state/grouped-queue.js';
 import { GroupSorter } from './group-sorter.js';
 import { Leases } from './leases.js';
+import { hasLeftovers, Leftovers } from './leftovers.js';
+import { PausedQueues } from './paused-queues.js';
+import { stillFinished, type Stop } from '../state/pauses.js';
 import type { QueueLocks } from '../locks/held-lock.js';
 import { State } from '../state/message-table.js';
 import type { PickLimits } from './picker.js';
@@ -46,11 +48,12 @@ export class Dispatcher {
     this.#core.queues.touch(groupedQueue);
     this.serveDirty();
   });
+  readonly #paused: PausedQueues;
+  readonly #leftovers: Leftovers;
   #serving = false;
-  #servesLater = false;
   #servesSoon = false;
   /** Serves those who wait for a group of this queue, or in a locked one. */
-  serveLocks: ((groupedQueue: GroupedQueue, locks: QueueLocks) => void) | undefined;
+  serveLocks: ((groupedQueue: GroupedQueue, locks: QueueLocks) => Stop) | undefined;
 
   constructor(
     core: CoreContext,
@@ -65,6 +68,8 @@ export class Dispatcher {
     const serveDirty = (): void => {
       this.serveDirty();
     };
+    this.#paused = new PausedQueues(core, serveDirty);
+    this.#leftovers = new Leftovers(core, parts.deadLetters, this.#postponed);
     this.#selections = new Selections({ core, bodies: this.#bodies, serveDirty });
     this.#newSorter = (groupedQueue) => new GroupSorter({ ...parts, core, serveDirty }, groupedQueue);
     this.#unreadable = new UnreadableBodies(core, this.#picker, serveDirty);
@@ -83,8 +88,7 @@ export class Dispatcher {
   serveDirty(): void {
     // Delivery callbacks may re-enter here. The running loop picks up whatever they add.
     if (this.#serving) return;
-    const store = this.#core.queues;
-    if (store.dirty.length > 0 || store.landed.size > 0) this.#serveTurn();
+    if (this.#core.queues.dirty.length > 0 || this.#paused.isSuspended) this.#serveTurn();
     else this.#core.scheduler.poke();
   }
 
@@ -100,32 +104,33 @@ export class Dispatcher {
 
   #serveTurn(): void {
     const store = this.#core.queues;
-    if (!this.#core.leadership.held) {
-      this.#serveLater();
+    if (!this.#core.leadership.held || isFarBehind(this.#core)) {
+      this.#paused.suspend(this.#core.leadership.held ? 'journal' : 'leadership');
       return;
     }
-    // The next commit tries again.
-    if (isFarBehind(this.#core)) return;
+    if (this.#paused.isSuspended) this.#paused.resume();
     this.#serving = true;
     this.#deadLetters.beginDispatch();
     try {
-      do {
-        const grown = this.#serveAll();
-        // Expire before trimming, so that expired messages do not push out live ones.
-        if (store.landed.size > 0) this.#endLives();
-        if (grown !== undefined) for (const groupedQueue of grown) this.#trim(groupedQueue);
-      } while (store.dirty.length > 0);
+      while (store.dirty.length > 0) {
+        const withLeftovers = this.#serveAll();
+        if (withLeftovers === undefined) break;
+        for (const groupedQueue of withLeftovers) {
+          // The dead letters of an earlier queue may have reached this one.
+          const finished = stillFinished(groupedQueue);
+          if (finished !== undefined) this.#leftovers.remove(finished);
+        }
+      }
     } finally {
       this.#serving = false;
-      if (store.landed.size > 0) store.landed.clear();
     }
     this.#core.scheduler.poke();
   }
 
-  /** Serves the dirty queues. Returns those that may now be over their length limit. */
+  /** Serves the dirty queues. Returns those that may have expired messages, or be over their length limit. */
   #serveAll(): Set<GroupedQueue> | undefined {
     const store = this.#core.queues;
-    let grown: Set<GroupedQueue> | undefined;
+    let withLeftovers: Set<GroupedQueue> | undefined;
     while (store.dirty.length > 0) {
       const groupedQueues = store.dirty;
       store.dirty = [];
@@ -133,11 +138,11 @@ export class Dispatcher {
         groupedQueue.dirty = false;
         if (groupedQueue.newlyEnqueued !== undefined)
           this.#serveNewlyEnqueued(groupedQueue, groupedQueue.newlyEnqueued);
-        this.#serve(groupedQueue);
-        if (groupedQueue.grown.size > 0) (grown ??= new Set()).add(groupedQueue);
+        this.#paused.report(groupedQueue, this.#serve(groupedQueue));
+        if (hasLeftovers(groupedQueue)) (withLeftovers ??= new Set()).add(groupedQueue);
       }
     }
-    return grown;
+    return withLeftovers;
   }
 
   /**
@@ -153,7 +158,7 @@ export class Dispatcher {
     const mayUncoverExpired = expiry !== undefined && groupedQueue.grown.size > 0 && table.extras.size > 0;
     if (!mayUncoverExpired && newlyEnqueued.every((slot) => table.priority(slot) === level)) return;
     const hasExpired = expiry !== undefined && newlyEnqueued.some((slot) => store.isExpiredOnArrival(slot));
-    if (!hasExpired && !groupedQueue.consumers.some(hungry) && !dropsHead(groupedQueue.settings)) return;
+    if (!hasExpired && !hasWaitingConsumer(groupedQueue) && !dropsHead(groupedQueue.settings)) return;
     const slots = [...new Set(newlyEnqueued)].filter(
       (slot) => table.state(slot) === State.ready && table.queue(slot) === base.id,
     );
@@ -161,55 +166,9 @@ export class Dispatcher {
     groupedQueue.priorityTurns = priorityTurns;
     for (const slot of slots) {
       this.#picker.putBack([slot]);
-      this.#serve(groupedQueue);
-      if (base.deleted || groupedQueue.paused > 0) continue;
-      if (expiry !== undefined && !dropsNewAtOnce(groupedQueue)) {
-        store.landed.delete(slot);
-        // As after a requeue, a queue without `ordering` applies its length limit first.
-        if (groupedQueue.settings.ordering !== undefined || !dropsHead(groupedQueue.settings))
-          this.#deadLetters.expireFront(base);
-      } else if (store.landed.has(slot) && table.state(slot) === State.ready && table.queue(slot) === base.id)
-        this.#deadLetters.endLife(base, slot, { now: this.#core.clock.now() });
-      if (dropsHead(groupedQueue.settings)) this.#deadLetters.trim(base);
+      const finished = this.#paused.report(groupedQueue, this.#serve(groupedQueue));
+      if (finished !== undefined && !base.deleted) this.#leftovers.removeAfter(finished, slot);
     }
-  }
-
-  /** Expires the messages that became ready in this tick, are past their TTL, and were not dispatched. */
-  #endLives(): void {
-    const store = this.#core.queues;
-    const { table, landed } = store;
-    const now = this.#core.clock.now();
-    for (const slot of landed) {
-      const queue = table.state(slot) === State.ready ? store.byId.get(table.queue(slot)) : undefined;
-      if (queue === undefined) continue;
-      const mayEnd = !waitsForFront(table, queue, slot) || dropsNewAtOnce(queue.groupedQueue);
-      if (mayEnd && this.#deadLetters.endLife(queue, slot, { now })) continue;
-      // The sweeper left its deadline to this check. The settings may have changed, so set it again.
-      if (store.deadlines.of(slot) === undefined) store.armLife(queue.groupedQueue, slot);
-    }
-    landed.clear();
-  }
-
-  /** Leadership is in doubt. Retries later, so that nobody is left waiting if it is confirmed. */
-  #serveLater(): void {
-    if (this.#servesLater || this.#core.queues.dirty.length === 0) return;
-    this.#servesLater = true;
-    this.#core.timeouts.set(this.#core.clock.now() + NOT_HELD_RETRY_MS, () => {
-      this.#servesLater = false;
-      this.serveDirty();
-    });
-    this.#core.scheduler.poke();
-  }
-
-  /** Drops messages from the front of the members that are over their length limit. */
-  #trim(groupedQueue: GroupedQueue): void {
-    // A rewind is about to replace the messages. The queue is trimmed after that.
-    if (groupedQueue.paused > 0) return;
-    const grown = [...groupedQueue.grown];
-    groupedQueue.grown.clear();
-    const mustPause = (): boolean => this.#postponed.postpones(groupedQueue);
-    for (const queue of grown)
-      if (!queue.deleted && !this.#deadLetters.trim(queue, mustPause)) groupedQueue.grown.add(queue);
   }
 
   receive(place: ConsumePlace, request: ReceiveRequest): Promise<readonly Delivery[]> {
@@ -223,7 +182,8 @@ export class Dispatcher {
     // This cannot overtake a waiter: waiters were served when the messages became ready.
     const limits = this.#limitsOf(groupedQueue, request, only);
     this.sorterOf(groupedQueue);
-    const slots = this.#picker.pick(groupedQueue, limits);
+    const picked = this.#picker.pick(groupedQueue, limits);
+    const slots = typeof picked === 'string' ? [] : picked;
     if (slots.length === 0 && request.waitMs <= 0) {
       const paused = limits.selection?.paused ?? groupedQueue.sorter?.paused;
       return paused?.then(() => this.#searchOn(place, request)) ?? Promise.resolve([]);
@@ -242,12 +202,11 @@ export class Dispatcher {
     }
     return new Promise((resolve, reject) => {
       const waiter = this.#waits.create(groupedQueue, { only, request, holder, resolve, reject });
-      if (slots.length > 0) {
-        this.#complete(groupedQueue, waiter, slots);
-        this.#core.scheduler.poke();
-        return;
+      if (typeof picked !== 'string') this.#complete(groupedQueue, waiter, picked);
+      else {
+        this.#waits.add(groupedQueue, waiter);
+        if (picked !== 'finished') this.#paused.report(groupedQueue, picked);
       }
-      this.#waits.add(groupedQueue, waiter);
       this.#core.scheduler.poke();
     });
   }
@@ -288,39 +247,45 @@ export class Dispatcher {
     for (const groupedQueue of groupedQueues) this.#waits.endAll(groupedQueue);
   }
 
-  #serve(groupedQueue: GroupedQueue): void {
-    if (groupedQueue.locks !== undefined) this.serveLocks?.(groupedQueue, groupedQueue.locks);
+  #serve(groupedQueue: GroupedQueue): Stop {
+    const { locks, waiters, consumers } = groupedQueue;
+    const ofLocks = (locks && this.serveLocks?.(groupedQueue, locks)) ?? 'finished';
     if (groupedQueue.isHandingOver) electIfDue(groupedQueue, this.#core.queues.table);
     this.sorterOf(groupedQueue);
+    if (groupedQueue.paused > 0) return 'rewind';
     const pausesAt = groupedQueue.ready - UNSLICED_DELIVERIES;
-    while (groupedQueue.ready > 0 && (groupedQueue.ready > pausesAt || !this.#postpones(groupedQueue))) {
-      let progress = false;
-      for (let link = groupedQueue.waiters.first; link !== undefined; link = link.next) {
-        const waiter = link.value;
-        if (this.#isHeldBack(groupedQueue, waiter)) continue;
-        const slots = this.#picker.pick(
-          groupedQueue,
-          this.#limitsOf(groupedQueue, waiter.request, waiter.only),
-        );
-        if (slots.length === 0) {
-          // A waiter for a single group, or with a selector, may find nothing while the next waiter would.
-          if (waiter.only !== undefined || waiter.request.selector !== undefined) continue;
-          break;
-        }
-        this.#waits.remove(groupedQueue, waiter);
-        this.#complete(groupedQueue, waiter, slots);
-        progress = true;
-        break;
-      }
-      if (groupedQueue.consumers.length > 0 && this.#consumers.serve(groupedQueue)) progress = true;
-      if (!progress) return;
+    while (groupedQueue.ready > 0) {
+      // A later receive would overtake the waiting ones during a pause.
+      if (groupedQueue.ready <= pausesAt && waiters.size === 0 && this.#postponed.postpones(groupedQueue))
+        return 'slice';
+      const ofWaiters = waiters.size > 0 ? this.#serveWaiter(groupedQueue) : 'finished';
+      const ofConsumers = consumers.length > 0 ? this.#consumers.serve(groupedQueue) : 'finished';
+      if (ofWaiters === 'dispatched' || ofConsumers === 'dispatched') continue;
+      if (ofWaiters !== 'finished') return ofWaiters;
+      return ofConsumers === 'finished' ? ofLocks : ofConsumers;
     }
+    return 'finished';
   }
 
-  /** Dispatch never pauses if a message that a consumer would take could expire or be dropped meanwhile, or a waiter be overtaken. */
-  #postpones(groupedQueue: GroupedQueue): boolean {
-    const atRisk = this.#core.queues.landed.size + groupedQueue.grown.size + groupedQueue.waiters.size;
-    return atRisk === 0 && this.#postponed.postpones(groupedQueue);
+  /** Answers the first waiting receive that can get a message. */
+  #serveWaiter(groupedQueue: GroupedQueue): 'dispatched' | Stop {
+    let stop: Stop = 'finished';
+    for (let link = groupedQueue.waiters.first; link !== undefined; link = link.next) {
+      const waiter = link.value;
+      const { request, only } = waiter;
+      const picked = this.#isHeldBack(groupedQueue, waiter)
+        ? 'output'
+        : this.#picker.pick(groupedQueue, this.#limitsOf(groupedQueue, request, only));
+      if (typeof picked !== 'string') {
+        this.#waits.remove(groupedQueue, waiter);
+        this.#complete(groupedQueue, waiter, picked);
+        return 'dispatched';
+      }
+      if (picked !== 'finished') stop = picked;
+      // A waiter for a single group, or with a selector, may find nothing while the next waiter would.
+      if (!waiter.waitsForMemory && only === undefined && request.selector === undefined) break;
+    }
+    return stop;
   }
 
   /** Whether a message may be dispatched before it is durable: all consumers opt in, and it is next. */
@@ -366,6 +331,7 @@ export class Dispatcher {
             this.#leases.grant(groupedQueue, slots, { bodies: read, request, holder }),
           );
         }
+        if (groupedQueue.pause !== undefined) this.#core.queues.touch(groupedQueue);
         this.serveDirty();
       },
       (caught: unknown) => {
@@ -384,10 +350,10 @@ export class Dispatcher {
   /** A receive whose messages included damaged ones gets the next that are ready, or an empty answer. */
   #pickAgain(groupedQueue: GroupedQueue, waiter: Waiter): void {
     const isWanted = !waiter.cancelled && !groupedQueue.base.deleted;
-    const slots = isWanted
+    const picked = isWanted
       ? this.#picker.pick(groupedQueue, this.#limitsOf(groupedQueue, waiter.request, waiter.only))
-      : [];
-    if (slots.length > 0) this.#complete(groupedQueue, waiter, slots);
+      : 'finished';
+    if (typeof picked !== 'string') this.#complete(groupedQueue, waiter, picked);
     else this.#waits.answer(waiter, []);
     this.serveDirty();
   }

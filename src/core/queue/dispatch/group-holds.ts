@@ -19,6 +19,7 @@ export class GroupHold implements PendingOperation {
   add(group: Queue): void {
     if (this.#groups.at(-1) === group) return;
     group.unsyncedAcks++;
+    group.groupedQueue.unsyncedAcks++;
     this.#groups.push(group);
   }
 
@@ -31,6 +32,8 @@ export class GroupHold implements PendingOperation {
     const { queues } = this.#core;
     for (const group of this.#groups) {
       group.unsyncedAcks--;
+      if (--group.groupedQueue.unsyncedAcks === 0 && group.groupedQueue.pause !== undefined)
+        queues.touch(group.groupedQueue);
       if (group.deleted || queues.dropIfEmpty(group) || !group.eligible) continue;
       group.groupedQueue.enroll(group);
       queues.touch(group.groupedQueue);

@@ -1,13 +1,13 @@
 import { realTime } from '../../../base/clock.js';
 import { Slice } from '../../../base/slices.js';
 import type { CoreContext } from '../../core-context.js';
-import type { GroupKeySettings, Translator } from '../../message.js';
+import type { Translator } from '../../message.js';
 import { MessageView } from '../../message-codec.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import type { Bodies } from '../state/bodies.js';
 import type { Channels } from '../state/channels.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
-import { KeyedGroups } from '../state/keyed-groups.js';
+import { groupKeyIn, KeyedGroups } from '../state/keyed-groups.js';
 import { State } from '../state/message-table.js';
 import { REQUEUED_LEVEL } from '../state/priority-levels.js';
 import { slotsOf } from '../state/slot-list.js';
@@ -60,7 +60,7 @@ export class GroupSorter {
     if (this.paused === undefined && this.#groups.isOutdated) this.#dissolve();
     if (this.#groups.isOutdated) return false;
     if (groupKey === undefined) this.#queue.keyed = this.#queue.sorter = undefined;
-    else if (this.paused === undefined) this.#assignGroups(groupKey);
+    else if (this.paused === undefined) this.#assignGroups();
     return groupKey === undefined || !this.#isBehind;
   }
 
@@ -85,7 +85,7 @@ export class GroupSorter {
     this.#queue.enroll(this.#queue.base);
   }
 
-  #assignGroups(groupKey: GroupKeySettings): void {
+  #assignGroups(): void {
     const { core, bodies, channels } = this.#parts;
     for (let count = 1, slot = this.#next(); slot >= 0; count++, slot = this.#next()) {
       if (count % MESSAGES_PER_STEP === 0 && this.#yields()) return;
@@ -97,7 +97,8 @@ export class GroupSorter {
       }
       this.#loaded = undefined;
       // Its delivery will set a damaged message aside.
-      const key = bytes === undefined ? null : this.#keyIn(bytes, groupKey);
+      const key =
+        bytes === undefined ? null : groupKeyIn(core, this.#queue, new MessageView(bytes, core.translators));
       this.#groups.move(slot, this.#groups.byKey.get(key) ?? channels.openKeyedGroup(this.#queue, key));
     }
   }
@@ -127,18 +128,6 @@ export class GroupSorter {
       (state === State.inFlight || (state === State.delayed && queues.wasOut(slot)))
     );
   };
-
-  /** Without the protocol's translator, all messages are in one group, which keeps the order of every key. */
-  #keyIn(bytes: Uint8Array, groupKey: GroupKeySettings): string | null {
-    const { translators, log } = this.#parts.core;
-    if (this.#keyOf === undefined) return '';
-    try {
-      return this.#keyOf(new MessageView(bytes, translators), groupKey) ?? null;
-    } catch (error) {
-      log.debug('Cannot read the group key of a message, so it has no group', { error });
-      return null;
-    }
-  }
 
   async #load(slot: number): Promise<void> {
     const { core, bodies } = this.#parts;

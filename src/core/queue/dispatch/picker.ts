@@ -1,9 +1,9 @@
-import { expiryTime } from '../../../base/expiry.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import type { ReceiveRequest } from '../../queue-types.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { GroupedQueue, OrderedBatch, Queue } from '../state/grouped-queue.js';
+import type { Stop } from '../state/pauses.js';
 import type { Selection } from './consumer-rotation.js';
 import { orderedBatch } from './ordered-batches.js';
 
@@ -18,6 +18,22 @@ export interface PickLimits {
   readonly perSubChannelMax: number;
   /** Room that the ready ordered groups share equally, as one batch each. A batch may exceed `max`. 0: no such batches. */
   readonly batchRoom: number;
+}
+
+/** At least one slot, or why there is none. */
+export type Picked = number[] | Stop;
+
+/** What `takeFront` returns in place of a slot. */
+const NONE = -1;
+const TOO_MANY_EXPIRED = -2;
+
+/** Why a queue's rotation has no message for a receiver. */
+function stopOf(groupedQueue: GroupedQueue): Stop {
+  const { hasGroupKey, base, unsyncedAcks, reading, members } = groupedQueue;
+  if (hasGroupKey && base.ready > 0) return 'sorting';
+  if (unsyncedAcks > 0) return 'acknowledging';
+  // A receive that takes no lease frees its groups as soon as it has their messages.
+  return reading > 0 && members.size > 1 ? 'loading' : 'finished';
 }
 
 /** The most slots a pick may hold after serving this member, given that it already has `picked`. */
@@ -54,14 +70,16 @@ export class Picker {
   }
 
   /** Picks up to `max` messages. Expired and over-limit ones on the way are dead-lettered or dropped. */
-  pick(groupedQueue: GroupedQueue, limits: PickLimits): number[] {
-    const slots: number[] = [];
-    if (groupedQueue.paused > 0) return slots;
-    if (groupedQueue.sorter?.sort(limits.selection !== undefined) === false) return slots;
+  pick(groupedQueue: GroupedQueue, limits: PickLimits): Picked {
+    if (groupedQueue.paused > 0) return 'rewind';
+    if (groupedQueue.sorter?.sort(limits.selection !== undefined) === false) return 'sorting';
+    if (limits.max <= 0) return 'finished';
     if (limits.selection !== undefined) return this.#pickSelected(groupedQueue, limits, limits.selection);
+    const slots: number[] = [];
     let bytes = 0;
+    let slot = NONE;
     const only = limits.only === undefined ? undefined : this.#core.queues.byName.get(limits.only);
-    if (limits.only !== undefined && only?.eligible !== true) return slots;
+    if (limits.only !== undefined && only?.eligible !== true) return stopOf(groupedQueue);
     while (slots.length < limits.max && bytes < limits.maxBytes) {
       const member = only ?? nextMemberOf(groupedQueue);
       if (member === undefined) break;
@@ -71,7 +89,7 @@ export class Picker {
         ? before + Math.ceil((limits.batchRoom - before) / (groupedQueue.ringSize + 1))
         : mostOf(member, limits, before);
       while (slots.length < most) {
-        const slot = this.#takeFront(member, undefined, limits.isMove);
+        slot = this.#takeFront(member, undefined, limits.isMove);
         if (slot < 0) break;
         const length = this.#core.queues.table.length(slot);
         if (slots.length > 0 && bytes + length > limits.maxBytes) {
@@ -87,7 +105,8 @@ export class Picker {
       groupedQueue.enroll(member);
       if (only !== undefined || (slots.length === before && member.eligible)) break;
     }
-    return slots;
+    if (slots.length > 0) return slots;
+    return slot === TOO_MANY_EXPIRED ? 'expiring' : stopOf(groupedQueue);
   }
 
   /** Groups are served in the order of their creation, and an ordered one gives one message at a time. */
@@ -95,13 +114,14 @@ export class Picker {
     groupedQueue: GroupedQueue,
     { only, max, maxBytes }: PickLimits,
     selection: Selection,
-  ): number[] {
+  ): Picked {
     const { queues } = this.#core;
     const slots: number[] = [];
     let bytes = 0;
     for (const member of groupedQueue.members) {
       while (member.eligible && (only ?? member.name) === member.name) {
-        if (slots.length >= max || selection.paused !== undefined) return slots;
+        if (slots.length >= max || selection.paused !== undefined)
+          return slots.length > 0 ? slots : 'selecting';
         const slot = this.#takeFront(member, selection);
         if (slot < 0) break;
         member.batch = undefined;
@@ -113,16 +133,20 @@ export class Picker {
         slots.push(slot);
       }
     }
-    return slots;
+    if (slots.length > 0) return slots;
+    return selection.paused === undefined ? stopOf(groupedQueue) : 'selecting';
   }
 
   /** Picks from a locked group, whatever it has in flight. It waits only for an earlier message that is being read or is in its back-off. */
-  pickLocked(group: Queue, { max, maxBytes = Infinity }: Pick<ReceiveRequest, 'max' | 'maxBytes'>): number[] {
+  pickLocked(group: Queue, { max, maxBytes = Infinity }: Pick<ReceiveRequest, 'max' | 'maxBytes'>): Picked {
+    if (group.groupedQueue.paused > 0) return 'rewind';
+    if (group.held > 0 || group.ready === 0) return 'finished';
+    if (group.picked > 0) return 'loading';
     const slots: number[] = [];
-    if (group.groupedQueue.paused + group.picked + group.held > 0) return slots;
     const { queues } = this.#core;
     for (let bytes = 0; slots.length < max;) {
       const slot = this.#takeFront(group);
+      if (slot === TOO_MANY_EXPIRED && slots.length === 0) return 'expiring';
       if (slot < 0) break;
       bytes += queues.table.length(slot);
       if (slots.length > 0 && bytes > maxBytes) {
@@ -131,7 +155,7 @@ export class Picker {
       }
       slots.push(slot);
     }
-    return slots;
+    return slots.length > 0 ? slots : 'finished';
   }
 
   /** The slots from `start` on as a batch. One message alone needs none. */
@@ -141,7 +165,7 @@ export class Picker {
     return orderedBatch(slots.slice(start).map((slot) => table.sequence(slot)));
   }
 
-  /** Picks the first deliverable message, or returns -1 if there is none. */
+  /** Picks the first deliverable message, or returns a negative number. */
   #takeFront(queue: Queue, selection?: Selection, isMove = false): number {
     const store = this.#core.queues;
     const { table } = store;
@@ -149,18 +173,17 @@ export class Picker {
     const { expiry } = queue.groupedQueue;
     for (;;) {
       const slot = selection === undefined ? queue.next(table) : selection.front(queue);
-      if (slot < 0) return -1;
-      if (table.sequence(slot) > (queue.leased?.[0] ?? Infinity) && queue.lock === undefined) return -1;
+      if (slot < 0) return NONE;
+      if (table.sequence(slot) > (queue.leased?.[0] ?? Infinity) && queue.lock === undefined) return NONE;
       if (table.extras.size > 0 || retentionMs > 0) {
-        const now = expiryTime(this.#core.clock);
-        const expiresAt = table.extras.get(slot)?.expiresAt ?? 0;
-        if (expiresAt > 0 && expiresAt <= now && !store.landed.has(slot)) {
+        const now = this.#core.clock.now();
+        if (this.#deadLetters.pastLife(slot, now)) {
           if (expiry !== undefined && selection === undefined && !this.#deadLetters.mayExpireAtFront())
-            return -1;
+            return TOO_MANY_EXPIRED;
           void this.#deadLetters.moveToDeadLetter(queue, slot, 'expired');
           continue;
         }
-        if (retentionMs > 0 && table.enqueuedAt(slot) + retentionMs <= now) {
+        if (this.#deadLetters.pastRetention(queue.groupedQueue, slot, now)) {
           this.#deadLetters.retire(queue, slot);
           continue;
         }
@@ -174,14 +197,17 @@ export class Picker {
     }
   }
 
-  /** Returns picked messages to their old positions, in reverse order, without counting a delivery. */
+  /** Returns picked messages to their old positions, in reverse order, without counting a delivery. They have not expired on the way. */
   putBack(slots: readonly number[]): void {
     const store = this.#core.queues;
     for (let i = slots.length - 1; i >= 0; i--) {
       const slot = slots[i] as number;
       const queue = store.byId.get(store.table.queue(slot));
-      if (queue !== undefined) store.putBack(queue, slot);
-      else store.discardPicked(slot);
+      if (queue === undefined) store.discardPicked(slot);
+      else {
+        store.putBack(queue, slot);
+        store.offer(queue.groupedQueue, slot);
+      }
     }
   }
 }

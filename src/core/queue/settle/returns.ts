@@ -7,6 +7,7 @@ import type { Admission } from '../enqueue/admission.js';
 import type { Effects } from '../state/effects.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import type { MessageTable } from '../state/message-table.js';
+import { stillFinished, type Finished } from '../state/pauses.js';
 import { REQUEUED_LEVEL } from '../state/priority-levels.js';
 import type { LapsedLeases } from './lapsed-leases.js';
 import { recallBatches } from '../dispatch/ordered-batches.js';
@@ -46,6 +47,7 @@ export class Returns {
   ): void {
     const store = this.#core.queues;
     const now = this.#core.clock.now();
+    const finished = stillFinished(groupedQueue);
     const slots = groupedQueue.members.size > 1 ? this.#recallFollowing(groupedQueue, leases, now) : leases;
     const back: number[] = [];
     let ordered: Set<Queue> | undefined;
@@ -75,7 +77,8 @@ export class Returns {
       } else back.push(slot);
     }
     this.#returnTo(groupedQueue, back, { how, now });
-    if (dropsHead(settings) && settings.ordering === undefined && groupedQueue.paused === 0) this.#trim(back);
+    if (finished !== undefined && dropsHead(settings) && settings.ordering === undefined)
+      this.#trim(finished, back);
     for (const queue of withExpired ?? []) this.#deadLetters.expireFront(queue, later);
     for (const queue of ordered ?? [])
       if (queue.eligible && groupedQueue.paused === 0) this.#deadLetterFront(queue, later);
@@ -115,10 +118,10 @@ export class Returns {
       note(later, this.#deadLetters.moveToDeadLetter(queue, queue.front, 'max-receives'));
   }
 
-  /** As in RabbitMQ, an overfull queue is trimmed before any dispatch, even of just-requeued messages. */
-  #trim(returned: readonly number[]): void {
+  /** As in RabbitMQ, an overfull queue is trimmed before the requeued messages are dispatched. */
+  #trim(finished: Finished, returned: readonly number[]): void {
     const queues = new Set(returned.map((slot) => this.#core.queues.queueOf(slot)));
-    for (const queue of queues) this.#deadLetters.trim(queue);
+    for (const queue of queues) this.#deadLetters.trim(finished, queue);
   }
 
   #returnTo(

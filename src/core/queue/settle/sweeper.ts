@@ -1,10 +1,11 @@
-import { expiryCheckAt, expiryTime } from '../../../base/expiry.js';
+import { expiryCheckAt } from '../../../base/expiry.js';
 import type { CoreContext } from '../../core-context.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import { takeDue } from './due-slots.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { waitsForFront } from '../state/front-expiry.js';
 import { State } from '../state/message-table.js';
+import { holdsExpiry } from '../state/pauses.js';
 import type { Returns } from './returns.js';
 import { reportLeasesExpired } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
@@ -48,9 +49,8 @@ export class Sweeper {
     for (const member of [...groupedQueue.members]) {
       for (const list of member.lists) {
         for (let slot = list.head; slot >= 0; slot = list.head) {
-          const enqueuedAt = store.table.enqueuedAt(slot);
-          if (enqueuedAt + retentionMs > expiryTime(this.#core.clock, now)) {
-            oldest = Math.min(oldest, enqueuedAt);
+          if (!this.#deadLetters.pastRetention(groupedQueue, slot, now)) {
+            oldest = Math.min(oldest, store.table.enqueuedAt(slot));
             break;
           }
           if (left-- === 0) {
@@ -91,23 +91,32 @@ export class Sweeper {
     const state = store.table.state(slot);
     if (store.early.at(slot) !== undefined) store.deadlines.set(slot, now + NOT_DURABLE_RETRY_MS);
     else if (state === State.delayed) {
-      // A message without `delayedTo` was only set aside, because it could not be read.
-      if (store.wasOut(slot) || store.table.extrasOf(slot).delayedTo === 0) store.endDelay(queue, slot);
-      else this.#join(queue, slot);
-    } else if (state === State.ready) {
-      // It became ready in this tick. Waiting consumers get it first, and the dispatcher expires it.
-      if (store.landed.has(slot)) return;
-      if (waitsForFront(store.table, queue, slot) && this.#deadLetters.pastLife(slot, now)) return;
-      // A dispatch may have stopped at it. See `EXPIRED_AT_ONCE_MAX`.
-      if (queue.groupedQueue.expiry !== undefined) store.touch(queue.groupedQueue);
-      // If it has not expired, the settings have changed since its deadline was set, or expiry is suspended.
-      if (!this.#deadLetters.endLife(queue, slot, { now }))
-        store.armLife(queue.groupedQueue, slot, expiryCheckAt(this.#core.clock, 0));
-    } else if (state === State.inFlight) {
+      if (store.wasOut(slot)) store.endDelay(queue, slot);
+      else if (store.table.extrasOf(slot).delayedTo === 0) {
+        // It was picked for a receiver, and only set aside because it could not be read.
+        store.offer(queue.groupedQueue, slot);
+        store.endDelay(queue, slot);
+      } else this.#join(queue, slot);
+    } else if (state === State.ready) this.#expire(queue, slot, now);
+    else if (state === State.inFlight) {
       const slots = expired.get(queue.groupedQueue);
       if (slots === undefined) expired.set(queue.groupedQueue, [slot]);
       else slots.push(slot);
     }
+  }
+
+  #expire(queue: Queue, slot: number, now: number): void {
+    const store = this.#core.queues;
+    const { groupedQueue } = queue;
+    // Waiting receivers get it first, and the dispatcher expires it.
+    if (groupedQueue.landed?.has(slot) === true) return;
+    if (waitsForFront(store.table, queue, slot) && this.#deadLetters.pastLife(slot, now)) return;
+    // A dispatch may have stopped at it. See `EXPIRED_AT_ONCE_MAX`.
+    if (groupedQueue.expiry !== undefined) store.touch(groupedQueue);
+    if (this.#deadLetters.endLife(queue, slot, { now })) return;
+    if (holdsExpiry(groupedQueue)) store.postponeExpiry(groupedQueue, slot);
+    // The settings have changed since its deadline was set, or expiry is suspended.
+    else store.armLife(groupedQueue, slot, expiryCheckAt(this.#core.clock, 0));
   }
 
   /** Ends a message's initial delay. See `QueueSettings.dueTo`. */
@@ -120,7 +129,7 @@ export class Sweeper {
       store.endDelay(queue, slot);
       return;
     }
-    store.landed.add(slot);
+    store.offer(groupedQueue, slot);
     const to = groupedQueue.settings.dueTo ?? (queue.isOrdered && queue.isGroup ? 'origin' : 'tail');
     // During a rewind (`paused`), messages keep their sequence.
     if (to === 'origin' || groupedQueue.paused > 0) store.endDelay(queue, slot);

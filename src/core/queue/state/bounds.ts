@@ -1,7 +1,5 @@
 import type { QueueLoad, QueueStats } from '../../queue-stats-types.js';
 import { BrokerError } from '../../errors.js';
-import { hungry } from '../dispatch/consumer-rotation.js';
-import { isServed } from '../dispatch/single-active.js';
 import type { GroupedQueue } from './grouped-queue.js';
 import type { QueueSettings } from '../../queue-types.js';
 
@@ -51,16 +49,6 @@ export function isLimited({ maxLength, maxLengthBytes }: QueueSettings): boolean
 /** Whether the queue has a length limit and enforces it by dropping from the front. */
 export function dropsHead({ overflow, maxLength, maxLengthBytes }: QueueSettings): boolean {
   return overflow === 'drop-head' && (maxLength !== 0 || maxLengthBytes !== 0);
-}
-
-/** How many arriving messages the queue's consumers will take at once. Those never wait in it, so they need no room. */
-export function takenAtOnce(queue: GroupedQueue): number {
-  if (queue.ready > 0 || queue.base.isOrdered) return 0;
-  let credit = 0;
-  for (const consumer of queue.consumers)
-    if (hungry(consumer) && isServed(queue, consumer) && (consumer.only ?? consumer.selection) === undefined)
-      credit += consumer.credit;
-  return credit;
 }
 
 /** The expiry time under the shorter of the message's and the queue's TTL; 0 = never. */

@@ -6,7 +6,9 @@ import type { ConsumerState, Rotation } from '../dispatch/consumer-rotation.js';
 import type { Receivers } from '../dispatch/receivers.js';
 import type { Waiter } from '../dispatch/waits.js';
 import type { HeldLock, QueueLocks } from '../locks/held-lock.js';
+import type { ExpectedArrivals } from './expected-arrivals.js';
 import type { MessageTable } from './message-table.js';
+import type { PausedDispatch } from './pauses.js';
 import { REQUEUED_LEVEL } from './priority-levels.js';
 import type { SequenceIndex } from './sequence-index.js';
 import { SlotList } from './slot-list.js';
@@ -302,13 +304,21 @@ export class GroupedQueue extends MeteredChannel {
   departed: Set<number> | undefined;
   /** Above zero: messages with lower sequences count as removed, but are still in the lists. */
   rewoundBelow = 0;
-  /** Members that may be over their length limit. They are trimmed after waiting consumers are served. */
+  /** Members that may be over their length limit. They are trimmed when dispatch has finished. */
   readonly grown = new Set<Queue>();
+  /** Ready messages that waiting receivers get even if they have expired. Their TTL applies when dispatch has finished. */
+  landed: Set<number> | undefined;
+  /** Set while its dispatch has paused. */
+  pause: PausedDispatch | undefined;
+  /** Set while its receivers take only some of the messages, if it refuses messages at a length limit. */
+  expected: ExpectedArrivals | undefined;
+  /** The sum of its members' `unsyncedAcks`. */
+  unsyncedAcks = 0;
   /** In a queue with priorities or expiry at the front: the slots that have been enqueued since it was last served. */
   newlyEnqueued: number[] | undefined;
   /** Whether it is on the list of queues to dispatch from at the end of this tick. */
   dirty = false;
-  /** False until it has a waiter, consumer or grown member. Saves checking those three cold objects. */
+  /** False until it has a waiter, consumer, grown member or landed message. Saves checking those cold objects. */
   attended = false;
 
   /** Unix ms of the last receive; 0 = none yet. */

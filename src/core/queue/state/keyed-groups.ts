@@ -1,6 +1,8 @@
 import { DeadlineHeap } from '../../../base/deadline-heap.js';
 import type { Steps } from '../../../base/slices.js';
-import type { Keyed, Queue } from './grouped-queue.js';
+import type { CoreContext } from '../../core-context.js';
+import type { StoredMessage } from '../../message.js';
+import type { GroupedQueue, Keyed, Queue } from './grouped-queue.js';
 import { State } from './message-table.js';
 import type { QueueStore } from './queue-store.js';
 import { slotsOf } from './slot-list.js';
@@ -98,6 +100,22 @@ export class KeyedGroups implements Keyed {
       for (const slot of [...inFlight.values(), ...slotsOf(table, delayed)])
         if (table.queue(slot) !== base.id) this.move(slot, base);
     this.#fronts = undefined;
+  }
+}
+
+/** A message's group key, or null. Without the protocol's translator, all messages are in one group, which keeps the order of every key. */
+export function groupKeyIn(
+  { translators, log }: Pick<CoreContext, 'translators' | 'log'>,
+  { settings: { groupKey } }: GroupedQueue,
+  message: StoredMessage,
+): string | null {
+  const keyOf = groupKey && translators.get(groupKey.protocol)?.groupKeyOf;
+  if (groupKey === undefined || keyOf === undefined) return '';
+  try {
+    return keyOf(message, groupKey) ?? null;
+  } catch (error) {
+    log.debug('Cannot read the group key of a message, so it has no group', { error });
+    return null;
   }
 }
 

@@ -55,11 +55,6 @@ export class QueueStore {
   readonly renumbering = new NumberMap<Promise<unknown>>();
   /** Queues that may have something new to dispatch. */
   dirty: GroupedQueue[] = [];
-  /**
-   * Messages that were enqueued or became due in this tick. Waiting consumers get them even if they have
-   * already expired.
-   */
-  readonly landed = new Set<number>();
   readonly early = new EarlyDeliveries();
   readonly replayedAcks = new ReplayedAcks();
   readonly tracked = new TrackedMessages();
@@ -307,22 +302,30 @@ export class QueueStore {
     this.#makeReady(queue, slot);
   }
 
-  /** Like `arrive`, for live traffic. See `landed`. */
+  /** Like `arrive`, for live traffic. See `GroupedQueue.landed`. */
   land(queue: Queue, slot: number): void {
     this.arrive(queue, slot);
     const { groupedQueue } = queue;
     const { maxPriority, ordering } = groupedQueue.settings;
-    if (groupedQueue.expiry !== undefined && this.isExpiredOnArrival(slot)) {
-      // A later message of higher priority must not get ahead of it, even if nobody consumes.
-      groupedQueue.attended = true;
-      this.touch(groupedQueue);
-    }
+    if (this.table.state(slot) === State.ready) this.offer(groupedQueue, slot);
     const mayUncoverExpired =
       groupedQueue.expiry !== undefined && groupedQueue.grown.size > 0 && this.table.extras.size > 0;
     const hasPriorities = (maxPriority > 0 || ordering !== undefined) && !groupedQueue.hasGroupKey;
     if ((hasPriorities || mayUncoverExpired) && groupedQueue.dirty)
       (groupedQueue.newlyEnqueued ??= []).push(slot);
-    if (this.table.extras.size > 0 && this.table.extras.has(slot)) this.landed.add(slot);
+  }
+
+  /** Leaves the expiry of a message that is ready, or about to be, to the end of the queue's next dispatch. */
+  offer(groupedQueue: GroupedQueue, slot: number): void {
+    const { extras } = this.table;
+    if (extras.size > 0 && (extras.get(slot)?.expiresAt ?? 0) > 0) this.postponeExpiry(groupedQueue, slot);
+  }
+
+  /** Like `offer`, also for a message that has no TTL but a deadline for its retention. */
+  postponeExpiry(groupedQueue: GroupedQueue, slot: number): void {
+    (groupedQueue.landed ??= new Set()).add(slot);
+    groupedQueue.attended = true;
+    this.touch(groupedQueue);
   }
 
   isExpiredOnArrival(slot: number): boolean {
@@ -510,6 +513,7 @@ export class QueueStore {
       c.firstReceived[i] = Math.min(Math.max(1, at - (c.enqueuedAt[i] as number)), 0xffffffff);
     }
     queue.countPicked(-1);
+    queue.groupedQueue.landed?.delete(slot);
     this.addInFlight(queue, slot);
     if (leaseEndsAt > 0) this.deadlines.set(slot, leaseEndsAt);
   }

@@ -1,15 +1,10 @@
-import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
-import type { OutgoingMessage } from '../../message.js';
-import type { MessageView } from '../../message-codec.js';
 import type { QueueLoad } from '../../queue-stats-types.js';
 import type { QueueSettings } from '../../queue-types.js';
-import { countedDelayed, exceeds, NOTHING, takenAtOnce } from './bounds.js';
+import { countedDelayed, exceeds, isLimited, NOTHING } from './bounds.js';
+import { Demand, type Arrival, type DemandContext } from './demand.js';
 import type { GroupedQueue, Queue } from './grouped-queue.js';
 import type { QueueStore } from './queue-store.js';
-
-type RoomContext = Pick<CoreContext, 'queues' | 'translators' | 'clock'>;
-type Arrival = OutgoingMessage | MessageView;
 
 /** The room below a queue's length limits, which one batch uses up. */
 export class Room {
@@ -17,8 +12,6 @@ export class Room {
   readonly #load: QueueLoad;
   #messages = 0;
   #bytes = 0;
-  /** How many further messages consumers will take at once. */
-  credit = 0;
 
   constructor(settings: QueueSettings, load: QueueLoad) {
     this.#settings = settings;
@@ -66,84 +59,115 @@ export class Room {
   }
 }
 
-/** What counts against the limits of a queue that refuses new messages. The first `taken` arriving ones, at their average size, do not. */
-function waitingLoad(store: QueueStore, queue: GroupedQueue, taken = 0): QueueLoad {
+/** How many of a queue's ready and arriving messages will not stay in it. */
+type Leaving = Pick<Demand, 'ready' | 'arriving'>;
+
+const NONE_LEAVES: Leaving = { ready: 0, arriving: 0 };
+
+/** The ready, delayed and arriving messages that count against a queue's limits. Those that leave are taken to have the average size. */
+function stayingLoad(queue: GroupedQueue, leaving: Leaving): QueueLoad {
   const { base, limited } = queue;
-  const held = store.heldDeadLetters.of(queue);
-  const arriving = Math.max(base.arriving - taken, 0);
+  const ready = Math.max(limited.ready - leaving.ready, 0);
+  const arriving = Math.max(base.arriving - leaving.arriving, 0);
   const delayed = countedDelayed(queue);
   return {
-    messages: limited.ready + delayed.messages + arriving + (held?.bySlot.size ?? 0),
+    messages: ready + delayed.messages + arriving,
     bytes:
-      limited.readyBytes +
+      (ready && (limited.readyBytes * ready) / limited.ready) +
       delayed.bytes +
-      (arriving && (base.arrivingBytes * arriving) / base.arriving) +
-      (held?.bodyBytes ?? 0),
+      (arriving && (base.arrivingBytes * arriving) / base.arriving),
   };
+}
+
+/** What counts against the limits of a queue that refuses new messages. */
+function waitingLoad(store: QueueStore, queue: GroupedQueue, leaving: Leaving): QueueLoad {
+  const load = stayingLoad(queue, leaving);
+  const held = store.heldDeadLetters.of(queue);
+  return held === undefined
+    ? load
+    : { messages: load.messages + held.bySlot.size, bytes: load.bytes + held.bodyBytes };
+}
+
+/**
+ * With a TTL of nothing, a new message that nobody takes leaves too, unless it has to wait for the front. Undefined if that is not so.
+ * The same goes for the ready ones that are still on offer.
+ */
+function expiringAtOnce(queue: GroupedQueue, demand: Demand): Leaving | undefined {
+  if (queue.settings.messageTtlMs !== NOTHING) return undefined;
+  const ready = Math.max(demand.ready, queue.landed?.size ?? 0);
+  return queue.expiry === undefined || ready >= queue.ready ? { ready, arriving: Infinity } : undefined;
 }
 
 /** See `QueueStats.load`. */
 export function losslessLoad(store: QueueStore, queue: GroupedQueue): QueueLoad {
   if (queue.settings.overflow !== 'drop-head' && (queue.members.size === 1 || queue.keyed !== undefined))
-    return waitingLoad(store, queue);
+    return waitingLoad(store, queue, NONE_LEAVES);
   const { base, ready, delayed, inFlight, bodyBytes } = queue;
   return { messages: ready + delayed.count + inFlight.size + base.arriving + base.picked, bytes: bodyBytes };
 }
 
+/** A queue as one batch finds it. A transfer counts on no receiver, so it has no `demand`. */
+interface Measured {
+  readonly room: Room;
+  readonly demand: Demand | undefined;
+  readonly expiresAtOnce: boolean;
+}
+
 /** The room in the queues that one batch reaches. Each is measured when the batch first reaches it. */
 export class Rooms {
-  readonly #store: QueueStore;
-  readonly #rooms = new Map<GroupedQueue, Room>();
+  readonly #core: DemandContext;
+  readonly #measured = new Map<GroupedQueue, Measured>();
 
-  constructor(core: RoomContext) {
-    this.#store = core.queues;
+  constructor(core: DemandContext) {
+    this.#core = core;
   }
 
   clear(): void {
-    if (this.#rooms.size > 0) this.#rooms.clear();
+    if (this.#measured.size > 0) this.#measured.clear();
   }
 
   /** For a queue with a limit. Returns false if it refuses a client's message. Throws `no-room` if a transfer's does not fit. */
   admits(queue: GroupedQueue, message: Arrival, isTransfer: boolean): boolean {
-    const bytes = message.body.length;
     if (!isTransfer && queue.settings.overflow === 'drop-head') return true;
-    let room = this.#rooms.get(queue);
-    if (room === undefined) {
-      // With a TTL of nothing, a message that no consumer takes leaves at once too, unless it has to wait for the front.
-      const leavesAtOnce =
-        queue.settings.messageTtlMs === NOTHING && (queue.expiry === undefined || queue.ready === 0);
-      const taken = isTransfer ? 0 : leavesAtOnce ? Infinity : takenAtOnce(queue);
-      const load = isTransfer ? losslessLoad(this.#store, queue) : waitingLoad(this.#store, queue, taken);
-      room = new Room(queue.settings, load);
-      room.credit = taken - queue.base.arriving;
-      this.#rooms.set(queue, room);
-    }
+    const { room, demand, expiresAtOnce } = this.#measured.get(queue) ?? this.#measure(queue, isTransfer);
+    const bytes = message.body.length;
     if (!isTransfer && !room.fits(bytes)) return false;
-    if (room.credit-- <= 0) room.require(bytes);
+    if (expiresAtOnce || demand?.take(message) === true) return true;
+    room.require(bytes);
+    demand?.leave();
     return true;
+  }
+
+  #measure(queue: GroupedQueue, isTransfer: boolean): Measured {
+    const store = this.#core.queues;
+    const demand = isTransfer ? undefined : new Demand(this.#core, queue, 'publisher');
+    const expiring = demand && expiringAtOnce(queue, demand);
+    const load =
+      demand === undefined ? losslessLoad(store, queue) : waitingLoad(store, queue, expiring ?? demand);
+    const measured = { room: new Room(queue.settings, load), demand, expiresAtOnce: expiring !== undefined };
+    this.#measured.set(queue, measured);
+    return measured;
   }
 }
 
+/** Whether the queue has a length limit and enforces it by refusing messages. */
+export function mayRefuse({ groupedQueue: { settings } }: Queue): boolean {
+  return settings.overflow !== 'drop-head' && isLimited(settings);
+}
+
 /**
- * Whether a queue refuses a dead letter with a body of this size. Its own held dead letters do not count: two full queues that dead-letter
- * to each other would wait for ever.
+ * Whether a queue refuses this dead letter. Its own held dead letters do not count: two full queues that dead-letter to each other would
+ * wait for ever.
  */
-export function refusesDeadLetter(_core: RoomContext, { groupedQueue }: Queue, message: Arrival): boolean {
-  const bodyBytes = message.body.length;
-  const { settings, base, limited } = groupedQueue;
-  if (settings.overflow === 'drop-head') return false;
-  if (settings.maxLength === 0 && settings.maxLengthBytes === 0) return false;
-  const taken = takenAtOnce(groupedQueue);
-  if (base.arriving < taken) return false;
-  const delayed = countedDelayed(groupedQueue);
-  // With a TTL of nothing and no backlog, each arriving message is at the front, and leaves before the next one.
-  const leaveAtOnce =
-    groupedQueue.expiry !== undefined && settings.messageTtlMs === NOTHING && limited.ready === 0;
-  const arriving = leaveAtOnce
-    ? { messages: 0, bytes: 0 }
-    : { messages: base.arriving - taken, bytes: base.arrivingBytes };
-  return (
-    exceeds(settings.maxLength, limited.ready + delayed.messages + arriving.messages + 1) ||
-    exceeds(settings.maxLengthBytes, limited.readyBytes + delayed.bytes + arriving.bytes + bodyBytes)
-  );
+export function refusesDeadLetter(core: DemandContext, target: Queue, message: Arrival): boolean {
+  if (!mayRefuse(target)) return false;
+  const queue = target.groupedQueue;
+  const demand = new Demand(core, queue, 'dead-letter');
+  if (demand.take(message)) return false;
+  // With expiry at the front, each arriving message leaves before the next one counts.
+  const expiring = queue.expiry === undefined ? undefined : expiringAtOnce(queue, demand);
+  if (!new Room(queue.settings, stayingLoad(queue, expiring ?? demand)).fits(message.body.length))
+    return true;
+  demand.leave();
+  return false;
 }

@@ -84,12 +84,17 @@ export class ChannelCredit implements ConsumerChannel {
 
   /** Starts or tops up a consumer. Throws what `Broker.consume` throws. */
   run(consumer: Consumer): void {
-    const { prefetch, noAck, tag, queue } = consumer.options;
     // Credit may still be due for a consumer that was cancelled in the same tick.
-    if (this.#channel.closed || this.#channel.consumers.get(tag) !== consumer) return;
+    if (this.#channel.closed || this.#channel.consumers.get(consumer.options.tag) !== consumer) return;
+    consumer.run(this.creditFor(consumer));
+  }
+
+  creditFor(consumer: Consumer): number {
+    const { prefetch, noAck, queue } = consumer.options;
     // A no-ack consumer does not use the shared prefetch, but waits while that is exhausted (measured on RabbitMQ).
-    const own = Math.min(prefetch - consumer.unacked, this.linkCredit?.() ?? Infinity);
-    consumer.run(this.admits(queue) ? (noAck ? prefetch : Math.min(own, this.#sharedRoom)) : 0);
+    if (!this.admits(queue)) return 0;
+    if (noAck) return prefetch;
+    return Math.min(prefetch - consumer.unacked, this.linkCredit?.() ?? Infinity, this.#sharedRoom);
   }
 
   /** Refills the credit of `consumer`, or of all consumers if they share a prefetch. */

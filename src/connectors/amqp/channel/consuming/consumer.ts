@@ -14,6 +14,8 @@ export interface ConsumerChannel {
    * the socket.
    */
   refillCredit(consumer: Consumer): void;
+  /** The credit that the consumer would have after a refill. */
+  creditFor(consumer: Consumer): number;
   /** Why the channel holds back deliveries, if it does. */
   pauseReason(): string | undefined;
 }
@@ -116,6 +118,11 @@ export class Consumer {
   /** The number of messages that the broker may still dispatch. */
   get credit(): number {
     return this.#credit;
+  }
+
+  /** The credit that its next refill will add. */
+  get pendingCredit(): number {
+    return this.trial === undefined ? Math.max(this.channel.creditFor(this) - this.#credit, 0) : 0;
   }
 
   /** Whether the broker is reading messages for it from the disk. */

@@ -1,0 +1,77 @@
+import type { CoreContext } from '../../core-context.js';
+import type { DeadLetters } from '../dead-letter/dead-letters.js';
+import { dropsHead } from '../state/bounds.js';
+import { dropsNewAtOnce, waitsForFront } from '../state/front-expiry.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
+import { State } from '../state/message-table.js';
+import { stillFinished, type Finished } from '../state/pauses.js';
+import type { PostponedQueues } from './postponed-queues.js';
+
+/** More than a send can add. What has piled up during a pause can take several turns. */
+const CHECKED_AT_ONCE_MAX = 20_000;
+
+/** Whether the queue has messages that may have to leave once its dispatch has finished. */
+export function hasLeftovers(queue: GroupedQueue): boolean {
+  return queue.grown.size > 0 || queue.landed !== undefined;
+}
+
+/** Applies a queue's TTL and length limits to the messages that its dispatch has left. */
+export class Leftovers {
+  readonly #core: CoreContext;
+  readonly #deadLetters: DeadLetters;
+  readonly #postponed: PostponedQueues;
+
+  constructor(core: CoreContext, deadLetters: DeadLetters, postponed: PostponedQueues) {
+    this.#core = core;
+    this.#deadLetters = deadLetters;
+    this.#postponed = postponed;
+  }
+
+  /** Expires before it trims, so that expired messages do not push out live ones. */
+  remove(queue: Finished): void {
+    if (queue.landed !== undefined && !this.#endLives(queue, queue.landed)) return;
+    // An expiry can let a group go on, or dead-letter into the same queue. The next dispatch trims it then.
+    if (queue.grown.size === 0 || stillFinished(queue) === undefined) return;
+    const grown = [...queue.grown];
+    queue.grown.clear();
+    const mustPause = (): boolean => this.#postponed.postpones(queue);
+    for (const member of grown)
+      if (!member.deleted && !this.#deadLetters.trim(queue, member, mustPause)) queue.grown.add(member);
+  }
+
+  /** Like `remove`, after one message of a batch has been offered by itself. */
+  removeAfter(queue: Finished, slot: number): void {
+    const { table } = this.#core.queues;
+    const { base, expiry, settings } = queue;
+    const hasLanded = queue.landed?.delete(slot) === true;
+    if (expiry !== undefined && !dropsNewAtOnce(queue)) {
+      // As after a requeue, a queue without `ordering` applies its length limit first.
+      if (settings.ordering !== undefined || !dropsHead(settings)) this.#deadLetters.expireFront(base);
+    } else if (hasLanded && table.state(slot) === State.ready && table.queue(slot) === base.id)
+      this.#deadLetters.endLife(base, slot, { now: this.#core.clock.now() });
+    if (dropsHead(settings)) this.#deadLetters.trim(queue, base);
+  }
+
+  /** Expires those of `landed` that are past their TTL. Returns false if it goes on in a later turn. */
+  #endLives(queue: Finished, landed: Set<number>): boolean {
+    const store = this.#core.queues;
+    const { table } = store;
+    const now = this.#core.clock.now();
+    // Dead letters that arrive in this queue meanwhile have not been offered to anyone.
+    const { size } = landed;
+    let count = 0;
+    for (const slot of landed) {
+      if (count++ === size) break;
+      if (count > CHECKED_AT_ONCE_MAX && this.#postponed.postpones(queue)) return false;
+      landed.delete(slot);
+      const member = table.state(slot) === State.ready ? store.byId.get(table.queue(slot)) : undefined;
+      if (member?.groupedQueue !== queue) continue;
+      const mayEnd = !waitsForFront(table, member, slot) || dropsNewAtOnce(queue);
+      if (mayEnd && this.#deadLetters.endLife(member, slot, { now })) continue;
+      // The sweeper left its deadline to this check. The settings may have changed, so set it again.
+      if (store.deadlines.of(slot) === undefined) store.armLife(queue, slot);
+    }
+    if (landed.size === 0) queue.landed = undefined;
+    return true;
+  }
+}

@@ -1,0 +1,65 @@
+import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.js';
+import { hasWaitingReceiver } from '../state/demand.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
+import { noteFinished, notePause, type Finished, type Stop } from '../state/pauses.js';
+
+/** A pause resumes its queue when it ends. The poll finds those that are overdue, and those for which nobody waits any more. */
+const POLL_MS = 1000;
+
+/** Records why each queue's dispatch has stopped, and makes sure that a paused one runs again. */
+export class PausedQueues {
+  readonly #core: CoreContext;
+  readonly #serveDirty: () => void;
+  readonly #queues = new Set<GroupedQueue>();
+  #pollsAt = Infinity;
+  /** The whole partition has paused, and its queues wait for `resume`. */
+  isSuspended = false;
+
+  constructor(core: CoreContext, serveDirty: () => void) {
+    this.#core = core;
+    this.#serveDirty = serveDirty;
+  }
+
+  /** Returns the queue if its limits apply now. The caller pokes the scheduler. */
+  report(queue: GroupedQueue, stop: Stop): Finished | undefined {
+    if (stop === 'finished') {
+      if (queue.pause !== undefined) this.#queues.delete(queue);
+      return noteFinished(queue);
+    }
+    const now = this.#core.clock.now();
+    this.#queues.add(queue);
+    this.#pollAfter(now, stop === 'leadership' ? NOT_HELD_RETRY_MS : POLL_MS);
+    const isAwaited = queue.pause?.since !== undefined || hasWaitingReceiver(queue);
+    return notePause(queue, stop, { now, isAwaited });
+  }
+
+  /** No queue of the partition can be served now. */
+  suspend(reason: 'journal' | 'leadership'): void {
+    for (const queue of this.#core.queues.dirty.splice(0)) {
+      queue.dirty = false;
+      this.isSuspended = true;
+      this.report(queue, reason);
+    }
+    this.#core.scheduler.poke();
+  }
+
+  /** Marks the paused queues as dirty. */
+  resume(): void {
+    this.isSuspended = false;
+    for (const queue of this.#queues) {
+      if (queue.base.deleted) this.#queues.delete(queue);
+      else this.#core.queues.touch(queue);
+    }
+  }
+
+  #pollAfter(now: number, ms: number): void {
+    if (this.#pollsAt <= now + ms) return;
+    const pollsAt = (this.#pollsAt = now + ms);
+    this.#core.timeouts.set(pollsAt, () => {
+      if (this.#pollsAt !== pollsAt) return;
+      this.#pollsAt = Infinity;
+      this.resume();
+      this.#serveDirty();
+    });
+  }
+}

@@ -1,0 +1,174 @@
+/* What a queue's waiting receivers will take. Those messages never wait in the queue, so they need no room, whether or not dispatch has paused. */
+import { ByteWriter } from '../../../base/bytes.js';
+import type { CoreContext } from '../../core-context.js';
+import type { OutgoingMessage } from '../../message.js';
+import { encodeMessage, MessageView } from '../../message-codec.js';
+import type { DispatchMode, MessageSelector, PeekedMessage } from '../../queue-types.js';
+import { pauseOf, wantedBy } from '../dispatch/consumer-rotation.js';
+import { electIfDue, isServed } from '../dispatch/single-active.js';
+import { ExpectedArrivals } from './expected-arrivals.js';
+import type { GroupedQueue } from './grouped-queue.js';
+import { groupKeyIn } from './keyed-groups.js';
+
+/** The oldest waiting receives that are counted, which bounds the cost of a send. */
+const WAITERS_COUNTED_MAX = 1000;
+
+export type DemandContext = Pick<CoreContext, 'queues' | 'translators' | 'clock' | 'log'>;
+
+/** A message that is about to be written to a queue. */
+export type Arrival = OutgoingMessage | MessageView;
+
+/** A publisher is told of a refusal. A dead letter is lost by it. */
+export type Sender = 'publisher' | 'dead-letter';
+
+export function hasWaitingReceiver(queue: GroupedQueue): boolean {
+  return queue.waiters.size + (queue.locks?.woken.size ?? 0) > 0 || hasWaitingConsumer(queue);
+}
+
+export function hasWaitingConsumer(queue: GroupedQueue): boolean {
+  return queue.consumers.some((consumer) => wantedBy(consumer) > 0 && isServed(queue, consumer));
+}
+
+/** The demand of a queue's receivers at one moment, which the messages of one batch use up. */
+export class Demand {
+  /** How many of the ready messages will be taken. */
+  readonly ready: number;
+  /** How many of the messages that are being written will be taken. */
+  readonly arriving: number;
+  readonly #core: DemandContext;
+  readonly #queue: GroupedQueue;
+  readonly #sender: Sender;
+  /** What the receivers without a selector want, and what those with one want. */
+  #any = 0;
+  #selected = 0;
+  #selectors: Set<MessageSelector> | undefined;
+  /** A lease blocks its ordered group, so only one message of each key will be taken. */
+  #isOneForEachKey = false;
+  /** Set if it depends on a message's content whether it is taken. */
+  readonly #expected: ExpectedArrivals | undefined;
+
+  constructor(core: DemandContext, queue: GroupedQueue, sender: Sender) {
+    this.#core = core;
+    this.#queue = queue;
+    this.#sender = sender;
+    if (queue.pause?.isOverdue !== true) this.#countReceivers();
+    this.ready = this.#takeReady();
+    if (this.#isOneForEachKey || this.#selectors !== undefined) {
+      this.#expected = queue.expected ??= new ExpectedArrivals();
+      this.#expected.keepLast(queue.base.arriving);
+    } else queue.expected = undefined;
+    this.arriving = this.#use(this.#expected?.taken ?? queue.base.arriving);
+  }
+
+  /** Whether a receiver will take this message too. If not, and it is written nevertheless, call `leave`. */
+  take(message: Arrival): boolean {
+    if (this.#any + this.#selected <= 0) return false;
+    if (this.#expected !== undefined) {
+      const view = this.#viewOf(message);
+      const key = this.#isOneForEachKey ? groupKeyIn(this.#core, this.#queue, view) : null;
+      if (key !== null && (this.#expected.hasKey(key) || this.#isBlocked(key))) return false;
+      if (this.#any <= 0 && !this.#isSelected(view)) return false;
+      this.#expected.addTaken(key);
+    }
+    this.#use(1);
+    return true;
+  }
+
+  leave(): void {
+    this.#expected?.addLeft();
+  }
+
+  #countReceivers(): void {
+    const queue = this.#queue;
+    // The active consumer's last message may be the dead letter that asks for room.
+    if (queue.isHandingOver) electIfDue(queue, this.#core.queues.table);
+    for (const consumer of queue.consumers) {
+      if (consumer.only !== undefined || !isServed(queue, consumer)) continue;
+      if (this.#counts(pauseOf(consumer) === 'output')) this.#add(consumer.request, wantedBy(consumer));
+    }
+    let link = queue.waiters.first;
+    for (let count = 0; link !== undefined && count < WAITERS_COUNTED_MAX; count++, link = link.next) {
+      const { only, request, waitsForMemory } = link.value;
+      const room = (request.inFlightMax ?? Infinity) - queue.inFlight.size - queue.reading;
+      if (only === undefined && this.#counts(waitsForMemory)) this.#add(request, Math.min(request.max, room));
+    }
+  }
+
+  /** A client that has unwritten output may have stopped reading. Publishers must feel that at once, because what they add stays. */
+  #counts(waitsForOutput: boolean): boolean {
+    return !waitsForOutput || this.#sender === 'dead-letter';
+  }
+
+  #add(
+    { selector, dispatchMode }: { selector?: MessageSelector | undefined; dispatchMode: DispatchMode },
+    wanted: number,
+  ): void {
+    if (wanted <= 0) return;
+    if (dispatchMode.kind === 'lease' && this.#queue.base.isOrdered) this.#isOneForEachKey = true;
+    if (selector === undefined) this.#any += wanted;
+    else {
+      this.#selected += wanted;
+      (this.#selectors ??= new Set()).add(selector);
+    }
+  }
+
+  /** Once dispatch has finished, the selectors have passed over all ready messages. Until then, they may want any. */
+  #takeReady(): number {
+    const { base, limited, ready, ringSize, picked, pause, dirty } = this.#queue;
+    // Any number of them may have expired, and those use up no demand.
+    if (pause?.reason === 'expiring' && this.#any > 0) return limited.ready;
+    // A picked dead letter is about to leave, and its group then goes on.
+    const freed = this.#sender === 'dead-letter' ? picked : 0;
+    const free = this.#isOneForEachKey ? Math.min(ready, ringSize + base.ready + freed) : ready;
+    const taken = this.#use(pause !== undefined || dirty ? free : Math.min(free, this.#any));
+    // Groups with names of their own use up the demand too, but have their own limits.
+    return Math.max(taken - (ready - limited.ready), 0);
+  }
+
+  /** Uses up the demand for so many messages. Returns for how many it was enough. */
+  #use(count: number): number {
+    const ofAny = Math.min(count, this.#any);
+    const ofSelected = Math.min(count - ofAny, this.#selected);
+    this.#any -= ofAny;
+    this.#selected -= ofSelected;
+    return ofAny + ofSelected;
+  }
+
+  #isBlocked(key: string): boolean {
+    const group = this.#queue.keyed?.byKey.get(key);
+    if (group === undefined) return false;
+    return (
+      group.ready + group.inFlight + group.held + (this.#sender === 'dead-letter' ? 0 : group.picked) > 0
+    );
+  }
+
+  #isSelected(message: MessageView): boolean {
+    const { base, nextSequence } = this.#queue;
+    const peeked: PeekedMessage = {
+      channel: base.name,
+      sequence: nextSequence,
+      message,
+      enqueuedAt: this.#core.clock.now(),
+      receiveCount: 0,
+      expiresAt: 0,
+      delayedTo: 0,
+      reRoutedFrom: '',
+      maxReceiveCount: 0,
+    };
+    for (const selector of this.#selectors ?? []) {
+      try {
+        if (selector(peeked)) return true;
+      } catch (error) {
+        this.#core.log.debug('A selector cannot read an arriving message', { error });
+      }
+    }
+    return false;
+  }
+
+  #viewOf(message: Arrival): MessageView {
+    if (message instanceof MessageView) return message;
+    const w = new ByteWriter(message.body.length + 256);
+    encodeMessage(w, message, this.#queue.mintId, this.#queue.nextSequence);
+    return new MessageView(w.buffer.subarray(0, w.length), this.#core.translators);
+  }
+}

@@ -1,0 +1,26 @@
+/*
+ * Crosses each reason for which dispatch pauses with each way to drop or refuse a message, and with each kind of waiting receiver.
+ * A queue that pauses must deliver, keep, refuse and dead-letter the same messages as a plain queue that does not.
+ */
+import { describe, expect, it } from 'vitest';
+import { RULES } from './rules.js';
+import { plain, RECEIVERS, run } from './run.js';
+import { SCENARIOS } from './scenarios.js';
+
+describe.each(Object.entries(SCENARIOS))('a pause for %s', (_, scenarios) => {
+  for (const scenario of scenarios)
+    for (const receiver of scenario.receivers ?? RECEIVERS)
+      it.each([...RULES])(`${scenario.name}, ${receiver}: %s`, async (_name, rule) => {
+        const expected = await run({ scenario: plain(scenario), rule, receiver }, false);
+        const found = await run({ scenario, rule, receiver }, true);
+        if (receiver !== 'nobody') expect(expected.delivered.length).toBeGreaterThan(0);
+        const isPublished =
+          rule.arrival === undefined && rule.settings.overflow?.startsWith('reject') === true;
+        if (scenario.pushesBack === true && isPublished) {
+          // Publishers are refused sooner, but each message that was accepted is delivered or still waits.
+          const all = (one: typeof found): string[] =>
+            [...one.delivered, ...one.waiting, ...one.refused].sort();
+          expect(all(found)).toEqual(all(expected));
+        } else expect(found).toEqual(expected);
+      });
+});

@@ -1,0 +1,59 @@
+import type { OutgoingMessage } from '../../../../src/core/message.js';
+import type { QueueSettings } from '../../../../src/core/queue-types.js';
+import { NOTHING } from '../../../../src/core/queue/state/bounds.js';
+import { BODY_BYTES, DEAD } from './world.js';
+
+export const LIMIT = 2;
+/** How far the clock moves during the pause. */
+export const PAUSE_MS = 1500;
+
+/** One way in which a queue drops or refuses messages. */
+export interface Rule {
+  readonly settings: Partial<QueueSettings>;
+  readonly policy?: OutgoingMessage['policy'];
+  /** `requeue`: messages are sent, and during the pause another receiver returns one. */
+  readonly arrival?: 'dead letters' | 'requeue';
+}
+
+const deadLetter = { target: { channel: DEAD }, reasons: ['overflow', 'expired'] } as const;
+
+const OVERFLOWS: readonly QueueSettings['overflow'][] = Object.values({
+  'drop-head': 'drop-head',
+  reject: 'reject',
+  'reject-dead-letter': 'reject-dead-letter',
+} satisfies { [Mode in QueueSettings['overflow']]: Mode });
+
+const EXPIRIES: readonly QueueSettings['expiry'][] = [
+  undefined,
+  ...Object.values({ front: 'front', 'priority-front': 'priority-front' } satisfies {
+    [Mode in NonNullable<QueueSettings['expiry']>]: Mode;
+  }),
+];
+
+function overflowRules(overflow: QueueSettings['overflow']): [string, Rule][] {
+  const settings = { overflow, deadLetter, maxLength: LIMIT };
+  return [
+    [`${overflow} by count`, { settings }],
+    [`${overflow} by bytes`, { settings: { overflow, deadLetter, maxLengthBytes: LIMIT * BODY_BYTES } }],
+    [`${overflow} of dead letters`, { settings, arrival: 'dead letters' }],
+  ];
+}
+
+function expiryRules(expiry: QueueSettings['expiry']): [string, Rule][] {
+  const settings = { deadLetter, ...(expiry && { expiry }) };
+  const where = expiry === undefined ? '' : `, with expiry '${expiry}'`;
+  return [
+    [`a queue's TTL of 0${where}`, { settings: { ...settings, messageTtlMs: NOTHING } }],
+    [`a message's TTL of 0${where}`, { settings, policy: { expirationMs: 0 } }],
+    [`a queue's TTL that ends meanwhile${where}`, { settings: { ...settings, messageTtlMs: 50 } }],
+    [`a message's TTL that ends meanwhile${where}`, { settings, policy: { expirationMs: 50 } }],
+  ];
+}
+
+export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
+  ...OVERFLOWS.flatMap(overflowRules),
+  ...EXPIRIES.flatMap(expiryRules),
+  ['a TTL of 0 for dead letters', { settings: { messageTtlMs: NOTHING }, arrival: 'dead letters' }],
+  ['retention that ends meanwhile', { settings: { retentionMs: 50 } }],
+  ['drop-head after a requeue', { settings: { maxLength: LIMIT, deadLetter }, arrival: 'requeue' }],
+]);
