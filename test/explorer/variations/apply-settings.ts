@@ -1,3 +1,4 @@
+import { kindName } from '../model/model.js';
 import { editResource } from '../world/resources.js';
 import type { World } from '../world/world.js';
 
@@ -6,6 +7,18 @@ export async function applySettings(world: World, name: string): Promise<void> {
   const self = world.model.get(name);
   const definition = world.model.kind(name).policy?.(self);
   world.readLogs.delete(name);
+  if (kindName(name) === 'pubsub-subscription') {
+    // An update must leave out the fields that cannot change.
+    const { deadLetterPolicy, retryPolicy, messageRetentionDuration } = world.model.kind(name).define!(
+      self,
+      world.model,
+    ) as Record<string, unknown>;
+    return world.broker.api('PATCH', `/resources/pubsub-subscription/${name}`, {
+      deadLetterPolicy,
+      retryPolicy,
+      messageRetentionDuration,
+    });
+  }
   if (definition === undefined) return editResource(world, self);
   await world.broker.manage('PUT', `/policies/%2F/${name}`, {
     pattern: `^${name}$`,

@@ -28,7 +28,17 @@ function sharesKeys(copies: readonly Copy[]): boolean {
   return new Set(keys).size < keys.length;
 }
 
-/** For each queue that can have groups, whether a requeued message ever waits there beside another. */
+/** Groups take turns. So a requeued message does not return to its place, and the messages without a key share one turn. */
+function mayLoseOrder(copies: readonly Copy[]): boolean {
+  const keyless = copies.filter((copy) => findAttribute(copy, GROUP_HEADER) === undefined);
+  return (
+    (copies.length > 1 && copies.some(({ wasDelivered }) => wasDelivered)) ||
+    (keyless.length > 1 && copies.some((copy) => findAttribute(copy, GROUP_HEADER))) ||
+    sharesKeys(copies)
+  );
+}
+
+/** For each queue that can have groups, whether they may change the order of its messages. */
 function findQueues(setup: Setup, steps: Steps, mode: string): Map<string, boolean> {
   const model = new Model(KINDS, setup);
   const queues = new Map<string, boolean>();
@@ -37,13 +47,14 @@ function findQueues(setup: Setup, steps: Steps, mode: string): Map<string, boole
     predict(model, step);
     for (const queue of model.all('amqp-queue')) {
       const copies = model.copies(queue);
-      const hasRequeued = copies.length > 1 && copies.some(({ wasDelivered }) => wasDelivered);
-      queues.set(queue.name, queues.get(queue.name) === true || hasRequeued);
+      queues.set(queue.name, queues.get(queue.name) === true || mayLoseOrder(copies));
       if (
         queue.groups !== undefined ||
         queue.type === 'priority' ||
         hasMixedPriorities(queue, copies, setup) ||
         expiresBehindHead(copies, setup) ||
+        // The model keeps the order of what an alias sends, even in a queue with groups.
+        (mayLoseOrder(copies) && copies.some(({ isAliased }) => isAliased)) ||
         (mode === 'ordered' && sharesKeys(copies))
       )
         differing.add(queue.name);
@@ -73,10 +84,9 @@ export function addGroups(
   let steps = addGroupKeys(given, mode);
   if (!JSON.stringify(given).includes('"amqp-queue_') || !isPredictable(steps))
     return { steps: given, grouped };
-  for (const [name, hasRequeued] of findQueues(setup, steps, mode)) {
-    // The group of a requeued message waits for its turn, so the message does not return to its place.
-    const candidate = hasRequeued ? withoutOrder(steps, name) : steps;
-    if (hasRequeued && !isPredictable(candidate)) continue;
+  for (const [name, losesOrder] of findQueues(setup, steps, mode)) {
+    const candidate = losesOrder ? withoutOrder(steps, name) : steps;
+    if (losesOrder && !isPredictable(candidate)) continue;
     steps = candidate;
     grouped.add(name);
   }

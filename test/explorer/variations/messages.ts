@@ -73,7 +73,7 @@ export function addGroupKeys(steps: Steps, mode: string): Steps {
     const messages = step.messages.map((message, i): Message => {
       const { attributes = [] } = message;
       const isAmqp = ABILITIES[step.via].protocol === 'amqp';
-      if (!isAmqp && (attributes.length === 0 || attributes.length > ATTRIBUTES_MAX)) return message;
+      if (step.via === 'eventbridge' || (!isAmqp && attributes.length > ATTRIBUTES_MAX)) return message;
       return { ...message, attributes: [...attributes, [GROUP_HEADER, `${mode}-groups-${origin}-${i}`]] };
     });
     return { ...one, step: { ...step, messages } };

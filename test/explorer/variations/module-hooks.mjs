@@ -2,7 +2,7 @@
 
 /** The numbers of items before which a loop does not ask whether it must pause. */
 const THRESHOLDS =
-  /^(const (?:UNSLICED_(?:DELIVERIES|READS|BYTES)|(?:MESSAGES|ITEMS|TOPICS)_PER_STEP|(?:TRIMMED|EXPIRED)_AT_ONCE_MAX)(?:\$\d+)? = )[^;]+;/gm;
+  /^(const (?:UNSLICED_(?:DELIVERIES|READS|BYTES)|(?:MESSAGES|ITEMS|TOPICS)_PER_STEP|TRIMMED_AT_ONCE_MAX)(?:\$\d+)? = )[^;]+;/gm;
 const LOWERED_THRESHOLD = 2;
 
 let declarations;

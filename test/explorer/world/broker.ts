@@ -119,6 +119,7 @@ export class Broker {
   readonly setup: Setup;
   /** That of the clients. */
   readonly login: Login | undefined;
+  clockOffsetMs = 0;
   readonly #operator: Login | undefined;
   readonly #build: string | undefined;
   readonly #effects: Effects;
@@ -212,6 +213,7 @@ export class Broker {
     writeFileSync(file, JSON.stringify(config));
     this.#hasDeclarations = Object.keys(config).length > 0;
     if (isCluster) this.#nats ??= await startNats();
+    this.clockOffsetMs = this.#aheadMs;
     while (this.#nodes.length < (isCluster ? NODES : 1)) {
       const node = await spawnBroker({
         folder: join(this.#folder.path, 'store'),

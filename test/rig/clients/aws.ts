@@ -38,6 +38,7 @@ export function openAws(endpoint: Endpoint, signal?: AbortSignal) {
         accessKeyId: login?.user ?? 'test',
         secretAccessKey: login?.signingKey ?? login?.token ?? 'test',
       },
+      systemClockOffset: endpoint.clockOffsetMs ?? 0,
       defaultsMode: 'legacy' as const,
       maxAttempts: 1,
       requestHandler: { httpAgent, httpsAgent },

@@ -14,6 +14,8 @@ export interface Endpoint {
   readonly login?: Login | undefined;
   /** The broker's time, if it has a test clock. */
   now?(): number;
+  /** How far the system clock of the broker's process is ahead. Signed requests must agree with it. */
+  readonly clockOffsetMs?: number;
 }
 
 export interface Login {

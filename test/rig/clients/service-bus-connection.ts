@@ -1,4 +1,5 @@
 /* Azure's SDK, held to one connection that ends with a `Lifetime`. */
+import { createHmac } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
@@ -9,8 +10,14 @@ import { addressOf, openSocket, type Lifetime } from './parts.js';
 export const LISTENERS = { listener: 'service-bus' };
 
 const NO_RETRY = { retryOptions: { maxRetries: 0, retryDelayInMs: 100 } };
+
 /** The SDK's own tokens last an hour, and a test clock can be further ahead. */
-const LASTING_SIGNATURE = 'SharedAccessSignature sr=sb%3A%2F%2F127.0.0.1&sig=any&se=9999999999&skn=nobody';
+function lastingSignature(name: string, key: string): string {
+  const resource = encodeURIComponent('sb://127.0.0.1');
+  const expiry = 9_999_999_999;
+  const signature = createHmac('sha256', key).update(`${resource}\n${expiry}`).digest('base64');
+  return `SharedAccessSignature sr=${resource}&sig=${encodeURIComponent(signature)}&se=${expiry}&skn=${name}`;
+}
 
 /** Each pending settlement has a timer of a minute, which the SDK never stops. */
 type Links = Record<string, { readonly _deliveryDispositionMap: Map<number, { timer: NodeJS.Timeout }> }>;
@@ -33,9 +40,11 @@ export class ServiceBusConnection {
     const { host, port } = addressOf(endpoint, LISTENERS);
     const { authority: ca, login } = endpoint;
     const address = ca === undefined ? `${host}:${port};UseDevelopmentEmulator=true` : `localhost:${port}`;
-    const key = `SharedAccessKeyName=${login?.user ?? 'nobody'};SharedAccessKey=${login?.signingKey ?? login?.token ?? 'none'}`;
+    const name = login?.user ?? 'nobody';
+    const secret = login?.signingKey ?? login?.token ?? 'none';
+    const key = `SharedAccessKeyName=${name};SharedAccessKey=${secret}`;
     const credential =
-      login === undefined && endpoint.now !== undefined ? `SharedAccessSignature=${LASTING_SIGNATURE}` : key;
+      endpoint.now === undefined ? key : `SharedAccessSignature=${lastingSignature(name, secret)}`;
     this.lifetime = lifetime;
     this.sdk = new ServiceBusClient(`Endpoint=sb://${address};${credential}`, NO_RETRY);
     this.admin = new ServiceBusAdministrationClient(`Endpoint=sb://${address};${key}`, {
@@ -43,6 +52,17 @@ export class ServiceBusConnection {
       // Unlike the SDK's own agent, these keep no connection open after a request.
       agent: ca === undefined ? new Agent() : new TlsAgent({ ca, host, servername: 'localhost' }),
     });
+    if (login !== undefined && endpoint.now !== undefined)
+      this.admin.pipeline.addPolicy(
+        {
+          name: 'lasting signature',
+          sendRequest(request, next) {
+            request.headers.set('authorization', lastingSignature(name, secret));
+            return next(request);
+          },
+        },
+        { afterPhase: 'Sign' },
+      );
     const context = (this.sdk as unknown as { _connectionContext: ConnectionContext })._connectionContext;
     context.refreshConnection = () => undefined;
     Object.assign(context.connection.options, {
